@@ -92,7 +92,8 @@ fn of_views_that_are_too_large_together_the_largest_fails() {
 fn definitions_that_cannot_be_built_leave_the_views_as_they_are() {
     let mut engine = limited(&query("a", "SELECT COUNT(*) FROM t"));
     grow(&mut engine, 200);
-    let (before, large) = (engine.digest(), definitions(&query("a", PAIRS)));
+    let before = engine.digest();
+    let large = definitions(&query("a", PAIRS));
 
     let error = engine.define(&large).unwrap_err();
     let problem = DefineProblem::OverBudget(OverBudget::Memory { bytes: BUDGET });
@@ -135,7 +136,8 @@ fn views_that_are_built_in_steps_while_the_log_changes_equal_those_built_at_once
     ];
     let next = definitions(&views.concat());
     for seed in 0..20 {
-        let (mut rng, mut engine) = (Rng::new(seed), engine("", &NO_ROWS));
+        let mut rng = Rng::new(seed);
+        let mut engine = engine("", &NO_ROWS);
         let mut change = |engine: &mut Engine| match (rng.below(12), engine.head().get()) {
             (0, head) => engine.rewind(Position::new(head.saturating_sub(rng.below(4)))),
             (1, head) => engine.seek(Position::new(rng.below(2 * head + 1))),

@@ -275,7 +275,8 @@ proptest! {
         steps in prop::collection::vec(step(), 1..40),
     ) {
         let mut followed = ["items", "labels", "top", "recent"].map(|view| (view, Followed::new()));
-        let (mut engine, mut events) = (empty(), events.into_iter());
+        let mut engine = empty();
+        let mut events = events.into_iter();
         let mut taken: Vec<NewEvent> = Vec::new();
         for step in steps {
             match step {

@@ -134,8 +134,10 @@ fn lists_statistics_and_elements_are_explained_and_restored() {
 fn earlier_versions_of_a_list_take_little_memory() {
     let sql = "SELECT json_object('all', json_group_array(w ORDER BY v)) AS a, \
                group_concat(w ORDER BY v DESC) AS b FROM t";
-    let (mut engine, mut rng) = (engine(&query("q", sql), &NO_ROWS), Rng::new(1));
-    let (mut digests, mut written) = (vec![engine.digest()], 0);
+    let mut engine = engine(&query("q", sql), &NO_ROWS);
+    let mut rng = Rng::new(1);
+    let mut digests = vec![engine.digest()];
+    let mut written = 0;
     for number in 0..400 {
         let word = [(); 8].map(|()| rng.below(u64::MAX).to_string()).join("é");
         let data = format!(r#"{{"v":{},"w":"{word}"}}"#, rng.below(1_000));
@@ -216,8 +218,10 @@ fn a_spread_is_rounded_only_once() {
 #[test]
 fn statistics_follow_changes_and_seeks() {
     let sql = "SELECT quantile_disc(v, 0.9), median(v) * 2, var_pop(v) FROM t";
-    let (mut engine, mut rng) = (engine(&query("q", sql), &NO_ROWS), Rng::new(2));
-    let (mut values, mut seen) = ([None; 40], vec![rows(&engine, "q")]);
+    let mut engine = engine(&query("q", sql), &NO_ROWS);
+    let mut rng = Rng::new(2);
+    let mut values = [None; 40];
+    let mut seen = vec![rows(&engine, "q")];
     for _ in 0..1_000 {
         let key = usize::try_from(rng.below(40)).unwrap();
         values[key] = rng.chance(800_000).then(|| rng.below(30).cast_signed() - 10);
@@ -226,11 +230,12 @@ fn statistics_follow_changes_and_seeks() {
         let mut sorted: Vec<i64> = values.iter().flatten().copied().collect();
         sorted.sort_unstable();
         let (count, Some(last)) = (sorted.len(), sorted.len().checked_sub(1)) else { continue };
-        let (sum, n) = (sorted.iter().sum::<i64>(), i64::try_from(count).unwrap());
+        let sum = sorted.iter().sum::<i64>();
+        let n = i64::try_from(count).unwrap();
         let spread = n * sorted.iter().map(|v| v * v).sum::<i64>() - sum * sum;
         let variance = Decimal::from(spread).checked_div((n * n).into()).unwrap();
-        let (high, twice) =
-            (sorted[(9 * count).div_ceil(10) - 1], sorted[last / 2] + sorted[count / 2]);
+        let high = sorted[(9 * count).div_ceil(10) - 1];
+        let twice = sorted[last / 2] + sorted[count / 2];
         assert_eq!(seen[seen.len() - 1], format!("{high} {twice} {variance}"));
     }
     for _ in 0..30 {

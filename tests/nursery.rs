@@ -62,7 +62,8 @@ fn sqlite() -> Connection {
     let sqlite = Connection::open_in_memory().unwrap();
     for (name, width, columns, _) in TABLES {
         let columns: Vec<_> = columns.split(' ').collect();
-        let (all, key) = (columns.join(", "), columns[..width].join(", "));
+        let all = columns.join(", ");
+        let key = columns[..width].join(", ");
         sqlite.execute(&format!("CREATE TABLE {name} ({all}, PRIMARY KEY ({key}))"), []).unwrap();
     }
     sqlite
@@ -118,8 +119,9 @@ fn require(engine: &Engine, answers: &[Vec<Vec<Theirs>>]) {
 
 #[test]
 fn all_shapes_have_the_rows_that_sqlite_returns_after_changes_and_seeks() {
-    let (mut market, sqlite, theirs) =
-        (Market { rng: Rng::new(1), scale: 1 }, sqlite(), queries(1));
+    let mut market = Market { rng: Rng::new(1), scale: 1 };
+    let sqlite = sqlite();
+    let theirs = queries(1);
     let mut engine = Engine::new(Limits { checkpoint_events: 300, ..Limits::default() });
     engine.define(&definitions(&queries(0))).unwrap();
     let mut changes = market.fill();

@@ -218,8 +218,8 @@ fn orders_are_summed_exactly() {
     let mut types: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
     let mut orders: BTreeMap<&str, (&str, i64, &str, i64)> = BTreeMap::new();
     for event in &events {
-        let (event_type, subject) =
-            (event["type"].as_str().unwrap(), event["subject"].as_str().unwrap());
+        let event_type = event["type"].as_str().unwrap();
+        let subject = event["subject"].as_str().unwrap();
         let amount = cents(&event["data"]["price"]);
         let of_type = types.entry(event_type).or_default();
         *of_type = (of_type.0 + 1, of_type.1 + amount);

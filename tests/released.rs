@@ -54,7 +54,9 @@ fn stored(is_typed: bool) -> Engine {
 
 /// Returns the views, digests and rows as text.
 fn shown(engine: &Engine) -> String {
-    let (head, playhead, digest) = (engine.head(), engine.position(), engine.digest());
+    let head = engine.head();
+    let playhead = engine.position();
+    let digest = engine.digest();
     let mut out = format!("head {head} playhead {playhead} digest {digest}\n");
     for view in engine.views() {
         let columns = view.columns().join(" | ");
@@ -109,7 +111,8 @@ fn a_capsule_is_reproduced_with_its_forks() {
     assert_eq!(capsule.check(&mut engine), Ok(engine.digest()));
     let mut out = String::new();
     for (number, fork) in Forks::of_plans(&mut engine, capsule.forks).unwrap().iter() {
-        let (head, digest) = (fork.engine.head(), fork.engine.digest());
+        let head = fork.engine.head();
+        let digest = fork.engine.digest();
         writeln!(out, "fork {number}: head {head} digest {digest}").unwrap();
     }
     assert_eq!(out, text("expected-forks.txt"));

@@ -32,7 +32,8 @@ const SOURCES: [&str; 9] = [
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=page");
-    let (own, out) = (PathBuf::from(env::var("CARGO_MANIFEST_DIR")?), env::var("OUT_DIR")?);
+    let own = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?);
+    let out = env::var("OUT_DIR")?;
     let mut folder = own.join("page");
     if env::var_os("CARGO_FEATURE_DASHBOARD").is_some() {
         match own.ancestors().nth(2).filter(|root| root.join("crates/xtask").is_dir()) {
@@ -59,7 +60,8 @@ fn build_page(root: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
     }
     // The cargo that runs this has locked its own target folder.
     let target = env::var_os("EVERVIEW_PAGE_TARGET").map_or(out.join("target"), PathBuf::from);
-    let (folder, mut page) = (out.join("page"), Command::new(env::var("CARGO")?));
+    let folder = out.join("page");
+    let mut page = Command::new(env::var("CARGO")?);
     page.current_dir(root).args(["xtask", "page", "--into"]).arg(&folder);
     page.args((env::var("PROFILE")? == "debug").then_some("--quick"));
     // Missing tools are installed for this build only.

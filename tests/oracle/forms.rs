@@ -45,7 +45,8 @@ fn intersect_binds_more_tightly_than_union_and_except() {
     ];
     for seed in 0..150 {
         let rng = &mut Rng::new(seed);
-        let (mut ours, mut theirs) = (String::new(), String::new());
+        let mut ours = String::new();
+        let mut theirs = String::new();
         for number in 0..=rng.below(3) {
             let operator = pick(rng, &[" UNION ", " UNION ALL ", " EXCEPT ", " EXCEPT "]);
             let operator = if number == 0 { "" } else { operator };
@@ -103,8 +104,8 @@ fn right_and_full_joins_have_the_rows_that_sqlite_returns() {
         };
         let mut from = "l a".to_owned();
         for (count, own) in all.iter().enumerate().skip(1) {
-            let (kind, view) =
-                (pick(rng, &["FULL", "FULL", "RIGHT", "LEFT", ""]), pick(rng, &["l", "r"]));
+            let kind = pick(rng, &["FULL", "FULL", "RIGHT", "LEFT", ""]);
+            let view = pick(rng, &["l", "r"]);
             let on = condition(rng, own, &all[..count]);
             from = format!("{from} {kind} JOIN {view} {own} ON {on}");
         }

@@ -200,7 +200,8 @@ impl Generator<'_> {
                 break;
             }
             let kind = self.pick(&shared);
-            let (mut left, right) = (self.column(kind, &columns), self.column(kind, &own));
+            let mut left = self.column(kind, &columns);
+            let right = self.column(kind, &own);
             if kind == Kind::Integer && self.chance(30) {
                 left = sql!("{} + 1", left);
             }
@@ -233,7 +234,8 @@ impl Generator<'_> {
             let key = self.expr(kind, columns, 1);
             keys.push((sql!("coalesce({}, NULL)", key), kind));
         }
-        let (mut from, mut filter) = (from.clone(), filter.clone());
+        let mut from = from.clone();
+        let mut filter = filter.clone();
         if has(columns, Kind::Moment) && self.chance(15) {
             let moment = self.column(Kind::Moment, columns);
             let start = format!("(unixepoch({0}) / 60 - hops.k) * 60", moment.theirs);
@@ -280,8 +282,8 @@ impl Generator<'_> {
             body = sql!("{} GROUP BY {}", body, join(&keys, ", "));
         }
         if !keys.is_empty() && self.chance(30) {
-            let (first, second) =
-                (self.aggregate(Kind::Integer, columns), self.aggregate(Kind::Integer, columns));
+            let first = self.aggregate(Kind::Integer, columns);
+            let second = self.aggregate(Kind::Integer, columns);
             let operator = Sql::same(self.pick(&["<", ">=", "<>"]));
             body = sql!("{} HAVING {} {} {}", body, first, operator, second);
         }
@@ -374,7 +376,8 @@ impl Generator<'_> {
         }
         let sub = |this: &mut Self, kind| this.expr(kind, columns, depth - 1);
         if self.chance(25) {
-            let (a, b) = (sub(self, kind), sub(self, kind));
+            let a = sub(self, kind);
+            let b = sub(self, kind);
             let condition = self.truth(columns, depth - 1);
             return match self.below(5) {
                 0 => sql!("CASE WHEN {} THEN {} ELSE {} END", condition, a, b),
@@ -418,8 +421,11 @@ impl Generator<'_> {
     fn integer(&mut self, columns: &Columns, depth: usize) -> Sql {
         let kind = Kind::Integer;
         let mut sub = |kind| self.expr(kind, columns, depth);
-        let (a, b) = (sub(kind), sub(kind));
-        let (text, number, moment) = (sub(Kind::Text), sub(Kind::Number), sub(Kind::Moment));
+        let a = sub(kind);
+        let b = sub(kind);
+        let text = sub(Kind::Text);
+        let number = sub(Kind::Number);
+        let moment = sub(Kind::Moment);
         match self.below(16) {
             12 => sql!("length({})", a),
             13 => sql!("('[1, 20, 300]' ->> {})", wrapped(&a)),
@@ -503,7 +509,8 @@ impl Generator<'_> {
     }
 
     fn moment(&mut self, moment: &Sql) -> Sql {
-        let (ours, theirs) = (&moment.ours, &moment.theirs);
+        let ours = &moment.ours;
+        let theirs = &moment.theirs;
         match self.below(5) {
             3 => Sql {
                 ours: format!("{} + INTERVAL '1 month'", wrapped(moment).ours),
@@ -533,9 +540,11 @@ impl Generator<'_> {
     pub(super) fn truth(&mut self, columns: &Columns, depth: usize) -> Sql {
         let kind = self.pick(&[Kind::Integer, Kind::Number, Kind::Text, Kind::Moment]);
         let inner = depth.saturating_sub(1);
-        let (a, b) = (self.expr(kind, columns, inner), self.expr(kind, columns, inner));
+        let a = self.expr(kind, columns, inner);
+        let b = self.expr(kind, columns, inner);
         if depth > 0 && self.chance(30) {
-            let (p, q) = (self.truth(columns, inner), self.truth(columns, inner));
+            let p = self.truth(columns, inner);
+            let q = self.truth(columns, inner);
             return match self.below(3) {
                 0 => sql!("({} AND {})", p, q),
                 1 => sql!("({} OR {})", p, q),

@@ -33,7 +33,8 @@ impl Writer {
 
     fn condition(&mut self, own: &[&str], others: &[&str]) -> String {
         let [a, b, c] = [(); 3].map(|()| {
-            let (own, other) = (self.pick(own), self.pick(others));
+            let own = self.pick(own);
+            let other = self.pick(others);
             let (first, second) = self.pick(&[(own, other), (other, own)]);
             self.comparison(first, second)
         });
@@ -73,7 +74,8 @@ impl Writer {
     }
 
     fn value(&mut self, around: &[&str], name: &str) -> String {
-        let (own, outer) = (format!("{name}."), self.pick(around));
+        let own = format!("{name}.");
+        let outer = self.pick(around);
         let filter = match self.0.below(5) {
             0 => format!("{own}g > 0"),
             _ => self.condition(&[&own], around),
@@ -89,7 +91,8 @@ impl Writer {
     }
 
     fn question(&mut self, around: &[&str], name: &str, may_nest: bool) -> String {
-        let (own, outer) = (format!("{name}."), self.pick(around));
+        let own = format!("{name}.");
+        let outer = self.pick(around);
         let mut filter = self.condition(&[&own], around);
         if may_nest && self.0.below(4) == 0 {
             filter = match self.0.below(2) {

@@ -38,8 +38,8 @@ fn statement(text: &str) -> Statement {
             text.replace("<rows_", &format!("{open}rows_")).replace("<(", &format!("{open}("));
         text.replace(">)", &format!("{close})"))
     };
-    let (ours, theirs) =
-        (marked(&ours, "", ""), marked(&text.replace(['{', '}'], ""), "json(", ")"));
+    let ours = marked(&ours, "", "");
+    let theirs = marked(&text.replace(['{', '}'], ""), "json(", ")");
     Statement { sql: Sql { ours, theirs }, kinds: Vec::new(), is_ordered: false }
 }
 

@@ -49,7 +49,8 @@ impl Generator<'_> {
             ["g", "t"].contains(&&*column.0) && second.columns.contains(column)
         };
         let shared = first.columns.iter().find(is_shared);
-        let (first, second) = (Sql::same(&*first.name), Sql::same(&*second.name));
+        let first = Sql::same(&*first.name);
+        let second = Sql::same(&*second.name);
         let from = match (self.below(3), shared) {
             (0, Some((name, _))) => {
                 sql!("{} x LEFT JOIN {} y USING ({})", first, second, Sql::same(&**name))
@@ -73,7 +74,8 @@ impl Generator<'_> {
             return sql!("EXISTS (SELECT 1 FROM {} WHERE {})", name, condition);
         }
         let kind = self.pick(&shared);
-        let (outside, inside) = (self.column(kind, columns), self.column(kind, &own));
+        let outside = self.column(kind, columns);
+        let inside = self.column(kind, &own);
         // The nested SELECT can use a column of the outer one only by its qualified name.
         let is_named = outside.ours.contains('.');
         let other = self.truth(columns, 1);

@@ -15,7 +15,8 @@ fn steps(seed: u64, rows: u64) -> Vec<Step> {
         if rng.chance(250_000) {
             return ("l-".to_owned(), key, format!(r#"{{"id":"{key}"}}"#));
         }
-        let (g, t) = (rng.below(8) / 7, rng.below(5));
+        let g = rng.below(8) / 7;
+        let t = rng.below(5);
         let n = if rng.chance(100_000) { "null".into() } else { rng.below(rows / 2).to_string() };
         ("l+".to_owned(), key, format!(r#"{{"id":"{key}","g":{g},"n":{n},"t":"t{t}"}}"#))
     };

@@ -109,7 +109,8 @@ impl World {
 
     /// Removes steps and statements as long as the test still fails. Returns the last failure.
     pub(super) fn shrunk(&self, failure: String) -> String {
-        let (mut world, mut failure) = (self.clone(), failure);
+        let mut world = self.clone();
+        let mut failure = failure;
         let mut at = 0;
         while at < world.steps.len() {
             let mut smaller = world.clone();
@@ -123,7 +124,8 @@ impl World {
             let mut smaller = world.clone();
             smaller.statements.pop();
             let Err(still) = smaller.check() else { break };
-            (world, failure) = (smaller, still);
+            world = smaller;
+            failure = still;
         }
         let steps: Vec<String> = world.steps.iter().map(|step| format!("\n  {step:?}")).collect();
         format!("{failure}\nafter{}", steps.concat())

@@ -192,7 +192,8 @@ impl Sight<'_> {
             },
             X::Binary(operator @ ("AND" | "OR"), a, b) => self.logic(*operator == "OR", a, b)?,
             X::Binary(operator, a, b) => {
-                let (a, b) = (self.value(a)?, self.value(b)?);
+                let a = self.value(a)?;
+                let b = self.value(b)?;
                 if a == V::Null || b == V::Null { V::Null } else { arithmetic(operator, &a, &b)? }
             }
         })

@@ -153,7 +153,8 @@ fn clause(when: Option<&X>, effect: &Effect) -> Clause {
     let mut clause = Clause { when: when.map(X::sql), ..Clause::default() };
     let Effect::Change(changes) = effect else { return Clause { delete: true, ..clause } };
     for (column, verb, value) in changes {
-        let (name, value) = (COLUMNS[*column].to_owned(), value.sql());
+        let name = COLUMNS[*column].to_owned();
+        let value = value.sql();
         match verb {
             Verb::Set => clause.set.push((name, value)),
             Verb::Add => clause.add.push((name, value)),

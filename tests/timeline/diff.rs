@@ -13,7 +13,8 @@ fn require_diff(world: &World, engine: &mut Engine, from: usize, to: usize) {
     for view in names(engine) {
         let diff = engine.diff(&view, at(from), at(to)).unwrap();
         assert_eq!((diff.from, diff.to), (at(from.min(count)), at(to.min(count))));
-        let (mut rows, after) = (world.rows(&view, from), world.rows(&view, to));
+        let mut rows = world.rows(&view, from);
+        let after = world.rows(&view, to);
         for delta in &diff.deltas {
             assert_eq!(rows.remove(&delta.key), delta.before, "before, of {view}");
             assert!(delta.columns().next().is_some(), "a row that is the same, of {view}");
@@ -47,7 +48,8 @@ proptest! {
         asked in prop::collection::vec((0_usize..70, 0_usize..70, 0_usize..12), 1..5),
         path in prop::collection::vec(0_usize..70, 1..4),
     ) {
-        let (mut engine, mut other) = (world.engine(), world.engine());
+        let mut engine = world.engine();
+        let mut other = world.engine();
         let views = names(&engine);
         for view in &views {
             prop_assert_eq!(engine.drain_deltas(view), other.drain_deltas(view));

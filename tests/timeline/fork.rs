@@ -133,8 +133,10 @@ proptest! {
         let log = recorded(&world);
         let mut parent = engine(&world, &log);
         let before = seen(&parent);
-        let (one, two) = (fitted(&shape, &log, "one"), fitted(&other_shape, &log, "two"));
-        let (log_one, log_two) = (edited(&log, &one), edited(&log, &two));
+        let one = fitted(&shape, &log, "one");
+        let two = fitted(&other_shape, &log, "two");
+        let log_one = edited(&log, &one);
+        let log_two = edited(&log, &two);
         let mut fork = parent.fork(&one).unwrap();
         let mut other = parent.fork(&two).unwrap();
         prop_assert_eq!(seen(&parent), &*before);
@@ -168,7 +170,8 @@ proptest! {
     ) {
         let log = recorded(&world);
         let mut root = engine(&world, &log);
-        let (mut forks, mut logs) = (Forks::default(), BTreeMap::new());
+        let mut forks = Forks::default();
+        let mut logs = BTreeMap::new();
         for (number, (shape, parent)) in shapes.iter().enumerate() {
             let parent = (*parent as u64 % (number as u64 + 1)).checked_sub(1).map(|one| one + 1);
             let of = parent.map_or(&log, |parent| &logs[&parent]);
@@ -251,7 +254,8 @@ fn an_event_may_come_again_elsewhere_when_it_is_dropped() {
 
 #[test]
 fn engines_that_have_nothing_in_common_are_not_compared() {
-    let (mut one, mut other) = (three(), three());
+    let mut one = three();
+    let mut other = three();
     let refused = one.diff_with("items", at(3), (&mut other, at(3))).unwrap_err();
     assert_eq!(refused.to_string(), "the two logs have nothing in common");
     let refused = one.diff_with("nothing", at(3), (&mut other, at(3))).unwrap_err();
@@ -276,7 +280,8 @@ fn branches_of_a_tree_are_compared_by_number() {
         };
         diff.deltas.iter().map(row).collect::<Vec<_>>()
     };
-    let (b, c) = (Value::text("b"), Value::text("c"));
+    let b = Value::text("b");
+    let c = Value::text("c");
     assert_eq!(diff((None, at(3)), (Some(less), at(2))), [(b.clone(), true, false)]);
     assert_eq!(diff((Some(less), at(2)), (None, at(3))), [(b.clone(), false, true)]);
     assert_eq!(diff((Some(less), at(2)), (Some(gone), at(2))), [(c.clone(), true, false)]);

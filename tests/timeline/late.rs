@@ -148,10 +148,12 @@ impl World {
                 self.engine.merge(&placed).unwrap();
                 let mut late = late;
                 late.sort_by_key(|(after, _)| *after);
-                let (playhead, was_head) = (self.model.playhead, self.model.playhead == len);
+                let playhead = self.model.playhead;
+                let was_head = self.model.playhead == len;
                 let epochs: Vec<_> =
                     late.iter().map(|(after, _)| self.model.epoch_behind(*after)).collect();
-                let (mut came, mut before) = (0, 0);
+                let mut came = 0;
+                let mut before = 0;
                 for ((after, event), epoch) in late.iter().zip(epochs) {
                     if self.model.insert(after + came, epoch, event) {
                         came += 1;

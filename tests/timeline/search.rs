@@ -56,7 +56,8 @@ const EVENTS: [(&str, Holds); 4] = [
 ];
 
 fn require_searches(world: &World, engine: &mut Engine, from: usize, to: usize) {
-    let (from, to) = (from.min(world.events.len()), to.min(world.events.len()));
+    let from = from.min(world.events.len());
+    let to = to.min(world.events.len());
     let mut other = world.folded(world.events.len());
     for (view, condition) in CONDITIONS {
         let found = engine.bisect(view, condition, at(from), at(to)).unwrap();

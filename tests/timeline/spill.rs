@@ -62,7 +62,8 @@ thread_local! {
 /// Returns an engine with everything in memory, and one that spills to a file.
 fn engines(file: File) -> (Engine, Engine, ColdStorage) {
     let plain = PLAIN.with(Engine::clone);
-    let (mut spilled, storage) = (plain.clone(), ColdStorage::new(file));
+    let mut spilled = plain.clone();
+    let storage = ColdStorage::new(file);
     spilled.spill_to(&storage);
     spill(&mut spilled, &storage);
     assert!(storage.bytes() > 0);
@@ -191,7 +192,8 @@ impl Step {
                 told(diff).map(|diff| format!("{diff} {:?}", shown(&fork)))
             }
             Self::Diff(number, from, to) => {
-                let (from, to) = (place(engine, from), place(engine, to));
+                let from = place(engine, from);
+                let to = place(engine, to);
                 told(engine.diff(view(number), from, to))
             }
             Self::History(number, of) => {
@@ -206,19 +208,22 @@ impl Step {
                 told(engine.why(view(number), &key, &column, 20))
             }
             Self::NextEvent(from, to) => {
-                let (from, to) = (place(engine, from), place(engine, to));
+                let from = place(engine, from);
+                let to = place(engine, to);
                 told(engine.next_event("type = 'OrderCancelled'", from, to))
             }
             Self::NextChange(number, from, to) => {
                 let key = row(engine, view(number), 7);
                 // The search looks at each event, so it covers only a few hundred.
-                let (from, to) = (place(engine, from), place(engine, to));
+                let from = place(engine, from);
+                let to = place(engine, to);
                 let to = to.clamp(from, Position::new(from.get() + 300));
                 told(engine.next_change(view(number), Some(&key), from, to))
             }
             Self::Onsets(from) => {
                 let from = place(engine, from);
-                let (to, condition) = (from.get() + 200, format!("{column} IS NULL"));
+                let to = from.get() + 200;
+                let condition = format!("{column} IS NULL");
                 told(engine.onsets(view(0), &condition, from, Position::new(to)))
             }
             Self::Restore => {
@@ -272,7 +277,8 @@ proptest! {
         let mut more = &more()[..];
         for step in &steps {
             let before = plain.clone();
-            let (told, right) = (step.run(&mut spilled, more), step.run(&mut plain, more));
+            let told = step.run(&mut spilled, more);
+            let right = step.run(&mut plain, more);
             if told.is_ok() || storage.failure().is_none() {
                 prop_assert_eq!(&told, &right, "{:?}", step);
             }
@@ -305,7 +311,8 @@ proptest! {
 #[test]
 fn memory_falls_and_grows_no_more_with_the_log() {
     let (plain, spilled, storage) = engines(File::default());
-    let (before, after) = (plain.memory(), spilled.memory());
+    let before = plain.memory();
+    let after = spilled.memory();
     let read = usize::try_from(storage.loaded()).unwrap();
     assert!(after.log - read < before.log * 6 / 10, "{before:?} {after:?}");
     assert!(after.history < before.history / 2, "{before:?} {after:?}");
@@ -317,7 +324,8 @@ fn a_fork_shares_what_is_spilled_and_outlives_the_engine() {
     let (mut plain, mut spilled, storage) = engines(File::default());
     let bytes = storage.bytes();
     let edits = [Edit::drop(at(EVENTS - 20))];
-    let (mut fork, expected) = (spilled.fork(&edits).unwrap(), plain.fork(&edits).unwrap());
+    let mut fork = spilled.fork(&edits).unwrap();
+    let expected = plain.fork(&edits).unwrap();
     assert_eq!(storage.bytes(), bytes, "nothing is written twice");
     drop(spilled);
     assert!(0 < storage.bytes() && storage.bytes() <= bytes);
@@ -342,7 +350,8 @@ fn data_that_a_storage_refuses_stays_in_memory() {
     }
 
     let mut engine = PLAIN.with(Engine::clone);
-    let (expected, storage) = (shown(&engine), ColdStorage::new(Full));
+    let expected = shown(&engine);
+    let storage = ColdStorage::new(Full);
     engine.spill_to(&storage);
     // Without space for spilled data, the engine drops checkpoints, as without a file.
     let checkpoints = engine.checkpointed().count;

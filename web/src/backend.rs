@@ -123,7 +123,8 @@ fn watch_page(backend: Weak<Backend>) -> PageWatch {
 }
 
 fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
-    let (hearer, reaction) = (Rc::downgrade(backend), Rc::clone(&react));
+    let hearer = Rc::downgrade(backend);
+    let reaction = Rc::clone(&react);
     let message = EventListener::new(&backend.worker, "message", move |event| {
         let data = event.unchecked_ref::<MessageEvent>().data();
         let Some(backend) = hearer.upgrade() else { return };

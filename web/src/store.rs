@@ -460,7 +460,8 @@ impl Store {
             None => !SourceLink::of(&session.source)
                 .is_within(&self.address.with_untracked(origin::link)),
         };
-        let (source, fork) = (session.source.clone(), session.fork);
+        let source = session.source.clone();
+        let fork = session.fork;
         self.session.set(Some(session));
         if is_another {
             self.forget_place(&source);

@@ -116,11 +116,14 @@ impl fmt::Display for Availability {
     /// Writes a percentage with all of its digits, or rounded down to the precision asked for.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let unit = 10_u64.pow(PERCENT_DIGITS);
-        let (whole, fraction) = (self.0 / unit, self.0 % unit);
-        let (mut digits, mut shown) = (PERCENT_DIGITS, fraction);
+        let whole = self.0 / unit;
+        let fraction = self.0 % unit;
+        let mut digits = PERCENT_DIGITS;
+        let mut shown = fraction;
         let kept = f.precision().and_then(|digits| u32::try_from(digits).ok());
         while digits > 0 && kept.map_or(shown % 10 == 0, |kept| kept < digits) {
-            (digits, shown) = (digits - 1, shown / 10);
+            digits = digits - 1;
+            shown = shown / 10;
         }
         match digits {
             0 => write!(f, "{whole} %"),

@@ -282,7 +282,8 @@ impl Follower {
                 *until = until.plus_millis(millis);
             }
             Link::Asking { since, until, .. } => {
-                (*since, *until) = (since.plus_millis(millis), until.plus_millis(millis));
+                *since = since.plus_millis(millis);
+                *until = until.plus_millis(millis);
             }
             Link::Restoring { .. } => {}
         }
@@ -404,8 +405,10 @@ impl Follower {
         self.behind_at = None;
         let until = ctx.now.plus_millis(self.config.timing.heartbeat_ms);
         self.link = Link::Asking { node, since: ctx.now, until };
-        let (session, after) = (self.session, self.cursor());
-        let (silent, needs_all) = (self.silent, self.needs_all);
+        let session = self.session;
+        let after = self.cursor();
+        let silent = self.silent;
+        let needs_all = self.needs_all;
         ctx.out.push(FollowerOutput::Connect { node, session, after, silent, needs_all });
     }
 

@@ -19,7 +19,8 @@ pub struct Lineage(u128);
 impl Lineage {
     /// Creates a new lineage from 128 random bits.
     pub const fn mint(rng: &mut Rng) -> Self {
-        let (high, low) = (rng.next_u64() as u128, rng.next_u64() as u128);
+        let high = rng.next_u64() as u128;
+        let low = rng.next_u64() as u128;
         Self(high << 64 | low)
     }
 

@@ -24,7 +24,8 @@ pub struct Entry {
 
 impl From<Event<'_>> for Entry {
     fn from(event: Event<'_>) -> Self {
-        let (position, epoch) = (event.position, event.epoch);
+        let position = event.position;
+        let epoch = event.epoch;
         Self { position, epoch, event: Arc::new(event.to_new()) }
     }
 }

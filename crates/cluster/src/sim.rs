@@ -232,7 +232,8 @@ impl Simulation {
         });
         let clients: Vec<_> = clients.collect();
         let regions = |places: &[Place]| places.iter().map(|place| place.region.get()).collect();
-        let (of_nodes, of_servers) = (regions(&config.places), regions(&config.servers));
+        let of_nodes = regions(&config.places);
+        let of_servers = regions(&config.servers);
         let host = |(id, &place)| Host::new(id, place);
         let hosts: Vec<_> =
             (0..=u8::MAX).map(ServerId::new).zip(&config.servers).map(host).collect();
@@ -398,7 +399,8 @@ impl Simulation {
             .map(|host| (Endpoint::Server(host.id), host.server().map_or(Position::START, copy)));
         self.checker.settled(nodes.chain(servers), self.clients.len())?;
         for client in &self.clients {
-            let (waiting, client) = (client.waiting(), client.id);
+            let waiting = client.waiting();
+            let client = client.id;
             if waiting > 0 {
                 return Err(Violation::Undecided { client, waiting });
             }

@@ -34,7 +34,8 @@ pub struct Snapshot {
 impl Snapshot {
     /// Takes a snapshot at the head of an engine. `history` is that of its log, or of a longer one.
     pub fn of(engine: &mut Engine, history: &History) -> Self {
-        let (playhead, head) = (engine.position(), engine.head());
+        let playhead = engine.position();
+        let head = engine.head();
         engine.seek(head);
         let digest = engine.digest();
         let bytes = engine.snapshot_of_views().into();

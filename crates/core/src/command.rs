@@ -290,7 +290,7 @@ impl CommandBus {
         now: Timestamp,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
-        self.run(log, epoch, now, (command, &[]))
+        self.run(log, epoch, now, command, &[])
     }
 
     /// Decides a command with metadata like [`CommandBus::dispatch`].
@@ -305,7 +305,7 @@ impl CommandBus {
         now: Timestamp,
         envelope: &Envelope,
     ) -> Result<Outcome, DispatchError> {
-        self.run(log, epoch, now, (&envelope.command, &envelope.metadata))
+        self.run(log, epoch, now, &envelope.command, &envelope.metadata)
     }
 
     fn run(
@@ -313,7 +313,8 @@ impl CommandBus {
         log: &mut dyn EventStore,
         epoch: Epoch,
         now: Timestamp,
-        (command, metadata): (&Command, &[(String, String)]),
+        command: &Command,
+        metadata: &[(String, String)],
     ) -> Result<Outcome, DispatchError> {
         let Self { deciders, middleware, receipts } = self;
         let mut decide = |command: &Command| {
@@ -353,7 +354,7 @@ impl CommandBus {
         now: Timestamp,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
-        self.predict(log, epoch, now, (command, &[])).1
+        self.predict(log, epoch, now, command, &[]).1
     }
 
     /// Decides a command ahead of the server, without using up its key. Also returns the command as
@@ -363,7 +364,8 @@ impl CommandBus {
         log: &mut dyn EventStore,
         epoch: Epoch,
         now: Timestamp,
-        (command, metadata): (&Command, &[(String, String)]),
+        command: &Command,
+        metadata: &[(String, String)],
     ) -> (Option<Command>, Result<Outcome, DispatchError>) {
         let Self { deciders, middleware, .. } = self;
         let mut passed = None;

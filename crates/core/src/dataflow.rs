@@ -248,7 +248,8 @@ impl Dataflow {
 
     /// Frees all state of a view that has failed. The query takes no changes after this.
     pub(crate) fn drop_state(&mut self) {
-        (self.branches, self.errors) = (Vec::new(), Rc::default());
+        self.branches = Vec::new();
+        self.errors = Rc::default();
         self.result = ResultRows::new(0, 0, Vec::new(), [None, None], None);
     }
 
@@ -288,7 +289,8 @@ impl Dataflow {
         source: &Table,
         output: &mut QueryOutput<'_>,
     ) -> Result<(), OverBudget> {
-        let (mut rows, mut changes) = (source.rows(), source.changes());
+        let mut rows = source.rows();
+        let mut changes = source.changes();
         let changes: &mut dyn Iterator<Item = _> =
             if self.is_new { &mut rows } else { &mut changes };
         self.take_changes(input, source, changes, output)
@@ -335,11 +337,11 @@ impl Dataflow {
                 stream.push(slot, [source.key(slot), mark], before, after);
                 context.work += CHANGE_WORK;
                 if stream.len() == BATCH {
-                    branch.join((input, &stream), &mut self.result, meter, &mut context)?;
+                    branch.join(input, &stream, &mut self.result, meter, &mut context)?;
                     stream.clear();
                 }
             }
-            branch.join((input, &stream), &mut self.result, meter, &mut context)?;
+            branch.join(input, &stream, &mut self.result, meter, &mut context)?;
         }
         branch.reads[input] = reads;
         self.work += context.work;
@@ -350,7 +352,8 @@ impl Dataflow {
     /// Updates the result with the changes that were taken in. Returns the [bytes](Query::bytes) that it takes now.
     pub(crate) fn finish(&mut self, output: &mut QueryOutput<'_>) -> Result<u64, OverBudget> {
         let QueryOutput { table, dictionary, budget } = output;
-        let (errors, before) = (Rc::make_mut(&mut self.errors), dictionary.computed());
+        let errors = Rc::make_mut(&mut self.errors);
+        let before = dictionary.computed();
         let mut context = QueryContext { table, dictionary, errors, work: 0 };
         for branch in &mut self.branches {
             branch.finish(&mut self.result, &mut context);
@@ -406,13 +409,15 @@ impl SelectBranch {
     /// batches, since there may be far more of them than memory.
     fn join(
         &mut self,
-        (input, changes): (usize, &DeltaBatch),
+        input: usize,
+        changes: &DeltaBatch,
         result: &mut ResultRows,
         meter: BudgetMeter,
         context: &mut QueryContext<'_>,
     ) -> Result<(), OverBudget> {
         let input = self.places[input];
-        let (first, mut next_change) = (input.saturating_sub(1), 0);
+        let first = input.saturating_sub(1);
+        let mut next_change = 0;
         // The pairs that wait for the joins after the first, each with the index of the next one.
         let mut waiting: Vec<(DeltaBatch, usize)> = Vec::new();
         loop {
@@ -429,9 +434,9 @@ impl SelectBranch {
             }
             let mut out = self.joins[number].stream();
             if number == first && input > 0 {
-                self.joins[number].change_right((stream, next), &mut out, context);
+                self.joins[number].change_right(stream, next, &mut out, context);
             } else {
-                self.joins[number].change_left((stream, next), &mut out, context);
+                self.joins[number].change_left(stream, next, &mut out, context);
             }
             meter.check(self, context)?;
             if number + 1 < self.joins.len() {

@@ -357,7 +357,8 @@ impl Reader {
 
     /// Reads each element of `list`, which is a part of `text`. `place` is where `text` begins.
     fn list(&mut self, place: InputPlace, text: &str, list: Json<'_>, sink: &mut impl InputSink) {
-        let (mut place, mut at) = (place, 0);
+        let mut place = place;
+        let mut at = 0;
         for element in list.elements() {
             let start = element.text().as_ptr().addr() - text.as_ptr().addr();
             place = place.after(&text[at..start]);
@@ -456,7 +457,8 @@ impl Reader {
     /// Splits a text of several objects before each line that begins with `{`, and reads them one
     /// by one. They were cut out as one text because the first object lacks a closing bracket.
     fn split_objects(&mut self, place: InputPlace, json: &str, sink: &mut impl InputSink) {
-        let (mut place, mut rest) = (place, json);
+        let mut place = place;
+        let mut rest = json;
         while !rest.is_empty() {
             let end = rest.find("\n{").map_or(rest.len(), |end| end + 1);
             let (object, after) = rest.split_at(end);

@@ -160,7 +160,8 @@ impl Decider for Orders {
         let event = match command {
             OrderCommand::PlaceOrder { customer, region } => {
                 order.must_be(&[Status::Unknown], "unknown")?;
-                let (customer, region) = (said("customer", customer)?, said("region", region)?);
+                let customer = said("customer", customer)?;
+                let region = said("region", region)?;
                 OrderEvent::OrderPlaced { customer, region }
             }
             OrderCommand::AddItem { sku, quantity, price_cents } => {

@@ -203,7 +203,8 @@ impl ColdStorage {
             let _ = self.0.full.set(ColdError::Write { at, bytes: count, detail });
             return None;
         }
-        let (storage, digest) = (self.clone(), Digest::of(bytes));
+        let storage = self.clone();
+        let digest = Digest::of(bytes);
         Some(Rc::new(Extent { storage, at, bytes: count, digest }))
     }
 }
@@ -227,7 +228,8 @@ impl FileState {
 
     fn give_back(&mut self, at: u64, bytes: u64) {
         self.bytes -= bytes;
-        let (mut first, mut end) = (at, at + bytes);
+        let mut first = at;
+        let mut end = at + bytes;
         if let Some((before, room)) = self.free.range(..at).next_back()
             && before + room == at
         {
@@ -263,7 +265,8 @@ impl Extent {
 
     fn find<T: 'static>(&self, decode: impl FnOnce(Vec<u8>) -> T) -> Result<Rc<T>, ColdError> {
         let Self { storage, at, bytes, digest } = self;
-        let (at, bytes) = (*at, *bytes);
+        let at = *at;
+        let bytes = *bytes;
         let failed = |detail: &str| ColdError::Read { at, bytes, detail: detail.to_string() };
         let state = storage.0.state.try_borrow_mut();
         let mut state = state.map_err(|_| failed("the file is being used"))?;
@@ -333,7 +336,8 @@ pub(crate) mod tests {
 
     impl ColdFile for MemoryFile {
         fn write(&mut self, at: u64, bytes: &[u8]) -> Result<(), String> {
-            let (at, mut all) = (usize::try_from(at).unwrap(), self.bytes.borrow_mut());
+            let at = usize::try_from(at).unwrap();
+            let mut all = self.bytes.borrow_mut();
             assert!(at <= all.len(), "a hole");
             if self.limit.is_some_and(|limit| at + bytes.len() > limit) {
                 return Err("full".to_string());
@@ -345,7 +349,8 @@ pub(crate) mod tests {
         }
 
         fn read(&mut self, at: u64, into: &mut [u8]) -> Result<(), String> {
-            let (at, all) = (usize::try_from(at).unwrap(), self.bytes.borrow());
+            let at = usize::try_from(at).unwrap();
+            let all = self.bytes.borrow();
             into.copy_from_slice(all.get(at..at + into.len()).ok_or("cut")?);
             Ok(())
         }
@@ -353,7 +358,8 @@ pub(crate) mod tests {
 
     #[test]
     fn parts_are_read_back_and_their_ranges_are_used_again() {
-        let (storage, mut rng) = (ColdStorage::new(MemoryFile::default()), Rng::new(5));
+        let storage = ColdStorage::new(MemoryFile::default());
+        let mut rng = Rng::new(5);
         let mut parts = Vec::new();
         for _ in 0..3_000 {
             if rng.below(2) == 0 && parts.len() < 30 {

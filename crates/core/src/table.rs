@@ -58,7 +58,8 @@ impl Delta {
     /// ```
     pub fn columns(&self) -> impl Iterator<Item = usize> {
         let row = |row: &Option<Row>| row.as_ref().map(Row::clone).unwrap_or_default();
-        let (before, after) = (row(&self.before), row(&self.after));
+        let before = row(&self.before);
+        let after = row(&self.after);
         let is_same = move |column: &usize| match (before.get(*column), after.get(*column)) {
             (Some(before), Some(after)) => before.is_same(after),
             _ => false,
@@ -231,7 +232,8 @@ impl Table {
 
     #[inline(never)]
     fn add_slot(&mut self, key_cells: &[Cell]) -> Slot {
-        let (keys, next) = (&self.keys, self.slots());
+        let keys = &self.keys;
+        let next = self.slots();
         self.slots.add(key_cells, next, |slot| keys.get(slot as usize).unwrap_or_default());
         self.keys.get_mut(next as usize).copy_from_slice(key_cells);
         self.is_touched.push(false);
@@ -345,7 +347,8 @@ impl Table {
         self.touched.forget(&mut self.is_touched);
         self.settled.clear();
         self.take_order();
-        (self.cells, self.len) = (cells, kept.len);
+        self.cells = cells;
+        self.len = kept.len;
         self.digest.get_mut().set(kept.digest);
     }
 

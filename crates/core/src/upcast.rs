@@ -144,7 +144,8 @@ enum EventLookup {
 impl UpcastEvent {
     /// Returns the event after its conversion.
     pub(crate) fn event<'a>(&'a self, recorded: &Event<'a>) -> Event<'a> {
-        let (event_type, data) = (&*self.event_type, (&*self.data).into());
+        let event_type = &*self.event_type;
+        let data = (&*self.data).into();
         Event { event_type, data, ..recorded.clone() }
     }
 }

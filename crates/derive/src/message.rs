@@ -177,7 +177,8 @@ fn types(input: &DeriveInput) -> Result<Vec<MessageType<'_>>> {
 
 /// Returns the name of a type, and its version as a suffix such as `.v2`.
 fn name_and_version(ident: &Ident, attributes: &[Attribute]) -> Result<(String, String)> {
-    let (mut name, mut version) = (ident.unraw().to_string(), String::new());
+    let mut name = ident.unraw().to_string();
+    let mut version = String::new();
     for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("message")) {
         attribute.parse_nested_meta(|option| {
             if option.path.is_ident("name") {

@@ -154,7 +154,8 @@ impl AccessControl {
 
     /// Asks the other services that the file names. Returns each with true if it answers.
     pub(crate) async fn ask_services(&self) -> Vec<(&'static str, bool)> {
-        let (policy, mut services) = (self.policy.get(), Vec::new());
+        let policy = self.policy.get();
+        let mut services = Vec::new();
         if let Some(issuer) = policy.tokens.as_ref().and_then(TokenRules::issuer) {
             issuer.renew().await;
             services.push(("the issuer of tokens", !issuer.is_away()));

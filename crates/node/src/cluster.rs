@@ -231,7 +231,8 @@ impl Cluster {
     /// Listens for a heartbeat of every other node, and returns an error if one has this node's name.
     pub(crate) fn meet_others(&self) -> Result<(), LogError> {
         self.listen();
-        let (mut members, now) = (self.members(), Instant::now());
+        let mut members = self.members();
+        let now = Instant::now();
         members.check_name(now)?;
         if let Some(other) = members.in_other_mode(now) {
             logging::warn!(

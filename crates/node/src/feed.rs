@@ -104,15 +104,18 @@ impl Commit {
     /// Creates a commit of the events that were appended after a position.
     pub(crate) fn new(after: Position, term: Term, drafts: Vec<Draft>, spans: Spans) -> Self {
         let length = drafts.iter().map(|draft| draft.json.len() + FRAME_BYTES).sum();
-        let (mut frames, mut events) =
-            (String::with_capacity(length), Vec::with_capacity(drafts.len()));
+        let mut frames = String::with_capacity(length);
+        let mut events = Vec::with_capacity(drafts.len());
         for (position, Draft { event, json, version }) in (after.get() + 1..).zip(drafts) {
-            let (begin, position) = (frames.len(), Position::new(position));
+            let begin = frames.len();
+            let position = Position::new(position);
             let json = for_followers(position, &json);
             wire::write_event(term.lineage, position, &json, &mut frames);
             // A server-sent event ends with an empty line.
-            let (frame, end) = (begin..frames.len(), frames.len() - 2);
-            let (stream, event_type) = (event.subject, event.event_type);
+            let frame = begin..frames.len();
+            let end = frames.len() - 2;
+            let stream = event.subject;
+            let event_type = event.event_type;
             let json = end - json.len()..end;
             events.push(CommittedEvent { stream, event_type, version, frame, json });
         }
@@ -381,9 +384,12 @@ impl CommitFeed {
             let events = &commit.events[commit.known(position)..];
             events.iter().map(|event| &commit.frames[event.json.clone()])
         });
-        let (mut chunk, mut last, mut bytes) = (PieceWriter::new(head), position, 0);
+        let mut chunk = PieceWriter::new(head);
+        let mut last = position;
+        let mut bytes = 0;
         for json in events {
-            (last, bytes) = (last.next(), bytes + json.len());
+            last = last.next();
+            bytes = bytes + json.len();
             chunk.add(lineage, last, str::from_utf8(json).ok()?);
             if bytes >= CHUNK_BYTES {
                 break;
@@ -434,7 +440,8 @@ pub(crate) fn frames(records: &[Record], history: &History, wanted: &EventFilter
 /// Returns the same as pieces, for a log that ends at `head`.
 pub(crate) fn pieces(
     records: &[Record],
-    (history, head): (&History, Position),
+    history: &History,
+    head: Position,
     wanted: &EventFilter,
 ) -> Bytes {
     let mut pieces = PieceWriter::new(head);

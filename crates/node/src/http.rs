@@ -72,11 +72,14 @@ async fn observe(
     request: Request,
     next: Next,
 ) -> Response {
-    let (method, start) = (request.method().clone(), Instant::now());
+    let method = request.method().clone();
+    let start = Instant::now();
     let route = route.as_ref().map_or("page", MatchedPath::as_str);
     let response = traces::request(scheme, route, request, next).await;
-    let (status, code) = (response.status(), response.extensions().get::<problem::ProblemCode>());
-    let (code, took) = (code.map(|code| code.0), start.elapsed());
+    let status = response.status();
+    let code = response.extensions().get::<problem::ProblemCode>();
+    let code = code.map(|code| code.0);
+    let took = start.elapsed();
     requests.record(&ServedRequest { method: &method, route, status, code, took });
     response
 }

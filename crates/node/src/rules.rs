@@ -218,7 +218,9 @@ impl Rules {
         let given = self.given.clone().filter(|given| given.hash == hash);
         let module = module.and_then(|stored| stored.map(Arc::new).or(given).ok_or_else(lacking));
         let module = module.map_err(RulesError::Unavailable)?;
-        let ((loaded, load), own, status) = (channel(), Arc::clone(&module), self.status.clone());
+        let (loaded, load) = channel();
+        let own = Arc::clone(&module);
+        let status = self.status.clone();
         self.status.send_modify(|status| status.loading += 1);
         let spawned = thread::Builder::new().name("loader".into()).spawn(move || {
             let abandoned = status.borrow().abandoned.clone();
@@ -298,7 +300,8 @@ impl Rules {
         self.written = head;
         if let Some(loaded) = self.loaded() {
             let loaded = &mut *loaded.borrow_mut();
-            (loaded.head, loaded.spent) = (head, Duration::ZERO);
+            loaded.head = head;
+            loaded.spent = Duration::ZERO;
         }
     }
 
@@ -367,7 +370,7 @@ impl Rules {
     pub(crate) fn fold(&self, name: &str, context: &Context<'_>) -> Result<(), DispatchError> {
         let Some(mut loaded) = self.loaded().map(|it| it.borrow_mut()) else { return Ok(()) };
         let Some(decider) = loaded.decider_of(name) else { return Ok(()) };
-        loaded.fold((decider, name), context, context.events).map(drop)
+        loaded.fold(decider, name, context, context.events).map(drop)
     }
 
     /// Ends a command that was admitted. Returns the reason if it has failed through no fault of

@@ -514,7 +514,8 @@ impl Server {
     }
 
     pub(crate) fn listener_setup(&self) -> Result<ListenerSetup, ServeError> {
-        let (address, access) = (self.listen, open_access(self.access.clone())?);
+        let address = self.listen;
+        let access = open_access(self.access.clone())?;
         let certificate = open_certificate(self.certificate.clone())?;
         let is_guarded = access.is_some() && certificate.is_some();
         if let Some(address) = address

@@ -204,7 +204,8 @@ impl Slice {
         &self,
         held: &ClaimedEvents,
     ) -> Option<(SliceSubscription, SliceChange)> {
-        let (mut state, signal) = (self.slices.state(), Arc::<FollowerSignal>::default());
+        let mut state = self.slices.state();
+        let signal = Arc::<FollowerSignal>::default();
         state.followers += 1;
         let number = state.followers;
         let follower = (number, Arc::clone(&self.reach), Arc::clone(&signal));

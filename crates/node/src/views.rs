@@ -165,8 +165,7 @@ impl ViewsHandle {
                 }
             };
             let _ = report.send(Ok(engine.rust_upcasters()));
-            let folding =
-                ViewsThread::start(engine, archive, (sender, SliceRelations::new(shared)));
+            let folding = ViewsThread::start(engine, archive, sender, SliceRelations::new(shared));
             drop(alive);
             folding.run(&received);
         };

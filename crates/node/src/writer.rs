@@ -343,8 +343,8 @@ impl Writer {
         let is_damaged = log.as_mut().can_append().err().map(|error| error.to_string());
         let (failure_sender, trouble) = watch::channel(is_damaged);
         let reader = log.as_mut().reader()?;
-        let ((status, rules), is_shared) =
-            (watch::channel(RulesStatus::default()), cluster.is_some());
+        let (status, rules) = watch::channel(RulesStatus::default());
+        let is_shared = cluster.is_some();
         let answers = Arc::clone(&metrics.answers);
         let writer = Self {
             jobs,
@@ -361,7 +361,8 @@ impl Writer {
         let run = move || {
             let mut bus = CommandBus::new();
             add_deciders(&mut bus, register);
-            let (clock, views) = (region.map(RegionClock::new), WriterViews::new(views));
+            let clock = region.map(RegionClock::new);
+            let views = WriterViews::new(views);
             let rules = Rules::new(status, module, is_shared, clock.is_some());
             let trouble = failure_sender;
             let critical = CriticalViews::default();

@@ -56,8 +56,8 @@ impl EventCondition {
         engine(&definitions(text.to_owned()))?;
         let mut carried = text.to_owned();
         for name in names(text).into_iter().rev() {
-            let (whole, is_call) =
-                (&text[name.clone()], text[name.end..].trim_start().starts_with('('));
+            let whole = &text[name.clone()];
+            let is_call = text[name.end..].trim_start().starts_with('(');
             if !is_call && is_among(root(whole), &CARRIED) {
                 let root = name.start..name.start + root(whole).len();
                 let inside = format!("data.\"{}\"", text[root.clone()].to_lowercase());

@@ -116,7 +116,8 @@ pub fn propose(log: &Log, longer: u64) -> String {
 
 /// Returns the milliseconds from the earliest event to the latest, if they have times.
 fn span_ms(log: &Log) -> Option<i64> {
-    let (first, last) = (log.base().next().get(), log.head().get());
+    let first = log.base().next().get();
+    let last = log.head().get();
     let distance = last.saturating_sub(first);
     let positions = (0..=TIMES).map(|part| first + distance * part / TIMES);
     let times = positions.filter_map(|position| log.time(Position::new(position)));

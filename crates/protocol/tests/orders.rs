@@ -43,7 +43,9 @@ fn naive_orders(engine: &Engine) -> BTreeMap<String, Naive> {
         let read = OrderEvent::read(event.event_type, data).unwrap();
         if let OrderEvent::OrderPlaced { customer, region } = read {
             let placed_at = event.time.unwrap().to_string();
-            let (status, items, total_cents) = ("placed", 0, 0);
+            let status = "placed";
+            let items = 0;
+            let total_cents = 0;
             let order = Naive { customer, region, status, placed_at, items, total_cents };
             orders.insert(event.subject.to_owned(), order);
             continue;

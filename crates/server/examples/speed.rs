@@ -92,7 +92,9 @@ impl Client {
             body.len()
         );
         self.0.get_mut().write_all(request.as_bytes())?;
-        let (mut status, mut length, mut line) = (String::new(), 0, String::new());
+        let mut status = String::new();
+        let mut length = 0;
+        let mut line = String::new();
         loop {
             line.clear();
             self.0.read_line(&mut line)?;
@@ -130,13 +132,15 @@ fn event(number: u64) -> String {
 /// how fast.
 fn measure(
     what: &str,
-    (address, clients): (SocketAddr, usize),
+    address: SocketAddr,
+    clients: usize,
     send: impl Fn(&mut Client) -> Result<u64> + Sync,
 ) -> Result<()> {
     let begin = Instant::now();
     let one = || -> Result<(u64, Vec<Duration>)> {
         let mut client = Client::connect(address)?;
-        let (mut done, mut took) = (0, Vec::new());
+        let mut done = 0;
+        let mut took = Vec::new();
         while begin.elapsed() < LENGTH {
             let sent_at = Instant::now();
             done += send(&mut client)?;
@@ -144,7 +148,8 @@ fn measure(
         }
         Ok((done, took))
     };
-    let (mut done, mut took) = (0, Vec::new());
+    let mut done = 0;
+    let mut took = Vec::new();
     thread::scope(|scope| {
         let clients: Vec<_> = (0..clients).map(|_| scope.spawn(one)).collect();
         for client in clients {
@@ -168,7 +173,8 @@ fn summary(took: &mut [Duration]) -> Result<String> {
 
 /// Follows a stream, and sends how long each event took to arrive. Sends None when connected.
 async fn follow(
-    (address, stream): (SocketAddr, u64),
+    address: SocketAddr,
+    stream: u64,
     begin: Instant,
     latencies: Sender<Option<Duration>>,
 ) -> Result<()> {
@@ -179,7 +185,8 @@ async fn follow(
     );
     connection.writable().await?;
     connection.try_write(request.as_bytes())?;
-    let (mut text, mut buffer) = (String::new(), [0; 1_024]);
+    let mut text = String::new();
+    let mut buffer = [0; 1_024];
     loop {
         connection.readable().await?;
         match connection.try_read(&mut buffer) {
@@ -203,10 +210,12 @@ async fn follow(
 
 /// Measures how fast events reach their followers, and how much memory these need.
 fn measure_followers(node: &Node) -> Result<()> {
-    let (runtime, begin, (latencies, received)) = (Runtime::new()?, Instant::now(), channel());
+    let runtime = Runtime::new()?;
+    let begin = Instant::now();
+    let (latencies, received) = channel();
     let before = node.memory();
     for number in 0..STREAMS * FOLLOWERS {
-        runtime.spawn(follow((node.address, number % STREAMS), begin, latencies.clone()));
+        runtime.spawn(follow(node.address, number % STREAMS, begin, latencies.clone()));
         if number % 100 == 99 {
             // The system's queue for new connections is limited.
             received.iter().take(100).for_each(drop);
@@ -217,7 +226,8 @@ fn measure_followers(node: &Node) -> Result<()> {
         STREAMS * FOLLOWERS,
         node.memory()
     );
-    let (mut client, mut took) = (Client::connect(node.address)?, Vec::new());
+    let mut client = Client::connect(node.address)?;
+    let mut took = Vec::new();
     let events = u64::try_from(LENGTH.as_millis() / PAUSE.as_millis())?;
     for number in 0..events {
         let sent = begin.elapsed().as_micros();
@@ -254,14 +264,14 @@ fn main() -> Result<()> {
         client.send("POST", "/events", &format!("[{}]", events.join(",")))?;
         Ok(count)
     };
-    measure("events written in groups of 500", (address, 4), |client| send(client, GROUP))?;
+    measure("events written in groups of 500", address, 4, |client| send(client, GROUP))?;
     for clients in [1, 32, 256] {
-        measure("events written alone", (address, clients), |client| send(client, 1))?;
+        measure("events written alone", address, clients, |client| send(client, 1))?;
     }
     let written = next.load(Ordering::Relaxed);
     for clients in [1, 32] {
         let reads = AtomicU64::new(0);
-        measure("rows read by key", (address, clients), |client| {
+        measure("rows read by key", address, clients, |client| {
             let order = reads.fetch_add(7_919, Ordering::Relaxed) % (written / 5);
             let path = format!("/views/streams?where=subject%20%3D%20'order-{order}'");
             client.send("GET", &path, "").map(|_| 1)

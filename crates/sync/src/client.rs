@@ -315,7 +315,8 @@ impl Client {
             self.exchanges.iter_mut().for_each(|exchange| exchange.alive += late);
             self.opening.progress += late;
         }
-        (self.now, self.until) = (now, now + STEP_MS);
+        self.now = now;
+        self.until = now + STEP_MS;
     }
 
     /// Returns true if a time has come. Otherwise there will be a step then.

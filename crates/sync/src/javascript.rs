@@ -269,7 +269,8 @@ impl From<core::Mapping> for Mapping {
 
 impl From<&core::Engine> for Memory {
     fn from(engine: &core::Engine) -> Self {
-        let (memory, checkpointed) = (engine.memory(), engine.checkpointed());
+        let memory = engine.memory();
+        let checkpointed = engine.checkpointed();
         let storage = engine.storage();
         Self {
             log: memory.log as u64,

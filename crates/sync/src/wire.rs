@@ -179,7 +179,8 @@ impl Frame {
                 out.push('}');
             }
             Self::Rewind { epoch, history, position } => {
-                let (epoch, position) = (epoch.get(), position.get());
+                let epoch = epoch.get();
+                let position = position.get();
                 let _ = write!(out, "event: rewind\ndata: {{\"epoch\":{epoch},");
                 write_history(history, out);
                 let _ = write!(out, ",\"position\":{position}}}");
@@ -238,7 +239,9 @@ fn write_history(history: &History, out: &mut String) {
     out.push_str("\"history\":[");
     for (number, term) in history.terms().iter().enumerate() {
         let comma = if number == 0 { "" } else { "," };
-        let (lineage, epoch, first) = (term.lineage, term.epoch.get(), term.first.get());
+        let lineage = term.lineage;
+        let epoch = term.epoch.get();
+        let first = term.first.get();
         let _ =
             write!(out, "{comma}{{\"lineage\":\"{lineage}\",\"epoch\":{epoch},\"first\":{first}}}");
     }

@@ -32,7 +32,8 @@ impl Engine {
     pub fn build(&mut self, events: Option<f64>) -> Result<Ts<Progress>, JsValue> {
         let events = events.map_or(usize::MAX, argument::count);
         let built = self.redefine(|engine| {
-            let (was_building, progress) = (engine.building().is_some(), engine.build(events));
+            let was_building = engine.building().is_some();
+            let progress = engine.build(events);
             engine.build_error().filter(|_| was_building).cloned().map_or(Ok(progress), Err)
         })?;
         out(&Progress::from(built.map_err(with_code(Code::DefinitionsInvalid))?))

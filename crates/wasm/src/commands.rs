@@ -94,7 +94,8 @@ impl Engine {
         now: f64,
     ) -> Result<Self, JsValue> {
         let command = argument::read(&command.js_value(), Command::from_json)?;
-        let (after, now) = (place(after), javascript::moment(now));
+        let after = place(after);
+        let now = javascript::moment(now);
         self.follow();
         let (engine, PendingCommands { bus, .. }) = self.parts();
         let playhead = engine.position();

@@ -145,7 +145,8 @@ pub(crate) struct DeciderEnvironment {
 
 impl DeciderEnvironment {
     pub(crate) fn at(confirmed: Position) -> Self {
-        let (user, seed) = (Some(ANONYMOUS.to_owned()), Math::random().to_bits());
+        let user = Some(ANONYMOUS.to_owned());
+        let seed = Math::random().to_bits();
         Self {
             confirmed: confirmed.into(),
             user: user.into(),
@@ -186,7 +187,8 @@ impl Decider {
     ) -> Result<Self, JsValue> {
         let check = Reflect::get(definition, &CHECK.into()).unwrap_or_default();
         let functions = Functions::new(definition, &check)?;
-        let (source, upcasts) = (functions.source(), check.is_function());
+        let source = functions.source();
+        let upcasts = check.is_function();
         Ok(Self { source, functions, circumstances, upcasts })
     }
 
@@ -283,7 +285,8 @@ impl AnyDecider for Decider {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        let (digests, head) = (self.digests(context.events), self.circumstances.confirmed.get());
+        let digests = self.digests(context.events);
+        let head = self.circumstances.confirmed.get();
         let confirmed = context.events.partition_point(|event| event.position <= head);
         let events = self.events(context, self.functions.folded(context.stream, &digests))?;
         let command = self.command(context, command_type, data);

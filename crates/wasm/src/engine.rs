@@ -86,7 +86,8 @@ impl Engine {
         options: Option<Ts<ReadOptions>>,
     ) -> Result<(), JsValue> {
         let mut reader = Reader::new(options)?;
-        let (length, mut chunk) = (bytes.length(), Vec::new());
+        let length = bytes.length();
+        let mut chunk = Vec::new();
         for start in (0..length).step_by(CHUNK_BYTES as usize) {
             if bytes.length() < length {
                 // A handler can do that.
@@ -190,8 +191,8 @@ impl Engine {
     ) -> Result<Ts<Page>, JsValue> {
         let engine = &*self.engine();
         let view = named(engine, view)?;
-        let (first, count) =
-            (first.map_or(0, argument::count), count.map_or(usize::MAX, argument::count));
+        let first = first.map_or(0, argument::count);
+        let count = count.map_or(usize::MAX, argument::count);
         let rows = view.page(first, count).map(|row| cells(&row)).collect();
         let position = engine.position();
         let page = Page {
@@ -267,7 +268,8 @@ impl Engine {
         after: Option<f64>,
         limit: Option<f64>,
     ) -> Result<Vec<Ts<RecordedEvent>>, JsValue> {
-        let (after, last) = (after.map_or(0, argument::count) as u64, place(self.position()));
+        let after = after.map_or(0, argument::count) as u64;
+        let last = place(self.position());
         let events = self.inner.log().stream(stream);
         let events = events.filter(|event| event.version > after && event.position <= last);
         let events = events.take(limit.map_or(usize::MAX, argument::count));
@@ -419,7 +421,8 @@ impl Engine {
         bytes: usize,
         append: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
-        let (follows, from) = (self.follows(), self.inner.position());
+        let follows = self.follows();
+        let from = self.inner.position();
         let has_pending = self.commands.outbox.pending().next().is_some();
         let appended = self.take_confirmed(|engine| {
             let appended = append(engine);
@@ -436,7 +439,8 @@ impl Engine {
 
     /// Folds up to the last place of a checkpoint, where derived views are settled anyway.
     fn fold_to_checkpoint(&mut self) {
-        let (head, here) = (self.inner.head().get(), self.inner.position());
+        let head = self.inner.head().get();
+        let here = self.inner.position();
         let checkpoint =
             Position::new(head - head % u64::from(self.inner.limits().checkpoint_events));
         if self.is_behind && here < checkpoint {

@@ -98,13 +98,16 @@ impl Follower {
     /// Handles an input: its kind, the number of its request or ticket, a text and another value.
     /// Returns the state, followed by the outputs. Throws `argument-invalid` for a command.
     pub fn step(&mut self, engine: &mut Engine, now: f64, input: &Array) -> Result<Array, JsValue> {
-        let (now, text, value) = (moment(now), input.get(2).as_string(), input.get(3));
+        let now = moment(now);
+        let text = input.get(2).as_string();
+        let value = input.get(3);
         let request = argument::count(input.get(1).as_f64().unwrap_or_default()) as u64;
         // In jsdom, the bytes from `fetch` are no instance of the global `Uint8Array`.
         let bytes = ArrayBuffer::is_view(&value).then(|| Uint8Array::to_vec(value.unchecked_ref()));
         let bytes = bytes.unwrap_or_default();
-        let (text, count, command) =
-            (text.as_deref(), value.as_f64().map(|it| moment(it).millis()), &mut None);
+        let text = text.as_deref();
+        let count = value.as_f64().map(|it| moment(it).millis());
+        let command = &mut None;
         let status = count.and_then(|it| it.try_into().ok()).unwrap_or_default();
         let head = AnswerHead { status, headers: text.unwrap_or("") };
         let input = match &*input.get(0).as_string().unwrap_or_default() {
@@ -130,7 +133,8 @@ impl Follower {
                 let command = command.insert(argument::read(&value, Command::from_json)?);
                 let key = command.idempotency_key.clone().unwrap_or_default();
                 self.keys.push((request, key, CommandStage::Done));
-                let (shown, date) = ((command.clone(), text.map(Into::into)), moment(Date::now()));
+                let shown = (command.clone(), text.map(Into::into));
+                let date = moment(Date::now());
                 engine.predict(|all, ahead| all.show(ahead, shown, CommandStage::Queued, date));
                 self.changes += u32::from(engine.head() > engine.confirmed());
                 ClientInput::Send { ticket: request, command: Some(command) }
@@ -180,7 +184,8 @@ impl Follower {
 
 impl Follower {
     pub(crate) fn new() -> Self {
-        let (client, keys) = (Client::new(Target::default(), 0, moment(0.0)), Vec::new());
+        let client = Client::new(Target::default(), 0, moment(0.0));
+        let keys = Vec::new();
         let identity = Identity::default();
         Self {
             client,

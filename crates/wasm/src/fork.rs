@@ -82,7 +82,8 @@ impl Engine {
         query: Ts<Query>,
         now: Option<f64>,
     ) -> Result<Ts<Answer>, JsValue> {
-        let (position, now): (Position, _) = (place(position), now.map(javascript::moment));
+        let position: Position = place(position);
+        let now = now.map(javascript::moment);
         let query = read(&query)?;
         let answer = self.ask(|engine| engine.query_at(position, &query, now))?;
         out_rows(&Answer::from(answer.map_err(refused)?), self.engine().nested_columns(&query.view))

@@ -140,7 +140,8 @@ extern "C" {
 #[wasm_bindgen(skip_typescript)]
 pub fn connect(url: &JsValue, options: JsValue, hooks: &JsValue) -> Result<Promise, JsValue> {
     let target = target(url, &options, hooks)?;
-    let (engine, follower) = (Engine::new(None)?, Follower::new());
+    let engine = Engine::new(None)?;
+    let follower = Follower::new();
     follow(engine.into(), follower.into(), target)
 }
 
@@ -157,7 +158,8 @@ pub fn show_posted(
     command: &JsValue,
     expected: Option<String>,
 ) -> Result<Option<String>, JsValue> {
-    let (command, now) = (argument::read(command, Command::from_json)?, moment(Date::now()));
+    let command = argument::read(command, Command::from_json)?;
+    let now = moment(Date::now());
     let reason = engine.predict(|predictions, ahead| {
         predictions.show(ahead, (command, expected), CommandStage::Posted, now)
     });

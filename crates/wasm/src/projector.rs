@@ -209,7 +209,8 @@ fn refused<T>(message: &str) -> Result<T, ProjectError> {
 
 fn change(text: Json<'_>) -> Option<RowChange> {
     let mut parts = text.elements();
-    let (key, row) = (parts.next()?, parts.next()?);
+    let key = parts.next()?;
+    let row = parts.next()?;
     let values = if row.is_null() { None } else { Some(values(row)?) };
     Some(RowChange { key: self::values(key)?, values })
 }

@@ -22,7 +22,8 @@ impl Engine {
     /// Throws `view-unknown`, `query-invalid` and `cursor-refused`.
     pub fn query(&mut self, query: Ts<Query>, now: Option<f64>) -> Result<Ts<Answer>, JsValue> {
         let now = now.map(javascript::moment);
-        let (engine, read) = (self.engine(), read(&query)?);
+        let engine = self.engine();
+        let read = read(&query)?;
         let answer = engine.query(&read, now).map_err(refused)?;
         out_rows(&Answer::from(answer), engine.nested_columns(&read.view))
     }

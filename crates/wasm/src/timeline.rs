@@ -93,7 +93,8 @@ impl Engine {
         from: f64,
         to: f64,
     ) -> Result<Option<f64>, JsValue> {
-        let (from, to) = (place(from), place(to));
+        let from = place(from);
+        let to = place(to);
         let found = self.ask(|engine| engine.bisect(view, condition, from, to))?;
         Ok(found.map_err(refused)?.map(number))
     }
@@ -112,7 +113,8 @@ impl Engine {
         key: Option<Vec<Ts<Cell>>>,
     ) -> Result<Option<f64>, JsValue> {
         let key = key.as_deref().map(values).transpose()?;
-        let (from, to) = (place(from), place(to));
+        let from = place(from);
+        let to = place(to);
         let found = self.ask(|engine| engine.next_change(view, key.as_deref(), from, to))?;
         Ok(found.map_err(refused)?.map(number))
     }

@@ -75,7 +75,8 @@ fn convert(
     nested: Vec<usize>,
     is_in_row: bool,
 ) -> Result<JsValue, JsValue> {
-    let (text, numbers) = (String::with_capacity(FIRST_ROOM), Vec::with_capacity(FIRST_ROOM));
+    let text = String::with_capacity(FIRST_ROOM);
+    let numbers = Vec::with_capacity(FIRST_ROOM);
     let mut tape = Tape { text, numbers, nested, is_in_row, column: 0 };
     value.serialize(&mut tape).map_err(with_code(Code::ArgumentInvalid))?;
     Ok(value_of(&tape.text, &tape.numbers))

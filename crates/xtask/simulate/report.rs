@@ -38,7 +38,8 @@ impl Totals {
     /// Prints a summary.
     pub(crate) fn print(&self) {
         let Self { seeds, faults, violations, coverage } = self;
-        let (reached, states) = (coverage.count(), Sometimes::ALL.len());
+        let reached = coverage.count();
+        let states = Sometimes::ALL.len();
         println!(
             "{seeds} seeds, {faults} faults, {violations} violations, \
              {reached} of {states} states reached"

@@ -11,7 +11,8 @@ pub(crate) fn mirror(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(to)? {
         let entry = entry?;
-        let (path, original) = (entry.path(), from.join(entry.file_name()));
+        let path = entry.path();
+        let original = from.join(entry.file_name());
         if path.is_dir() && !original.is_dir() {
             fs::remove_dir_all(path)?;
         } else if path.is_file() && !original.is_file() {
@@ -20,7 +21,8 @@ pub(crate) fn mirror(from: &Path, to: &Path) -> Result<()> {
     }
     for entry in fs::read_dir(from)? {
         let entry = entry?;
-        let (path, copy) = (entry.path(), to.join(entry.file_name()));
+        let path = entry.path();
+        let copy = to.join(entry.file_name());
         if path.is_dir() {
             mirror(&path, &copy)?;
             continue;

@@ -185,7 +185,8 @@ pub(crate) fn optimise(
     let options = [options, &["--reorder-functions-by-name"]].concat();
     let cache = project::target("npm/optimised").join(name).join(options.concat());
     fs::create_dir_all(&cache)?;
-    let (input, output) = (cache.join("from.wasm"), cache.join("to.wasm"));
+    let input = cache.join("from.wasm");
+    let output = cache.join("to.wasm");
     let bytes = fs::read(module)?;
     if !output.exists() || fs::read(&input).ok().as_ref() != Some(&bytes) {
         let mut tool = shell::command("wasm-opt");

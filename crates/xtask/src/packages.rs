@@ -22,14 +22,15 @@ pub(crate) fn from_conda(program: &str, version: &str) -> Result<Option<PathBuf>
     if let Some(found) = shell::find(program) {
         return Ok(Some(found));
     }
-    from_conda_into(&project::target("tools"), (program, program), version)
+    from_conda_into(&project::target("tools"), program, program, version)
 }
 
 /// Gets a package from conda-forge into a folder of its own below `root`, and returns its program.
 /// Returns none if there is no micromamba.
 pub(crate) fn from_conda_into(
     root: &Path,
-    (package, program): (&str, &str),
+    package: &str,
+    program: &str,
     version: &str,
 ) -> Result<Option<PathBuf>> {
     let folder = root.join(format!("{package}-{version}"));

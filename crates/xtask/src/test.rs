@@ -131,7 +131,8 @@ fn run_from(first: usize, steps: &[&Step], gate: &mut Gate) {
 /// Runs a step. One without tests of its own counts as one test.
 fn run_one(Step { name, about, run, .. }: &Step, place: &str, gate: &mut Gate) {
     println!("\n== {place} {name}: {about}");
-    let (start, passed) = (Instant::now(), gate.count.passed);
+    let start = Instant::now();
+    let passed = gate.count.passed;
     match run(gate).map_err(anyhow::Error::downcast) {
         Ok(()) => {
             gate.count.passed = gate.count.passed.max(passed + 1);

@@ -58,7 +58,8 @@ pub fn check(bytes: &[u8]) {
     if kind & 4 != 0 {
         read_more(&mut engine);
     }
-    let (head, digest) = (engine.head(), engine.digest());
+    let head = engine.head();
+    let digest = engine.digest();
     match engine.read_stored(&stored) {
         Ok(()) => require_works(engine),
         Err(error) => {
@@ -73,7 +74,8 @@ fn require_works(mut engine: Engine) {
         assert!(Json::parse(&event.raw).is_ok(), "took {}", event.raw);
         assert!(Json::parse(&event.data).is_ok(), "took {}", event.data);
     }
-    let (head, digest) = (engine.head(), engine.digest());
+    let head = engine.head();
+    let digest = engine.digest();
     let mut again = empty();
     again.read_stored(&engine.store(Position::START)).expect("what an engine stores is read");
     assert_eq!((again.head(), again.digest()), (head, digest));

@@ -23,7 +23,8 @@ pub fn check(bytes: &[u8]) {
 
 /// Returns the frames up to the first error, and that error.
 fn frames(sent: &[u8], size: usize) -> (Vec<Frame>, Option<String>) {
-    let (mut decoder, mut frames) = (Decoder::default(), Vec::new());
+    let mut decoder = Decoder::default();
+    let mut frames = Vec::new();
     let mut feed = |piece| decoder.feed(piece, &mut |frame| frames.push(frame)).err();
     let error = sent.chunks(size).find_map(&mut feed).map(|error| error.to_string());
     (frames, error)
@@ -31,7 +32,8 @@ fn frames(sent: &[u8], size: usize) -> (Vec<Frame>, Option<String>) {
 
 fn follow(sent: &[u8], size: usize) {
     let now = Timestamp::from_millis(0);
-    let (mut link, mut out) = (Link::new(vec!["http://a".into()], 7, now), Vec::new());
+    let mut link = Link::new(vec!["http://a".into()], 7, now);
+    let mut out = Vec::new();
     link.step(now, LinkInput::Tick, &mut out);
     for bytes in sent.chunks(size) {
         link.step(now, LinkInput::Bytes { request: 1, bytes }, &mut out);

@@ -10,7 +10,8 @@ use crate::{with_cqrs_es, with_disintegrate, with_eventually, with_everview};
 
 /// Lends a copy twice. `decide` folds the event of a command and returns it as JSON.
 fn check<C: DeserializeOwned>(mut decide: impl FnMut(C, Timestamp) -> Result<String, String>) {
-    let (borrow, give_back) = (json!({ "Borrow": { "member": "ada" } }), json!("Return"));
+    let borrow = json!({ "Borrow": { "member": "ada" } });
+    let give_back = json!("Return");
     for (command, day, expected) in [
         (&give_back, "2026-01-01", "it is not on loan"),
         (&borrow, "2026-01-01", r#""due":"2026-01-15""#),

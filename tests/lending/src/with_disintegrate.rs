@@ -52,7 +52,8 @@ impl Decision for Request {
     }
 
     fn process(&self, loan: &Loan) -> Result<Vec<LoanEvent>, Self::Error> {
-        let (copy, due) = (self.0.clone(), self.1.plus_days(14));
+        let copy = self.0.clone();
+        let due = self.1.plus_days(14);
         match (self.2.clone(), loan.due) {
             (Borrow { member }, None) => Ok(vec![Borrowed { copy, member, due }]),
             (Borrow { .. }, Some(_)) => Err("it is on loan"),

@@ -54,7 +54,8 @@ pub(super) fn FuturePanel() -> impl IntoView {
     });
     let current = Memo::new(move |_| store.fork().map(|fork| fork.number));
     let tree = move || {
-        let (forks, current) = (forks.get(), current.get());
+        let forks = forks.get();
+        let current = current.get();
         let entry = view! {
             <button type="button" class="link" aria-current=(current.is_none()).then_some("true") on:click=move |_| store.look_at(None)>
                 "the log itself"

@@ -170,7 +170,8 @@ fn breakpoint(
     scan: &BreakpointScan,
     store: Store,
 ) -> impl IntoView + use<> {
-    let (text, removed) = (words(breakpoint), breakpoint.clone());
+    let text = words(breakpoint);
+    let removed = breakpoint.clone();
     let state = match &scan.problem {
         Some(problem) => format!("stops nothing: {problem}"),
         None if scan.reached < store.head() => {

@@ -127,7 +127,8 @@ fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Playhea
         return PlayheadLabel::default();
     }
     let at = store.playhead.get();
-    let (head, is_live) = (store.head(), store.is_following() && store.goes_on());
+    let head = store.head();
+    let is_live = store.is_following() && store.goes_on();
     let fork = store.fork();
     let age = || {
         let late = |connection: &ConnectionState| {

@@ -99,7 +99,8 @@ pub(crate) fn CodeEditor(
     #[prop(optional)] annotations: Annotations,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let (frame, has_failed) = (NodeRef::<html::Div>::new(), RwSignal::new(false));
+    let frame = NodeRef::<html::Div>::new();
+    let has_failed = RwSignal::new(false);
     let Annotations { original, folds, marks, views, counts } = annotations;
     load(has_failed);
     let types = RwSignal::new(String::new());

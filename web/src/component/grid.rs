@@ -147,7 +147,8 @@ pub(crate) fn Grid(
         open(place);
     });
     let press = move |event: KeyboardEvent| {
-        let (key, at) = (event.key(), chosen.get_untracked());
+        let key = event.key();
+        let at = chosen.get_untracked();
         let beside = at.filter(|_| cursor.is_some()).and_then(|at| {
             let last = columns.with_untracked(Vec::len).saturating_sub(1);
             Some((at, beside(&key, column(), last)?))

@@ -130,7 +130,8 @@ fn mark(
     line: Signal<TimeScale>,
     on_seek: Callback<u64>,
 ) -> impl IntoView + use<> {
-    let (from, until) = (fault.position, fault.until_position);
+    let from = fault.position;
+    let until = fault.until_position;
     let is_open = fault.until_ms.is_some() && until.is_none();
     let end = until.unwrap_or(if is_open { u64::MAX } else { from });
     let at = move || line.with(|line| line.percent(from));

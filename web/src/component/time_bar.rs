@@ -232,7 +232,8 @@ fn LogLine(
     let is_away = move || !line.with(|line| line.shows(playhead.get()));
     let is_late = move || LATE < line.with(|line| line.percent(playhead.get()));
     let ghost = move || {
-        let (at, words) = (pointed.get()?, preview.get()?);
+        let at = pointed.get()?;
+        let words = preview.get()?;
         Some(view! {
             <span class="ghost" aria-hidden="true" style:--at=place(at)>
                 <span class="ghost-words">{words}</span>
@@ -275,7 +276,8 @@ fn LogLine(
 fn turned(event: &WheelEvent, at: f64) -> Option<ViewportChange> {
     let is_in_lines = event.delta_mode() != WheelEvent::DOM_DELTA_PIXEL;
     let pixels = |delta: f64| if is_in_lines { delta * LINE_PX } else { delta };
-    let (aside, down) = (pixels(event.delta_x()), pixels(event.delta_y()));
+    let aside = pixels(event.delta_x());
+    let down = pixels(event.delta_y());
     if down.abs() < aside.abs() {
         return Some(ViewportChange::Pan(aside * PAN_PX));
     }

@@ -91,7 +91,8 @@ pub(crate) fn Track(
         let (from, to) = drawn.get().map(in_order).or_else(|| range.get())?;
         let (from, to) =
             line.with(|line| line.meets(from, to).then(|| (line.percent(from), line.percent(to))))?;
-        let (at, width) = (format!("{from}%"), format!("{}%", to - from));
+        let at = format!("{from}%");
+        let width = format!("{}%", to - from);
         Some(
             view! { <span class="track-range" aria-hidden="true" style:--at=at style:--width=width></span> },
         )

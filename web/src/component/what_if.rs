@@ -15,10 +15,12 @@ pub(crate) fn WhatIfForms(
     on_fork: Callback<WhatIf>,
 ) -> impl IntoView {
     let changed = RwSignal::new(String::new());
-    let (added_type, added_stream) = (RwSignal::new(String::new()), RwSignal::new(String::new()));
+    let added_type = RwSignal::new(String::new());
+    let added_stream = RwSignal::new(String::new());
     let added = RwSignal::new(String::new());
     let sent = RwSignal::new(CommandKind::default());
-    let (sent_stream, sent_data) = (RwSignal::new(String::new()), RwSignal::new(String::new()));
+    let sent_stream = RwSignal::new(String::new());
+    let sent_data = RwSignal::new(String::new());
     Effect::new(move |_| sent_data.set(indented(&sent.get().example())));
     let at = Memo::new(move |_| event.with(|event| event.row.position));
     // Another event fills in its own values.
@@ -35,7 +37,8 @@ pub(crate) fn WhatIfForms(
     let drop = move |_| on_fork.run(WhatIf::Without { position: at.get_untracked() });
     let change = move |submit: leptos::ev::SubmitEvent| {
         submit.prevent_default();
-        let (position, data) = (at.get_untracked(), changed.get_untracked());
+        let position = at.get_untracked();
+        let data = changed.get_untracked();
         on_fork.run(WhatIf::Changed { position, data });
     };
     let add = move |submit: leptos::ev::SubmitEvent| {

@@ -201,7 +201,8 @@ fn span(causes: &[CauseRow], zone: Zone) -> Option<[Date; 2]> {
 
 /// Draws the value over time, if it is a number. If an event has no time, it is drawn over positions.
 fn drawn(why: &WhyPage, zone: Zone, unit: Unit) -> Option<AnyView> {
-    let (first, newest) = (why.causes.last()?, why.causes.first()?);
+    let first = why.causes.last()?;
+    let newest = why.causes.first()?;
     let has_times = why.causes.iter().all(|cause| cause.time_ms.is_some());
     let start = first.time_ms.filter(|_| has_times);
     // A late event changes the value when it arrives, so the curve never runs backwards.

@@ -206,7 +206,9 @@ pub(crate) fn merge(
     first: &[BoardSpec],
     second: &[BoardSpec],
 ) -> (Vec<BoardSpec>, Vec<String>) {
-    let (mut boards, mut disputed, mut seen) = (Vec::new(), Vec::new(), Vec::new());
+    let mut boards = Vec::new();
+    let mut disputed = Vec::new();
+    let mut seen = Vec::new();
     for BoardSpec { name, .. } in first.iter().chain(second) {
         if seen.contains(&name) {
             continue;
@@ -228,7 +230,8 @@ pub(crate) fn keywords(sql: &str) -> Vec<(String, bool)> {
                             IS NULL DESC ASC DISTINCT CASE WHEN THEN ELSE END UNION ALL WITH COUNT \
                             SUM AVG MIN MAX";
     let is_letter = |sign: char| sign.is_alphanumeric() || "_:".contains(sign);
-    let (mut chunks, mut rest) = (Vec::<(String, bool)>::new(), sql);
+    let mut chunks = Vec::<(String, bool)>::new();
+    let mut rest = sql;
     while let Some(first) = rest.chars().next() {
         let end = match first {
             '\'' | '"' => rest[1..].find(first).map(|end| end + 2),

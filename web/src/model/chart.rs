@@ -172,7 +172,7 @@ impl Chart {
         if places.is_time {
             #[expect(clippy::cast_possible_truncation, reason = "a few thousand places")]
             let end = places.from + places.unit * (places.count as i64);
-            chart.names = time_names((places.from, end), places.unit.min(DAY_MS), look.apart);
+            chart.names = time_names(places.from, end, places.unit.min(DAY_MS), look.apart);
         }
         chart
     }
@@ -296,7 +296,7 @@ fn round_values(
 
 /// Returns dates between two times with their places, so many that they are `apart`. None lies
 /// within a `unit`, the time of a bar.
-fn time_names((from, to): (i64, i64), unit: i64, apart: f64) -> Vec<(f64, String)> {
+fn time_names(from: i64, to: i64, unit: i64, apart: f64) -> Vec<(f64, String)> {
     let place = |start: i64| float(start.abs_diff(from)) / float(to.abs_diff(from).max(1)) * 100.0;
     let mut names: Vec<(f64, String)> = Vec::new();
     for (start, text) in
@@ -313,9 +313,11 @@ fn time_names((from, to): (i64, i64), unit: i64, apart: f64) -> Vec<(f64, String
 /// Returns a line through values that change in steps, and the area below it. `points` are places
 /// and values in order.
 pub(crate) fn curve(points: &[(f64, f64)]) -> Option<(String, String)> {
-    let ((from, _), (to, _)) = (points.first()?, points.last()?);
+    let (from, _) = points.first()?;
+    let (to, _) = points.last()?;
     let values = || points.iter().map(|point| point.1);
-    let (least, most) = (values().fold(0.0, f64::min), values().fold(0.0, f64::max));
+    let least = values().fold(0.0, f64::min);
+    let most = values().fold(0.0, f64::max);
     if points.len() < 3 || to <= from || most <= least {
         return None;
     }

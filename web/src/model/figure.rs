@@ -30,7 +30,8 @@ impl ExactNumber {
 
     fn text(digits: i128, places: u32) -> String {
         let scale = 10_u128.pow(places);
-        let (whole, fraction) = (digits.unsigned_abs() / scale, digits.unsigned_abs() % scale);
+        let whole = digits.unsigned_abs() / scale;
+        let fraction = digits.unsigned_abs() % scale;
         let sign = if digits < 0 { "-" } else { "" };
         let width = places as usize;
         if places == 0 {
@@ -76,7 +77,8 @@ pub(crate) fn places(text: &str) -> usize {
 pub(crate) fn difference(before: &str, after: &str) -> Option<String> {
     let read =
         |text: &str| if text == "–" { ExactNumber::read("0") } else { ExactNumber::read(text) };
-    let (before, after) = (read(before)?, read(after)?);
+    let before = read(before)?;
+    let after = read(after)?;
     let places = before.places.max(after.places);
     let by = after.at(places)?.checked_sub(before.at(places)?)?;
     let text = figure(&ExactNumber::text(by, places), 0);

@@ -56,7 +56,8 @@ impl SchemaField {
     pub(crate) fn of(known: &KnownField) -> Self {
         let schema = Json::parse(&known.schema).unwrap_or(Json::NULL);
         let mut types: Vec<Cow<'_, str>> = Vec::new();
-        let (mut choices, mut is_open) = (Vec::<&str>::new(), false);
+        let mut choices = Vec::<&str>::new();
+        let mut is_open = false;
         let union = schema.get("anyOf").or_else(|| schema.get("oneOf"));
         for part in union.map_or_else(|| vec![schema], |union| union.elements().collect()) {
             let listed = part.get("enum").into_iter().flat_map(Json::elements);
@@ -94,7 +95,8 @@ impl SchemaField {
             _ => String::new(),
         };
         let description = schema.get("description").and_then(text);
-        let (name, is_required) = (known.name.clone(), known.is_required);
+        let name = known.name.clone();
+        let is_required = known.is_required;
         Self { name, kind, initial, description, is_required, is_nullable }
     }
 
@@ -105,7 +107,8 @@ impl SchemaField {
 
     /// Returns the JSON of an entered text, or none if the field is left out.
     fn value(&self, said: &str) -> Result<Option<String>, String> {
-        let (said, label) = (said.trim(), self.label());
+        let said = said.trim();
+        let label = self.label();
         let refused = |expected: &str| {
             let found =
                 if said.is_empty() { "nothing".to_owned() } else { format!("“{said}”") };

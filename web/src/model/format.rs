@@ -48,7 +48,9 @@ pub(crate) fn bytes(bytes: u64) -> String {
 /// Returns a duration in its two largest units: `26 ms`, `8.4 s`, `4 m 19 s`, `3 d 2 h`.
 pub(crate) fn duration(milliseconds: u64) -> String {
     let seconds = milliseconds / 1_000;
-    let (minutes, hours, days) = (seconds / 60, seconds / 3_600, seconds / 86_400);
+    let minutes = seconds / 60;
+    let hours = seconds / 3_600;
+    let days = seconds / 86_400;
     if 0 < days {
         format!("{} d {} h", grouped(days), hours % 24)
     } else if 0 < hours {
@@ -83,7 +85,8 @@ pub(crate) fn moment(milliseconds: i64, offset: Option<i32>) -> String {
     let shown = milliseconds.saturating_add(i64::from(ahead) * 60_000);
     let shown = format!("{}.{:03}", Date::of(shown).with_time(), shown.rem_euclid(1_000));
     let Some(offset) = offset else { return format!("{shown} UTC") };
-    let (sign, minutes) = (if offset < 0 { '−' } else { '+' }, offset.unsigned_abs());
+    let sign = if offset < 0 { '−' } else { '+' };
+    let minutes = offset.unsigned_abs();
     format!("{shown} {sign}{:02}:{:02}", minutes / 60, minutes % 60)
 }
 

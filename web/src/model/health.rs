@@ -138,7 +138,8 @@ impl Health {
     }
 
     fn of_report(report: &StatusReport) -> Self {
-        let (own, mut health) = (&report.nodes[0], Self::default());
+        let own = &report.nodes[0];
+        let mut health = Self::default();
         let unheard = names(report, Liveness::Unknown);
         if let Some(ms) = report.store.as_ref().and_then(|store| store.silent_ms) {
             // The node cannot tell a store that is down from its own broken line.
@@ -257,7 +258,8 @@ fn refused(events: u64, first: Option<u64>, by: &str) -> HealthClause {
 }
 
 fn running(report: &StatusReport) -> HealthClause {
-    let (running, all) = (having(report, Liveness::Running).count(), report.nodes.len());
+    let running = having(report, Liveness::Running).count();
+    let all = report.nodes.len();
     let clause = if report.store.is_none() {
         HealthClause::new(Severity::Fine, "", "The server", " runs")
     } else {
@@ -402,7 +404,8 @@ fn notes(report: &StatusReport) -> Vec<HealthClause> {
         let nodes = having(report, Liveness::Running).filter(able);
         nodes.map(|node| node.node.as_str()).collect::<Vec<_>>()
     };
-    let (standbys, too) = (with(MemberRole::Standby), if is_degraded { " too" } else { "" });
+    let standbys = with(MemberRole::Standby);
+    let too = if is_degraded { " too" } else { "" };
     all.extend(match (&with(MemberRole::Leader)[..], &with(MemberRole::Active)[..]) {
         ([], []) => None,
         ([], [one]) if standbys.is_empty() => {

@@ -62,10 +62,12 @@ pub(crate) struct HourPlots {
 
 impl HourPlots {
     pub(crate) fn new(report: &HistoryReport) -> Option<Self> {
-        let (samples, to_ms) = (&report.hour, report.now_ms);
+        let samples = &report.hour;
+        let to_ms = report.now_ms;
         let age = to_ms.saturating_sub(samples.first()?.at_ms);
         let (span, step) = SPANS.into_iter().find(|it| age <= it.0 * MINUTE_MS).unwrap_or(SPANS[2]);
-        let (from_ms, step) = (to_ms.saturating_sub(span * MINUTE_MS), step * MINUTE_MS);
+        let from_ms = to_ms.saturating_sub(span * MINUTE_MS);
+        let step = step * MINUTE_MS;
         let mut hour = Self { from_ms, to_ms, ..Self::default() };
         let ticks = (from_ms.div_ceil(step)..=to_ms / step).map(|tick| tick * step);
         hour.ticks = ticks.map(|at| (hour.x(at), at)).collect();
@@ -109,7 +111,8 @@ impl HourPlots {
         let (level, top) = scale(bars.iter().map(|(_, rate)| *rate));
         let mut path = String::new();
         for (at, rate) in bars {
-            let (left, right) = (self.x(at), self.x(at + width_ms * 7 / 10));
+            let left = self.x(at);
+            let right = self.x(at + width_ms * 7 / 10);
             // Writing to a String cannot fail.
             let _ = write!(
                 path,
@@ -174,14 +177,13 @@ impl HourPlots {
         samples: &[Sample],
         height: &dyn Fn(&Sample) -> Option<f64>,
     ) -> Option<Stroke> {
-        let (mut line, mut last) = (Stroke { name: name.into(), ..Stroke::default() }, None::<u64>);
+        let mut line = Stroke { name: name.into(), ..Stroke::default() };
+        let mut last = None::<u64>;
         for sample in samples {
             let Some(y) = height(sample) else { continue };
             let is_joined = last.is_some_and(|at| at + Sample::MS == sample.at_ms);
-            let (x, (begin, end)) = (
-                self.x(sample.at_ms + Sample::MS),
-                if is_joined { ("L", "") } else { ("M", "h0") },
-            );
+            let x = self.x(sample.at_ms + Sample::MS);
+            let (begin, end) = if is_joined { ("L", "") } else { ("M", "h0") };
             // Writing to a String cannot fail.
             let _ = write!(line.path, "{begin}{x:.2} {:.1}{end}", 100.0 - y);
             line.label.get_or_insert((x, y));

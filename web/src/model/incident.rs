@@ -140,7 +140,8 @@ impl Lanes {
     /// Lays out the moments of an incident.
     pub(crate) fn new(incident: &IncidentState) -> Option<Self> {
         let moments = &incident.moments;
-        let (from, to) = (moments.first()?.at_ms, moments.last()?.at_ms);
+        let from = moments.first()?.at_ms;
+        let to = moments.last()?.at_ms;
         let place = |at: u64| percent(at.saturating_sub(from), to - from);
         let max_waiting = moments.iter().map(|one| one.waiting).max()?;
         let oldest_ms = moments.iter().map(|one| one.stale_ms).max()?;
@@ -150,7 +151,8 @@ impl Lanes {
         let top_ms = oldest_ms.max(AGE_MS);
         lanes.age.push_str("M0 100");
         for (one, next) in moments.iter().zip(moments.iter().skip(1)) {
-            let (at, end) = (place(one.at_ms), place(next.at_ms));
+            let at = place(one.at_ms);
+            let end = place(next.at_ms);
             match lanes.leaders.last_mut() {
                 Some(last) if last.words == one.leader => last.width = end - last.at,
                 _ => {
@@ -175,7 +177,8 @@ impl Lanes {
         };
         let bars: Vec<(u64, u64)> = (0..BARS)
             .filter_map(|bar| {
-                let (before, after) = (until(at(bar))?, until(at(bar + 1))?);
+                let before = until(at(bar))?;
+                let after = until(at(bar + 1))?;
                 // While a node leads, a write that is under way does not wait.
                 let waiting =
                     |at: &IncidentMoment| if at.leader.is_none() { at.waiting } else { 0 };
@@ -190,7 +193,8 @@ impl Lanes {
                 (0, waiting) => (waiting, &mut self.waited),
                 (answered, _) => (answered, &mut self.answered),
             };
-            let (left, top) = (percent(place, BARS), 100.0 - percent(number, most));
+            let left = percent(place, BARS);
+            let top = 100.0 - percent(number, most);
             let right = left + percent(1, BARS) * 0.76;
             // Writing to a String cannot fail.
             let _ = write!(outline, "M{left:.2} 100V{top:.1}H{right:.2}V100z");

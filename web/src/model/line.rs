@@ -74,7 +74,8 @@ pub(crate) struct TimeScale {
 impl TimeScale {
     /// Creates a line that shows a part of an axis, or all of it.
     pub(crate) fn new(axis: Axis, shown: Option<LogRange>) -> Self {
-        let (base, head) = (axis.base(), axis.head());
+        let base = axis.base();
+        let head = axis.head();
         let within = |shown: LogRange| {
             let shown = LogRange { from: shown.from.clamp(base, head), to: shown.to.min(head) };
             (FEWEST <= shown.to - shown.from).then_some(shown)
@@ -188,7 +189,8 @@ impl TimeScale {
     /// Returns the start and the length of the shown part, as shares of the whole log.
     pub(crate) fn extent(&self) -> (f64, f64) {
         let LogRange { from, to } = self.shown();
-        let (from, to) = (self.axis.share(from), self.axis.share(to));
+        let from = self.axis.share(from);
+        let to = self.axis.share(to);
         if self.shown.is_none() { (0.0, 1.0) } else { (from, to - from) }
     }
 }

@@ -88,7 +88,8 @@ pub(crate) fn drawn(markers: &[Marker], line: &TimeScale) -> Vec<Marker> {
     };
     let mut drawn = Vec::new();
     for place in 0..PLACES {
-        let (from, to) = (first_at(edge(place)), first_at(edge(place + 1)));
+        let from = first_at(edge(place));
+        let to = first_at(edge(place + 1));
         let here = markers.get(from..to).unwrap_or_default();
         let first = |kind| here.iter().find(|marker| marker.kind == kind);
         drawn.extend(MarkerKind::DRAWN.into_iter().filter_map(first).copied());

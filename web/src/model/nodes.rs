@@ -29,7 +29,8 @@ pub(crate) fn store_text(store: &StoreStatus) -> String {
 
 /// Says where the followers of a node that is down have gone.
 pub(crate) fn moved_text(node: &NodeStatus) -> String {
-    let (had, moved) = (node.followers, node.moved.iter().map(|(_, count)| count).sum::<u64>());
+    let had = node.followers;
+    let moved = node.moved.iter().map(|(_, count)| count).sum::<u64>();
     let to = listed(&node.moved.iter().map(|(node, _)| node.as_str()).collect::<Vec<_>>());
     let its = if had == 1 {
         "Its one follower".into()

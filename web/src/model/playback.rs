@@ -70,7 +70,8 @@ impl Playback {
     pub(crate) fn advance(
         &mut self,
         elapsed_ms: u32,
-        (at, pace): (u64, Pace),
+        at: u64,
+        pace: Pace,
         gap: impl Fn(u64) -> Option<i64>,
     ) -> u64 {
         if self.last != Some((at, pace)) {

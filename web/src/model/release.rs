@@ -218,7 +218,8 @@ pub(crate) fn refusal(view: &str, reason: &str) -> String {
 /// Returns what an event does that is not refused, as far as that is known.
 pub(crate) fn taking(effect: Option<&[ChangedCell]>) -> String {
     let words = |cell: &ChangedCell| {
-        let (column, by) = (column_name(&cell.column), change_by(cell));
+        let column = column_name(&cell.column);
+        let by = change_by(cell);
         let value = if by.is_empty() { cell_text(&cell.column, cell.after.as_deref()) } else { by };
         format!("{column} {value}")
     };
@@ -244,8 +245,8 @@ pub(crate) fn names_field(expression: &str, field: &str) -> bool {
 
 /// Returns the line at which the definition of a view begins, from 1.
 pub(crate) fn line_of_view(text: &str, view: &str) -> Option<usize> {
-    let (bare, quoted) =
-        (format!("views.{view}"), [format!("views.\"{view}\""), format!("\"{view}\": {{")]);
+    let bare = format!("views.{view}");
+    let quoted = [format!("views.\"{view}\""), format!("\"{view}\": {{")];
     let names = |line: &str| has_word(line, &bare) || quoted.iter().any(|it| line.contains(it));
     Some(text.lines().position(names)? + 1)
 }
@@ -301,7 +302,9 @@ pub(crate) fn mistake_in(words: &str) -> Mistake {
     };
     let (line, column, message) = read().unwrap_or((1, 1, words));
     let mut mistake = Mistake::default();
-    (mistake.line, mistake.column, mistake.message) = (line, column, message.into());
+    mistake.line = line;
+    mistake.column = column;
+    mistake.message = message.into();
     mistake
 }
 
@@ -316,7 +319,8 @@ pub(crate) fn marks(
         format!("{severity}\t{}\t{}\t{length}\t{message}\n", at.line, at.column)
     };
     let refusing = refused.and_then(|event| {
-        let (reason, at) = (event.after.as_ref()?, event.expression.as_ref()?);
+        let reason = event.after.as_ref()?;
+        let at = event.expression.as_ref()?;
         Some(mark("info", at, at.message.encode_utf16().count(), reason))
     });
     let errors = error.iter().map(|it| mark("error", it, 0, &it.message));

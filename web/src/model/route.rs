@@ -139,7 +139,8 @@ impl Marks {
 
     /// Returns the positions of both marks in order, unless they are equal.
     pub(crate) fn range(self) -> Option<(u64, u64)> {
-        let (a, b) = (self.a?, self.b?);
+        let a = self.a?;
+        let b = self.b?;
         (a != b).then(|| (a.min(b), a.max(b)))
     }
 
@@ -301,8 +302,11 @@ impl Route {
         let is_other = self.page != page;
         let mut address = Self { page, event: None, pane: None, ..self.clone() };
         if is_other {
-            (address.sort, address.rows, address.selected) = (None, String::new(), None);
-            (address.edited, address.refused) = (None, None);
+            address.sort = None;
+            address.rows = String::new();
+            address.selected = None;
+            address.edited = None;
+            address.refused = None;
         }
         address
     }

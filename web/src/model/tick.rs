@@ -78,7 +78,8 @@ pub(crate) fn ticks(moments: &[Moment], line: &TimeScale, ahead: impl Fn(i64) ->
         return positions(line);
     };
     let local = |ms: i64| ms.saturating_add(ahead(ms));
-    let (from, to) = (local(first.1), local(last.1));
+    let from = local(first.1);
+    let to = local(last.1);
     let step = step(from, to);
     let mut all: Vec<(f64, i64)> = starts(step, from, to)
         .into_iter()
@@ -170,7 +171,8 @@ fn position_at(times: &[(u64, i64)], time: i64, local: impl Fn(i64) -> i64) -> f
     let Some((before, from)) = next.checked_sub(1).and_then(|last| times.get(last)) else {
         return after;
     };
-    let (from, to) = (local(*from), times.get(next).map_or(time, |(_, ms)| local(*ms)));
+    let from = local(*from);
+    let to = times.get(next).map_or(time, |(_, ms)| local(*ms));
     let share = float(time.abs_diff(from)) / float(to.abs_diff(from).max(1));
     float(*before) + share * (after - float(*before))
 }

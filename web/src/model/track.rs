@@ -32,7 +32,8 @@ impl Density {
             if from == to || !line.meets(from, to) {
                 continue;
             }
-            let (left, top) = (line.percent(from), 100.0 - height.clamp(0.0, 1.0) * 96.0);
+            let left = line.percent(from);
+            let top = 100.0 - height.clamp(0.0, 1.0) * 96.0;
             right = line.percent(to);
             // Writing to a String cannot fail.
             let _ = write!(path, "L{left:.2} {top:.1}L{right:.2} {top:.1}");

@@ -60,7 +60,8 @@ struct BoardState {
 impl BoardState {
     fn new(name: String) -> Self {
         let store = expect_context::<Store>();
-        let (name, outline) = (StoredValue::new(name), RwSignal::new(None::<Outline>));
+        let name = StoredValue::new(name);
+        let outline = RwSignal::new(None::<Outline>);
         let boards = Memo::new(move |_| match store.boards().all.get() {
             Some(all) if all.is_empty() => outline
                 .with(|outline| outline.iter().map(|it| it.proposed.clone().into()).collect()),
@@ -102,7 +103,8 @@ impl BoardState {
 
     /// Changes the board that is shown, and saves it.
     fn change(self, change: &dyn Fn(&mut BoardSpec)) {
-        let (mut boards, name) = (self.boards.get_untracked(), self.name.get_value());
+        let mut boards = self.boards.get_untracked();
+        let name = self.name.get_value();
         if let Some(board) = boards.iter_mut().find(|board| name.is_empty() || board.name == name) {
             change(board);
             self.undo.set(None);

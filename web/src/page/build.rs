@@ -53,7 +53,8 @@ impl ViewBuilder {
     fn choose(self, mut recipe: Recipe) {
         recipe.second = recipe.second.take().filter(|second| recipe.takes_second(second));
         let text = |recipe: &Recipe| self.types.with_untracked(|types| recipe.text(types));
-        let (name, mut named) = (recipe.view_name(), recipe.clone());
+        let name = recipe.view_name();
+        let mut named = recipe.clone();
         // Another view keeps its name, and this one gets a number.
         for number in 2.. {
             if !self.is_taken(&named.view_name(), &text(&named)) {
@@ -268,7 +269,8 @@ fn Result(building: ViewBuilder, shown: Signal<String>) -> impl IntoView {
     });
     let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
-        let (view, sort) = (shown.get_untracked(), sort.get_untracked());
+        let view = shown.get_untracked();
+        let sort = sort.get_untracked();
         let answer = move |reply| {
             if let Reply::View(page) = reply {
                 known.try_set(page);
@@ -361,7 +363,8 @@ fn table(page: &ViewPage, recipe: Option<&Recipe>) -> AnyView {
 /// The same as text, what the events say to it, and one of them.
 #[component]
 fn Words(building: ViewBuilder, shown: Signal<String>) -> impl IntoView {
-    let (store, ViewBuilder { types, draft, .. }) = (building.store(), building);
+    let store = building.store();
+    let ViewBuilder { types, draft, .. } = building;
     let of_type = move || building.fields();
     let field = move || {
         let path = draft.with(|draft| draft.as_ref()?.draft.work.field().map(ToOwned::to_owned))?;

@@ -45,7 +45,8 @@ pub(crate) fn DefinitionsPage() -> impl IntoView {
 
 /// Draws a button with a word.
 fn button(class: &'static str, word: impl Into<String>, act: impl Fn() + 'static) -> AnyView {
-    let (word, act): (String, Box<dyn Fn()>) = (word.into(), Box::new(act));
+    let word: String = word.into();
+    let act: Box<dyn Fn()> = Box::new(act);
     view! { <button type="button" class=class on:click=move |_| act()>{word}</button> }.into_any()
 }
 
@@ -131,7 +132,8 @@ fn head(drafting: DraftEditor) -> AnyView {
 }
 
 fn text(drafting: DraftEditor) -> AnyView {
-    let (store, annotations) = (drafting.store(), drafting.annotations);
+    let store = drafting.store();
+    let annotations = drafting.annotations;
     let title = move || match (drafting.has_draft.get(), drafting.is_server) {
         (true, _) => format!("Draft against {}", drafting.name()),
         (false, true) => format!("The text of {}", drafting.name()),

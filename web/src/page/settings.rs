@@ -133,7 +133,8 @@ fn MemorySection() -> impl IntoView {
 }
 
 fn meter(state: &MemoryState) -> impl IntoView + use<> {
-    let (total, budget) = (state.total(), state.budget);
+    let total = state.total();
+    let budget = state.budget;
     let (tone, word) = match (budget < total, state.is_thinned) {
         (true, _) => (Tone::Warn, "over the budget, with nothing left to free".to_owned()),
         (false, true) => (Tone::Info, "reduced to fit: going far back takes longer".to_owned()),

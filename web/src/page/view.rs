@@ -103,7 +103,8 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
     let changed = changes(store, name);
     let is_narrow = media("(max-width: 767px)");
     let columns = Signal::derive(move || {
-        let (sort, widths) = (sort.get(), widths.get());
+        let sort = sort.get();
+        let widths = widths.get();
         // A phone has no room for bars beside the numbers.
         let is_narrow = is_narrow.get();
         let (measure, unit) = chart.with(|chart| {

@@ -191,7 +191,8 @@ impl Store {
     pub(crate) fn settle_boards(self, keeps_own: bool) {
         let Boards { all, saved, saving, .. } = self.boards();
         let SaveState::Disputed(theirs, _) = saving.get_untracked() else { return };
-        let (base, own) = (saved.get_untracked().boards, all.get_untracked().unwrap_or_default());
+        let base = saved.get_untracked().boards;
+        let own = all.get_untracked().unwrap_or_default();
         let (first, second) =
             if keeps_own { (&own, &theirs.boards) } else { (&theirs.boards, &own) };
         all.set(Some(merge(&base, first, second).0));

@@ -195,7 +195,8 @@ impl Store {
         let took_ms = Some(took_ms as u64);
         self.sent.update(|all| {
             if let Some(sent) = all.iter_mut().find(|sent| sent.number == number) {
-                (sent.outcome, sent.took_ms) = (Some(outcome), took_ms);
+                sent.outcome = Some(outcome);
+                sent.took_ms = took_ms;
             }
         });
     }

@@ -33,7 +33,8 @@ impl Store {
 
     /// Zooms by a factor, around the playhead if it is on the line.
     pub(crate) fn zoom(self, times: f64) {
-        let (at, line) = (self.playhead.get_untracked(), untrack(|| self.line()));
+        let at = self.playhead.get_untracked();
+        let line = untrack(|| self.line());
         let at = if line.shows(at) { line.percent(at) / 100.0 } else { 0.5 };
         self.show(line.looked(ViewportChange::Zoom { at, times }));
     }

@@ -119,7 +119,8 @@ impl Store {
 
     /// Returns the position that playing must not pass, if there is one.
     pub(super) fn play_limit(self) -> Option<u64> {
-        let (at, head) = (self.playhead.get_untracked(), self.head_now());
+        let at = self.playhead.get_untracked();
+        let head = self.head_now();
         let limits = |watched: &Vec<WatchedStop>| {
             let stopping = watched.iter().filter(|known| self.is_stopped_by(known));
             stopping.filter_map(|known| known.scan.limit(at, head)).min()

@@ -61,7 +61,8 @@ impl NodeResponse {
         if self.response.ok() {
             return Ok(self);
         }
-        let (status, problem) = (self.response.status(), JSON::parse(&self.text).ok());
+        let status = self.response.status();
+        let problem = JSON::parse(&self.text).ok();
         let field = |name: &str| Reflect::get(problem.as_ref()?, &name.into()).ok()?.as_string();
         let detail = field("detail").unwrap_or_else(|| format!("the node answers {status}"));
         Err(NodeError::Refused { status, code: field("code").unwrap_or_default(), detail })
@@ -82,20 +83,21 @@ impl Store {
         headers: &[(&str, &str)],
         body: Option<&str>,
     ) -> Result<NodeResponse, NodeError> {
-        self.call_until(None, (method, path), headers, body).await
+        self.call_until(None, method, path, headers, body).await
     }
 
     /// Sends a request like [`Store::call`], and hangs up at a signal.
     pub(super) async fn call_until(
         self,
         signal: Option<&web_sys::AbortSignal>,
-        (method, path): (&str, &str),
+        method: &str,
+        path: &str,
         headers: &[(&str, &str)],
         body: Option<&str>,
     ) -> Result<NodeResponse, NodeError> {
         let node = untrack(|| self.node());
         let address = format!("{}{path}", node.ok_or(NodeError::Unreachable)?);
-        let answer = fetch(method, &address, headers, (body, signal)).await;
+        let answer = fetch(method, &address, headers, body, signal).await;
         answer.map_err(|_| NodeError::Unreachable)?.accepted()
     }
 
@@ -135,7 +137,7 @@ impl Store {
         react(move || {
             let Some((url, _)) = followed.get() else { return self.login.set(Login::Unknown) };
             spawn_local(async move {
-                let Ok(answer) = fetch("GET", &format!("{url}/cluster"), &[], (None, None)).await
+                let Ok(answer) = fetch("GET", &format!("{url}/cluster"), &[], None, None).await
                 else {
                     return;
                 };
@@ -162,7 +164,7 @@ pub(crate) fn json(value: &impl Serialize) -> String {
 
 /// Posts nothing to an address that is no node's, and returns the text of the answer.
 pub(crate) async fn post(address: &str) -> Result<String, NodeError> {
-    let answer = fetch("POST", address, &[], (None, None)).await;
+    let answer = fetch("POST", address, &[], None, None).await;
     Ok(answer.map_err(|_| NodeError::Unreachable)?.accepted()?.text)
 }
 
@@ -170,9 +172,11 @@ async fn fetch(
     method: &str,
     address: &str,
     headers: &[(&str, &str)],
-    (body, signal): (Option<&str>, Option<&web_sys::AbortSignal>),
+    body: Option<&str>,
+    signal: Option<&web_sys::AbortSignal>,
 ) -> Result<NodeResponse, JsValue> {
-    let (init, sent) = (RequestInit::new(), Headers::new()?);
+    let init = RequestInit::new();
+    let sent = Headers::new()?;
     headers.iter().try_for_each(|(name, value)| sent.set(name, value))?;
     init.set_method(method);
     init.set_headers(&sent);

@@ -65,7 +65,7 @@ impl Store {
     ) -> Result<DryRun, NodeError> {
         let query = event.map(|event| format!("?event={event}")).unwrap_or_default();
         let path = format!("/definitions/dry-run{query}");
-        self.call_until(signal, ("POST", &path), &[], Some(text)).await?.json()
+        self.call_until(signal, "POST", &path, &[], Some(text)).await?.json()
     }
 
     /// Makes a text the next version after `replaced`, or fails with 412 if another one is in use by

@@ -93,7 +93,8 @@ impl Store {
                 return;
             }
             // It is disposed of when the page moves to another node.
-            let (asking, hear) = (StoredValue::new(()), Rc::clone(&hear));
+            let asking = StoredValue::new(());
+            let hear = Rc::clone(&hear);
             let tell = move |answer| {
                 if !asking.is_disposed() {
                     hear(answer);

@@ -178,7 +178,8 @@ impl Store {
                 let now = now_ms();
                 let elapsed_ms = whole_ms(now - last.get_value());
                 last.set_value(now);
-                let (at, limit) = (self.playhead.get_untracked(), self.play_limit());
+                let at = self.playhead.get_untracked();
+                let limit = self.play_limit();
                 let request =
                     Request::Play { elapsed_ms, pace: self.travel().pace.get_untracked(), limit };
                 self.ask(request, move |reply| {

@@ -256,7 +256,8 @@ impl Cluster {
     ///
     /// Returns an error if each region has its own log, since those accept only changes of rows.
     pub(super) fn dispatch(&mut self, id: u32, command: Command) -> Result<(), &'static str> {
-        let (head, at) = (self.committed(), self.world.now());
+        let head = self.committed();
+        let at = self.world.now();
         let World::OneLog(simulation) = &mut self.world else {
             return Err("these regions take changes of rows, under Cluster, Conflicts");
         };
@@ -315,7 +316,9 @@ impl Cluster {
 
 /// Applies the follower's changes to an engine. Returns the change and the last problem.
 fn follow(simulation: &mut Simulation, engine: &mut Engine) -> (LogUpdate, Option<String>) {
-    let (mut has_events, mut rewound, mut problem) = (false, None::<Position>, None);
+    let mut has_events = false;
+    let mut rewound = None::<Position>;
+    let mut problem = None;
     for change in simulation.drain() {
         match change {
             FollowerOutput::Apply(entry) => {

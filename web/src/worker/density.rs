@@ -20,7 +20,8 @@ pub(super) fn density_by(time: &dyn Fn(u64) -> Option<i64>, edges: &[u64]) -> Ve
     };
     let rates: Vec<Option<f32>> = edges.windows(2).take(MOST).map(rate).collect();
     let known = || rates.iter().flatten().copied();
-    let (least, most) = (known().fold(f32::MAX, f32::min), known().fold(f32::MIN, f32::max));
+    let least = known().fold(f32::MAX, f32::min);
+    let most = known().fold(f32::MIN, f32::max);
     let scale = |rate: f32| {
         if most <= least { 0.5 } else { 0.1 + 0.9 * (rate - least) / (most - least) }
     };

@@ -27,7 +27,8 @@ impl DiffCache {
         // A mark after the head moves with it.
         let head = futures.engine().head();
         let within = |at| Position::new(at).min(head);
-        let (from, to) = (query.from.map(within), within(query.to));
+        let from = query.from.map(within);
+        let to = within(query.to);
         let asked = (query.view.clone(), from, to);
         if self.known.as_ref().is_none_or(|(known, _)| *known != asked) {
             let diff = match from {

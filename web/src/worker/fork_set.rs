@@ -196,7 +196,8 @@ impl ForkSet {
     ) -> Option<Result<Diff, CompareError>> {
         let number = self.current?;
         let plan = &self.forks.get(number)?.plan;
-        let (parent, before) = (plan.parent, before(plan, position));
+        let parent = plan.parent;
+        let before = before(plan, position);
         let sides = ((parent, before), (Some(number), position));
         Some(self.forks.diff(&mut self.root, view, sides.0, sides.1))
     }
@@ -205,7 +206,8 @@ impl ForkSet {
 /// Returns the position in the parent that corresponds to one in the fork.
 fn before(plan: &ForkPlan, position: Position) -> Position {
     // The numbers of events that the edits so far dropped and added.
-    let (mut behind, mut ahead) = (0, 0);
+    let mut behind = 0;
+    let mut ahead = 0;
     for edit in &plan.edits {
         let begin = edit.after.get() + ahead - behind;
         let Some(inside) = position.get().checked_sub(begin) else { break };
@@ -213,18 +215,21 @@ fn before(plan: &ForkPlan, position: Position) -> Position {
         if inside < added {
             return Position::new(edit.after.get() + inside.min(edit.dropped));
         }
-        (behind, ahead) = (behind + edit.dropped, ahead + added);
+        behind = behind + edit.dropped;
+        ahead = ahead + added;
     }
     Position::new((position.get() + behind - ahead).min(plan.head.get()))
 }
 
 /// Returns a command's events after a position as an edit, with the time of the event before.
 fn decided(engine: &Engine, after: u64, command: &Command) -> Result<Edit, WhatIfError> {
-    let (log, position) = (engine.log(), Position::new(after));
+    let log = engine.log();
+    let position = Position::new(after);
     let mut bus = CommandBus::new();
     let registered = bus.register(Orders);
     debug_assert_eq!(registered, Ok(()), "there is no other decider");
-    let (mut past, epoch) = (Past::new(log, position), log.epoch_at(position));
+    let mut past = Past::new(log, position);
+    let epoch = log.epoch_at(position);
     let time = log.time(position).unwrap_or_default();
     if let Outcome::Rejected(reason) = bus.dispatch(&mut past, epoch, time, command)? {
         return Err(WhatIfError::Rejected { after, reason });

@@ -87,7 +87,8 @@ pub(super) enum ReopenError {
 impl SessionParts {
     pub(super) fn of(
         name: &str,
-        (definitions, boards): (&str, &str),
+        definitions: &str,
+        boards: &str,
         futures: &mut ForkSet,
         is_whole: bool,
     ) -> Self {
@@ -182,7 +183,8 @@ fn opened(capsule: Capsule, engine: Engine, is_stored: bool) -> OpenedLog {
 fn verdict(capsule: &Capsule, engine: &mut Engine) -> Verdict {
     let divergence = match capsule.check(engine) {
         Ok(digest) => {
-            let (digest, positions) = (digest.to_string(), capsule.proof.len() as u64);
+            let digest = digest.to_string();
+            let positions = capsule.proof.len() as u64;
             return Verdict::Reproduced { digest, positions };
         }
         Err(divergence) => divergence,

@@ -139,7 +139,8 @@ impl Session {
         self.futures.restore(opened.forks);
         self.definitions = opened.definitions;
         self.boards.text = opened.boards;
-        (self.building, self.previous) = (None, None);
+        self.building = None;
+        self.previous = None;
         self.end_build(Reply::Done);
         self.end_dry_run();
         self.mode = SessionMode::File { was_sorted: false };
@@ -194,7 +195,8 @@ impl Session {
         (unkept != UnsavedPart::Nothing).then(|| {
             SessionParts::of(
                 name,
-                (&self.definitions, &self.boards.text),
+                &self.definitions,
+                &self.boards.text,
                 &mut self.futures,
                 is_whole,
             )

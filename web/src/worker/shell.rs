@@ -264,7 +264,8 @@ pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
 /// Opens a capsule. If its events are not in it, those of a kept session with its name are used.
 /// `file` is the name for error messages.
 pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
-    let (shell, file) = (Rc::clone(shell), file.to_owned());
+    let shell = Rc::clone(shell);
+    let file = file.to_owned();
     spawn_local(async move {
         let number = begin(&shell);
         let capsule = match Capsule::from_bytes(&bytes, CAPSULE_BYTES) {
@@ -500,7 +501,8 @@ fn fail(shell: &Shell, name: &str, error: &dyn Error) {
 }
 
 fn tell_failure(shell: &Shell, name: &str, is_shown: bool, error: &dyn Error) {
-    let (name, reason) = (name.to_owned(), error.to_string());
+    let name = name.to_owned();
+    let reason = error.to_string();
     shell.port.tell(&WorkerMessage::Update(Update::Opening(None)));
     shell.port.tell(&WorkerMessage::Update(Update::OpeningFailed { name, reason, is_shown }));
 }

@@ -42,7 +42,8 @@ fn orders(events: u32) -> String {
 }
 
 fn order_event(number: u32) -> String {
-    let (order, second) = (number / 2, number % 60);
+    let order = number / 2;
+    let second = number % 60;
     let (name, data) = if number.is_multiple_of(2) {
         ("OrderPlaced", format!(r#"{{"customer":"c{}","region":"north"}}"#, order % 3))
     } else {
@@ -512,7 +513,8 @@ fn what_a_failover_costs_is_measured_and_taken_from_the_budget() {
     let leader = before.leader.expect("a leader");
     reply(&mut session, Request::Inject { text: format!("kill {leader}") });
     let after = (0..60).map(|_| cluster(&mut session)).last().expect("sixty of them");
-    let (sla, total) = (after.sla, after.failovers[0].total_ms.expect("it is over"));
+    let sla = after.sla;
+    let total = after.failovers[0].total_ms.expect("it is over");
     assert_eq!(sla.outages, 1);
     assert!(0 < sla.down_ms && sla.down_ms <= total, "{} of {total} ms", sla.down_ms);
     assert_eq!(sla.left_ms, 3_153_600 - sla.down_ms);

@@ -41,7 +41,8 @@ impl BurnRate {
         // bad / total / (1 - objective), as one fraction of whole numbers.
         let allowed =
             u128::from(tally.total()) * u128::from(objective.availability.unavailability().0);
-        let (bad, lift) = (u128::from(tally.bad), u128::from(WHOLE) * u128::from(UNIT));
+        let bad = u128::from(tally.bad);
+        let lift = u128::from(WHOLE) * u128::from(UNIT);
         let highest = if bad == 0 { 0 } else { u128::MAX };
         let rate = match bad.checked_mul(lift) {
             Some(bad) => bad.checked_div(allowed),
@@ -54,9 +55,12 @@ impl BurnRate {
 
 impl fmt::Display for BurnRate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (whole, mut fraction, mut width) = (self.0 / UNIT, self.0 % UNIT, 6);
+        let whole = self.0 / UNIT;
+        let mut fraction = self.0 % UNIT;
+        let mut width = 6;
         while width > 0 && fraction % 10 == 0 {
-            (fraction, width) = (fraction / 10, width - 1);
+            fraction = fraction / 10;
+            width = width - 1;
         }
         if width == 0 { write!(f, "{whole}") } else { write!(f, "{whole}.{fraction:0width$}") }
     }

@@ -39,14 +39,18 @@ impl Availability {
     /// by less than two parts of 10^18 for each step of the sum.
     pub fn at_least(needed: usize, parts: &[Self]) -> Self {
         // The probability that exactly `index` parts are up, rounded down and rounded up.
-        let (mut low, mut high) = (vec![0; parts.len() + 1], vec![0; parts.len() + 1]);
-        (low[0], high[0]) = (WHOLE, WHOLE);
+        let mut low = vec![0; parts.len() + 1];
+        let mut high = vec![0; parts.len() + 1];
+        low[0] = WHOLE;
+        high[0] = WHOLE;
         for part in parts {
             for up in (0..=parts.len()).rev() {
                 let before = up.checked_sub(1);
-                let (came, was) = (before.map_or(0, |before| low[before]), low[up]);
+                let came = before.map_or(0, |before| low[before]);
+                let was = low[up];
                 low[up] = part.of(came) + part.unavailability().of(was);
-                let (came, was) = (before.map_or(0, |before| high[before]), high[up]);
+                let came = before.map_or(0, |before| high[before]);
+                let was = high[up];
                 high[up] = part.over(came).saturating_add(part.unavailability().over(was));
             }
         }
@@ -75,7 +79,8 @@ impl Availability {
     /// assert_eq!(found.time_between_failures(days(1)), Some(days(99)));
     /// ```
     pub fn of_repair(between_failures: Duration, to_repair: Duration) -> Option<Self> {
-        let (up, down) = (micros(between_failures), micros(to_repair));
+        let up = micros(between_failures);
+        let down = micros(to_repair);
         Self::ratio(up, up.saturating_add(down))
     }
 

@@ -50,8 +50,8 @@ impl Objective {
 
 impl fmt::Display for Objective {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (days, rest) =
-            (self.period.as_secs() / DAY.as_secs(), self.period.as_secs() % DAY.as_secs());
+        let days = self.period.as_secs() / DAY.as_secs();
+        let rest = self.period.as_secs() % DAY.as_secs();
         if rest == 0 {
             write!(f, "{} in {days} days", self.availability)
         } else {

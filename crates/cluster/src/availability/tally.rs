@@ -35,8 +35,8 @@ impl Tally {
 
     /// Returns the sum of two tallies.
     pub const fn plus(self, other: Self) -> Self {
-        let (good, bad) =
-            (self.good.saturating_add(other.good), self.bad.saturating_add(other.bad));
+        let good = self.good.saturating_add(other.good);
+        let bad = self.bad.saturating_add(other.bad);
         Self { good, bad }
     }
 

@@ -231,7 +231,9 @@ proptest! {
         looks in prop::collection::vec((1_i64..500_000, 0_u8..3), 1..60),
     ) {
         let mut watch = Watch::new(Meter::new(Duration::from_mins(1), DAY));
-        let (mut now, mut known, mut seen) = (0, 0, Seen::Unknown);
+        let mut now = 0;
+        let mut known = 0;
+        let mut seen = Seen::Unknown;
         let mut outages = vec![];
         for (millis, look) in looks {
             now += millis;

@@ -80,7 +80,8 @@ impl<T> Inbox<T> {
         item: T,
         ready: &mut Vec<T>,
     ) -> Result<(), InboxFull> {
-        let (region, found) = (stamp.region, stamp.number);
+        let region = stamp.region;
+        let found = stamp.number;
         if self.seen.has_seen(&stamp) || self.waiting.contains_key(&(region, found)) {
             return Ok(());
         }
@@ -90,7 +91,8 @@ impl<T> Inbox<T> {
             self.give_out(ready);
             return Ok(());
         }
-        let (expected, waiting) = (self.seen.get(region) + 1, self.waiting.len());
+        let expected = self.seen.get(region) + 1;
+        let waiting = self.waiting.len();
         if self.limit <= waiting {
             return Err(InboxFull { region, expected, found, waiting });
         }

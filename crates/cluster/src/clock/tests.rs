@@ -104,7 +104,8 @@ fn vectors_are_before_after_equal_or_concurrent() {
 #[test]
 fn an_inbox_that_is_full_refuses_what_it_would_have_to_hold_back() {
     let stamp = |region, number| Stamp { region, number, ..Stamp::default() };
-    let (mut inbox, mut ready) = (Inbox::new(1), vec![]);
+    let mut inbox = Inbox::new(1);
+    let mut ready = vec![];
     inbox.offer(stamp(ONE, 2), vector(&[1]), 12, &mut ready).unwrap();
 
     let full = inbox.offer(stamp(TWO, 3), vector(&[0, 2]), 23, &mut ready);
@@ -143,7 +144,8 @@ fn history(seed: u64) -> Vec<Made> {
             all.push(Made { stamp: Stamp { time, region: regions[index], number }, seen: known });
         } else {
             // All events so far reach the region, in random order.
-            let (mut ready, mut letters) = (vec![], all.clone());
+            let mut ready = vec![];
+            let mut letters = all.clone();
             letters.sort_by_cached_key(|_| rng.next_u64());
             for made in letters {
                 clocks[index].hear(now, made.stamp.time).unwrap();
@@ -171,9 +173,11 @@ proptest! {
         seed in any::<u64>(), order in any::<u64>(),
     ) {
         let all = history(seed);
-        let (mut rng, mut letters) = (Rng::new(order), [all.clone(), all.clone()].concat());
+        let mut rng = Rng::new(order);
+        let mut letters = [all.clone(), all.clone()].concat();
         letters.sort_by_cached_key(|_| rng.next_u64());
-        let (mut inbox, mut ready) = (Inbox::new(1_000), vec![]);
+        let mut inbox = Inbox::new(1_000);
+        let mut ready = vec![];
         for made in letters {
             let item = made.clone();
             inbox.offer(made.stamp, made.seen, item, &mut ready).unwrap();
@@ -191,7 +195,8 @@ proptest! {
         heard in prop::collection::vec((0_i64..3_000, 0_i64..9_000, any::<u32>()), 1..50),
     ) {
         let mut clock = HybridClock::new(1_000, HybridTime::default());
-        let (mut now, mut last) = (0, HybridTime::default());
+        let mut now = 0;
+        let mut last = HybridTime::default();
         for (passed, wall, count) in heard {
             now += passed;
             let given = match clock.hear(at(now), time(wall, count)) {

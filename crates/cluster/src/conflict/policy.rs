@@ -114,7 +114,8 @@ impl Policy {
 
     /// Checks that the policy has a rule for everything the change does.
     pub(crate) fn check(&self, change: &Change) -> Result<(), ChangeError> {
-        let (region, expected) = (change.stamp.region, change.stamp.number);
+        let region = change.stamp.region;
+        let expected = change.stamp.number;
         let found = change.seen.get(region);
         if expected <= found {
             return Err(ChangeError::SeesItself { region, expected, found });
@@ -134,7 +135,8 @@ impl Policy {
                 }
             };
             if !fits {
-                let (field, found) = (field.clone(), write.name());
+                let field = field.clone();
+                let found = write.name();
                 return Err(ChangeError::Rule { field, expected, found });
             }
         }

@@ -62,7 +62,8 @@ pub(super) fn whole(lines: &ChangesByRegion<'_>) -> Resolved {
 
 pub(super) fn by_field(policy: &Policy, lines: &ChangesByRegion<'_>) -> Resolved {
     // Everything that a delete had seen is removed.
-    let (mut gone, mut conflicts) = (VersionVector::new(), Vec::new());
+    let mut gone = VersionVector::new();
+    let mut conflicts = Vec::new();
     for delete in lines.iter().filter(|change| change.is_delete()) {
         gone.merge(&delete.seen);
         conflicts.extend(against_delete(lines, delete));
@@ -129,7 +130,8 @@ fn against_delete(lines: &ChangesByRegion<'_>, delete: &Arc<Change>) -> Option<C
     }
     let mut versions: Vec<_> = unseen.into_iter().chain([delete]).map(whole_row).collect();
     versions.sort_by_key(|version| version.change.stamp);
-    let (basis, outcome) = (Basis::UnseenByDelete, Outcome::Kept(kept));
+    let basis = Basis::UnseenByDelete;
+    let outcome = Outcome::Kept(kept);
     Some(Conflict { field: None, versions, basis, outcome, settled })
 }
 

@@ -77,7 +77,8 @@ impl HeartbeatIntervals {
         let (pause_ms, least_ms) =
             timing.phi().map_or((0, 0), |phi| (phi.pause_ms, phi.deviation_ms));
         let count = self.intervals.len().max(1) as u128;
-        let (sum, squares) = (u128::from(self.sum), u128::from(self.squares));
+        let sum = u128::from(self.sum);
+        let squares = u128::from(self.squares);
         let mean = i64::try_from(sum / count).unwrap_or(i64::MAX);
         let variance = (count * squares).saturating_sub(sum * sum) / (count * count);
         let deviation = i64::try_from(variance.isqrt()).unwrap_or(i64::MAX);

@@ -85,7 +85,8 @@ pub(super) fn phi_milli(z_milli: i64) -> u32 {
     let Some([low, high]) = TAIL.get(index..).and_then(|rest| rest.first_chunk()) else {
         return TAIL[TAIL.len() - 1] / 1_000;
     };
-    let (low, high) = (i64::from(*low), i64::from(*high));
+    let low = i64::from(*low);
+    let high = i64::from(*high);
     let micro = low + (high - low) * (above % STEP) / STEP;
     u32::try_from(micro / 1_000).unwrap_or(u32::MAX)
 }

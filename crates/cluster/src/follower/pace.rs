@@ -52,7 +52,8 @@ impl Follower {
     /// Moves the cursor over events that the followed node leaves out, as a filter has asked it to.
     pub fn pass_over(&mut self, last: Position) {
         if self.node().is_some() && self.position < last {
-            (self.position, self.event_id) = (last, None);
+            self.position = last;
+            self.event_id = None;
         }
     }
 }

@@ -24,7 +24,8 @@ impl Follower {
         if let Err(refused) = self.judge(&offer) {
             return self.refuse(ctx, node, refused);
         }
-        (self.epoch, self.heard) = (offer.epoch, ctx.now);
+        self.epoch = offer.epoch;
+        self.heard = ctx.now;
         self.start = offer.snapshot.at.clone();
         self.link = Link::Restoring { node };
         ctx.out.push(FollowerOutput::Restore(offer.snapshot));
@@ -68,8 +69,10 @@ impl Follower {
             return self.refuse(ctx, node, error.into());
         }
         let Cursor { history, position, event_id, .. } = core::mem::take(&mut self.start);
-        (self.history, self.event_id) = (history.until(position), event_id);
-        (self.position, self.base) = (position, position);
+        self.history = history.until(position);
+        self.event_id = event_id;
+        self.position = position;
+        self.base = position;
         self.connect(ctx, node);
     }
 }

@@ -72,13 +72,15 @@ fn answer(follower: &mut Follower, millis: i64, answer: Answer) -> Vec<String> {
 }
 
 fn event(follower: &mut Follower, millis: i64, epoch: u64, entry: Entry) -> Vec<String> {
-    let (session, epoch) = (follower.session, Epoch::new(epoch));
+    let session = follower.session;
+    let epoch = Epoch::new(epoch);
     step(follower, millis, FollowerInput::Event { session, epoch, entry })
 }
 
 fn heartbeat(follower: &mut Follower, millis: i64, role: Role, head: u64) -> Vec<String> {
     let lineage = follower.history.lineage();
-    let (epoch, head) = (follower.epoch, Position::new(head));
+    let epoch = follower.epoch;
+    let head = Position::new(head);
     let heartbeat = Heartbeat { node: A, role, epoch, lineage, head };
     step(follower, millis, FollowerInput::Heartbeat { session: follower.session, heartbeat })
 }
@@ -100,7 +102,9 @@ fn snapshot(position: u64, history: &History, id: &str) -> Snapshot {
 }
 
 fn start_from(epoch: u64, history: History, shared: u64, snapshot: Snapshot) -> Answer {
-    let (epoch, shared, snapshot) = (Epoch::new(epoch), Position::new(shared), Box::new(snapshot));
+    let epoch = Epoch::new(epoch);
+    let shared = Position::new(shared);
+    let snapshot = Box::new(snapshot);
     Answer::StartFrom { epoch, history, shared, snapshot }
 }
 
@@ -215,7 +219,8 @@ fn it_asks_again_when_the_last_events_do_not_come() {
 #[test]
 fn what_an_earlier_session_says_is_ignored() {
     let mut follower = with_three_events();
-    let (session, epoch) = (Session(0), Epoch::new(1));
+    let session = Session(0);
+    let epoch = Epoch::new(1);
 
     let late = FollowerInput::Event { session, epoch, entry: entry(4, 1, "x") };
     assert_eq!(step(&mut follower, 20, late), [""; 0]);
@@ -443,7 +448,8 @@ impl Views {
                 }
                 FollowerOutput::Forget => {
                     assert_ne!(self.base, Position::START);
-                    (self.base, self.head) = (Position::START, Position::START);
+                    self.base = Position::START;
+                    self.head = Position::START;
                 }
                 FollowerOutput::Restore(snapshot) => self.offered = Some(snapshot.at.position),
                 FollowerOutput::Connect { after, .. } => {
@@ -469,9 +475,11 @@ proptest::proptest! {
             history([(5, 1)]),
             History::default(),
         ];
-        let (mut follower, mut views) = (follower(), Views::default());
+        let mut follower = follower();
+        let mut views = Views::default();
         for (millis, (what, log, place, other)) in (0..).step_by(97).zip(said) {
-            let (session, history) = (follower.session, logs[log].clone());
+            let session = follower.session;
+            let history = logs[log].clone();
             let epoch = history.epoch().max(follower.epoch).get();
             let answer = |answer| FollowerInput::Answer { session, answer };
             let input = match what {
@@ -495,7 +503,8 @@ proptest::proptest! {
             {
                 views.offered = None;
                 if restored.is_ok() {
-                    (views.base, views.head) = (at, at);
+                    views.base = at;
+                    views.head = at;
                 }
             }
             let mut outputs = Vec::new();

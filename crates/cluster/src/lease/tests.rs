@@ -92,7 +92,8 @@ impl LeaseRegister for Bucket {
         time_to_live_ms: i64,
     ) -> Result<Option<Epoch>, Self::Error> {
         if let Some(quicker) = self.quicker.take() {
-            (self.value, self.writes) = (Some((quicker, self.now + 1_500)), self.writes + 1);
+            self.value = Some((quicker, self.now + 1_500));
+            self.writes = self.writes + 1;
         }
         if expected.get() != self.writes {
             return Ok(None);
@@ -120,15 +121,18 @@ proptest::proptest! {
         asks in proptest::collection::vec((0_i64..900, 0_u8..3, 0_u8..4), 1..60),
         counts_every_write in proptest::bool::ANY,
     ) {
-        let (mut bucket, mut memory) = (Bucket::default(), MemoryRegister::default());
+        let mut bucket = Bucket::default();
+        let mut memory = MemoryRegister::default();
         let mut known = [Epoch::default(); 3];
         // The holder, its epoch, and when its lease expires.
         let mut held: Option<(NodeId, Epoch, i64)> = None;
-        let (mut latest, mut now) = (Epoch::default(), 0);
+        let mut latest = Epoch::default();
+        let mut now = 0;
         for (pause, number, what) in asks {
             now += pause;
             bucket.now = now;
-            let (node, mine) = (NodeId::new(number), &mut known[usize::from(number)]);
+            let node = NodeId::new(number);
+            let mine = &mut known[usize::from(number)];
             let ask = match what {
                 0 | 1 => LeaseAsk::Acquire(*mine),
                 2 => LeaseAsk::Renew(*mine),
@@ -148,7 +152,9 @@ proptest::proptest! {
                     proptest::prop_assert!(held.is_none_or(|(holder, ..)| holder == node));
                     let is_right = if is_renewed { epoch == latest } else { latest < epoch };
                     proptest::prop_assert!(is_right, "{epoch} after {latest}");
-                    (held, latest, *mine) = (Some((node, epoch, now + 1_500)), epoch, epoch);
+                    held = Some((node, epoch, now + 1_500));
+                    latest = epoch;
+                    *mine = epoch;
                 }
                 Lease::NotYours { holder, revision, remaining_ms } => {
                     if let (LeaseAsk::Release(epoch), Some((owner, at, _))) = (ask, held)

@@ -181,7 +181,8 @@ impl InvariantChecker {
             return Ok(());
         }
         for event in log.after(seen.head()) {
-            let (epoch, position) = (event.epoch, event.position);
+            let epoch = event.epoch;
+            let position = event.position;
             let found = hash(event.raw.as_bytes());
             let expected = *self.accepted.entry((epoch, position)).or_insert(found);
             if expected != found {
@@ -202,7 +203,8 @@ impl InvariantChecker {
     ) -> Result<(), Violation> {
         for number in before.get() + 1..=now.get() {
             let position = Position::new(number);
-            let (expected, found) = (self.seen.get(position), copy.seen.get(position));
+            let expected = self.seen.get(position);
+            let found = copy.seen.get(position);
             if expected == found {
                 continue;
             }
@@ -223,7 +225,8 @@ impl InvariantChecker {
     }
 
     fn commit(&mut self, entry: Entry, seen: Option<(Epoch, u64)>) -> Result<(), Violation> {
-        let (event, position) = (&entry.event, entry.position);
+        let event = &entry.event;
+        let position = entry.position;
         let key = (event.source.clone(), event.id.clone());
         let first = *self.ids.entry(key).or_insert(position);
         let is_new = !self.is_distinct || self.effects.insert(effect(&event.subject, &event.data));
@@ -341,7 +344,8 @@ impl InvariantChecker {
         coverage: &mut Coverage,
     ) -> Result<(), Violation> {
         let Some(followed) = self.followed_mut(client) else { return Ok(()) };
-        let (base, gone) = (followed.base, followed.after(to));
+        let base = followed.base;
+        let gone = followed.after(to);
         if to < base {
             return Err(Violation::BeforeSnapshot { client, base, found: to });
         }
@@ -366,7 +370,8 @@ impl InvariantChecker {
     pub(super) fn adds_up(
         client: ClientId,
         service: Service,
-        (passed_us, open): (i64, u64),
+        passed_us: i64,
+        open: u64,
     ) -> Result<(), Violation> {
         let is_whole = service.total_us() == passed_us && service.asked == service.answered + open;
         is_whole.then_some(()).ok_or(Violation::DoesNotAddUp { client, passed_us, service })

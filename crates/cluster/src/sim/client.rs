@@ -133,7 +133,8 @@ impl SimClient {
         command.idempotency_key.get_or_insert_with(key);
         self.due = self.due.min(now);
         self.service.asked += 1;
-        let (sent_to, first_sent_to) = (None, None);
+        let sent_to = None;
+        let first_sent_to = None;
         let open = PendingCommand { command, due: now, sent_to, first_sent_to, since: now, asker };
         self.open.insert(ticket, open);
         ticket

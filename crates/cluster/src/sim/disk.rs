@@ -23,7 +23,8 @@ pub(super) struct LogMark {
 
 impl LogMark {
     pub(super) fn of(durable: &Durable) -> Self {
-        let (history, promised) = (durable.history.clone(), durable.promised);
+        let history = durable.history.clone();
+        let promised = durable.promised;
         Self { head: durable.log.head(), history, promised }
     }
 
@@ -153,7 +154,8 @@ impl SimDisk {
     /// Stops all syncs until [`SimDisk::resume`].
     pub(super) fn stall(&mut self) {
         self.is_stalled = true;
-        (self.covered, self.number) = (0, self.number + 1);
+        self.covered = 0;
+        self.number = self.number + 1;
     }
 
     pub(super) fn resume(&mut self) {
@@ -162,7 +164,8 @@ impl SimDisk {
 
     /// Applies a crash to the node's state. The waiting outputs are lost.
     pub(super) fn crash(&mut self, durable: &mut Durable, crash: Crash, rng: &mut Rng) -> Damage {
-        let (head, promised) = (durable.log.head(), durable.promised);
+        let head = durable.log.head();
+        let promised = durable.promised;
         let mut damage = Damage { kept: head, ..Damage::default() };
         let survive = match crash {
             Crash::Process => self.waiting.len(),
@@ -188,7 +191,8 @@ impl SimDisk {
         damage.unsynced = head.get().saturating_sub(durable.log.head().get());
         damage.lost_promise = durable.promised < promised;
         self.waiting.clear();
-        (self.covered, self.number) = (0, self.number + 1);
+        self.covered = 0;
+        self.number = self.number + 1;
         damage
     }
 }

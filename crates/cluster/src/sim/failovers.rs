@@ -152,16 +152,19 @@ impl Failovers {
                 self.begin(now);
                 self.detected(now);
                 if let Some(open) = &mut self.open {
-                    (open.to, open.to_epoch) = (Some(id), Some(epoch));
+                    open.to = Some(id);
+                    open.to_epoch = Some(epoch);
                     open.set_end(Phase::Elect, now);
                 }
             }
             Note::Fenced(_) => self.end(id, Phase::Fence, now),
             Note::Promoted(term) => {
                 self.end(id, Phase::CatchUp, now);
-                let (epoch, before) = (term.epoch, term.first.previous());
+                let epoch = term.epoch;
+                let before = term.first.previous();
                 self.leader = Some(Leadership { node: id, epoch, since: now, before });
-                (self.hit, self.missed) = (None, None);
+                self.hit = None;
+                self.missed = None;
             }
             _ => {}
         }
@@ -170,7 +173,8 @@ impl Failovers {
     /// Records that the client follows `node`. Returns true if that ends a failover.
     pub(super) fn followed(
         &mut self,
-        (node, epoch): (NodeId, Epoch),
+        node: NodeId,
+        epoch: Epoch,
         position: Position,
         now: Timestamp,
     ) -> bool {
@@ -204,7 +208,8 @@ impl Failovers {
         let Some(Leadership { node: from, epoch: from_epoch, .. }) = self.leader.take() else {
             return;
         };
-        let (hit, missed) = (self.hit.take(), self.missed.take());
+        let hit = self.hit.take();
+        let missed = self.missed.take();
         if self.open.is_some() {
             return;
         }

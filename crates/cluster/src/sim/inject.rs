@@ -285,7 +285,8 @@ impl Simulation {
 
     fn freeze(&mut self, id: NodeId) {
         self.failovers.hit(id, self.now);
-        let (now, machine) = (self.now, self.machine_mut(id));
+        let now = self.now;
+        let machine = self.machine_mut(id);
         let since = machine.clock.at(now);
         machine.power = match machine.take_power() {
             Power::Up(node) => Power::Frozen { node, since, inbox: [].into(), synced: None },

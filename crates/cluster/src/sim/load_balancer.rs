@@ -95,7 +95,8 @@ impl Simulation {
     /// another server.
     pub(super) fn balance(&mut self, client: ClientId, ticket: Ticket, command: Command) {
         let patience_ms = self.config.timing.suspicion_ms / 2;
-        let (now, place) = (self.now, (client, ticket));
+        let now = self.now;
+        let place = (client, ticket);
         let Some(front) = &mut self.front else { return };
         if let Some(forwarded) = front.commands.get_mut(&place) {
             match forwarded.attempt {

@@ -139,8 +139,8 @@ impl Simulation {
     /// Starts a node that is down, unless an outage prevents it.
     pub(super) fn start(&mut self, id: NodeId) -> Result<(), Violation> {
         let config = self.node_config(id);
-        let (now, is_forgetful) =
-            (self.now, self.config.weakness == Some(Weakness::PromiseForgotten));
+        let now = self.now;
+        let is_forgetful = self.config.weakness == Some(Weakness::PromiseForgotten);
         let machine = &mut self.machines[usize::from(id.get())];
         let mut durable = match machine.take_power() {
             Power::Down(durable) if machine.outage.is_none() => durable,
@@ -207,7 +207,9 @@ impl Simulation {
         let Power::Up(node) = &mut self.machine_mut(id).power else { return Ok(()) };
         let mut outputs = Vec::new();
         node.step(at, input, &mut outputs);
-        let (mut said, mut forgot, mut notes) = (Vec::new(), Vec::new(), Vec::new());
+        let mut said = Vec::new();
+        let mut forgot = Vec::new();
+        let mut notes = Vec::new();
         for output in outputs {
             match output {
                 Output::KeepAside(entries) => forgot = entries,
@@ -222,7 +224,8 @@ impl Simulation {
         notes.into_iter().try_for_each(|note| self.handle_note(id, note))?;
         let machine = &mut self.machines[usize::from(id.get())];
         let Power::Up(node) = &machine.power else { return Ok(()) };
-        let (durable, committed) = (node.durable(), node.committed());
+        let durable = node.durable();
+        let committed = node.committed();
         let is_hasty = self.config.weakness == Some(Weakness::AckBeforeSync);
         let waits = if is_hasty { Vec::new() } else { core::mem::take(&mut said) };
         let waiting = ReleasedOutputs { outputs: waits, committed };
@@ -238,7 +241,8 @@ impl Simulation {
     fn check_log(&mut self, id: NodeId, forgot: Option<&Entry>) -> Result<(), Violation> {
         let machine = &mut self.machines[usize::from(id.get())];
         let Power::Up(node) = &machine.power else { return Ok(()) };
-        let (expected, found) = (machine.promised, node.durable().promised());
+        let expected = machine.promised;
+        let found = node.durable().promised();
         if found < expected {
             return Err(Violation::PromiseForgotten { node: id, expected, found });
         }
@@ -412,13 +416,15 @@ impl Simulation {
                 ClientOutput::WaitUntil(at) => self.wake_client(id, at),
             }
         }
-        let (client, passed) = (self.client(id), self.now.micros() - self.config.start.micros());
-        InvariantChecker::adds_up(id, client.service, (passed, client.waiting() as u64))?;
+        let client = self.client(id);
+        let passed = self.now.micros() - self.config.start.micros();
+        InvariantChecker::adds_up(id, client.service, passed, client.waiting() as u64)?;
         if id == ClientId(0)
             && let Some(node) = client.follower.node()
         {
-            let (epoch, position) = (client.follower.epoch(), client.follower.position());
-            if self.failovers.followed((node, epoch), position, self.now) {
+            let epoch = client.follower.epoch();
+            let position = client.follower.position();
+            if self.failovers.followed(node, epoch, position, self.now) {
                 self.trace(who, TraceEvent::Follows { node, epoch });
             }
         }

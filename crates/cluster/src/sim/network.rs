@@ -238,7 +238,8 @@ impl Network {
         let count = self.ends.len();
         let before = core::mem::take(&mut self.links);
         let link = |index: usize| {
-            let (from, to) = (self.ends.region(index / count), self.ends.region(index % count));
+            let from = self.ends.region(index / count);
+            let to = self.ends.region(index % count);
             let is_far = from.zip(to).is_some_and(|(from, to)| from != to);
             let slow_ms = if is_far { region_ms } else { 0 };
             let (rng, last) = before.get(index).map_or_else(
@@ -288,14 +289,14 @@ impl Network {
         let link = &mut self.links[index];
         let arrives = !link.is_cut && !link.rng.chance(link.loss);
         let twice = arrives && link.rng.chance(link.duplication);
-        let first = arrives.then(|| link.arrival(now, (delay_min_ms, delay_max_ms)));
-        let second = twice.then(|| link.arrival(now, (delay_min_ms, delay_max_ms)));
+        let first = arrives.then(|| link.arrival(now, delay_min_ms, delay_max_ms));
+        let second = twice.then(|| link.arrival(now, delay_min_ms, delay_max_ms));
         (first, second)
     }
 }
 
 impl LinkState {
-    fn arrival(&mut self, now: Timestamp, (shortest_ms, longest_ms): (u64, u64)) -> Timestamp {
+    fn arrival(&mut self, now: Timestamp, shortest_ms: u64, longest_ms: u64) -> Timestamp {
         let micros = self.rng.between(shortest_ms * 1_000, longest_ms * 1_000);
         let delayed = now.plus_millis(self.slow_ms).micros().saturating_add_unsigned(micros);
         let at = Timestamp::from_micros(delayed);

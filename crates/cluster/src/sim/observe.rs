@@ -12,8 +12,8 @@ impl Simulation {
         match note {
             Note::Suspects(peer) => {
                 let machine = self.machine(peer);
-                let (is_up, is_stalled) =
-                    (machine.state() == MachineState::Up, machine.disk.is_stalled());
+                let is_up = machine.state() == MachineState::Up;
+                let is_stalled = machine.disk.is_stalled();
                 let leads = self.current_leader() == Some(peer);
                 self.coverage.reach_if(is_up && !is_stalled, Sometimes::WronglySuspected);
                 self.coverage.reach_if(leads && is_stalled, Sometimes::SyncHeldUp);
@@ -54,7 +54,8 @@ impl Simulation {
     fn observe_promotion(&mut self, id: NodeId, term: Term) {
         let believes = self.others(id).any(|(_, node)| node.role() == Role::Leader);
         let terms = self.machine(id).durable().history().terms();
-        let (is_long, before) = (terms.len() >= 5, terms.iter().rev().nth(1));
+        let is_long = terms.len() >= 5;
+        let before = terms.iter().rev().nth(1);
         let is_empty = before.is_some_and(|before| before.first == term.first);
         let since = self.failovers.begun();
         let lease_ms = self.config.timing.lease_ms;
@@ -74,7 +75,8 @@ impl Simulation {
     /// Looks at a response before the client handles it.
     pub(super) fn observe_response(&mut self, id: ClientId, from: Endpoint, response: &Response) {
         let client = self.client(id);
-        let (epoch, position) = (client.follower.epoch(), client.follower.position());
+        let epoch = client.follower.epoch();
+        let position = client.follower.position();
         let is_current = |session: Session| client.follower.follows(session);
         let mut reached = self.coverage;
         let old = |found: Epoch| found < epoch;

@@ -366,11 +366,13 @@ impl Regions {
         };
         let mut outputs = Vec::new();
         site.step(at, input, &mut outputs);
-        let (length, held_back) = (site.log().len(), site.held_back());
+        let length = site.log().len();
+        let held_back = site.held_back();
         self.coverage.reach_if(0 < held_back, Sometimes::HeldBack);
         let is_hasty = self.config.weakness == Some(Weakness::AckBeforeSync);
         let folded = self.machine(id).views.head().get();
-        let (mut head, mut keep) = (folded, folded);
+        let mut head = folded;
+        let mut keep = folded;
         for output in outputs {
             match output {
                 SiteOutput::WaitUntil(at) => self.wake(id, at),
@@ -421,7 +423,8 @@ impl Regions {
         match output {
             SiteOutput::Send { to, message } => {
                 let Some(to) = self.machines.iter().find(|one| one.region == to) else { return };
-                let (from, to) = (id, to.id);
+                let from = id;
+                let to = to.id;
                 let ends = (Endpoint::Node(from), Endpoint::Node(to));
                 let (first, again) = self.network.arrivals(self.now, ends.0, ends.1);
                 for at in [first, again].into_iter().flatten() {
@@ -433,7 +436,8 @@ impl Regions {
                 if let Err(violation) = self.checker.confirm(id, &change) {
                     self.violation.get_or_insert(violation);
                 }
-                let (stamp, row) = (change.stamp, change.event.subject.clone());
+                let stamp = change.stamp;
+                let row = change.event.subject.clone();
                 self.trace(id, TraceEvent::Made { stamp, row });
             }
             SiteOutput::Merged { .. } | SiteOutput::WaitUntil(_) => {}

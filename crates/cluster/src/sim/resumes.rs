@@ -286,7 +286,8 @@ impl World {
         durable.promised = Epoch::new(self.epoch.get() - 1);
         let seed = self.rng.next_u64() ^ self.promotions;
         self.node = Node::new(config(seed, self.retain), durable, bank::bus(), self.now);
-        let (asked, lease) = (self.now, Lease::Yours(self.epoch));
+        let asked = self.now;
+        let lease = Lease::Yours(self.epoch);
         self.node.step(self.now, Input::Lease(LeaseReply { asked, lease }), &mut Vec::new());
         if self.are_lineages_counted {
             let terms = self.node.durable.history.terms().iter();
@@ -307,7 +308,8 @@ impl World {
             Cursor { history: durable.history().until(head), position: head, event_id, base: head };
         let number = self.logs.len() as u64;
         self.logs.push(durable.entries(Position::START, head, usize::MAX));
-        let (digest, bytes) = (Digest::default(), Arc::from(number.to_le_bytes()));
+        let digest = Digest::default();
+        let bytes = Arc::from(number.to_le_bytes());
         self.snapshot = Some(Snapshot { at, digest, bytes });
         self.give_snapshot();
     }
@@ -340,7 +342,9 @@ impl World {
         self.done.count += 1;
         self.done.interrupted += u64::from(events.is_some());
         let mut inputs = Vec::from([FollowerInput::Tick]);
-        let (mut is_rewound, mut is_damaged, mut session) = (false, false, None);
+        let mut is_rewound = false;
+        let mut is_damaged = false;
+        let mut session = None;
         // Long enough that the follower no longer pauses.
         self.now = self.now.plus_millis(10);
         let now = Timestamp::from_millis(self.done.count.cast_signed() * 10_000);
@@ -380,7 +384,8 @@ impl World {
         self.done.damaged += u64::from(is_damaged);
         let client = &mut self.clients[index];
         let follows = client.follower.node().is_some();
-        let (expected, found) = (self.node.durable().log().head(), self.shared(index));
+        let expected = self.node.durable().log().head();
+        let found = self.shared(index);
         let client = &mut self.clients[index];
         self.done.refused += u64::from(!follows && !is_damaged);
         if let Some(session) = session {
@@ -426,7 +431,8 @@ impl World {
         index: usize,
         snapshot: &Snapshot,
     ) -> Result<Result<(), RestoreError>, Wrong> {
-        let (expected, found) = (self.shared(index), snapshot.at.position);
+        let expected = self.shared(index);
+        let found = snapshot.at.position;
         let horizon = found.get().saturating_sub(self.retain);
         let client = &mut self.clients[index];
         if client.base <= expected && horizon <= expected.get() {

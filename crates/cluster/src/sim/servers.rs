@@ -137,7 +137,8 @@ impl Simulation {
         let HostPower::Up(server) = &mut self.host_mut(id).power else { return Ok(()) };
         let mut outputs = Vec::new();
         server.step(at, input, &mut outputs);
-        let (who, client) = (Endpoint::Server(id), self.client_of(id));
+        let who = Endpoint::Server(id);
+        let client = self.client_of(id);
         for output in outputs {
             match output {
                 ServerOutput::Send { to, request } => {
@@ -202,7 +203,8 @@ impl Simulation {
         match fault {
             Fault::Restart(_) => self.start_server(id).map(|()| None),
             Fault::Freeze(_) => {
-                let (since, host) = (self.now, self.host_mut(id));
+                let since = self.now;
+                let host = self.host_mut(id);
                 host.power = match core::mem::replace(&mut host.power, HostPower::Down) {
                     HostPower::Up(server) => HostPower::Frozen { server, since, inbox: [].into() },
                     other => other,

@@ -133,7 +133,8 @@ impl Simulation {
         id: ClientId,
         snapshot: Snapshot,
     ) -> Result<(), Violation> {
-        let (now, position) = (self.now, snapshot.at.position);
+        let now = self.now;
+        let position = snapshot.at.position;
         let mut outputs = Vec::new();
         let Ok(mut views) = self.snapshots.engine() else { return Ok(()) };
         let restored = snapshot.restore(&mut views);

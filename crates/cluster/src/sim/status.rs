@@ -180,7 +180,8 @@ impl Simulation {
     }
 
     fn node_status(&self, machine: &Machine) -> NodeStatus {
-        let (node, durable) = (machine.node(), machine.durable());
+        let node = machine.node();
+        let durable = machine.durable();
         let clock = self.clock_of(machine.id);
         let others = self.machines.iter().filter(|other| other.id != machine.id);
         let peers = others.map(|other| PeerStatus {

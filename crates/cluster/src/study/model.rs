@@ -85,7 +85,8 @@ impl<'a> YearModel<'a> {
                 [ComponentKind::Zone { region, zone }, ComponentKind::ZoneNetwork { region, zone }];
             (zone, is_open && parts.into_iter().all(is_up))
         });
-        let (mut replicas, mut servers) = (Vec::new(), Vec::new());
+        let mut replicas = Vec::new();
+        let mut servers = Vec::new();
         for (zone, is_reached) in reached {
             replicas.push(is_reached && is_up(ComponentKind::Replica { region, zone }));
             for number in (0..servers_of(self.one)).filter_map(|number| u8::try_from(number).ok()) {

@@ -130,7 +130,8 @@ impl RegionModel {
             LeaderState::Failover { to, until, phases } if is_up(to) && has_quorum => {
                 if until <= now {
                     let by_another = to != self.leader;
-                    (self.leader, self.leadership) = (to, LeaderState::Led);
+                    self.leader = to;
+                    self.leadership = LeaderState::Led;
                     return RegionEvent { recovered: Some(phases), by_another };
                 }
             }

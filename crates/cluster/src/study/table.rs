@@ -53,7 +53,8 @@ pub fn table(summaries: &[Summary], objective: Objective) -> Vec<(String, Vec<St
 /// # Ok::<(), everview_cluster::sim::Violation>(())
 /// ```
 pub fn conditions(config: &StudyConfig) -> Vec<String> {
-    let (mut rates, mut usual) = (config.rates, Rates::default());
+    let mut rates = config.rates;
+    let mut usual = Rates::default();
     let all = rates.named().into_iter().zip(usual.named()).zip(Rates::SOURCES);
     let rate = all.map(|(((name, rate), (_, usual)), source)| {
         let source = if *rate == *usual { source } else { "as it was set" };
@@ -108,7 +109,8 @@ fn tenths(count: usize, by: usize) -> String {
 
 fn shown_time(time: Duration) -> String {
     let seconds = time.as_secs();
-    let (hours, minutes) = (seconds / 3_600, seconds / 60 % 60);
+    let hours = seconds / 3_600;
+    let minutes = seconds / 60 % 60;
     match (hours, minutes) {
         (0, 0) => format!("{}.{:01} s", seconds, time.subsec_millis() / 100),
         (0, _) => format!("{minutes} min {:02} s", seconds % 60),

@@ -85,7 +85,8 @@ fn a_single_machine_is_as_available_as_its_mean_times_say() {
 
 #[test]
 fn simulated_years_match_the_availability_on_paper() {
-    let (machine, release) = (often(90, 600), often(95, 300));
+    let machine = often(90, 600);
+    let release = often(95, 300);
     let mut study =
         Study::new(config(standard(0), Rates { machine, release, ..Rates::NEVER }, 300)).unwrap();
     study.by_ref().for_each(drop);
@@ -243,7 +244,8 @@ fn each_design_draws_from_its_own_measurements() {
         // A failover whose cause was known before has no phase of detection.
         found.iter().all(|one| of.iter().any(|known| one[1..] == known[1..]))
     };
-    let (passive, active) = (all(0), all(2));
+    let passive = all(0);
+    let active = all(2);
     assert!(!passive.is_empty() && !active.is_empty());
     assert!(from(&passive, recovery.phases()) && !from(&active, recovery.phases()));
     assert!(from(&active, recovery.phases_behind_servers()));

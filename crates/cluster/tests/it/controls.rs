@@ -63,7 +63,7 @@ fn the_shortest_script_that_shows_a_violation_is_found() {
     let faults = |step: &&_| {
         !matches!(step, everview_cluster::sim::Step { action: Action::Fault(Fault::Mend), .. })
     };
-    let (before, after) =
-        (script.steps.iter().filter(faults).count(), shrunk.steps.iter().filter(faults).count());
+    let before = script.steps.iter().filter(faults).count();
+    let after = shrunk.steps.iter().filter(faults).count();
     assert!(after < 10 && after < before, "{after} of {before} steps are left:\n{shrunk}");
 }

@@ -26,8 +26,10 @@ struct Letter {
 
 impl Site {
     fn new(region: Region) -> Self {
-        let (clock, inbox) = (HybridClock::default(), Inbox::new(1_000));
-        let (log, views) = (MergedLog::default(), engine());
+        let clock = HybridClock::default();
+        let inbox = Inbox::new(1_000);
+        let log = MergedLog::default();
+        let views = engine();
         Self { region, clock, inbox, log, views, rewinds: 0 }
     }
 
@@ -50,7 +52,8 @@ impl Site {
     fn receive(&mut self, now: Timestamp, letter: Letter) {
         self.clock.hear(now, letter.stamp.time).unwrap();
         let mut ready = Vec::new();
-        let (stamp, seen) = (letter.stamp, letter.seen.clone());
+        let stamp = letter.stamp;
+        let seen = letter.seen.clone();
         self.inbox.offer(stamp, seen, letter, &mut ready).unwrap();
         for letter in ready {
             self.fold(letter);

@@ -11,12 +11,15 @@ fn seeds() -> u64 {
 
 #[test]
 fn whatever_fails_no_promise_is_broken_and_every_state_is_reached() {
-    let (mut coverage, mut faults, mut events) = (Coverage::default(), 0, 0);
+    let mut coverage = Coverage::default();
+    let mut faults = 0;
+    let mut events = 0;
     for seed in 0..seeds() {
         let run = swarm::run(&swarm::script(seed), None);
         assert_eq!(run.broken, None, "seed {seed}: cargo xtask simulate --seed {seed} shows how");
         coverage = coverage.and(run.coverage);
-        (faults, events) = (faults + run.faults, events + run.events);
+        faults = faults + run.faults;
+        events = events + run.events;
     }
     // There are real faults, and real work.
     assert!(100 * seeds() < faults, "only {faults} faults");

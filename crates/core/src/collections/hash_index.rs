@@ -76,7 +76,8 @@ impl HashIndex {
     #[inline]
     pub(crate) fn add(
         &mut self,
-        (hash, number): (u32, u32),
+        hash: u32,
+        number: u32,
         is_it: impl Fn(u32) -> bool,
         hash_of: impl Fn(u32) -> u32,
     ) -> Option<u32> {
@@ -85,7 +86,7 @@ impl HashIndex {
         }
         let (at, known) = self.seek(hash, is_it);
         if known.is_none() {
-            self.slots[at] = slot((hash, number), narrow(self.slots.len() - 1));
+            self.slots[at] = slot(hash, number, narrow(self.slots.len() - 1));
             self.len += 1;
         }
         known
@@ -94,7 +95,7 @@ impl HashIndex {
     /// Adds an item that is not there. All callers share this code, which suits those that add few.
     #[inline(never)]
     pub(crate) fn insert(&mut self, hash: u32, number: u32, hash_of: &dyn Fn(u32) -> u32) {
-        self.add((hash, number), |_| false, hash_of);
+        self.add(hash, number, |_| false, hash_of);
     }
 
     /// Makes room for `things` items in all. Existing items are numbered from 0 on, and `hash_of`
@@ -137,12 +138,12 @@ impl HashIndex {
             while slots[at] != 0 {
                 at = (at + 1) & last;
             }
-            slots[at] = slot((*hash, number), narrow(last));
+            slots[at] = slot(*hash, number, narrow(last));
         }
     }
 
     /// Removes an item. Later items move up, so that they are still found.
-    pub(crate) fn remove(&mut self, (hash, number): (u32, u32), hash_of: impl Fn(u32) -> u32) {
+    pub(crate) fn remove(&mut self, hash: u32, number: u32, hash_of: impl Fn(u32) -> u32) {
         if self.is_empty() {
             return;
         }
@@ -180,7 +181,7 @@ pub(crate) const fn mix(word: u64) -> u64 {
 
 /// Returns the content of an item's slot. `mask` has the bits of an index.
 #[inline]
-const fn slot((hash, number): (u32, u32), mask: u32) -> u32 {
+const fn slot(hash: u32, number: u32, mask: u32) -> u32 {
     hash & !mask | (number + 1)
 }
 
@@ -217,11 +218,11 @@ mod tests {
             assert_eq!(hashed.find(hash(thing), is_it), known);
             if rng.below(3) > 0 {
                 let next = u32::try_from(things.len()).unwrap();
-                assert_eq!(hashed.add((hash(thing), next), is_it, of), known);
+                assert_eq!(hashed.add(hash(thing), next, is_it, of), known);
                 things.extend(known.is_none().then_some(thing));
             } else if let Some(last) = things.last() {
                 let number = u32::try_from(things.len() - 1).unwrap();
-                hashed.remove((hash(*last), number), of);
+                hashed.remove(hash(*last), number, of);
                 things.pop();
             }
         }

@@ -196,7 +196,8 @@ mod tests {
     #[test]
     fn items_are_found_in_order_after_any_inserts_and_removals() {
         let mut rng = Rng::new(7);
-        let (mut sorted, mut expected) = (SortedList::default(), BTreeSet::new());
+        let mut sorted = SortedList::default();
+        let mut expected = BTreeSet::new();
         for round in 0..20_000 {
             let number = rng.below(if round < 10_000 { 3_000 } else { 300 });
             match sorted.find(|other: u64| other.cmp(&number)) {

@@ -77,7 +77,7 @@ impl Dispatcher<'_> {
             is_off_thread: Some(&questions.is_off_thread),
         };
         if let Some(key) = key
-            && let Some(outcome) = first_outcome((decider, key, command), &context, version, known)?
+            && let Some(outcome) = first_outcome(decider, key, command, &context, version, known)?
         {
             return Ok(outcome);
         }
@@ -225,7 +225,9 @@ impl Dispatcher<'_> {
 
 /// Returns the first answer to a command with this key, if there was one.
 fn first_outcome(
-    (decider, key, command): (&dyn AnyDecider, &str, &Command),
+    decider: &dyn AnyDecider,
+    key: &str,
+    command: &Command,
     context: &Context<'_>,
     version: u64,
     known: KeyUse,
@@ -239,7 +241,7 @@ fn first_outcome(
         (None, KeyUse::Receipt(receipt)) => return Ok(Some(receipt.outcome)),
         (None, KeyUse::Nothing) => return Ok(None),
         (Some((first, outcome)), KeyUse::Events | KeyUse::Nothing) => {
-            is_cause((decider, key, command), context, first)?.then_some(outcome)
+            is_cause(decider, key, command, context, first)?.then_some(outcome)
         }
         (None, KeyUse::Events) => {
             // The key's events may be among those of the stream that the log lacks.
@@ -318,7 +320,9 @@ fn outcome_of(
 /// Returns true if the command would cause the key's events, the first of which has the index
 /// `first`. Fields that only one side has are ignored, because rules gain fields over time.
 fn is_cause(
-    (decider, key, command): (&dyn AnyDecider, &str, &Command),
+    decider: &dyn AnyDecider,
+    key: &str,
+    command: &Command,
     context: &Context<'_>,
     first: usize,
 ) -> Result<bool, DispatchError> {

@@ -257,7 +257,7 @@ impl Outbox {
         let mut entry = UserStore::decide(engine, self.user(), |store| {
             let mut store = RecordingStore::new(store);
             let (decided, prediction) =
-                bus.predict(&mut store, epoch, now, (command, self.identity.as_slice()));
+                bus.predict(&mut store, epoch, now, command, self.identity.as_slice());
             // Middleware may have answered, or chosen another stream.
             let outcome = prediction.as_ref().ok().filter(|_| decided.as_ref() == Some(command));
             let grounds = outcome.and_then(|outcome| store.finish(stream, outcome));

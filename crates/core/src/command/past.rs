@@ -81,7 +81,8 @@ impl<'a> Past<'a> {
         let decided = self.decided.iter().map(|(_, decided)| decided).chain(events);
         let is_same = |other: &&NewEvent| other.id == event.id && other.source == event.source;
         if decided.filter(is_same).count() > 1 {
-            let (source_name, id) = (event.source.clone(), event.id.clone());
+            let source_name = event.source.clone();
+            let id = event.id.clone();
             return Err(AppendError::Duplicate { source_name, id });
         }
         Ok(())

@@ -287,7 +287,8 @@ impl<'a> UserStore<'a> {
         user: Option<&'a str>,
         mut decide: impl FnMut(&mut Self) -> T,
     ) -> T {
-        let (playhead, head) = (engine.position(), engine.head());
+        let playhead = engine.position();
+        let head = engine.head();
         let mut store = Self::new(engine, user);
         let decided = decide(&mut store);
         if playhead == head || !store.has_read.get() {

@@ -101,7 +101,8 @@ fn send(bus: &mut CommandBus, log: &mut Log, command: &Command) -> Result<Outcom
 
 #[test]
 fn an_accepted_command_appends_its_events() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     assert_eq!(send(&mut bus, &mut log, &pour(7)), Ok(accepted(&[1, 2], 2)));
     let events: Vec<_> = log.after(Position::START).map(|event| event.to_new()).collect();
     let expected = |id: &str, amount: i64| NewEvent {
@@ -117,7 +118,8 @@ fn an_accepted_command_appends_its_events() {
 
 #[test]
 fn a_rejected_command_appends_nothing_and_says_why() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     send(&mut bus, &mut log, &pour(5)).unwrap();
     send(&mut bus, &mut log, &pour(5)).unwrap();
     let reason = "10 of 10 are in the glass, 1 do not fit".to_owned();
@@ -139,7 +141,8 @@ fn a_second_decider_for_a_type_is_an_error_that_names_it() {
 
 #[test]
 fn data_that_does_not_fit_the_command_is_refused_with_the_field() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     let mut refusal = |data: &str| {
         let command = Command { data: data.to_owned(), ..pour(1) };
         send(&mut bus, &mut log, &command).unwrap_err().to_string()
@@ -158,7 +161,8 @@ fn data_that_does_not_fit_the_command_is_refused_with_the_field() {
 
 #[test]
 fn a_wrong_expected_version_is_a_conflict_with_both_versions() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     send(&mut bus, &mut log, &pour(1)).unwrap();
     let late = Command { expected_version: Some(0), ..pour(1) };
     let error = send(&mut bus, &mut log, &late).unwrap_err();
@@ -169,7 +173,8 @@ fn a_wrong_expected_version_is_a_conflict_with_both_versions() {
 
 #[test]
 fn a_repeated_key_is_answered_as_the_first_time_and_appends_nothing() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     let first = Command { expected_version: Some(0), ..pour(7) }.with_key("k");
     assert_eq!(send(&mut bus, &mut log, &first), Ok(accepted(&[1, 2], 2)));
     send(&mut bus, &mut log, &pour(3)).unwrap();
@@ -179,7 +184,8 @@ fn a_repeated_key_is_answered_as_the_first_time_and_appends_nothing() {
 
 #[test]
 fn a_repeated_key_of_a_rejected_command_is_rejected_as_the_first_time() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     send(&mut bus, &mut log, &pour(5)).unwrap();
     let too_much = pour(6).with_key("k");
     let first = send(&mut bus, &mut log, &too_much);
@@ -189,7 +195,8 @@ fn a_repeated_key_of_a_rejected_command_is_rejected_as_the_first_time() {
 
 #[test]
 fn a_repeated_key_of_a_command_with_nothing_to_do_is_answered_as_the_first_time() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     let nothing = pour(0).with_key("k");
     assert_eq!(send(&mut bus, &mut log, &nothing), Ok(accepted(&[], 0)));
     send(&mut bus, &mut log, &pour(5)).unwrap();
@@ -198,7 +205,8 @@ fn a_repeated_key_of_a_command_with_nothing_to_do_is_answered_as_the_first_time(
 
 #[test]
 fn a_key_whose_events_were_forgotten_is_decided_again() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     send(&mut bus, &mut log, &pour(1)).unwrap();
     let lost = pour(2).with_key("k");
     assert_eq!(send(&mut bus, &mut log, &lost), Ok(accepted(&[2], 2)));
@@ -208,7 +216,8 @@ fn a_key_whose_events_were_forgotten_is_decided_again() {
 
 #[test]
 fn a_rejection_whose_reason_was_forgotten_is_decided_again() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     send(&mut bus, &mut log, &pour(10)).unwrap();
     let too_much = pour(5).with_key("k");
     assert!(matches!(send(&mut bus, &mut log, &too_much), Ok(Outcome::Rejected(_))));
@@ -218,7 +227,8 @@ fn a_rejection_whose_reason_was_forgotten_is_decided_again() {
 
 #[test]
 fn a_retry_on_another_node_is_answered_from_the_log() {
-    let (mut first_node, mut log) = (bus(), Log::new());
+    let mut first_node = bus();
+    let mut log = Log::new();
     let command = pour(7).with_key("k");
     let answer = send(&mut first_node, &mut log, &command);
     let mut second_node = bus();
@@ -232,7 +242,8 @@ fn a_retry_after_its_events_were_lost_has_the_same_event_ids() {
         log.after(Position::START).map(|event| event.id.into_owned()).collect()
     };
     let command = pour(7).with_key("k");
-    let (mut kept, mut lost) = (Log::new(), Log::new());
+    let mut kept = Log::new();
+    let mut lost = Log::new();
     send(&mut bus(), &mut lost, &command).unwrap();
     send(&mut bus(), &mut kept, &pour(1)).unwrap();
     bus().dispatch(&mut kept, Epoch::new(2), NOW, &command).unwrap();
@@ -242,7 +253,8 @@ fn a_retry_after_its_events_were_lost_has_the_same_event_ids() {
 
 #[test]
 fn keys_that_look_alike_are_kept_apart() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     for (number, key) in (1..).zip(["a", "a/1", "a/1/1", "stream/glass-1/1"]) {
         assert_eq!(
             send(&mut bus, &mut log, &pour(1).with_key(key)),
@@ -253,7 +265,8 @@ fn keys_that_look_alike_are_kept_apart() {
 
 #[test]
 fn a_key_that_was_used_for_another_command_is_refused() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     send(&mut bus, &mut log, &pour(1).with_key("k")).unwrap();
     for other in [pour(2), Command::new("glass-2", &Pour(1))] {
         let error = send(&mut bus, &mut log, &other.with_key("k")).unwrap_err();
@@ -267,7 +280,8 @@ fn a_key_that_was_used_for_another_command_is_refused() {
 
 #[test]
 fn a_deposed_leader_can_append_nothing() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     bus.dispatch(&mut log, Epoch::new(2), NOW, &pour(1)).unwrap();
     let error = send(&mut bus, &mut log, &pour(7)).unwrap_err();
     assert!(error.to_string().contains("fenced"), "{error}");
@@ -276,7 +290,8 @@ fn a_deposed_leader_can_append_nothing() {
 
 #[test]
 fn events_that_do_not_all_fit_leave_none() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     let taken = NewEvent {
         id: "stream/glass-1/2".to_owned(),
         source: "/bar".to_owned(),
@@ -293,7 +308,8 @@ fn events_that_do_not_all_fit_leave_none() {
 
 #[test]
 fn an_engine_is_a_log_to_the_bus() {
-    let (mut bus, mut engine) = (bus(), Engine::default());
+    let mut bus = bus();
+    let mut engine = Engine::default();
     let mut send = |engine: &mut Engine, command: &Command| {
         bus.dispatch(engine, Epoch::new(1), NOW, command).unwrap()
     };
@@ -308,7 +324,8 @@ fn an_engine_is_a_log_to_the_bus() {
 
 #[test]
 fn a_command_is_decided_from_the_log_as_it_was() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     for _ in 0..2 {
         send(&mut bus, &mut log, &pour(5)).unwrap();
     }
@@ -326,7 +343,8 @@ fn a_command_is_decided_from_the_log_as_it_was() {
 
 #[test]
 fn events_of_other_types_in_the_stream_do_not_matter_and_broken_ones_do() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     let mut event = NewEvent {
         id: "1".to_owned(),
         source: "/elsewhere".to_owned(),
@@ -337,7 +355,8 @@ fn events_of_other_types_in_the_stream_do_not_matter_and_broken_ones_do() {
     };
     log.append(Epoch::new(1), &event).unwrap();
     assert_eq!(send(&mut bus, &mut log, &pour(1)), Ok(accepted(&[2], 2)));
-    (event.id, event.event_type) = ("2".to_owned(), "Poured".to_owned());
+    event.id = "2".to_owned();
+    event.event_type = "Poured".to_owned();
     log.append(Epoch::new(1), &event).unwrap();
     let error = send(&mut bus, &mut log, &pour(1)).unwrap_err();
     assert_eq!(
@@ -371,7 +390,8 @@ impl Middleware for Closed {
 
 #[test]
 fn middleware_wraps_the_decision_in_the_order_it_was_added() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     let seen = Rc::new(RefCell::new(Vec::new()));
     for name in ["outer", "inner"] {
         bus.wrap(Trace { name, seen: Rc::clone(&seen) });
@@ -382,7 +402,8 @@ fn middleware_wraps_the_decision_in_the_order_it_was_added() {
 
 #[test]
 fn middleware_can_refuse_a_command() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     bus.wrap(Closed);
     let error = send(&mut bus, &mut log, &pour(1)).unwrap_err();
     assert_eq!(error.to_string(), "refused: the bar is closed");
@@ -391,7 +412,8 @@ fn middleware_can_refuse_a_command() {
 
 #[test]
 fn the_memory_of_keys_is_bounded() {
-    let (mut bus, mut log) = (bus(), Log::new());
+    let mut bus = bus();
+    let mut log = Log::new();
     send(&mut bus, &mut log, &pour(10)).unwrap();
     let too_much = pour(1).with_key("first");
     send(&mut bus, &mut log, &too_much).unwrap();

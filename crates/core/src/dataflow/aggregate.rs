@@ -214,7 +214,8 @@ impl AggregateStates {
         let known = self.counted.iter().position(is_it);
         known.unwrap_or_else(|| {
             self.counted.push(CountedAggregate { expr, numbers: HashMap::default(), is_summed });
-            let (times, sizes) = (PagedRows::new(1), PagedRows::new(1));
+            let times = PagedRows::new(1);
+            let sizes = PagedRows::new(1);
             self.held.sets.push(DistinctCounts { times, sizes, sums: GroupSums::new(1) });
             self.counted.len() - 1
         })
@@ -355,7 +356,7 @@ impl AggregateStates {
         let mut cells = self.parts.cells.iter().copied();
         for (bag, cell) in bags.iter_mut().zip(&mut cells) {
             if !cell.is_null() {
-                bag.count(bag.place(group, cell, dictionary), (group, cell), sign);
+                bag.count(bag.place(group, cell, dictionary), group, cell, sign);
             }
         }
         for ((counted, set), cell) in self.counted.iter_mut().zip(sets).zip(cells) {
@@ -450,7 +451,8 @@ pub(super) fn part(
     }
     let value = dictionary.value(cell);
     let Some(number) = value.as_decimal() else {
-        let (expected, found) = ("a number", value.kind());
+        let expected = "a number";
+        let found = value.kind();
         return Err(EvaluateError::Type { operation: "SUM", expected, found });
     };
     let unit = 10_i128.pow(number.scale());

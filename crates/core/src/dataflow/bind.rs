@@ -75,7 +75,8 @@ pub(crate) fn bind(
         inputs.extend((0..shapes.len()).map(|input| (number, input)));
         let order = if statement.selects.len() == 1 { &*statement.order } else { &[] };
         bound.push(bind_select(select, shapes, order, number == 0, dictionary)?);
-        let (expected, found) = (bound[0].columns.len(), bound[number].columns.len());
+        let expected = bound[0].columns.len();
+        let found = bound[number].columns.len();
         if expected != found {
             let [expected, found] = [0, number].map(|at| names::shown(&bound[at].columns));
             let problem = SqlProblem::Columns { expected, found };
@@ -96,7 +97,9 @@ pub(crate) fn bind(
     let skipped = (skipped > 0).then(|| top(Some(skipped)));
     let width = bound.iter().map(|bound| bound.branch.items.exprs.len()).max().unwrap_or(0);
     let identity = if let [only] = bound.as_slice() { only.identity } else { 0 };
-    let (mut branches, mut qualify, mut overs) = (Vec::new(), Vec::new(), None);
+    let mut branches = Vec::new();
+    let mut qualify = Vec::new();
+    let mut overs = None;
     let mut nesting = vec![JsonNesting::Plain; columns.len()];
     for one in bound {
         for (all, own) in nesting.iter_mut().zip(one.nesting) {
@@ -286,11 +289,14 @@ fn inputs<'a>(
     let mut start = 0;
     for (source, shape) in select.sources().zip(shapes) {
         let FromItem { qualifier, offset, is_helper, .. } = source;
-        let (name, offset) = (qualifier.clone(), *offset);
+        let name = qualifier.clone();
+        let offset = *offset;
         if inputs.iter().any(|input| input.qualifier.eq_ignore_ascii_case(&name)) {
             return Err(SqlError { offset, problem: SqlProblem::SameQualifier { name } });
         }
-        let (columns, is_helper, merged) = (shape.columns, *is_helper, Vec::new());
+        let columns = shape.columns;
+        let is_helper = *is_helper;
+        let merged = Vec::new();
         inputs.push(SelectInput {
             qualifier: name,
             columns,

@@ -75,7 +75,8 @@ impl DeltaBatch {
         if order.is_empty() {
             return;
         }
-        let (stride, mut key) = (self.stride(), Vec::new());
+        let stride = self.stride();
+        let mut key = Vec::new();
         for change in self.cells.chunks_exact_mut(stride) {
             key.clear();
             key.extend(order.iter().map(|index| change[*index]));

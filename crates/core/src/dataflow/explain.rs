@@ -41,10 +41,12 @@ impl Dataflow {
     /// largest contribution comes first or, for a minimum, the smallest.
     pub(crate) fn origins(
         &mut self,
-        (key, column): (&[Cell], Option<usize>),
+        key: &[Cell],
+        column: Option<usize>,
         sources: &[&Table],
         most: usize,
-        (table, dictionary): (&mut Table, &mut Dictionary),
+        table: &mut Table,
+        dictionary: &mut Dictionary,
     ) -> (Vec<CellOrigin>, usize) {
         // The row that a SELECT without FROM reads has no source.
         if sources.is_empty() {
@@ -59,7 +61,7 @@ impl Dataflow {
         let errors = Rc::make_mut(&mut self.errors);
         let mut context = QueryContext { table, dictionary, errors, work: 0 };
         let branch = &mut self.branches[number];
-        let (parts, rest) = branch.parts((key, column), &tables, most, &mut context);
+        let (parts, rest) = branch.parts(key, column, &tables, most, &mut context);
         let read = branch.columns_read(column, &tables);
         let origin = |RowAmount { key, amount }| {
             let mut at = 0;
@@ -88,7 +90,8 @@ impl SelectBranch {
     /// others.
     fn parts(
         &mut self,
-        (key, column): (&[Cell], Option<usize>),
+        key: &[Cell],
+        column: Option<usize>,
         tables: &[&Table],
         most: usize,
         context: &mut QueryContext<'_>,

@@ -75,7 +75,8 @@ impl JoinOperator {
     }
 
     pub(super) fn checkpoint(&self) -> JoinState {
-        let (left, right) = (self.left.checkpoint(), self.right.checkpoint());
+        let left = self.left.checkpoint();
+        let right = self.right.checkpoint();
         JoinState {
             left,
             right,
@@ -111,7 +112,8 @@ impl JoinOperator {
 
     /// Returns an empty stream for the changes of pairs.
     pub(super) fn stream(&self) -> DeltaBatch {
-        let (left, right) = (&self.left, &self.right);
+        let left = &self.left;
+        let right = &self.right;
         DeltaBatch::new(left.key_width + right.key_width, left.width + right.width)
     }
 
@@ -119,7 +121,8 @@ impl JoinOperator {
     /// `out`. It stops once a batch of pairs is compared, so that `out` stays small.
     pub(super) fn change_left(
         &mut self,
-        (changes, next): (&DeltaBatch, &mut usize),
+        changes: &DeltaBatch,
+        next: &mut usize,
         out: &mut DeltaBatch,
         context: &mut QueryContext<'_>,
     ) {
@@ -145,10 +148,10 @@ impl JoinOperator {
                 pairing.tell_alone(alone, right, out);
             }
             let mut count = 0;
-            left.meet((change.slot, partners.is_some()), right, meetings, context);
+            left.meet(change.slot, partners.is_some(), right, meetings, context);
             for meeting in &*meetings {
-                let (half, partner) =
-                    (left.half(change, *meeting), right.standing(meeting.partner));
+                let half = left.half(change, *meeting);
+                let partner = right.standing(meeting.partner);
                 *pairs = pairs.wrapping_add_signed(half.growth());
                 let verdicts = pairing.judge(half, partner, context);
                 if let Some(all) = right_partners {
@@ -198,7 +201,7 @@ impl JoinOperator {
             }
             let mut count = 0;
             meetings.clear();
-            left.search((slot, false, true), right, meetings, context);
+            left.search(slot, false, true, right, meetings, context);
             for meeting in &*meetings {
                 let partner = right.standing(meeting.partner);
                 let verdicts = pairing.judge(new, partner, context);
@@ -228,7 +231,8 @@ impl JoinOperator {
     /// Takes in changes of the right side, like [`JoinOperator::change_left`].
     pub(super) fn change_right(
         &mut self,
-        (changes, next): (&DeltaBatch, &mut usize),
+        changes: &DeltaBatch,
+        next: &mut usize,
         out: &mut DeltaBatch,
         context: &mut QueryContext<'_>,
     ) {
@@ -244,18 +248,19 @@ impl JoinOperator {
             if !right.is_idle(change.slot) {
                 let own =
                     right_partners.as_mut().map(|all| &mut all.get_mut(change.slot as usize)[0]);
-                let (alone, mut found) =
-                    (PairHalf { key: change.key, ..right.standing(change.slot) }, 0);
+                let alone = PairHalf { key: change.key, ..right.standing(change.slot) };
+                let mut found = 0;
                 if own.as_deref() == Some(&0) {
                     pairing.tell_right_alone(left, PairHalf { after: None, ..alone }, out);
                 }
-                right.meet((change.slot, own.is_some()), left, meetings, context);
+                right.meet(change.slot, own.is_some(), left, meetings, context);
                 for meeting in &*meetings {
-                    let (half, partner) =
-                        (right.half(change, *meeting), left.standing(meeting.partner));
+                    let half = right.half(change, *meeting);
+                    let partner = left.standing(meeting.partner);
                     *pairs = pairs.wrapping_add_signed(half.growth());
                     let verdicts = pairing.judge(partner, half, context);
-                    let (was, is) = (verdicts.0.counts(), verdicts.1.counts());
+                    let was = verdicts.0.counts();
+                    let is = verdicts.1.counts();
                     found += u32::from(is);
                     let mut count =
                         partners.as_mut().map(|all| &mut all.get_mut(partner.slot as usize)[0]);

@@ -112,7 +112,8 @@ impl ResultRows {
         [order, skipped]: [Option<TopK>; 2],
         overs: Option<WindowFunctions>,
     ) -> Self {
-        let (rows, key) = (ResultCells::new(width), Vec::new());
+        let rows = ResultCells::new(width);
+        let key = Vec::new();
         Self { columns, rows, qualify, order, skipped, overs, moves: MovedRows::default(), key }
     }
 

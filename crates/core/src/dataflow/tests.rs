@@ -42,7 +42,9 @@ fn feed(engine: &mut Engine, lines: &[&str]) {
     for line in lines {
         let mut words = line.splitn(3, ' ');
         let mut word = || words.next().unwrap_or("{}").to_string();
-        let (event_type, subject, data) = (word(), word(), word());
+        let event_type = word();
+        let subject = word();
+        let data = word();
         let comma = if data == "{}" { "" } else { "," };
         let data = format!("{{\"id\":\"{subject}\"{comma}{}", &data[1..]);
         let id = engine.head().next().get().to_string();

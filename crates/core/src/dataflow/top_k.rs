@@ -230,7 +230,8 @@ impl TopK {
         if !next.is_some_and(|next| self.is_equal(next.slot, row.slot, ground)) {
             return row;
         }
-        let (sorted, partition) = (&self.state.sorted, self.partition_of(row.slot));
+        let sorted = &self.state.sorted;
+        let partition = self.partition_of(row.slot);
         let edge = sorted.find(|other| {
             let by_terms = || self.by_terms(ground.row(other), ground.row(row.slot), ground);
             let of_peer = if is_last { Ordering::Less } else { Ordering::Greater };
@@ -261,11 +262,11 @@ impl TopK {
     /// Returns the place of a row among the sorted ones.
     fn find(&self, slot: Slot, ground: SortContext<'_>) -> Result<SortedPlace, SortedPlace> {
         let row = ground.row(slot);
-        self.state.sorted.find(|other| self.order(other, (slot, row), ground))
+        self.state.sorted.find(|other| self.order(other, slot, row, ground))
     }
 
     #[inline]
-    fn order(&self, a: Slot, (b, row): (Slot, &[Cell]), ground: SortContext<'_>) -> Ordering {
+    fn order(&self, a: Slot, b: Slot, row: &[Cell], ground: SortContext<'_>) -> Ordering {
         let by_partition = if self.partition.is_empty() {
             Ordering::Equal
         } else {
@@ -313,7 +314,7 @@ impl TopK {
         let number = self.add(slot, ground);
         let partition = self.state.partition(number);
         let is_last = partition.shown == 0
-            || self.order(partition.last, (slot, ground.row(slot)), ground).is_lt();
+            || self.order(partition.last, slot, ground.row(slot), ground).is_lt();
         if partition.shown < self.limit {
             if is_last {
                 self.state.partition_mut(number).last = slot;

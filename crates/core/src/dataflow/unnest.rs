@@ -67,7 +67,8 @@ fn write(
 ) -> Result<usize, EvaluateError> {
     let [Expr::Call(_, list), .., owner] = exprs else { return Ok(0) };
     let mut scope = RowScope { row, dictionary: context.dictionary };
-    let (list, owner) = (list[0].evaluate(&mut scope)?, owner.evaluate(&mut scope)?);
+    let list = list[0].evaluate(&mut scope)?;
+    let owner = owner.evaluate(&mut scope)?;
     if list.is_null() {
         return Ok(0);
     }

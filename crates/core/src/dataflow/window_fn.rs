@@ -65,8 +65,8 @@ impl WindowFunctions {
         computed: Vec<(usize, Expr<Operand>)>,
     ) -> Self {
         let functions = orders.iter().map(|(_, functions)| functions.len()).sum();
-        let (state, marked) =
-            (OverValues::new(functions), alloc::vec![BTreeSet::new(); orders.len()]);
+        let state = OverValues::new(functions);
+        let marked = alloc::vec![BTreeSet::new(); orders.len()];
         Self { orders, computed, state, marked, touched: BTreeSet::new() }
     }
 
@@ -173,13 +173,14 @@ impl WindowFunctions {
     ) {
         for ((order, functions), marked) in self.orders.iter().zip(&mut self.marked) {
             let QueryContext { table, dictionary, work, .. } = context;
-            let (ground, marked) =
-                (SortContext { rows, table, dictionary }, &core::mem::take(marked));
+            let ground = SortContext { rows, table, dictionary };
+            let marked = &core::mem::take(marked);
             let mut marks: Vec<RowAt> =
                 marked.iter().filter_map(|slot| order.at(*slot, ground)).collect();
             sort::sort(&mut marks, |a, b| a.place.cmp(&b.place));
             for function in functions {
-                let (values, touched) = (&mut self.state, &mut self.touched);
+                let values = &mut self.state;
+                let touched = &mut self.touched;
                 let mut pass =
                     WindowPass { function, order, rows, table, dictionary, values, touched, work };
                 match function.reach() {

@@ -67,7 +67,9 @@ impl<'a> Json<'a> {
 
     /// Appends the value's text without the space between its parts, so on one line.
     pub fn write_compact(self, out: &mut String) {
-        let (mut start, mut is_in_string, mut is_escaped) = (0, false, false);
+        let mut start = 0;
+        let mut is_in_string = false;
+        let mut is_escaped = false;
         for (at, byte) in self.text.bytes().enumerate() {
             is_in_string ^= byte == b'"' && !is_escaped;
             is_escaped = byte == b'\\' && !is_escaped;

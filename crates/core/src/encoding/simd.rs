@@ -173,7 +173,8 @@ mod tests {
     fn every_byte_is_found_in_every_lane() {
         for at in 0..LANES {
             for byte in 0..=u8::MAX {
-                let (same, mut bytes) = ([b'a'; LANES], [b'a'; LANES]);
+                let same = [b'a'; LANES];
+                let mut bytes = [b'a'; LANES];
                 bytes[at] = byte;
                 let is_plain = b' ' <= byte && !b"\"\\".contains(&byte);
                 let expected = [byte == b'a', is_plain, is_plain && byte.is_ascii()]

@@ -122,7 +122,9 @@ impl Engine {
         upcaster: impl Fn(&Event<'_>) -> Result<String, String> + 'static,
     ) -> Result<(), DefineError> {
         let mut program = self.program.clone();
-        let (from, to, code) = (from.to_string(), to.to_string(), Rc::new(upcaster));
+        let from = from.to_string();
+        let to = to.to_string();
+        let code = Rc::new(upcaster);
         program.upcasters.push(RustUpcaster { from, to, code });
         self.rebuild(program)
     }
@@ -235,7 +237,8 @@ impl ViewSet {
             return Err(error(name, "name", DefineProblem::SameView));
         }
         // A derived view is checked when its names are bound.
-        let (found, limit) = (table.columns.len(), MAX_COLUMNS);
+        let found = table.columns.len();
+        let limit = MAX_COLUMNS;
         if found > limit && !matches!(fold, FoldStrategy::Query { .. }) {
             return Err(error(name, "columns", DefineProblem::TooManyColumns { limit, found }));
         }
@@ -473,7 +476,8 @@ fn measure_chains(waiting: &mut [PendingDerivedView<'_>]) -> Result<(), DefineEr
         at.ok().map(|at| by_name[at])
     };
     let mut readers = vec![Vec::new(); waiting.len()];
-    let (mut missing, mut ready) = (vec![0_usize; waiting.len()], Vec::new());
+    let mut missing = vec![0_usize; waiting.len()];
+    let mut ready = Vec::new();
     for (index, query) in waiting.iter().enumerate() {
         for source in query.sources.iter().filter_map(find) {
             readers[source].push(index);

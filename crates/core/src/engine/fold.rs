@@ -138,7 +138,8 @@ impl ViewSet {
             refused.extend(self.fold_event(index, number, source, &mut clock));
             let computed = self.dictionary.computed() - before;
             if computed > 0 {
-                let (bytes, most) = (self.all[index].bytes + computed, self.budget.bytes());
+                let bytes = self.all[index].bytes + computed;
+                let most = self.budget.bytes();
                 let over = OverBudget::Memory { bytes: most };
                 self.account(index, if bytes > most { Err(over) } else { Ok(bytes) });
             }
@@ -189,8 +190,8 @@ impl ViewSet {
         let ViewState { fold, table, .. } = &mut all[index];
         let (events, values) = batch.open(block);
         let event = &events[number];
-        let (clauses, event_number) =
-            (kinds.clauses(event.kind, index), timeline.event(event.position));
+        let clauses = kinds.clauses(event.kind, index);
+        let event_number = timeline.event(event.position);
         if table.retention.is_some() {
             retention::begin(table, event, clock);
         }
@@ -300,7 +301,8 @@ impl ViewSet {
     /// takes now.
     pub(super) fn update_derived(&mut self, index: usize) -> Result<Option<u64>, OverBudget> {
         let Self { all, dictionary, budget, .. } = self;
-        let (mut has_taken, budget) = (false, budget.bytes());
+        let mut has_taken = false;
+        let budget = budget.bytes();
         for input in 0.. {
             let FoldStrategy::Query { sources, query, .. } = &all[index].fold else { break };
             let Some(source) = sources.get(input).copied() else { break };

@@ -189,10 +189,12 @@ impl Engine {
         as_of.digest = views.digest_of(view);
         let state = &views.all[view];
         let of_view = views.left_out(view, selection);
-        let (nesting, order) = (state.nesting().to_vec(), state.shape().order.map(<[_]>::to_vec));
+        let nesting = state.nesting().to_vec();
+        let order = state.shape().order.map(<[_]>::to_vec);
         views.with_source(view, |source, dictionary| {
             let (_, _, found) = find(selection, source, dictionary)?;
-            let (columns, key_width) = (&*source.table.columns, source.table.key_width());
+            let columns = &*source.table.columns;
+            let key_width = source.table.key_width();
             let shape = SourceShape {
                 columns,
                 key_width,
@@ -203,7 +205,7 @@ impl Engine {
             };
             let bound = bind_aggregates(aggregates, shape, dictionary)?;
             let nested = nested(&bound.0.nesting);
-            let made = aggregate(bound, (source.table, &found.slots), dictionary)?;
+            let made = aggregate(bound, source.table, &found.slots, dictionary)?;
             let mut errors = found.errors;
             errors.extend(made.errors);
             Ok(Found {

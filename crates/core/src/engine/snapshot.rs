@@ -164,7 +164,8 @@ impl Engine {
     /// several times. The result is empty if the numbers do not add up to the head.
     pub fn snapshot_of_window(&mut self, counts: impl Iterator<Item = (String, u64)>) -> Vec<u8> {
         // Keys that are set aside refer to the codes that the window has for its streams.
-        let (mut streams, mut events) = (NameTable::default(), 0_u64);
+        let mut streams = NameTable::default();
+        let mut events = 0_u64;
         for (name, _) in self.log.streams() {
             streams.add(name, 0);
         }
@@ -491,14 +492,16 @@ impl Engine {
         };
         let has_declared_keys = all[index].has_declared_keys();
         let ViewState { table, quarantine, .. } = &mut all[index];
-        let (key_width, width) = (table.key_width(), columns.len());
+        let key_width = table.key_width();
+        let width = columns.len();
         let mut cells = |blob: &mut BlobReader<'_, RestoreError>, expected: usize| {
             let cells = blob.list(|blob| Ok(dictionary.cell(&blob.value()?)))?;
             let fits = cells.len() == expected;
             if fits { Ok(cells) } else { Err(blob.damaged("a row of another width")) }
         };
         let rows = blob.list(|blob| {
-            let (key, row) = (cells(blob, key_width)?, cells(blob, width)?);
+            let key = cells(blob, key_width)?;
+            let row = cells(blob, width)?;
             let slot = table.slot(&key);
             table.put(slot, Some(&row), &mut |_| {});
             Ok(slot)
@@ -515,7 +518,8 @@ impl Engine {
         }
         blob.list(|blob| {
             let index = usize::try_from(blob.number()?).unwrap_or(usize::MAX);
-            let (position, clock) = (position(blob)?, EventTimeClock::from_micros(blob.signed()?));
+            let position = position(blob)?;
+            let clock = EventTimeClock::from_micros(blob.signed()?);
             let slot = rows.get(index).ok_or_else(|| blob.damaged("a row that is not there"))?;
             if let Some(retention) = &mut table.retention {
                 retention.begin(RetentionMoment { position, clock });

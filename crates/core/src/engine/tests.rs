@@ -382,7 +382,8 @@ fn a_snapshot_with_another_position_or_digest_is_refused() {
     let mut ahead = engine(&shop(), &EVENTS[..5]);
     let blob = ahead.snapshot();
     let mut behind = engine(&shop(), &EVENTS[..2]);
-    let (before, five) = (behind.digest(), Position::new(5));
+    let before = behind.digest();
+    let five = Position::new(5);
 
     assert_eq!(
         behind.resume_at(&blob, Position::new(4), ahead.digest()),
@@ -459,8 +460,8 @@ fn a_fork_shares_the_rows_that_its_edits_do_not_change() {
         .push(("regions".into(), table("data.region", &[("Placed", &["set last = data.total"])])));
     let mut engine = engine(&definitions, &[]);
     for number in 0..6_000 {
-        let (order, data) =
-            (format!("{number}"), format!(r#"{{"region":"r{}","total":{number}}}"#, number / 100));
+        let order = format!("{number}");
+        let data = format!(r#"{{"region":"r{}","total":{number}}}"#, number / 100);
         feed(
             &mut engine,
             &[("Placed", &order, &data), ("Added", &order, r#"{"price":1,"quantity":2}"#)],
@@ -492,7 +493,8 @@ fn a_fork_shares_the_rows_that_its_edits_do_not_change() {
     ];
     let mut fork = engine.fork(&edits).unwrap();
     assert_ne!(fork.digest(), engine.digest());
-    let (own, all) = (beside(&engine, &fork), memory(&engine));
+    let own = beside(&engine, &fork);
+    let all = memory(&engine);
     assert!(own * 20 < all, "{own} bytes of {all}");
     // Shared data does not change when one of the engines continues.
     let digest = engine.digest();

@@ -84,7 +84,8 @@ impl CsvHeader {
             fields.pop();
         }
         if fields.len() != self.names.len() {
-            let (expected, found) = (self.names.len(), fields.len());
+            let expected = self.names.len();
+            let found = fields.len();
             return Err(RefuseReason::FieldCount { expected, found });
         }
         let mut out = String::with_capacity(line.len() * 2);

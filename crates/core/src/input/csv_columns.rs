@@ -104,7 +104,8 @@ impl CsvColumns {
             }
         }
         let has = |mark: DecimalMark| columns.iter().any(|column| column.mark() == Some(mark));
-        let (has_commas, has_points) = (has(DecimalMark::Comma), has(DecimalMark::Point));
+        let has_commas = has(DecimalMark::Comma);
+        let has_points = has(DecimalMark::Point);
         let usual = if has_commas || has_semicolons && !has_points {
             DecimalMark::Comma
         } else {

@@ -70,7 +70,8 @@ impl CsvTable {
         Some(if header.filled() > 1 {
             Ok(NoticeKind::NoRows)
         } else {
-            let (found, instead) = ("a line of text", "the address or the file may be another one");
+            let found = "a line of text";
+            let instead = "the address or the file may be another one";
             Err(RefuseReason::Foreign { found, instead })
         })
     }

@@ -224,7 +224,8 @@ impl EnvelopeRole {
 
 impl CompiledMapping {
     fn new(paths: EnvelopePaths) -> Self {
-        let (shape, times) = (Vec::new(), TimeDetector::default());
+        let shape = Vec::new();
+        let times = TimeDetector::default();
         Self {
             paths: paths.into(),
             shape,

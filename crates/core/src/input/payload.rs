@@ -49,7 +49,8 @@ fn with_data(record: &str) -> Option<String> {
     let json = json.trim_ascii();
     structure(json)?;
     let place = |part: &str| part.as_ptr().addr() - record.as_ptr().addr();
-    let (start, end) = (place(name.text()), place(value.text()) + value.text().len());
+    let start = place(name.text());
+    let end = place(value.text()) + value.text().len();
     Some([&record[..start], "\"data\":", json, &record[end..]].concat())
 }
 

@@ -25,7 +25,8 @@ pub(super) struct TimeDetector {
 
 impl TimeDetector {
     pub(super) fn set_format(&mut self, format: TimeFormat) {
-        (self.format, self.is_given) = (format, true);
+        self.format = format;
+        self.is_given = true;
     }
 
     /// Returns true if later records cannot change the format.

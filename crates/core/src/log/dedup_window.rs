@@ -151,7 +151,7 @@ impl<K: SeenKey> DedupWindow<K> {
         let Self { keys, places, .. } = self;
         let is_it = |place: u32| keys[place as usize] == key;
         let hash_of = |place: u32| keys[place as usize].index_hash();
-        let is_new = places.add((key.index_hash(), narrow(place)), is_it, hash_of).is_none();
+        let is_new = places.add(key.index_hash(), narrow(place), is_it, hash_of).is_none();
         if is_new {
             *keys.covered(place) = key;
             self.len += 1;
@@ -228,7 +228,7 @@ impl<K: SeenKey> DedupWindow<K> {
     fn remove(&mut self, place: usize) {
         let hash_of = |place: u32| self.keys[place as usize].index_hash();
         let place = narrow(place);
-        self.places.remove((hash_of(place), place), hash_of);
+        self.places.remove(hash_of(place), place, hash_of);
         self.len -= 1;
     }
 
@@ -260,7 +260,8 @@ mod tests {
     fn the_latest_keys_are_known_whatever_was_forgotten() {
         let mut rng = Rng::new(3);
         for window in [1, 5, 64, 1_000] {
-            let (mut seen, mut model) = (DedupWindow::new(window), Vec::new());
+            let mut seen = DedupWindow::new(window);
+            let mut model = Vec::new();
             for _ in 0..5_000 {
                 let key = EventKey::of(rng.below(window as u64 * 2).into());
                 let known = model.iter().rev().position(|known| *known == key);

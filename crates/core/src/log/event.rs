@@ -42,7 +42,9 @@ impl NewEvent {
         subject: impl Into<String>,
         event: &impl Message,
     ) -> Self {
-        let (id, source, subject) = (id.into(), source.into(), subject.into());
+        let id = id.into();
+        let source = source.into();
+        let subject = subject.into();
         Self {
             id,
             source,
@@ -133,7 +135,8 @@ impl Event<'_> {
     pub fn to_json(&self) -> String {
         let mut out = self.original_cloud_event().unwrap_or_else(|| self.to_new().to_json());
         let has = |name: &str| Json::from_checked(&out).get(name).is_some();
-        let (has_sequence, has_epoch) = (has("sequence"), has("epoch"));
+        let has_sequence = has("sequence");
+        let has_epoch = has("epoch");
         out.pop();
         // Writing to a String cannot fail.
         if !has_sequence {

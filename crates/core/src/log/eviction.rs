@@ -70,10 +70,14 @@ impl Log {
         self.sequenced.retain(|(index, ..)| count <= *index);
         self.sequenced.iter_mut().for_each(|(index, ..)| *index -= count);
         self.parts.retain(|part| count <= part.first);
-        (self.base, self.len, self.is_window) = (cut, self.len - count, true);
-        (self.earlier, self.time_blocks) = (None, TimeBlocks::default());
+        self.base = cut;
+        self.len = self.len - count;
+        self.is_window = true;
+        self.earlier = None;
+        self.time_blocks = TimeBlocks::default();
 
-        let (old, mut latest) = (core::mem::take(&mut self.subjects), PagedList::default());
+        let old = core::mem::take(&mut self.subjects);
+        let mut latest = PagedList::default();
         let mut codes = vec![None; old.len()];
         let mut renumber = |code: u32| {
             *codes[code as usize]
@@ -163,7 +167,8 @@ impl Log {
     /// Creates a window without events. The examples of the image must be JSON.
     pub(crate) fn of_image(image: &LogImage, seen: DedupWindow) -> Self {
         let mut log = Self::resumed(image.head, image.epoch, seen, [], []);
-        (log.is_window, log.chronology.last) = (true, image.time);
+        log.is_window = true;
+        log.chronology.last = image.time;
         for (name, count) in &image.types {
             log.types.add(name, *count);
         }

@@ -75,7 +75,8 @@ impl Log {
     /// assert_eq!(Log::new().partition_point(|event| &*event.id < "b"), Position::START);
     /// ```
     pub fn partition_point(&self, is_before: impl Fn(&Event<'_>) -> bool) -> Position {
-        let (mut first, mut last) = (self.base.get(), self.head().get());
+        let mut first = self.base.get();
+        let mut last = self.head().get();
         while first < last {
             let middle = Position::new(first + (last - first).div_ceil(2));
             if self.get(middle).is_some_and(|event| is_before(&event)) {

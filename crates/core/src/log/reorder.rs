@@ -171,8 +171,8 @@ impl Log {
         let [mut text, mut other_text] = [(); 2].map(|()| EventText::default());
         while same < parting {
             let position = Position::new(self.base.get() + same as u64 + 1);
-            let (one, another) =
-                (self.read(position, &mut text), other.read(position, &mut other_text));
+            let one = self.read(position, &mut text);
+            let another = other.read(position, &mut other_text);
             if one != another {
                 break;
             }

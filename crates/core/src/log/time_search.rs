@@ -108,7 +108,8 @@ impl Log {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn at_time(&self, time: Timestamp) -> Option<AtTime> {
-        let (mut first, mut last) = (self.base.get(), self.head().get());
+        let mut first = self.base.get();
+        let mut last = self.head().get();
         while first < last {
             let middle = first + (last - first).div_ceil(2);
             if self.latest_up_to(Position::new(middle)).is_none_or(|(latest, _)| latest <= time) {
@@ -134,7 +135,8 @@ impl Log {
         {
             return Some((time, position));
         }
-        let (blocks, index) = (self.time_blocks(), position.get() - self.base.get());
+        let blocks = self.time_blocks();
+        let index = position.get() - self.base.get();
         let before = block_of(index).checked_sub(1).and_then(|block| blocks[block].latest);
         if blocks.get(block_of(index)).is_some_and(|own| own.latest == before) {
             return before;
@@ -147,7 +149,8 @@ impl Log {
         if self.is_in_order() {
             return None;
         }
-        let (mut latest, mut found) = (Timestamp::MIN, None);
+        let mut latest = Timestamp::MIN;
+        let mut found = None;
         for (time, first) in self.times(0, self.len as u64) {
             if time < latest {
                 found.get_or_insert(Disorder { events: 0, first }).events += 1;
@@ -160,7 +163,8 @@ impl Log {
     /// Returns the number of events after a position that are dated up to a time.
     pub(crate) fn count_up_to(&self, time: Timestamp, after: Position) -> u64 {
         let blocks = self.time_blocks();
-        let (mut index, mut count) = (after.get() - self.base.get(), 0);
+        let mut index = after.get() - self.base.get();
+        let mut count = 0;
         while index < self.len as u64 {
             let end = (index - index % BLOCK + BLOCK).min(self.len as u64);
             count += match blocks.get(block_of(index)).filter(|_| index.is_multiple_of(BLOCK)) {
@@ -184,7 +188,8 @@ impl Log {
             let start = number as u64 * BLOCK;
             for (time, position) in self.times(start, start + BLOCK) {
                 block.latest = block.latest.max(Some((time, position)));
-                (block.low, block.high) = (block.low.min(time), block.high.max(time));
+                block.low = block.low.min(time);
+                block.high = block.high.max(time);
                 block.dated += 1;
             }
             blocks.push(block);
@@ -234,7 +239,8 @@ mod tests {
     #[test]
     fn the_views_at_a_time_hold_no_later_event_and_count_the_earlier_ones_that_they_lack() {
         for seed in 0..60 {
-            let (mut rng, mut engine) = (Rng::new(seed), Engine::default());
+            let mut rng = Rng::new(seed);
+            let mut engine = Engine::default();
             for id in 0..60 {
                 let millis = match rng.below(12) {
                     0 => None,

@@ -194,7 +194,8 @@ impl OrderStream {
             let order = OpenOrder { next, version: order.version + 1, ..order };
             self.open.insert((then, number), order);
         }
-        let (time, stream) = (Timestamp::from_millis(time), format!("order-{number:06}"));
+        let time = Timestamp::from_millis(time);
+        let stream = format!("order-{number:06}");
         Generated { time, stream, version: order.version, command, event }
     }
 

@@ -28,7 +28,8 @@ impl Projector for OrderRows {
         if let OrderEvent::OrderPlaced { customer, region } = &event {
             let placed_at =
                 recorded.time.map_or(Value::Null, |time| Value::text(&time.to_string()));
-            let (customer, region) = (Value::text(customer), Value::text(region));
+            let customer = Value::text(customer);
+            let region = Value::text(region);
             let status = status(Status::Placed);
             let nothing = Value::Int(0);
             return rows

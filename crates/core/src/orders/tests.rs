@@ -156,7 +156,8 @@ fn dispatching_the_generated_commands_gives_the_generated_events() {
     bus.register(Orders).unwrap();
     let mut log = Log::new();
     for generated in OrderStream::new(3).take(600) {
-        let (command, epoch) = (generated.to_command(), Epoch::new(1));
+        let command = generated.to_command();
+        let epoch = Epoch::new(1);
         let outcome = bus.dispatch(&mut log, epoch, generated.time, &command).unwrap();
         assert!(matches!(outcome, Outcome::Accepted { .. }), "{generated:?}: {outcome:?}");
     }

@@ -398,7 +398,8 @@ mod tests {
         let views = [("v".into(), ViewDefinition::Table(table))].into();
         let mut engine = Engine::default();
         engine.define(&Definitions { views, ..Definitions::default() }).unwrap();
-        let (mut lines, mut expected) = (Vec::new(), Vec::new());
+        let mut lines = Vec::new();
+        let mut expected = Vec::new();
         for length in 1..70 {
             let text = "x".repeat(length);
             let with_text = format!(r#"{{"a":{{"text":"{text}"}}}}"#);

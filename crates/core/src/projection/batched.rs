@@ -229,7 +229,8 @@ impl BatchedProjection<'_> {
     /// Applies all changes of an event, or none.
     fn put(&mut self, changes: &[RowChange]) -> Result<(), ProjectError> {
         self.changes.clear();
-        let (expected, key_width) = (self.table.columns.len(), self.table.key_width());
+        let expected = self.table.columns.len();
+        let key_width = self.table.key_width();
         for RowChange { key, values } in changes {
             let width = values.as_ref().map_or(expected - key_width, Vec::len);
             let found = key.len() + width;

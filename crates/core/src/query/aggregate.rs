@@ -57,7 +57,8 @@ pub(crate) fn bind_aggregates(
 /// rows.
 pub(crate) fn aggregate(
     (mut query, columns): (Dataflow, Vec<String>),
-    (table, slots): (&Table, &[Slot]),
+    table: &Table,
+    slots: &[Slot],
     dictionary: &mut Dictionary,
 ) -> Result<AggregateResults, ReadError> {
     let mut rows = Table::new(table.columns.to_vec(), table.key_width());

@@ -238,7 +238,8 @@ fn split(expr: Expr<Operand>, dictionary: &mut Dictionary, parts: &mut Vec<Filte
 fn served(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnFilter> {
     match expr {
         Expr::Binary(operator @ (Operator::And | Operator::Or), a, b) => {
-            let (a, b) = (served(a, dictionary)?, served(b, dictionary)?);
+            let a = served(a, dictionary)?;
+            let b = served(b, dictionary)?;
             let intervals = match operator {
                 Operator::And => a.intervals.and(&b.intervals, dictionary),
                 _ => a.intervals.or(b.intervals, dictionary),
@@ -321,7 +322,8 @@ fn prefix(
         }
         _ => return None,
     };
-    let (column, count) = (column_of(column)?, constant(count, dictionary)?);
+    let column = column_of(column)?;
+    let count = constant(count, dictionary)?;
     let text = constant(text, dictionary)?;
     let Value::Text(text) = dictionary.value(text) else { return None };
     let is_prefix = count.small_integer() == i64::try_from(text.chars().count()).ok();
@@ -364,7 +366,8 @@ fn like(
     for letter in
         pattern.chars().take_while(|letter| !matches!(letter, '%' | '_') && is_known(*letter))
     {
-        let (lower, upper) = (letter.to_ascii_lowercase(), letter.to_ascii_uppercase());
+        let lower = letter.to_ascii_lowercase();
+        let upper = letter.to_ascii_uppercase();
         let cases = if lower == upper { &[lower][..] } else { &[lower, upper] };
         if prefixes.len() * cases.len() > MOST {
             break;

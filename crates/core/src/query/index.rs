@@ -108,7 +108,8 @@ impl SecondaryIndex {
         if is_bulk(table.changes().count(), table.len()) {
             return;
         }
-        let (mut old, mut new) = (Vec::new(), Vec::new());
+        let mut old = Vec::new();
+        let mut new = Vec::new();
         for (slot, before, after) in table.changes() {
             self.project(before, &mut old);
             self.project(after, &mut new);
@@ -155,7 +156,8 @@ impl SecondaryIndex {
     }
 
     fn made(&mut self, table: &Table, dictionary: &Dictionary) -> &BuiltIndex {
-        let (columns, is_unique) = (&self.columns, self.is_unique);
+        let columns = &self.columns;
+        let is_unique = self.is_unique;
         self.made.get_or_insert_with(|| {
             let order = EntryOrder { table, dictionary };
             let width = columns.len();

@@ -43,7 +43,8 @@ impl IndexChunk {
 
     /// Returns the number of entries that come before the searched place.
     fn partition(&self, width: usize, is_before: impl Fn(&[Cell], Slot) -> bool) -> usize {
-        let (mut low, mut high) = (0, self.slots.len());
+        let mut low = 0;
+        let mut high = self.slots.len();
         while low < high {
             let middle = usize::midpoint(low, high);
             if is_before(self.cells(middle, width), self.slots[middle]) {

@@ -131,7 +131,8 @@ impl IntervalSet {
                 IntervalCut::Above(Cell::TRUE)
             }
         };
-        let (written, twin) = (constant, twin(constant, dictionary));
+        let written = constant;
+        let twin = twin(constant, dictionary);
         let constant = match constant {
             Cell::FALSE => dictionary.integer(0),
             Cell::TRUE => dictionary.integer(1),
@@ -180,7 +181,8 @@ impl IntervalSet {
         }
         let Value::Text(text) = dictionary.value(constant) else { return Some(self) };
         let Some(amount) = amount_of(&text) else { return Some(self) };
-        let (low, high) = (IntervalCut::Above(Cell::TRUE), IntervalCut::Below(dictionary.text("")));
+        let low = IntervalCut::Above(Cell::TRUE);
+        let high = IntervalCut::Below(dictionary.text(""));
         let numbers = Self::compared(operator, dictionary.cell(&amount.into()), dictionary)?;
         let numbers = numbers.and(&Self(vec![ValueInterval { low, high }]), dictionary);
         let others = vec![
@@ -194,7 +196,8 @@ impl IntervalSet {
     /// date and a time are in the order of their moments, so one with the prefix may sort into the
     /// day before or after.
     pub(super) fn prefixed(prefix: &str, dictionary: &mut Dictionary) -> Self {
-        let (mut low, mut high) = (prefix.to_string(), after_prefix(prefix));
+        let mut low = prefix.to_string();
+        let mut high = after_prefix(prefix);
         if let Some((first, last)) = days_around(prefix) {
             low = low.min(first);
             high = high.map(|high| high.max(last));
@@ -396,7 +399,8 @@ mod tests {
                     IntervalSet::compared(operator, *constant, &mut dictionary).unwrap();
                 for cell in &cells {
                     let holds = binary(operator, *cell, *constant, &mut dictionary).unwrap();
-                    let (x, y) = (dictionary.value(*cell), dictionary.value(*constant));
+                    let x = dictionary.value(*cell);
+                    let y = dictionary.value(*constant);
                     let is_in = contains(&intervals, *cell, &dictionary);
                     let is_checked =
                         is_in && cell.is_text() && is_open_for_texts(operator, *constant);

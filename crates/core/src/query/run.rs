@@ -472,7 +472,8 @@ impl QueryRun<'_> {
     /// Sorts the rows found, without those up to the cursor and those beyond the limit.
     fn sort(&mut self) {
         let ReadOrder::Terms(terms) = &self.query.order else { return };
-        let (table, dictionary) = (self.table, &*self.dictionary);
+        let table = self.table;
+        let dictionary = &*self.dictionary;
         let row = |slot: Slot| table.row(slot).unwrap_or_default();
         if let Some(last) = &self.after {
             self.slots

@@ -118,7 +118,8 @@ impl Subscription {
 
     /// Forgets the rows of a view that has failed. Once it is defined again, all rows are new.
     pub(crate) fn forget(&mut self) {
-        (self.at, self.known) = (None, KnownRows::Rows(BTreeMap::new(), Freshness::Stale));
+        self.at = None;
+        self.known = KnownRows::Rows(BTreeMap::new(), Freshness::Stale);
         self.carried.clear();
         self.list = None;
     }
@@ -303,7 +304,8 @@ fn between(before: &BTreeMap<Key, Row>, after: &BTreeMap<Key, Row>) -> Vec<Delta
     for (key, row) in before {
         let now = after.get(key);
         if now.is_none_or(|now| !is_same(row, now)) {
-            let (before, after) = (Some(row.clone()), now.cloned());
+            let before = Some(row.clone());
+            let after = now.cloned();
             deltas.push(Delta { key: key.clone(), before, after });
         }
     }

@@ -136,13 +136,15 @@ impl UndoHistory {
         let mut rest = changes;
         while let [first, later @ ..] = rest {
             // A bit for each of the later cells that belong to the same change.
-            let (mut others, mut count) = (0_u32, 1);
+            let mut others = 0_u32;
+            let mut count = 1;
             for cell in later {
                 let bit = cell.index.wrapping_sub(first.index + 1);
                 if cell.slot != first.slot || WIDEST <= bit || others >> bit != 0 {
                     break;
                 }
-                (others, count) = (others | 1 << bit, count + 1);
+                others = others | 1 << bit;
+                count = count + 1;
             }
             let cells;
             (cells, rest) = rest.split_at(count);
@@ -320,7 +322,9 @@ impl UndoHistory {
         let number = block as usize - 1;
         let Some((bytes, first, count)) = self.block(number) else { return (Vec::new(), 0) };
         let mut reading = BlockReader::new(&bytes, first.event);
-        let (mut differences, mut starts, mut before) = (Vec::new(), Vec::new(), None);
+        let mut differences = Vec::new();
+        let mut starts = Vec::new();
+        let mut before = None;
         for at in 0..count {
             let start = differences.len();
             let (event, of) = reading.change(&mut |index, by| differences.push((index, by)));

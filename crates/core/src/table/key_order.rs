@@ -32,7 +32,8 @@ impl Table {
     /// Returns the rows at the last settling, in the order of their keys.
     pub(crate) fn ordered(&self, dictionary: &Dictionary) -> impl Iterator<Item = Slot> {
         let every = self.order.every.get_or_init(|| {
-            let (mut earlier, count) = (self.order.earlier.take(), self.is_touched.len());
+            let mut earlier = self.order.earlier.take();
+            let count = self.is_touched.len();
             if !is_bulk(count - earlier.len(), earlier.len()) {
                 for slot in slots(earlier.len()..count) {
                     self.put_in_order(&mut earlier, slot, dictionary);

@@ -77,7 +77,8 @@ impl RetentionQueue {
             return None;
         }
         let micros = time.map(|time| i64::try_from(time.as_micros()).unwrap_or(i64::MAX));
-        let (line, last) = (Vec::new(), Vec::new());
+        let line = Vec::new();
+        let last = Vec::new();
         Some(Self {
             micros,
             rows,
@@ -128,7 +129,8 @@ impl RetentionQueue {
     pub(crate) fn due(&mut self) -> Option<Slot> {
         while let Some(entry) = self.line.get(self.front as usize) {
             if entry.is_there && self.last[entry.slot as usize] == self.front + 1 {
-                let (now, then) = (self.now.clock.micros, entry.moment.clock.micros);
+                let now = self.now.clock.micros;
+                let then = entry.moment.clock.micros;
                 let age = now.saturating_sub(then);
                 let is_old = self.micros.is_some_and(|micros| age > micros);
                 let is_crowded = self.rows.is_some_and(|rows| self.present > rows);

@@ -83,7 +83,8 @@ mod tests {
         let mut cells = [texts[8_999], texts[5_000], texts[0]].to_vec();
         cells.extend((0..100).map(Cell::of_count));
         cells.extend(texts[1..8_000].iter().filter(|text| **text != texts[5_000]));
-        let (mut slots, mut keys) = (KeySlots::default(), Vec::<Cell>::new());
+        let mut slots = KeySlots::default();
+        let mut keys = Vec::<Cell>::new();
         for cell in cells {
             let key = |slot: u32| core::slice::from_ref(&keys[slot as usize]);
             assert_eq!(slots.find(&[cell], key), None);

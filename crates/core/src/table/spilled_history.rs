@@ -104,7 +104,8 @@ impl SpilledHistory {
         if self.runs.is_empty() {
             return true;
         }
-        let (here, count) = (block / RUN, self.runs.len());
+        let here = block / RUN;
+        let count = self.runs.len();
         let first = self.runs.partition_point(|run| run.last <= event).min(here);
         let end = self.runs.partition_point(|run| run.first <= event).max(here + 1).min(count);
         let fetched = (first..end).map(|number| Some((number, self.run(number)?))).collect();
@@ -131,7 +132,8 @@ impl SpilledHistory {
         let run = |(number, blocks): (usize, &[Rc<[u8]>])| {
             let extent = storage.put(&ReloadedBlocks::pack(blocks))?;
             let last = number + RUN - 1;
-            let (first, last) = (ends(number, &blocks[0]).0, ends(last, &blocks[RUN - 1]).1);
+            let first = ends(number, &blocks[0]).0;
+            let last = ends(last, &blocks[RUN - 1]).1;
             Some(BlockRun { first, last, extent })
         };
         let before = self.runs.len();

@@ -9,7 +9,8 @@ use crate::value::cell::{Cell, Dictionary};
 fn digest_and_order_are_right_however_seldom_they_are_read() {
     let dictionary = Dictionary::default();
     for apart in [1, 4, 30, 300] {
-        let (mut rng, mut table) = (Rng::new(apart), Table::new([String::new()].into(), 1));
+        let mut rng = Rng::new(apart);
+        let mut table = Table::new([String::new()].into(), 1);
         let mut kept = table.checkpoint(&dictionary);
         for step in 1..3_000 {
             let [key, value] = [100 + step / 8, 4].map(|most| rng.below(most).cast_signed());

@@ -72,8 +72,9 @@ impl<F: Fn(&Context<'_>, Json<'_>) -> Result<Decision, MessageError>> AnyDecider
 impl Command {
     /// Creates a command for a stream from the name of its type and any data.
     pub fn named(stream: impl Into<String>, command_type: &str, data: &impl Serialize) -> Self {
-        let (stream, command_type, data) =
-            (stream.into(), command_type.into(), derived::write(data));
+        let stream = stream.into();
+        let command_type = command_type.into();
+        let data = derived::write(data);
         Self { command_type, stream, data, idempotency_key: None, expected_version: None }
     }
 }

@@ -287,7 +287,7 @@ impl Dictionary {
 
     /// Returns the cell of a JSON array of `count` elements, without space between them. After its
     /// bracket, it begins with `kept` bytes that end the elements of `before`, and shares them.
-    pub(crate) fn list(&mut self, text: &str, count: usize, (before, kept): (Cell, usize)) -> Cell {
+    pub(crate) fn list(&mut self, text: &str, count: usize, before: Cell, kept: usize) -> Cell {
         if text.len() < lists::SHORTEST || self.texts.find(text).is_some() {
             return self.text(text);
         }

@@ -76,7 +76,8 @@ impl Decimal {
         if places < 0 {
             let unit = 10_i128.checked_pow(places.unsigned_abs());
             if let Some(whole) = unit.and_then(|unit| mantissa.checked_mul(unit)) {
-                (mantissa, places) = (whole, 0);
+                mantissa = whole;
+                places = 0;
             }
             while places < 0 && mantissa % 10 == 0 {
                 mantissa /= 10;
@@ -147,7 +148,8 @@ impl Decimal {
             let (b, a, places) = other.aligned_roughly(self);
             return (a, b, places);
         }
-        let (mut mantissa, mut places) = (self.mantissa(), self.places());
+        let mut mantissa = self.mantissa();
+        let mut places = self.places();
         while digits(mantissa) < MAX_DIGITS && places < other.places() {
             mantissa *= 10;
             places += 1;
@@ -224,13 +226,16 @@ impl Decimal {
     /// Returns any quotient, by long division.
     #[cold]
     fn long_quotient(self, other: Self) -> Option<Self> {
-        let (a, b) = (self.mantissa().unsigned_abs(), other.mantissa().unsigned_abs());
-        let (whole, mut rest) = (a / b, a % b);
+        let a = self.mantissa().unsigned_abs();
+        let b = other.mantissa().unsigned_abs();
+        let whole = a / b;
+        let mut rest = a % b;
         let mut fraction = String::new();
         // Up to 38 zeros, 38 digits and the one that rounds them.
         for _ in 0..=2 * MAX_DIGITS {
             // Ten times the rest may have no room, so it is added up.
-            let (mut digit, mut sum) = (b'0', 0);
+            let mut digit = b'0';
+            let mut sum = 0;
             for _ in 0..10 {
                 sum += rest;
                 if sum >= b {
@@ -277,7 +282,8 @@ impl Decimal {
             return self;
         }
         let unit = 10_i128.pow(self.scale() - digits);
-        let (whole, rest) = (self.mantissa() / unit, self.mantissa() % unit);
+        let whole = self.mantissa() / unit;
+        let rest = self.mantissa() % unit;
         let step = if rest.abs() >= unit / 2 { rest.signum() } else { 0 };
         Self::new(whole + step, digits).unwrap_or(self)
     }
@@ -291,7 +297,8 @@ fn digits(mantissa: i128) -> i32 {
 
 /// Returns a quotient, rounded half to even.
 const fn quotient(a: i128, b: i128) -> i128 {
-    let (quotient, rest) = (a / b, (a % b).unsigned_abs());
+    let quotient = a / b;
+    let rest = (a % b).unsigned_abs();
     let other = b.unsigned_abs() - rest;
     let is_away = rest > other || rest == other && quotient % 2 != 0;
     let step = if (a < 0) == (b < 0) { 1 } else { -1 };
@@ -429,7 +436,8 @@ impl fmt::Display for Decimal {
         if self.places() < 0 {
             let after = digits(mantissa) - 1;
             let unit = 10_u128.pow(after.unsigned_abs());
-            let (first, rest) = (magnitude / unit, magnitude % unit);
+            let first = magnitude / unit;
+            let rest = magnitude % unit;
             write!(f, "{sign}{first}")?;
             if rest > 0 {
                 write!(f, ".{rest:0width$}", width = usize::try_from(after).unwrap_or(0))?;
@@ -437,7 +445,8 @@ impl fmt::Display for Decimal {
             return write!(f, "e{}", after - self.places());
         }
         let unit = 10_u128.pow(self.scale());
-        let (whole, fraction) = (magnitude / unit, magnitude % unit);
+        let whole = magnitude / unit;
+        let fraction = magnitude % unit;
         let width = usize::try_from(self.scale()).unwrap_or(0);
         write!(f, "{sign}{whole}.{fraction:0width$}")
     }

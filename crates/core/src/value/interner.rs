@@ -180,10 +180,10 @@ impl InternerLayer {
     /// Returns the code of a text, which gets one if it has none.
     fn add(&mut self, hash: u32, text: &str) -> usize {
         let Self { chunks, places, codes } = self;
-        let (next, bytes) = (places.len(), |code: u32| bytes_at(chunks, places[code as usize]));
+        let next = places.len();
+        let bytes = |code: u32| bytes_at(chunks, places[code as usize]);
         let is_it = |code| is_same(bytes(code), text.as_bytes());
-        if let Some(known) = codes.add((hash, narrow(next)), is_it, |code| self::hash(bytes(code)))
-        {
+        if let Some(known) = codes.add(hash, narrow(next), is_it, |code| self::hash(bytes(code))) {
             return known as usize;
         }
         places.push(store(chunks, text));
@@ -200,7 +200,7 @@ impl InternerLayer {
         while places.len() > len {
             let last = narrow(places.len() - 1);
             let hash_of = |code: u32| hash_at(chunks, places[code as usize]);
-            codes.remove((hash_of(last), last), hash_of);
+            codes.remove(hash_of(last), last, hash_of);
             match places.pop() {
                 // The next long text would get another chunk, and this one would stay for ever.
                 Some(TextSpan { chunk, len: WHOLE, .. }) => chunks.truncate(chunk as usize),

@@ -136,7 +136,9 @@ fn parse_usual(text: &[u8; 24]) -> Option<Timestamp> {
     let [century, _, year, _, _, month, ..] = pairs(0, b"0000-00-", 0x7f76_767f_7676_7676)?;
     let [day, _, _, hour, _, _, minute, _] = pairs(1, b"00T00:00", 0x7676_7f76_767f_7676)?;
     let [_, second, _, tenths, _, millis, ..] = pairs(2, b":00.000Z", 0x7f76_7676_7f76_767f)?;
-    let (year, month, day) = (i64::from(century) * 100 + i64::from(year), month.into(), day.into());
+    let year = i64::from(century) * 100 + i64::from(year);
+    let month = month.into();
+    let day = day.into();
     // [`parse`] reads leap seconds.
     if !(1..=12).contains(&month)
         || day == 0
@@ -324,7 +326,9 @@ impl Timestamp {
         let micros = self.0 - days * MICROS_PER_DAY;
         let seconds = micros / 1_000_000;
         let short = |number| u32::try_from(number).unwrap_or_default();
-        let (year, fraction, seconds) = (short(year), short(micros % 1_000_000), short(seconds));
+        let year = short(year);
+        let fraction = short(micros % 1_000_000);
+        let seconds = short(seconds);
         *text = *b"0000-00-00T00:00:00.000000Z";
         // This writes two digits at a time, because views print the times of many events.
         let mut write = |at: usize, number: u32| {

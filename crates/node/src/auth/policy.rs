@@ -155,7 +155,7 @@ impl AccessPolicy {
         let folder = file.parent().unwrap_or(Path::new("."));
         let earlier = earlier.and_then(|earlier| earlier.tokens.as_ref());
         let tokens =
-            tokens.map(|tokens| TokenRules::new(tokens, (folder, files), earlier)).transpose()?;
+            tokens.map(|tokens| TokenRules::new(tokens, folder, files, earlier)).transpose()?;
         let mut by_digest = BTreeMap::new();
         for (name, KeyEntry { digest, role, streams, views }) in keys {
             let place = format!("keys.{name}.digest");
@@ -317,7 +317,8 @@ impl Identity {
         permission: Permission,
         target: &RequestTarget,
     ) -> Result<Option<AccessScope>, AccessRefusal> {
-        let (name, role) = (self.name.clone(), self.grant.role);
+        let name = self.name.clone();
+        let role = self.grant.role;
         let is_user = role == Role::User;
         let is_command = matches!(target, RequestTarget::Command(_));
         // Events of their own would let users go around the rules.

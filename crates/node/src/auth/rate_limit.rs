@@ -46,7 +46,8 @@ impl TokenBuckets {
     }
 
     fn take_at(&self, now: Instant, key: (String, Permission), rate: u32) -> BucketOutcome {
-        let (speed, size) = (f64::from(rate), f64::from(rate) * BURST_SECONDS);
+        let speed = f64::from(rate);
+        let size = f64::from(rate) * BURST_SECONDS;
         let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if buckets.len() >= MAX_BUCKETS {
             buckets.retain(|_, bucket| bucket.left_at(now, speed, size) < size);
@@ -84,7 +85,8 @@ mod tests {
 
     #[test]
     fn a_bucket_gives_its_rate_and_a_burst_after_a_pause() {
-        let (buckets, start) = (TokenBuckets::default(), Instant::now());
+        let buckets = TokenBuckets::default();
+        let start = Instant::now();
         let take = |seconds: u64, name: &str| {
             let now = start + Duration::from_secs(seconds);
             buckets.take_at(now, (name.into(), Permission::Read), 2)

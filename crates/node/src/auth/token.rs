@@ -47,7 +47,8 @@ impl TokenRules {
     /// access file.
     pub(super) fn new(
         settings: TokenSettings,
-        (folder, files): (&Path, &mut WatchedFiles),
+        folder: &Path,
+        files: &mut WatchedFiles,
         earlier: Option<&Self>,
     ) -> Result<Self, AccessError> {
         settings.check()?;

@@ -112,7 +112,8 @@ impl SharedLogEntry {
 /// Reads an entry. Returns none for the bytes of another program: those that do not begin like an
 /// entry, and unreadable ones whose number an operator has put into `skipped`.
 pub(super) fn read_or_skip(
-    (number, bytes): (u64, &[u8]),
+    number: u64,
+    bytes: &[u8],
     wrapping: &EntryCodec,
     skipped: &[u64],
 ) -> Result<Option<SharedLogEntry>, LogError> {

@@ -267,7 +267,8 @@ impl ClusterMembers {
     pub(super) fn touch(&mut self, now: Instant) {
         // A node that was frozen or cut off cannot tell whether the leader was silent.
         if timing(|of| of.suspicion_ms) < self.staleness(now) {
-            (self.listening, self.connected) = (now, now);
+            self.listening = now;
+            self.connected = now;
         }
         self.touched = Some(now);
     }
@@ -348,7 +349,8 @@ impl ClusterMembers {
 
     pub(crate) fn report(&self, now: Instant) -> ClusterReport {
         let mut own = self.own.clone();
-        (own.role, own.is_down) = (self.role(), !self.is_in_touch(now));
+        own.role = self.role();
+        own.is_down = !self.is_in_touch(now);
         let others = self.known(now).cloned().map(|(mut node, heard)| {
             node.silent_ms = millis(now - heard);
             node.is_down =
@@ -392,10 +394,12 @@ mod tests {
 
     /// Returns the standby B, which has just heard its leader A, and a clock in milliseconds.
     fn standby() -> (ClusterMembers, impl Fn(u64) -> Instant) {
-        let (start, mut leader) = (Instant::now(), MemberReport::default());
+        let start = Instant::now();
+        let mut leader = MemberReport::default();
         let mut members = ClusterMembers::new(Mode::ActivePassive, start);
-        (members.own.node, leader.node, members.leader) =
-            ("B".into(), "A".into(), Some("A".into()));
+        members.own.node = "B".into();
+        leader.node = "A".into();
+        members.leader = Some("A".into());
         members.hear(Gossip::Heartbeat { report: leader, started: (0, 0), erasure: None }, start);
         members.touch(start);
         (members, move |millis| start + Duration::from_millis(millis))
@@ -428,7 +432,8 @@ mod tests {
     #[test]
     fn a_node_gives_way_to_an_older_one_of_its_name_while_it_hears_that() {
         let (mut members, at) = standby();
-        (members.started, members.own.lineage) = ((5, 0), "1".into());
+        members.started = (5, 0);
+        members.own.lineage = "1".into();
         let report = members.own.clone();
         for started in [(5, 0), (6, 0)] {
             members

@@ -184,9 +184,11 @@ impl Replica {
     /// Copies every entry that the store has now.
     pub(crate) fn catch_up(&mut self) -> Result<(), LogError> {
         if self.store.connect()? {
-            (self.is_verified, self.needs_term) = (false, true);
+            self.is_verified = false;
+            self.needs_term = true;
             let mut members = self.cluster.members();
-            (members.announced, members.listening) = (0, Instant::now());
+            members.announced = 0;
+            members.listening = Instant::now();
         }
         if !self.is_set_up {
             set_up(&mut self.store, &self.cluster, &self.skipped)?;
@@ -212,7 +214,8 @@ impl Replica {
         let announced = std::mem::take(&mut self.cluster.members().announced);
         self.read_to(announced)?;
         let cluster = Arc::clone(&self.cluster);
-        let (mut members, now) = (cluster.members(), Instant::now());
+        let mut members = cluster.members();
+        let now = Instant::now();
         if is_due {
             self.next_heartbeat = now + timing(|of| of.heartbeat_ms);
         }
@@ -223,7 +226,8 @@ impl Replica {
         members.check_name(now)?;
         if is_due {
             members.own.role = members.role();
-            let (report, started) = (members.own.clone(), members.started);
+            let report = members.own.clone();
+            let started = members.started;
             let erasure = Some(members.erasures.own);
             self.store.announce(&Gossip::Heartbeat { report, started, erasure });
         }
@@ -337,7 +341,8 @@ impl Replica {
         let nonce = getrandom::u64().map_err(|error| LogError::Other(error.into()))?;
         let entry = SharedLogEntry { previous: self.mark.last, nonce, change };
         let bytes = entry.write(self.mark.number + 1, &self.store.wrapping)?;
-        let (most, found) = (self.store.current()?.most_bytes(), bytes.len());
+        let most = self.store.current()?.most_bytes();
+        let found = bytes.len();
         if most < found { Err(LogError::TooLarge { most, found }) } else { Ok(bytes.into()) }
     }
 
@@ -391,7 +396,7 @@ fn set_up(store: &mut StoreConnection, cluster: &Cluster, skipped: &[u64]) -> Re
     let (name, caveats) = store.call(async |store| store.set_up().await)?;
     // Wrong keys must be noticed here, or the copy would be taken for that of another log.
     for (number, bytes) in store.call(async |store| store.read(0).await)? {
-        if read_or_skip((number, &bytes), &store.wrapping, skipped)?.is_some() {
+        if read_or_skip(number, &bytes, &store.wrapping, skipped)?.is_some() {
             break;
         }
     }
@@ -399,6 +404,7 @@ fn set_up(store: &mut StoreConnection, cluster: &Cluster, skipped: &[u64]) -> Re
         logging::warn!("{caveat}");
     }
     let facts = &mut cluster.members().facts;
-    (facts.store, facts.caveats) = (Some(name), caveats);
+    facts.store = Some(name);
+    facts.caveats = caveats;
     Ok(())
 }

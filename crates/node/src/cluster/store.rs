@@ -108,14 +108,16 @@ pub(crate) struct StoreReport {
 pub(crate) fn check(
     settings: &SharedLog,
     keys: Option<Arc<LogKeys>>,
-    (own, is_unguarded): (Option<Arc<Certificate>>, bool),
+    own: Option<Arc<Certificate>>,
+    is_unguarded: bool,
 ) -> Result<StoreReport, LogError> {
-    let (address, wrapping) = (StoreAddress::new(settings, own, is_unguarded), EntryCodec(keys));
+    let address = StoreAddress::new(settings, own, is_unguarded);
+    let wrapping = EntryCodec(keys);
     let examine = async |attempt| {
         let store = address.connect(attempt, Arc::new(|_: &[u8]| {})).await?;
         let found = store.examine(false).await?;
         for (number, bytes) in if found.has_log { store.read(0).await? } else { Vec::new() } {
-            if read_or_skip((number, &bytes), &wrapping, &settings.skipped)?.is_some() {
+            if read_or_skip(number, &bytes, &wrapping, &settings.skipped)?.is_some() {
                 break;
             }
         }
@@ -281,7 +283,8 @@ impl StoreAddress {
             if shown[0].is_none() && wanted.check != CertificateCheck::Nothing {
                 shown.extend(self.own.clone().map(Some));
             }
-            let (trust, needs_1_3) = (Arc::new(trust), wanted.needs_1_3 || self.has_trust());
+            let trust = Arc::new(trust);
+            let needs_1_3 = wanted.needs_1_3 || self.has_trust();
             shown
                 .into_iter()
                 .map(|own| tls::client::with_trust(Arc::clone(&trust), own, needs_1_3))

@@ -18,7 +18,8 @@ pub(crate) fn uniform(json: &str) -> Cow<'_, str> {
     let Some(event) = (!is_usual(json)).then(|| Json::parse(json).ok()).flatten() else {
         return json.into();
     };
-    let (mut written, mut copied) = (String::new(), 0);
+    let mut written = String::new();
+    let mut copied = 0;
     for (name, value) in event.members() {
         let text = match &*name {
             "id" if value.as_str().is_none() => Some(value.text().to_owned()),
@@ -52,7 +53,8 @@ pub(crate) fn for_followers(position: Position, json: &str) -> Cow<'_, str> {
 fn is_usual(json: &str) -> bool {
     static FINDERS: LazyLock<[Finder<'static>; 4]> =
         LazyLock::new(|| ["\"id\"", "\"time\"", "\\u006", "\\u007"].map(Finder::new));
-    let ([id, time, escaped_letters @ ..], bytes) = (&*FINDERS, json.as_bytes());
+    let [id, time, escaped_letters @ ..] = &*FINDERS;
+    let bytes = json.as_bytes();
     let value = |after: usize| {
         let rest = bytes[after..].trim_ascii_start();
         rest.strip_prefix(b":").unwrap_or(rest).trim_ascii_start()

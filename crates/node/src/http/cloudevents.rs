@@ -31,7 +31,7 @@ pub(super) struct IntakeSize {
 pub(super) fn size(headers: &HeaderMap, body: &[u8]) -> IntakeSize {
     let (content_type, kind) = content_type(headers);
     if is_binary(headers, &kind, body) {
-        let text = text_in(body, (&content_type, &kind)).filter(|_| !kind.ends_with("json"));
+        let text = text_in(body, &content_type, &kind).filter(|_| !kind.ends_with("json"));
         // A text that would be longer than an event is refused before it is written.
         let escapes = text.map_or(0, escapes_in).min(Limits::default().record_bytes);
         return IntakeSize { events: 1, escapes };
@@ -95,7 +95,7 @@ fn as_sent(
     let mut parser = EventParser::default();
     let mut event = |number, record: Json<'_>| event(number, record, stream, &mut parser);
     if is_binary(headers, &kind, body) {
-        let json = binary(headers, (&content_type, &kind), body)?;
+        let json = binary(headers, &content_type, &kind, body)?;
         return Ok(vec![event(1, record(1, &json)?)?]);
     }
     if !kind.ends_with("json") {
@@ -166,7 +166,8 @@ fn event(
     parser: &mut EventParser,
 ) -> Result<(NewEvent, String), Problem> {
     let refuse = |field: &str, expected, found: &str| {
-        let (field, found) = (field.into(), found.into());
+        let field = field.into();
+        let found = found.into();
         Problem::event(number, &RefuseReason::Field { field, expected, found })
     };
     let mut values = [None; NAMES.len()];
@@ -220,7 +221,8 @@ fn event(
 /// the content type without its parameters, in lower case.
 fn binary(
     headers: &HeaderMap,
-    (content_type, kind): (&str, &str),
+    content_type: &str,
+    kind: &str,
     body: &[u8],
 ) -> Result<String, Problem> {
     let mut json = String::from("{");
@@ -245,7 +247,7 @@ fn binary(
         quote(kind, &mut json);
         json.push_str(",\"data\":");
         json.push_str(data.text());
-    } else if let Some(text) = text_in(body, (content_type, kind)) {
+    } else if let Some(text) = text_in(body, content_type, kind) {
         let limit = Limits::default().record_bytes;
         if limit < text.len() + escapes_in(text) {
             return Err(Problem::event(1, &RefuseReason::TooLong { limit }));
@@ -264,7 +266,7 @@ fn binary(
 }
 
 /// Returns a body if its type says that it is text, and it reads the same in UTF-8.
-fn text_in<'a>(body: &'a [u8], (content_type, kind): (&str, &str)) -> Option<&'a str> {
+fn text_in<'a>(body: &'a [u8], content_type: &str, kind: &str) -> Option<&'a str> {
     let mut parameters = content_type.split(';').filter_map(|part| part.split_once('='));
     let charset = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"));
     let is_text = match charset.map(|(_, name)| name.trim().trim_matches('"')) {

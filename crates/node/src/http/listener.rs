@@ -92,7 +92,9 @@ impl Listener {
             let _ = stream.set_nodelay(true);
             let mut stream = TimeoutStream::new(stream);
             stream.set_write_timeout(Some(WRITE_TIMEOUT));
-            let (routes, limits, tls) = (routes(), limits.clone(), tls.clone());
+            let routes = routes();
+            let limits = limits.clone();
+            let tls = tls.clone();
             let mut ending = ending.subscribe();
             tokio::spawn(async move {
                 let _place = place;

@@ -49,7 +49,8 @@ impl EventLog for MemoryLog {
     }
 
     fn append(&mut self, events: &[Draft], answers: &[IdempotencyRecord]) -> Result<(), LogError> {
-        let (epoch, mut content) = (self.history.epoch(), self.content());
+        let epoch = self.history.epoch();
+        let mut content = self.content();
         for Draft { event, json, version } in events.iter().cloned() {
             let index = content.records.len();
             let position = Position::new(index as u64 + 1);

@@ -105,7 +105,8 @@ impl ReaderPool {
     ) -> Result<Vec<Record>, LogError> {
         self.lend(move |reader| {
             let mut records = Vec::new();
-            let (mut run, mut parser) = (Vec::new().into_iter(), EventParser::default());
+            let mut run = Vec::new().into_iter();
+            let mut parser = EventParser::default();
             let finder = StreamFinder::default();
             for (at, (position, stream)) in wanted.iter().enumerate() {
                 if run.as_slice().is_empty() {
@@ -151,12 +152,15 @@ impl ReaderPool {
     pub(crate) async fn version(&self, stream: String, until: Position) -> Result<u64, LogError> {
         self.lend(move |reader| {
             // A reader finds only the next event of a stream, so the last one is searched by halves.
-            let (mut version, mut last, mut end) = (0, 0, until.get());
+            let mut version = 0;
+            let mut last = 0;
+            let mut end = until.get();
             while last < end {
                 let middle = u64::midpoint(last, end);
                 match reader.stream(&stream, Position::new(middle), 1)?.first() {
                     Some(next) if next.position <= until => {
-                        (version, last) = (next.version, next.position.get());
+                        version = next.version;
+                        last = next.position.get();
                     }
                     _ => end = middle,
                 }

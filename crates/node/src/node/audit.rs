@@ -159,7 +159,8 @@ impl AuditLog {
                 if !is_stopping && recorded.is_some_and(|at| at.elapsed() < REFUSAL_PAUSE) {
                     return true;
                 }
-                let (request, count) = (request.clone(), std::mem::take(count));
+                let request = request.clone();
+                let count = std::mem::take(count);
                 if 0 < count {
                     waiting.push(event(&AuditAction::RequestsRefused { request, count }));
                     *recorded = Some(Instant::now());
@@ -182,7 +183,8 @@ impl AuditLog {
 }
 
 fn event(action: &AuditAction) -> NewEvent {
-    let (action, now) = (json!(action), clock::now());
+    let action = json!(action);
+    let now = clock::now();
     NewEvent {
         id: format!("{}-{:x}", now.micros(), getrandom::u64().unwrap_or_default()),
         source: OWN_SOURCE.into(),

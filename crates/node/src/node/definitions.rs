@@ -100,7 +100,8 @@ impl DefinitionsText {
         first: Option<String>,
         keys: Option<&LogKeys>,
     ) -> Result<(Self, Definitions), DefinitionsFileError> {
-        let (chosen, proposed) = (folder.join(CHOSEN), folder.join(PROPOSED));
+        let chosen = folder.join(CHOSEN);
+        let proposed = folder.join(PROPOSED);
         let (text, name, are_proposed) = if let Some((path, text)) = file {
             (text.into(), path.display().to_string(), false)
         } else if chosen.exists() {
@@ -288,7 +289,8 @@ impl Node {
         let parsed = Arc::new(definitions::parse(&text)?);
         let mut states = self.views.states();
         let mut current = loop {
-            let (current, parsed) = (self.definitions.lock().await, Arc::clone(&parsed));
+            let current = self.definitions.lock().await;
+            let parsed = Arc::clone(&parsed);
             let outcome = self.views.run_on_latest(move |engine| match engine.build_error() {
                 _ if *engine.definitions() == *parsed && engine.building().is_none() => {
                     Some(Ok(true))
@@ -320,7 +322,8 @@ impl Node {
                 return Err(error);
             }
         };
-        let (by, definitions) = (publication.by.clone(), blake3::hash(text.as_bytes()).to_string());
+        let by = publication.by.clone();
+        let definitions = blake3::hash(text.as_bytes()).to_string();
         let stored = self.store(CHOSEN, &text);
         if stored.is_ok() {
             self.record_release(version, &text, publication).await;

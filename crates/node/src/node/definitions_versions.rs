@@ -90,14 +90,16 @@ fn hash_of(text: &str) -> String {
 fn anonymous(version: u64, text: &str) -> DefinitionsVersion {
     let mut release = DefinitionsVersion::default();
     release.via = if version == 0 { "proposal" } else { "unknown" }.into();
-    (release.version, release.hash) = (version, hash_of(text));
+    release.version = version;
+    release.hash = hash_of(text);
     release
 }
 
 impl Node {
     /// Looks up the definitions in use. `own` are those of a node on its own.
     async fn in_use(&self, own: Option<&str>) -> Result<InUse, WriteError> {
-        let (cluster, own) = (self.cluster.clone(), own.map(str::to_owned));
+        let cluster = self.cluster.clone();
+        let own = own.map(str::to_owned);
         let looking = self.writer.with_metadata_records(move |memo| {
             // The writer's thread also copies the shared log, so both are of the same entry.
             let text = cluster.map_or(own, |cluster| cluster.definitions.borrow().clone());
@@ -194,8 +196,10 @@ impl Node {
     /// Records a version, unless it has its record.
     pub(super) async fn record_release(&self, version: u64, text: &str, publication: Publication) {
         let mut release = anonymous(version, text);
-        (release.by, release.reason) = (publication.by, publication.reason);
-        (release.via, release.time) = (publication.via.into(), Some(clock::now().to_string()));
+        release.by = publication.by;
+        release.reason = publication.reason;
+        release.via = publication.via.into();
+        release.time = Some(clock::now().to_string());
         release.position = Some(self.feed.head().get());
         self.add_release(release, text).await;
     }

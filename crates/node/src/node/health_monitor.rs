@@ -29,7 +29,8 @@ impl DivergenceDetector {
         self.down.retain(|name, _| names.contains(name));
         self.differing.retain(|name, _| names.contains(name));
         for other in others {
-            let (node, position) = (&*other.node, other.position);
+            let node = &*other.node;
+            let position = other.position;
             match turn(self.down.entry(node.into()).or_default(), other.is_down) {
                 Some(true) => logging::warn!(node, "another node is down"),
                 Some(false) => logging::info!(node, "another node is back"),
@@ -59,7 +60,9 @@ fn turn(looks: &mut u32, is_wrong: bool) -> Option<bool> {
 impl Node {
     /// Runs until its runtime ends.
     pub(crate) async fn watch_vitals(self: Arc<Self>) {
-        let (mut suspicions, mut was_faulty, mut known) = (DivergenceDetector::default(), false, 0);
+        let mut suspicions = DivergenceDetector::default();
+        let mut was_faulty = false;
+        let mut known = 0;
         loop {
             let fault = self.health().fault().cloned();
             match (std::mem::replace(&mut was_faulty, fault.is_some()), fault) {
@@ -90,7 +93,8 @@ mod tests {
 
     fn member(position: u64, digest: &str) -> MemberReport {
         let mut member = MemberReport::default();
-        (member.position, member.digest) = (position, digest.into());
+        member.position = position;
+        member.digest = digest.into();
         member
     }
 

@@ -28,10 +28,13 @@ impl Node {
     }
 
     fn own_report(&self) -> MemberReport {
-        let (pulse, mut own) = (self.pulse(), MemberReport::default());
+        let pulse = self.pulse();
+        let mut own = MemberReport::default();
         own.node = pulse.node;
-        (own.epoch, own.lineage) = (pulse.epoch.get(), pulse.lineage.to_string());
-        (own.head, own.position) = (pulse.head.get(), pulse.position.get());
+        own.epoch = pulse.epoch.get();
+        own.lineage = pulse.lineage.to_string();
+        own.head = pulse.head.get();
+        own.position = pulse.position.get();
         own.lag = own.head.saturating_sub(self.views.state().position.get());
         own.digest = pulse.digest.to_string();
         own.followers = self.metrics.followers.get().unsigned_abs();
@@ -42,7 +45,8 @@ impl Node {
     pub(crate) async fn watch_cluster(self: Arc<Self>, cluster: Arc<Cluster>) {
         let mut counts = [0; MOMENTS as usize];
         for moment in (0..counts.len()).cycle() {
-            let (mut own, count) = (self.own_report(), self.metrics.events.get());
+            let mut own = self.own_report();
+            let count = self.metrics.events.get();
             own.written = count - std::mem::replace(&mut counts[moment], count);
             {
                 let mut members = cluster.members();

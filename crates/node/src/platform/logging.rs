@@ -143,7 +143,8 @@ mod tests {
 
     #[test]
     fn a_flood_becomes_a_burst_and_then_a_line_with_its_count_after_each_pause() {
-        let (mut pace, start) = (LogRateLimiter::new(3), Instant::now());
+        let mut pace = LogRateLimiter::new(3);
+        let start = Instant::now();
         let admitted: Vec<_> = (0..1_000).filter_map(|_| pace.admit(start)).collect();
         assert_eq!(admitted, [0, 0, 0]);
         assert_eq!(pace.owed(start + PAUSE / 2), None);

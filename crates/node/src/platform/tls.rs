@@ -71,7 +71,8 @@ impl Certificate {
         let own = ParsedCertificate::try_from(current.cert.first()?).ok()?;
         // rustls tells these times only in its errors.
         let bound = |seconds| {
-            let (roots, at) = (RootCertStore::empty(), Duration::from_secs(seconds));
+            let roots = RootCertStore::empty();
+            let at = Duration::from_secs(seconds);
             let at = UnixTime::since_unix_epoch(at);
             match verify_server_cert_signed_by_trust_anchor(&own, &roots, &[], at, &[]) {
                 Err(rustls::Error::InvalidCertificate(

@@ -44,7 +44,8 @@ impl KeyedFollower {
         asked: Selection,
         slice: Option<Slice>,
     ) -> Result<(Self, KeyedChanges), RowsError> {
-        let (own, states) = (views.clone(), views.states());
+        let own = views.clone();
+        let states = views.states();
         let opened = views.run_on_latest(move |engine| {
             let opened = narrow(engine, &asked, slice.as_ref().map(Slice::groups).as_ref())?;
             let number = engine.subscribe_to(&opened)?;

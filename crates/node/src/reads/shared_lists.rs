@@ -74,12 +74,15 @@ impl SharedLists {
         selection: Selection,
         slice: Option<Slice>,
     ) -> Result<(ListFollower, Arc<ListChange>), RowsError> {
-        let (lists, own, runtime) = (self.clone(), views.clone(), Handle::current());
+        let lists = self.clone();
+        let own = views.clone();
+        let runtime = Handle::current();
         let joined = views.run_on_latest(move |engine| {
             let key = ListKey { selection, groups: slice.as_ref().map(Slice::groups) };
             let list = lists.list(key, &own, &runtime);
             let rows = list.feed.all_rows(engine)?;
-            let (changes, polled) = (list.feed.changes.subscribe(), list.feed.polled.subscribe());
+            let changes = list.feed.changes.subscribe();
+            let polled = list.feed.polled.subscribe();
             Ok((ListFollower { views: own, slice, list, changes, polled }, rows))
         });
         joined.await?

@@ -63,14 +63,15 @@ impl LoadedModule {
     /// Folds some of the events, which follow the kept state. Returns their number.
     pub(super) fn fold(
         &mut self,
-        (decider, command_type): (usize, &str),
+        decider: usize,
+        command_type: &str,
         context: &Context<'_>,
         events: &[Event<'_>],
     ) -> Result<usize, DispatchError> {
         let key = key_of(decider, context.stream);
-        let (version, events) =
-            (self.kept.get(&key).version, &events[..events.len().min(FOLD_PAGE)]);
-        let call = host_call((decider, version), context, events)?;
+        let version = self.kept.get(&key).version;
+        let events = &events[..events.len().min(FOLD_PAGE)];
+        let call = host_call(decider, version, context, events)?;
         let count: usize = self.call(call, command_type, context)?.parse().unwrap_or_default();
         let last = count.checked_sub(1).and_then(|index| events.get(index));
         let last = last.ok_or_else(|| undecided(command_type, "no event was folded".into()))?;
@@ -83,11 +84,13 @@ impl LoadedModule {
 
     fn decide(
         &mut self,
-        (decider, command_type): (usize, &str),
+        decider: usize,
+        command_type: &str,
         context: &Context<'_>,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        let (key, version) = (key_of(decider, context.stream), context.version());
+        let key = key_of(decider, context.stream);
+        let version = context.version();
         // A repeated key is checked on the stream as it was.
         if version < self.kept.get(&key).version || !self.keeps_states {
             self.kept.remove(&key);
@@ -98,11 +101,12 @@ impl LoadedModule {
         let first = first.ok_or_else(|| undecided(command_type, "a kept state is lost".into()))?;
         let mut events = &context.events[first..];
         while FEW_EVENTS < events.len() as u64 {
-            let count = self.fold((decider, command_type), context, events)?;
-            (events, folded) = (&events[count..], folded + count as u64);
+            let count = self.fold(decider, command_type, context, events)?;
+            events = &events[count..];
+            folded = folded + count as u64;
         }
         let may_keep = self.keeps_states && KEPT_FROM <= version;
-        let mut call = host_call((decider, folded), context, events)?;
+        let mut call = host_call(decider, folded, context, events)?;
         call.command = Some((command_json(context, command_type, data), may_keep));
         let answer = self.call(call, command_type, context)?;
         if let (true, Some(last)) = (answer.starts_with('+'), context.events.last()) {
@@ -155,7 +159,8 @@ fn undecided(command_type: &str, problem: String) -> DispatchError {
 
 /// Returns a call that folds the events after a version, as the upcasters make them.
 fn host_call(
-    (decider, version): (usize, u64),
+    decider: usize,
+    version: u64,
     context: &Context<'_>,
     events: &[Event<'_>],
 ) -> Result<HostCall, DispatchError> {
@@ -285,7 +290,7 @@ impl AnyDecider for AppDecider {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        self.loaded.borrow_mut().decide((self.index, command_type), context, data)
+        self.loaded.borrow_mut().decide(self.index, command_type, context, data)
     }
 
     fn critical_views(&self) -> Vec<&str> {

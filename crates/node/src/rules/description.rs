@@ -95,14 +95,16 @@ impl AppDescription {
         is_in_rust: impl Fn(&str) -> bool,
     ) -> Result<(), RulesError> {
         let Some(command) = self.commands().find(|it| is_in_rust(&it.name)) else { return Ok(()) };
-        let (place, name) = (module.locate("", Some(command.place)), &command.name);
+        let place = module.locate("", Some(command.place));
+        let name = &command.name;
         Err(RulesError::Failed(format!("{place}: the node decides `{name}` in Rust already")))
     }
 }
 
 /// Returns the names that lead to a line of indented JSON, since its number would mean nothing.
 fn path_at(text: &str, line: usize) -> String {
-    let (mut names, mut depth) = (Vec::new(), usize::MAX);
+    let mut names = Vec::new();
+    let mut depth = usize::MAX;
     for line in text.lines().take(line).collect::<Vec<_>>().into_iter().rev() {
         let indent = line.len() - line.trim_start().len();
         if indent < depth {

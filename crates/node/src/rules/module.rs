@@ -60,8 +60,9 @@ impl AppModule {
 
     /// Returns the names and texts of its memos, in the order in which they must be stored.
     pub(crate) fn metadata_records(&self) -> Vec<(String, String)> {
-        let (name, mut metadata_records, mut rest) =
-            (head_metadata(&self.hash), Vec::new(), self.text.as_str());
+        let name = head_metadata(&self.hash);
+        let mut metadata_records = Vec::new();
+        let mut rest = self.text.as_str();
         while !rest.is_empty() {
             let (part, later) = rest.split_at(rest.floor_char_boundary(PART_BYTES));
             metadata_records.push((format!("{name}/{}", metadata_records.len()), part.to_owned()));

@@ -67,10 +67,11 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
     runtime.set_max_stack_size(STACK_BYTES);
     let asked = Arc::clone(&is_stopped);
     runtime.set_interrupt_handler(Some(Box::new(move || asked.load(Ordering::Relaxed))));
-    let (context, begun) = (Context::full(&runtime)?, Rc::new(Cell::new(Instant::now())));
+    let context = Context::full(&runtime)?;
+    let begun = Rc::new(Cell::new(Instant::now()));
     let host = context.with(|ctx| {
         let natives =
-            natives(&ctx, (replies.clone(), rows), Rc::clone(&begun), Arc::clone(&is_stopped))?;
+            natives(&ctx, replies.clone(), rows, Rc::clone(&begun), Arc::clone(&is_stopped))?;
         let start: Function<'_> = evaluate(&ctx, "host", HOST)?.get("start")?;
         start.call::<_, Object<'_>>((natives,)).map(|host| Persistent::save(&ctx, host))
     })?;
@@ -81,7 +82,8 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
         };
         open().map_err(|error| ScriptException::caught(&ctx, &error))
     });
-    let (mut untidy, mut tidying) = (Duration::ZERO, Duration::ZERO);
+    let mut untidy = Duration::ZERO;
+    let mut tidying = Duration::ZERO;
     loop {
         if runtime.is_job_pending() {
             answer = settle(&context, answer);
@@ -96,11 +98,13 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
         untidy += begun.get().elapsed();
         let mut is_full = false;
         if TIDY_AFTER.max(4 * tidying) < untidy && !is_stopped.load(Ordering::Relaxed) {
-            let (start, _) = (Instant::now(), replies.send(HostReply::Tidying));
+            let start = Instant::now();
+            let _ = replies.send(HostReply::Tidying);
             runtime.run_gc();
             let used = usize::try_from(runtime.memory_usage().malloc_size);
             is_full = used.is_ok_and(|used| MEMORY_BYTES / 2 < used);
-            (untidy, tidying) = (Duration::ZERO, start.elapsed());
+            untidy = Duration::ZERO;
+            tidying = start.elapsed();
         }
         // The node may have given up on this thread.
         let _ = replies.send(HostReply::Done { answer, is_full });
@@ -159,7 +163,8 @@ fn evaluate<'js>(ctx: &Ctx<'js>, name: &str, text: &str) -> Result<Object<'js>, 
 /// Returns the `Natives` of `host/globals.ts`.
 fn natives<'js>(
     ctx: &Ctx<'js>,
-    (replies, rows): (Sender<HostReply>, Receiver<Option<String>>),
+    replies: Sender<HostReply>,
+    rows: Receiver<Option<String>>,
     begun: Rc<Cell<Instant>>,
     is_stopped: Arc<AtomicBool>,
 ) -> Result<Object<'js>, Error> {
@@ -167,7 +172,8 @@ fn natives<'js>(
         replies.send(HostReply::Row(view, key)).ok()?;
         rows.recv().ok()?
     };
-    let (natives, new) = (Object::new(ctx.clone())?, || ctx.clone());
+    let natives = Object::new(ctx.clone())?;
+    let new = || ctx.clone();
     natives.set("row", Function::new(new(), row)?)?;
     natives.set("print", Function::new(new(), |text: String| console::print(&text))?)?;
     let parse = |text: String, base: Option<String>| parse_url(&text, base.as_deref());

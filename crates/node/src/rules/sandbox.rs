@@ -114,8 +114,10 @@ impl Sandbox {
     }
 
     fn start(module: Arc<AppModule>, abandoned: AbandonedThreads) -> io::Result<Self> {
-        let ((requests, requested), (rows, found)) = (channel(), channel());
-        let ((replying, replies), is_stopped) = (channel(), Arc::<AtomicBool>::default());
+        let (requests, requested) = channel();
+        let (rows, found) = channel();
+        let (replying, replies) = channel();
+        let is_stopped = Arc::<AtomicBool>::default();
         let line = HostLine {
             requests: requested,
             rows: found,
@@ -123,7 +125,8 @@ impl Sandbox {
             is_stopped: Arc::clone(&is_stopped),
         };
         let times = Arc::<OnceLock<PathBuf>>::default();
-        let (own, own_times) = (Arc::clone(&module), Arc::clone(&times));
+        let own = Arc::clone(&module);
+        let own_times = Arc::clone(&times);
         let thread = thread::Builder::new().name("rules".into()).stack_size(4 * STACK_BYTES);
         let thread = thread.spawn(move || {
             if let Ok(file) = fs::canonicalize("/proc/thread-self/stat") {
@@ -168,7 +171,8 @@ impl Sandbox {
         call: HostCall,
         terms: &CallTerms<'_>,
     ) -> Result<String, RulesError> {
-        (self.was_slow, self.is_full) = (false, false);
+        self.was_slow = false;
+        self.is_full = false;
         self.abandoned.check(terms.task)?;
         // Waiting notices a thread that has ended.
         let _ = self.requests.send(HostRequest::Call(call));
@@ -176,13 +180,17 @@ impl Sandbox {
     }
 
     fn wait(&mut self, terms: &CallTerms<'_>, limit: Duration) -> Result<String, RulesError> {
-        let (start, mut first, mut spent) = (Instant::now(), None, Duration::ZERO);
-        let (mut stopped, mut is_tidying) = (None::<Instant>, false);
+        let start = Instant::now();
+        let mut first = None;
+        let mut spent = Duration::ZERO;
+        let mut stopped = None::<Instant>;
+        let mut is_tidying = false;
         let thrown = loop {
             match self.replies.recv_timeout(LOOK_PAUSE) {
                 Ok(HostReply::Done { answer, is_full }) => {
                     self.is_stopped.store(false, Ordering::Relaxed);
-                    (self.was_slow, self.is_full) = (SLOW <= spent, is_full);
+                    self.was_slow = SLOW <= spent;
+                    self.is_full = is_full;
                     match answer {
                         Ok(answer) => return Ok(answer),
                         Err(thrown) => break thrown,

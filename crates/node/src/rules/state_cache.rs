@@ -73,8 +73,8 @@ mod tests {
 
     #[test]
     fn states_that_were_not_used_for_long_are_dropped() {
-        let (mut kept, folded) =
-            (StateCache::default(), LastFoldedEvent { version: 9, ..LastFoldedEvent::default() });
+        let mut kept = StateCache::default();
+        let folded = LastFoldedEvent { version: 9, ..LastFoldedEvent::default() };
         let mut dropped = Vec::new();
         for number in 0..3 * GENERATION {
             kept.remove("busy");

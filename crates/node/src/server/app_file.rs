@@ -56,7 +56,8 @@ impl AppFile {
 
     /// Replaces the node's module whenever the file changes. `folder` is the data folder.
     pub(super) async fn watch(self, node: Arc<Node>, folder: PathBuf) {
-        let (file, mut seen) = (self.path.display(), self.module.hash.clone());
+        let file = self.path.display();
+        let mut seen = self.module.hash.clone();
         loop {
             tokio::select! {
                 () = tokio::time::sleep(WATCH_PAUSE) => {}
@@ -68,7 +69,7 @@ impl AppFile {
                 continue;
             }
             let replaced = match module {
-                Ok(module) => replace(&node, module, (&self.path, &folder)).await,
+                Ok(module) => replace(&node, module, &self.path, &folder).await,
                 Err(error) => Err(RulesError::Failed(error.to_string()).into()),
             };
             match replaced {
@@ -96,7 +97,8 @@ fn refused(error: impl std::fmt::Display) -> ServeError {
 async fn replace(
     node: &Node,
     module: AppModule,
-    (path, folder): (&Path, &Path),
+    path: &Path,
+    folder: &Path,
 ) -> Result<(), ReplaceError> {
     let text = node.prepare_app(module).await?;
     // Another node may have had the same file first.

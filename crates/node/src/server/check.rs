@@ -76,7 +76,7 @@ impl Server {
         if let Some(keys) = keys.map(|keys| keys.map(|(keys, _)| keys)) {
             let own = listener_setup.and_then(|listener_setup| listener_setup.certificate);
             match &self.shared_log {
-                Some(shared) => self.check_store(shared, (keys, own), &mut report),
+                Some(shared) => self.check_store(shared, keys, own, &mut report),
                 None => self.check_log(keys.as_deref(), &mut report),
             }
         }
@@ -138,7 +138,8 @@ impl Server {
     }
 
     fn check_folder(&self, report: &mut CheckReport) {
-        let (folder, nearest) = (self.folder.display(), os::nearest(&self.folder));
+        let folder = self.folder.display();
+        let nearest = os::nearest(&self.folder);
         let failed = |error| {
             format!("{folder} cannot be written: {error}. Choose another folder with --data")
         };
@@ -171,11 +172,12 @@ impl Server {
     fn check_store(
         &self,
         shared: &SharedLog,
-        (keys, own): (Option<Arc<LogKeys>>, Option<Arc<Certificate>>),
+        keys: Option<Arc<LogKeys>>,
+        own: Option<Arc<Certificate>>,
         report: &mut CheckReport,
     ) {
         report.unless_failed(check_has_no_own_log(&self.folder));
-        let found = store::check(shared, keys, (own, self.is_unguarded));
+        let found = store::check(shared, keys, own, self.is_unguarded);
         let Some(found) = report.unless_failed(found) else { return };
         report.pass(format!("{} answers", found.name));
         if !found.has_log {
@@ -225,7 +227,8 @@ fn check_certificate(certificate: &Certificate, report: &mut CheckReport) {
     };
     let now = clock::now().millis().unsigned_abs() / 1_000;
     let time = |seconds: u64| Timestamp::from_millis(seconds.cast_signed() * 1_000);
-    let (from, until) = (time(first), time(last));
+    let from = time(first);
+    let until = time(last);
     if !(first..=last).contains(&now) {
         let problem = format!("the certificate is valid from {from} until {until}, so not now");
         report.0.push(CheckResult::Failed(problem));

@@ -18,7 +18,8 @@ pub(super) fn open(server: &Server) -> Result<Option<OpenedKeys>, LogError> {
     let failed =
         |file: &Path, problem| LogError::Keys { file: file.display().to_string(), problem };
     let is_with_data = |path: &Path| {
-        let (data, place) = (server.folder.canonicalize(), os::nearest(path).canonicalize());
+        let data = server.folder.canonicalize();
+        let place = os::nearest(path).canonicalize();
         data.is_ok_and(|data| place.is_ok_and(|place| place.starts_with(data)))
     };
     if is_with_data(file) {

@@ -93,11 +93,13 @@ impl ListenerSetup {
         let listener = self.address.map(bind).transpose()?;
         let address = listener.as_ref().map_or(Ok(([0, 0, 0, 0], 0).into()), Listener::address);
         let address = address.map_err(ServeError::System)?;
-        let ((stop, stopped), (begin, first)) = (oneshot::channel::<()>(), oneshot::channel());
+        let (stop, stopped) = oneshot::channel::<()>();
+        let (begin, first) = oneshot::channel();
         let routes = Arc::new(OnceLock::new());
         let ready: Box<dyn FnOnce(Router)> = if let Some(copied) = copied {
             runtime.spawn(print_progress(copied.clone()));
-            let (progress, routes) = ((copied, self.access.clone()), Arc::clone(&routes));
+            let progress = (copied, self.access.clone());
+            let routes = Arc::clone(&routes);
             let starting = starting::routes(progress, self.allowed.clone(), Arc::clone(&routes));
             drop(begin.send(starting));
             Box::new(move |own| drop(routes.set(own)))
@@ -143,7 +145,8 @@ impl ListenerSetup {
             let erasures = Arc::clone(node).prepare_erasures_of_others(Arc::clone(cluster));
             runtime.spawn(supervisor.watch("erasures", erasures));
         }
-        let (starting, digest) = (Arc::clone(node), access.as_deref().map(AccessControl::digest));
+        let starting = Arc::clone(node);
+        let digest = access.as_deref().map(AccessControl::digest);
         let recording = runtime.spawn(async move { starting.record_start(digest).await });
         // Reads must not wait for a store that is away.
         if node.is_in_touch() {
@@ -152,7 +155,7 @@ impl ListenerSetup {
         spawn_regular_tasks(&runtime, services);
         let guard = AccessGuard { access: access.clone(), is_encrypted: tls.is_some() };
         let (reloads, reloaded) = watch::channel(());
-        let reloading = read_again((access, tls), Arc::clone(node), reloaded);
+        let reloading = read_again(access, tls, Arc::clone(node), reloaded);
         runtime.spawn(supervisor.watch("access file", reloading));
         let working = WorkerHandle::start(&runtime, Arc::clone(services));
         let routes = http::router(Arc::clone(services), allowed.clone(), guard, forwarder);
@@ -218,7 +221,8 @@ async fn print_progress(copied: watch::Receiver<CopyProgress>) {
 
 /// Reads the access file and the certificates again when they change, and records refusals.
 async fn read_again(
-    (access, tls): (Option<Arc<AccessControl>>, Option<Arc<ReloadingAcceptor>>),
+    access: Option<Arc<AccessControl>>,
+    tls: Option<Arc<ReloadingAcceptor>>,
     node: Arc<Node>,
     mut reloads: watch::Receiver<()>,
 ) {

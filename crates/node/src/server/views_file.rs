@@ -104,7 +104,8 @@ impl ViewsFile {
         let failed =
             node.views.run_on_latest(move |engine| engine.warnings().into_iter().find(has_failed));
         let Some(warning) = failed.await.ok()? else { return Some(self) };
-        let (path, warning) = (self.path.display(), printable(&warning.to_string()));
+        let path = self.path.display();
+        let warning = printable(&warning.to_string());
         logging::warn!("{path} does not replace the definitions, since {warning}");
         node.take_over(|| Some(replaced)).await;
         None
@@ -120,7 +121,8 @@ impl ViewsFile {
         if let Some(replaced) = &self.replaced {
             log_replacement(&self.path, replaced, &self.text);
             let by = self.publication(node).by;
-            let (definitions, app) = (digest(&self.text), module_of(&self.text));
+            let definitions = digest(&self.text);
+            let app = module_of(&self.text);
             node.audit.record(&AuditAction::DefinitionsReplaced { by, definitions, app }).await;
         }
     }

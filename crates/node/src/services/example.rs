@@ -98,7 +98,8 @@ async fn placed(node: &Node) -> u64 {
 
 /// Returns the time between two commands, from 100 µs to 100 s. Programs may pass any rate, even 0.
 fn pause(rate: f64) -> Duration {
-    let (shortest, longest) = (Duration::from_micros(100), Duration::from_secs(100));
+    let shortest = Duration::from_micros(100);
+    let longest = Duration::from_secs(100);
     Duration::try_from_secs_f64(1.0 / rate).unwrap_or(longest).clamp(shortest, longest)
 }
 

@@ -96,7 +96,8 @@ impl DeclaredReactions {
     fn begin(&self, journal: &mut ReactionJournal, position: Position) {
         for reaction in &self.reactions {
             if journal.ledger(&reaction.name).cursor.is_none() {
-                let (cursor, old) = (position.get(), reaction.old);
+                let cursor = position.get();
+                let old = reaction.old;
                 journal.change(&reaction.name, LedgerChange::Begin { cursor, old });
                 // Rows may have come while it was away.
                 journal.outdate_census(&reaction.name);
@@ -207,7 +208,8 @@ impl Services {
         &self,
         text: &str,
     ) -> Result<Result<(), DefinitionsError>, NodeStopped> {
-        let (text, settings) = (text.to_owned(), self.reactions.settings.clone());
+        let text = text.to_owned();
+        let settings = self.reactions.settings.clone();
         self.node.views.run_on_latest(move |engine| check(&text, &settings, engine)).await
     }
 

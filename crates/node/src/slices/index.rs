@@ -294,7 +294,8 @@ impl SliceIndex {
         if closed != self.closed {
             self.unsettled_readers.extend(self.reader_rows.keys());
             self.unsettled.extend(self.streams_closed_otherwise(&closed));
-            (followers, self.closed) = (self.followers.keys().copied().collect(), closed);
+            followers = self.followers.keys().copied().collect();
+            self.closed = closed;
         }
         let mut streams = take(&mut self.unsettled);
         for &number in &streams {
@@ -427,8 +428,8 @@ impl SliceIndex {
 
     pub(crate) fn notices(&self) -> Vec<(String, String)> {
         let ambiguous = self.ambiguous.first().map(|first| {
-            let (IndexedStream { name, rows, .. }, count) =
-                (&self.streams[*first], self.ambiguous.len());
+            let IndexedStream { name, rows, .. } = &self.streams[*first];
+            let count = self.ambiguous.len();
             let text = format!(
                 "streams with several groups are in no user's slice: {count}, such as `{name}` in \
                  `{}` and `{}`. For groups that only read, use `slices.readers`",

@@ -66,7 +66,8 @@ impl ViewArchive {
         if let Some(folder) = folder {
             remove_folder(&folder.join(ERASURES));
         }
-        let (snapshots, outline) = (cache(SNAPSHOTS), EventIndex::new(cache(OUTLINE)));
+        let snapshots = cache(SNAPSHOTS);
+        let outline = EventIndex::new(cache(OUTLINE));
         outline.folder.retain(&[event_index::LABEL], head);
         let spilling = SpillSettings { folder: snapshots.path.clone(), bytes: budget.whole() };
         let keeps_all = folder.is_none();
@@ -134,7 +135,8 @@ impl ViewArchive {
 
     /// Labels later files with this history.
     pub(super) fn set_history(&mut self, history: History) {
-        (self.snapshots.history, self.outline.folder.history) = (history.clone(), history);
+        self.snapshots.history = history.clone();
+        self.outline.folder.history = history;
     }
 
     /// Takes the latest events into the outline.
@@ -225,7 +227,8 @@ impl ViewArchive {
         let mut engine = window.is_window().then(Engine::default)?;
         let mut merger = Merger::new(engine.limits());
         // Equal distances could find the same type each time, in a log with a rhythm.
-        let (distance, mut rng) = ((window.head().get() / SAMPLE.0).max(1), Rng::new(0));
+        let distance = (window.head().get() / SAMPLE.0).max(1);
+        let mut rng = Rng::new(0);
         for run in 0..SAMPLE.0 {
             let after = Position::new(distance * run + rng.below(distance));
             let records = self.log.read(after, SAMPLE.1).ok()?;

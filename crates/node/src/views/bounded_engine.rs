@@ -108,9 +108,12 @@ impl BoundedEngine {
 
     /// Goes on as another one, and returns the present engine.
     pub(super) fn hand_over(&mut self, next: Self) -> Engine {
-        (self.maintenance, self.first, self.fresh, self.measured) =
-            (None, next.first, next.fresh, 0);
-        (self.snapshot, self.is_stuck) = (next.snapshot, false);
+        self.maintenance = None;
+        self.first = next.first;
+        self.fresh = next.fresh;
+        self.measured = 0;
+        self.snapshot = next.snapshot;
+        self.is_stuck = false;
         self.fresh_constants = 0;
         self.trial_fork = None;
         self.folded.unchecked = u64::MAX;
@@ -190,17 +193,21 @@ impl BoundedEngine {
     pub(super) fn note_other_views(&mut self) {
         self.trial_fork = None;
         self.last_collection = None;
-        (self.fresh, self.measured, self.folded.unchecked) = ((0, 0), 0, u64::MAX);
+        self.fresh = (0, 0);
+        self.measured = 0;
+        self.folded.unchecked = u64::MAX;
     }
 
     /// Notes that the snapshots so far are those of other table views.
     pub(super) fn lose_snapshots(&mut self) {
-        (self.maintenance, self.snapshot, self.folded.unchecked) =
-            (None, Position::START, u64::MAX);
+        self.maintenance = None;
+        self.snapshot = Position::START;
+        self.folded.unchecked = u64::MAX;
     }
 
     fn forget(&mut self, archive: &ViewArchive) {
-        let (engine, window) = (&mut self.folded.engine, archive.budget.window);
+        let engine = &mut self.folded.engine;
+        let window = archive.budget.window;
         let kept = if archive.keeps_all { Some(Position::START) } else { self.kept_after };
         let forget = |engine: &mut Engine, quarters| {
             engine.forget_up_to(part_of_window(engine, quarters).min(kept.unwrap_or(engine.head())))
@@ -225,8 +232,10 @@ impl BoundedEngine {
 
     /// Begins a renewal if the views have much garbage, and makes one fail if they are too large without it.
     fn check_views(&mut self, archive: &ViewArchive) {
-        let (engine, floor) = (&self.folded.engine, archive.budget.garbage());
-        let (bytes, most) = (engine.views_bytes(), engine.memory_budget().unwrap_or(u64::MAX));
+        let engine = &self.folded.engine;
+        let floor = archive.budget.garbage();
+        let bytes = engine.views_bytes();
+        let most = engine.memory_budget().unwrap_or(u64::MAX);
         let unspilled = engine.storage().map_or(0, |_| engine.window_bytes());
         let all = bytes + self.beside + unspilled.saturating_sub(archive.spilling.bytes);
         let is_over = most < all;
@@ -334,14 +343,14 @@ impl BoundedEngine {
             let snapshot = self.snapshot;
             let mut retired = self.hand_over(renewed);
             retired.forget_up_to(part_of_window(&retired, 3));
-            (self.retired, self.snapshot) = (Some(retired), snapshot);
+            self.retired = Some(retired);
+            self.snapshot = snapshot;
         }
         self.pressure.collections += 1;
         self.note_collection();
         // If the copy did not fit, the views were no garbage.
-        let engine = self.engine();
-        (self.fresh, self.measured) =
-            ((engine.views_bytes(), engine.rows_bytes()), engine.views_bytes());
+        self.fresh = (self.engine().views_bytes(), self.engine().rows_bytes());
+        self.measured = self.engine().views_bytes();
         self.fresh_constants = self.engine().constants_bytes();
         self.is_stuck = self.engine().storage().is_some();
         self.folded.unchecked = u64::MAX;

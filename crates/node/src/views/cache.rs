@@ -28,7 +28,8 @@ pub(super) struct CacheFolder {
 
 impl CacheFolder {
     fn name(&self, label: &str, position: Position) -> String {
-        let (cursor, is_encrypted) = (cursor_at(&self.history, position), self.keys.is_some());
+        let cursor = cursor_at(&self.history, position);
+        let is_encrypted = self.keys.is_some();
         // `lower` and its like go by the tables of the compiler.
         let folding = format!("{} {:?}", TableDumpWriter::FOLDING_VERSION, char::UNICODE_VERSION);
         let hash = blake3::hash(format!("{cursor} {is_encrypted} {folding}\n{label}").as_bytes());
@@ -36,7 +37,8 @@ impl CacheFolder {
     }
 
     fn file(&self, label: &str, position: Position) -> io::Result<(PathBuf, CacheFrames)> {
-        let (path, name) = (self.path.as_ref(), self.name(label, position));
+        let path = self.path.as_ref();
+        let name = self.name(label, position);
         let sum = Digest::of(format!("{position} {label}").as_bytes());
         let frames = CacheFrames { keys: self.keys.clone(), sum };
         Ok((path.ok_or(io::ErrorKind::NotFound)?.join(name), frames))

@@ -75,7 +75,8 @@ impl DryRuns {
             Ok(_) if self.has_work() => Err(DryRunError::Busy),
             Ok(draft) => {
                 let sides = [engine.definitions().clone(), draft].map(|it| (it, None, false));
-                let (begun, position) = (Instant::now(), engine.head());
+                let begun = Instant::now();
+                let position = engine.head();
                 let run = DryRunReplay { request, begun, position, sides, comparison: None };
                 self.0 = Some(run.into());
                 return;
@@ -123,9 +124,9 @@ impl DryRunReplay {
         if let Some(((definitions, slot, has_arrived), purpose)) =
             sides.find(|((.., has_arrived), _)| !*has_arrived)
         {
-            let (views, start) = ((original, &*definitions), (self.position, bytes));
+            let views = (original, &*definitions);
             let begin = || {
-                let mut second = ReplayEngine::new(views, purpose, start, archive)?;
+                let mut second = ReplayEngine::new(views, purpose, self.position, bytes, archive)?;
                 second.pace = 1;
                 Ok(second)
             };

@@ -92,14 +92,16 @@ impl EventIndexBlock {
 
     fn span(&self) -> TimeSpan {
         let times = || self.times.iter().flatten().copied();
-        let (low, high) = (times().min().unwrap_or(i64::MAX), times().max().unwrap_or(i64::MIN));
+        let low = times().min().unwrap_or(i64::MAX);
+        let high = times().max().unwrap_or(i64::MIN);
         TimeSpan { low, high, dated: times().count() as u64 }
     }
 
     fn frames(&self) -> [Vec<u8>; 3] {
         let mut before = 0;
         let step = |time: i64| time.wrapping_sub(std::mem::replace(&mut before, time));
-        let (times, mut step) = (self.times.iter(), step);
+        let times = self.times.iter();
+        let mut step = step;
         let steps: Vec<_> = times.map(|time| time.map(&mut step)).collect();
         let span = postcard::to_allocvec(&self.span());
         [span, postcard::to_allocvec(&steps), postcard::to_allocvec(&self.streams)]
@@ -194,7 +196,8 @@ impl EventIndex {
         let frame = if let Some(frame) = stored() {
             frame
         } else {
-            let (mut made, end) = (EventIndexBlock::default(), end_of(block).get());
+            let mut made = EventIndexBlock::default();
+            let end = end_of(block).get();
             made.read(log, end - BLOCK, end)?;
             let mut frames = made.frames();
             self.write(end_of(block), frames.clone());
@@ -209,7 +212,9 @@ impl EventIndex {
         time: Timestamp,
         log: &mut dyn LogReader,
     ) -> Result<AtTime, String> {
-        let (time, mut position, mut left_out) = (time.micros(), None, 0);
+        let time = time.micros();
+        let mut position = None;
+        let mut left_out = 0;
         for block in 0..=self.spans.len() {
             let span = match self.spans.get(block) {
                 Some(Some(span)) => *span,

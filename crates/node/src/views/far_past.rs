@@ -124,8 +124,8 @@ impl FarPast {
     /// Takes an engine that has the events before the window, unless another one is at work.
     pub(super) fn keep(&mut self, engine: Engine) {
         if !self.has_work() {
-            (self.second, self.chosen) =
-                (Some((ReplayEngine::retired(engine), Instant::now())), None);
+            self.second = Some((ReplayEngine::retired(engine), Instant::now()));
+            self.chosen = None;
         }
     }
 
@@ -143,7 +143,7 @@ impl FarPast {
         if latest.log().base() <= found.0 {
             return question.answer_in_window(latest, found);
         }
-        let stepped = self.choose(latest, (found.0, bytes), archive).and_then(|mut second| {
+        let stepped = self.choose(latest, found.0, bytes, archive).and_then(|mut second| {
             second.limit(bytes);
             Ok((second.step(latest, found.0, archive)?, second))
         });
@@ -168,11 +168,12 @@ impl FarPast {
     fn choose(
         &mut self,
         latest: &Engine,
-        (position, bytes): (Position, u64),
+        position: Position,
+        bytes: u64,
         archive: &ViewArchive,
     ) -> Result<ReplayEngine, String> {
-        let (definitions, is_chosen) =
-            (latest.definitions(), self.chosen.replace(position) == Some(position));
+        let definitions = latest.definitions();
+        let is_chosen = self.chosen.replace(position) == Some(position);
         let serves = |second: &ReplayEngine| {
             let (base, head) = second.range();
             let is_near = || {
@@ -192,7 +193,8 @@ impl FarPast {
             None => ReplayEngine::new(
                 (latest, definitions),
                 ReplayPurpose::Past,
-                (position, bytes),
+                position,
+                bytes,
                 archive,
             ),
         }

@@ -149,7 +149,8 @@ impl LogEngine {
     fn arrive(&mut self, last: Position, goes_on: &dyn Fn() -> bool) -> Result<(), String> {
         let head = self.engine.head();
         while self.engine.position() < head && self.engine.failure().is_none() && goes_on() {
-            let (start, from) = (Instant::now(), self.engine.position().get());
+            let start = Instant::now();
+            let from = self.engine.position().get();
             let count =
                 usize::try_from(head.get() - from).map_or(self.pace, |left| left.min(self.pace));
             self.engine.seek(Position::new(from + count as u64));

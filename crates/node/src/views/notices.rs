@@ -76,9 +76,11 @@ fn found(engine: &Engine, slices: &Slices, ambiguities: &[VersionAmbiguity]) -> 
         ViewsNotice::plain(format!("{} {} {}", it.view, it.place, it.name), it.to_string())
     });
     let left_out = |view: View<'_>| {
-        let (name, (_, error)) = (view.name(), view.errors().next()?);
+        let name = view.name();
+        let (_, error) = view.errors().next()?;
         let told = |reason| format!("the view `{name}` leaves out rows: {reason}");
-        let (text, line) = (told(error.to_string()), told("see /views".into()));
+        let text = told(error.to_string());
+        let line = told("see /views".into());
         Some(ViewsNotice { name: name.into(), text, line })
     };
     let left_out = engine.views().filter_map(left_out);
@@ -118,7 +120,8 @@ fn found(engine: &Engine, slices: &Slices, ambiguities: &[VersionAmbiguity]) -> 
 impl ViewsHandle {
     /// Prints each notice once, until the node stops.
     pub(crate) async fn print_notices(&self, mut rules: watch::Receiver<RulesStatus>) {
-        let (mut states, mut printed) = (self.states(), BTreeSet::new());
+        let mut states = self.states();
+        let mut printed = BTreeSet::new();
         while printed.len() < MAX_PRINTED {
             let slices = Arc::clone(&self.slices);
             let ambiguities = rules.borrow_and_update().ambiguities.clone();

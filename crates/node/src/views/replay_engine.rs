@@ -68,7 +68,8 @@ impl ReplayEngine {
     pub(super) fn new(
         (original, definitions): (&Engine, &Definitions),
         purpose: ReplayPurpose,
-        (position, bytes): (Position, u64),
+        position: Position,
+        bytes: u64,
         archive: &ViewArchive,
     ) -> Result<Self, String> {
         let mut blank = original.blank_tables(definitions).map_err(|error| error.to_string())?;

@@ -65,7 +65,8 @@ impl SliceRelations {
         for number in self.subscriptions.iter_mut().filter_map(Option::take) {
             engine.unsubscribe(number);
         }
-        (self.seen, self.bytes) = (None, 0);
+        self.seen = None;
+        self.bytes = 0;
         self.closing_cause = None;
     }
 
@@ -108,7 +109,8 @@ impl SliceRelations {
         if self.seen.as_ref().is_some_and(|(position, _)| *position < engine.log().base()) {
             self.forget(engine);
         }
-        let (head, has_groups) = (engine.head(), engine.view(STREAMS).is_some());
+        let head = engine.head();
+        let has_groups = engine.view(STREAMS).is_some();
         let is_wanted = self.seen.is_some() || self.slices.is_wanted.load(Ordering::Acquire);
         if !is_wanted && !has_permissions(engine) || engine.position() != head {
             return Ok(());
@@ -129,7 +131,8 @@ impl SliceRelations {
         }
         self.is_stale = false;
         let [streams, members, readers, everyone] = &mut self.subscriptions;
-        let (streams, members) = (poll(engine, STREAMS, streams), poll(engine, MEMBERS, members));
+        let streams = poll(engine, STREAMS, streams);
+        let members = poll(engine, MEMBERS, members);
         let readers = poll(engine, READERS, readers);
         let everyone = poll(engine, EVERYONE, everyone);
         let closed = ClosedPermissions::of(engine);
@@ -167,7 +170,8 @@ impl SliceRelations {
                 }
             }
         }
-        (index.position, index.has_groups) = (head, has_groups);
+        index.position = head;
+        index.has_groups = has_groups;
         index.announce();
         self.bytes = index.bytes();
         self.slices.moved.notify_all();

@@ -66,7 +66,8 @@ impl SnapshotWriter {
     }
 
     fn thin(&self, folder: &CacheFolder) {
-        let (mut files, mut before) = (folder.list(&self.label), 0);
+        let mut files = folder.list(&self.label);
+        let mut before = 0;
         files.pop();
         for (position, bytes) in files {
             if (position.get() - before).saturating_mul(EVENT_BYTES) < bytes {

@@ -123,10 +123,13 @@ async fn so_do_views_with_a_window_of_several_segments() {
 
 #[tokio::test]
 async fn memory_and_a_start_do_not_grow_with_the_log() {
-    let (mut rig, mut rng) = (Rig::new(SMALL, 128 << 10, false).without_code(), Rng::new(1));
+    let mut rig = Rig::new(SMALL, 128 << 10, false).without_code();
+    let mut rng = Rng::new(1);
     let read = Read::new("latest");
     let number = rig.views.run_on_latest(move |engine| engine.subscribe(&read)).await.unwrap();
-    let (number, mut known, mut most) = (number.unwrap(), std::collections::BTreeMap::new(), 0);
+    let number = number.unwrap();
+    let mut known = std::collections::BTreeMap::new();
+    let mut most = 0;
     for _ in 0..30 {
         rig.append(&mut rng, 1_000).await;
         let looked = rig.views.run_on_latest(move |engine| {
@@ -151,8 +154,8 @@ async fn memory_and_a_start_do_not_grow_with_the_log() {
     let unmatched = rig.views.run_on_latest(|engine| engine.unmatched()).await.unwrap();
     assert_eq!(unmatched, rig.whole.engine.unmatched());
 
-    let (before, text) =
-        (rig.events_read(), [SMALL, "[views.n]\nsql = 'SELECT COUNT(*) FROM queue'"]);
+    let before = rig.events_read();
+    let text = [SMALL, "[views.n]\nsql = 'SELECT COUNT(*) FROM queue'"];
     rig.define(&text.concat(), &mut rng).await;
     rig.restart();
     compare_head(&rig).await;
@@ -163,7 +166,8 @@ async fn memory_and_a_start_do_not_grow_with_the_log() {
 async fn rows_beyond_the_memory_make_their_view_fail_or_refuse_their_definitions() {
     let large =
         [SMALL, "[views.all]\nkey = 'id'\non.'*'.set.text = 'id || id || id || id'\n"].concat();
-    let (mut rig, mut rng) = (Rig::new(SMALL, 64 << 10, false).without_code(), Rng::new(2));
+    let mut rig = Rig::new(SMALL, 64 << 10, false).without_code();
+    let mut rng = Rng::new(2);
     rig.budget.bytes = 3 << 20;
     rig.restart();
     rig.append(&mut rng, 12_000).await;
@@ -264,7 +268,8 @@ async fn new_definitions_outdate_a_prepared_erasure() {
 
 #[tokio::test]
 async fn the_events_after_a_cursor_come_back_from_a_snapshot_and_stay() {
-    let (mut rig, mut rng) = (Rig::new(SMALL, 64 << 10, false).without_code(), Rng::new(5));
+    let mut rig = Rig::new(SMALL, 64 << 10, false).without_code();
+    let mut rng = Rng::new(5);
     // Views that have fallen far behind write fewer snapshots.
     for _ in 0..24 {
         rig.append(&mut rng, 500).await;
@@ -310,7 +315,8 @@ async fn the_events_that_a_cursor_has_passed_are_forgotten_without_further_ones(
 #[tokio::test]
 async fn a_window_without_events_finds_the_same_mistakes_and_proposes_the_same_tables() {
     let views = [SMALL, "[views.wrong]\nkey = 'data.k'\non.Set.set.n = 'data.bog'\n"].concat();
-    let (mut rig, mut rng) = (Rig::new(&views, 64 << 10, false).without_code(), Rng::new(6));
+    let mut rig = Rig::new(&views, 64 << 10, false).without_code();
+    let mut rng = Rng::new(6);
     rig.append(&mut rng, 3_000).await;
     rig.restart();
 
@@ -327,7 +333,8 @@ async fn a_window_without_events_finds_the_same_mistakes_and_proposes_the_same_t
 
 #[tokio::test]
 async fn views_that_are_far_behind_read_the_log() {
-    let (mut rig, mut rng) = (Rig::new(SMALL, 1 << 20, false).without_code(), Rng::new(4));
+    let mut rig = Rig::new(SMALL, 1 << 20, false).without_code();
+    let mut rng = Rng::new(4);
     rig.commit(&mut rng, MAX_WAITING_EVENTS + 1);
     rig.commit(&mut rng, 1);
 

@@ -93,7 +93,8 @@ impl ViewsThread {
     pub(super) fn start(
         mut engine: Engine,
         mut archive: ViewArchive,
-        (state, relations): (watch::Sender<ViewsState>, SliceRelations),
+        state: watch::Sender<ViewsState>,
+        relations: SliceRelations,
     ) -> Self {
         let label = snapshot::label(&engine, engine.definitions());
         let head = archive.head;
@@ -143,7 +144,8 @@ impl ViewsThread {
         self.current.spacing = Some(CATCHING_UP);
         self.fold_while_reading(head);
         self.read_log(head);
-        (self.current.spacing, self.current.folded.unchecked) = (Some(1), u64::MAX);
+        self.current.spacing = Some(1);
+        self.current.folded.unchecked = u64::MAX;
         // The node must not be ready before it knows whether its slices are closed.
         self.update_slices();
         self.publish_state();
@@ -154,7 +156,8 @@ impl ViewsThread {
     fn read_log(&mut self, last: Position) {
         while self.goes_on() && self.current.engine().head() < last {
             self.publish_state();
-            let (start, left) = (Instant::now(), last.get() - self.current.engine().head().get());
+            let start = Instant::now();
+            let left = last.get() - self.current.engine().head().get();
             let most = usize::try_from(left).map_or(PAGE_EVENTS, |left| left.min(PAGE_EVENTS));
             match self.current.folded.read(&mut *self.archive.log, most) {
                 // The followers of slices would get the state within the transaction.
@@ -195,7 +198,8 @@ impl ViewsThread {
             self.work_on_maintenance();
             self.owed -= start.elapsed().as_secs_f64();
         }
-        (self.owed, self.last_events) = (self.owed.min(0.0), Some(Instant::now()));
+        self.owed = self.owed.min(0.0);
+        self.last_events = Some(Instant::now());
         self.pace_erasure();
     }
 
@@ -268,7 +272,8 @@ impl ViewsThread {
                 self.dry_runs.begin(request, &mut self.current.folded.engine);
             }
             ViewsMessage::Commit(commit, _permit) if self.goes_on() => {
-                let (start, spans) = (Instant::now(), commit.spans.begin_below("fold"));
+                let start = Instant::now();
+                let spans = commit.spans.begin_below("fold");
                 let goes_on = || !must_stop(&self.state, &self.stopped);
                 let taken = self.current.folded.take(&commit, &goes_on);
                 spans.end();
@@ -312,7 +317,8 @@ impl ViewsThread {
     fn run_in_past(&mut self, task: impl FnOnce(&mut RewoundViews<'_>)) {
         if self.goes_on() {
             let views = &mut self.current.folded;
-            let (head, is_merged) = (views.engine.head(), views.is_merged());
+            let head = views.engine.head();
+            let is_merged = views.is_merged();
             let mut past = RewoundViews { views, log: &mut *self.archive.log, head, is_merged };
             task(&mut past);
             past.go_to(head).unwrap_or_else(|problem| self.fail(problem));
@@ -321,7 +327,8 @@ impl ViewsThread {
 
     fn fold_again(&mut self, head: Position) {
         self.relations.forget(&mut self.current.folded.engine);
-        (self.build, self.whole) = (None, None);
+        self.build = None;
+        self.whole = None;
         self.erasing = None;
         let questions = self.past.clear();
         // Definitions that are being built begin again afterwards.

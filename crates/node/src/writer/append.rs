@@ -35,7 +35,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         group: &mut CommitBatch,
         append: AppendRequest,
     ) -> Result<AppendReceipt, WriteError> {
-        let (mut conflict, mut version) = (Ok(()), 0);
+        let mut conflict = Ok(());
+        let mut version = 0;
         if let Some((stream, precondition)) = &append.expected {
             let found = group.version(stream, self.log.as_mut())?;
             conflict = precondition.check(stream, found);
@@ -49,7 +50,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             }
         }
         let last = append.events.last().map(|(event, _)| event.subject.clone()).unwrap_or_default();
-        let (start, mut positions) = (group.len(), Vec::with_capacity(append.events.len()));
+        let start = group.len();
+        let mut positions = Vec::with_capacity(append.events.len());
         group.drafts.reserve(append.events.len());
         for (number, (event, json)) in (1..).zip(append.events) {
             let named = |error| match error {

@@ -88,7 +88,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let folded = self.fold_ahead(group, dispatch);
         self.views.check_upcasters().map_err(CommandHalt::NotYet)?;
         folded?;
-        let (mut envelope, mut unmet) = (Cow::Borrowed(envelope), None);
+        let mut envelope = Cow::Borrowed(envelope);
+        let mut unmet = None;
         if command.expected_version.is_none() && !precondition.is_empty() {
             let found = group.version(&command.stream, self.log.as_mut())?;
             unmet = precondition.check(&command.stream, found).err();
@@ -171,7 +172,8 @@ impl LogAndGroup<'_> {
         let epoch = self.log.history().epoch();
         let drafts = self.group.stream(stream).filter(|(_, draft)| after < draft.version);
         known.extend(drafts.map(|(position, draft)| {
-            let (event, json) = (draft.event.clone(), draft.json.clone());
+            let event = draft.event.clone();
+            let json = draft.json.clone();
             StreamEvent { position, epoch, version: draft.version, event, json }
         }));
         // A decider sees the order that the views show. Own events of this group have no stamp yet.

@@ -165,7 +165,8 @@ impl WriterThread<OwnLog> {
         }
         let start = Instant::now();
         let written = self.log.as_mut().append(events, answers);
-        let (took, GroupParts { events, replies, spans }) = (start.elapsed(), group.into_parts());
+        let took = start.elapsed();
+        let GroupParts { events, replies, spans } = group.into_parts();
         spans.end();
         if let Err(error) = written {
             self.trouble.send_replace(Some(error.to_string()));

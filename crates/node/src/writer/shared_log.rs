@@ -221,7 +221,8 @@ impl WriterThread<Replica> {
     fn write_group(&mut self, jobs: &[PendingJob]) -> AppendAttempt {
         // All nodes change their rules at the same entry.
         self.follow_log();
-        let (mut group, mut results) = (self.new_group(), Vec::new());
+        let mut group = self.new_group();
+        let mut results = Vec::new();
         for PendingJob { job, trace, .. } in jobs {
             if !group.shares_trial_with(job) {
                 self.end_trial(&mut group, &mut results);
@@ -252,7 +253,8 @@ impl WriterThread<Replica> {
         }
         self.end_trial(&mut group, &mut results);
         self.stamp(&mut group)?;
-        let (start, events) = (Instant::now(), group.len());
+        let start = Instant::now();
+        let events = group.len();
         let change = self.log.group(group.content())?;
         let written = self.log.append(change, group.spans, jobs[0].deadline);
         match written {
@@ -284,7 +286,8 @@ fn settle(
 
 /// Refuses the jobs that have waited long enough, or all if waiting does not help.
 fn refuse(queue: &mut VecDeque<PendingJob>, error: LogError) {
-    let (may_pass, now) = (matches!(error, LogError::Unavailable(_)), Instant::now());
+    let may_pass = matches!(error, LogError::Unavailable(_));
+    let now = Instant::now();
     let error = WriteError::from(error);
     answer(queue, |pending| !may_pass || pending.deadline <= now, || Err(error.clone()));
 }

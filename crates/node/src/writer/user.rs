@@ -16,7 +16,8 @@ pub(crate) fn with_user(mut json: String, user: Option<&str>) -> Result<String, 
     if OWN.iter().any(|name| json.contains(name)) || json.contains("\\u00") {
         let event = Json::parse(&json)?;
         if OWN.iter().any(|name| event.get(name).is_some()) {
-            let (mut members, mut kept) = (event.members(), Vec::new());
+            let mut members = event.members();
+            let mut kept = Vec::new();
             while let Some((name, value)) = members.next_as_written() {
                 if name.as_str().is_none_or(|name| !OWN.contains(&&*name)) {
                     kept.push(format!("{}:{}", name.text(), value.text()));

@@ -149,7 +149,8 @@ pub(super) fn is_added(definition: Option<&ViewDefinition>, column: &str) -> boo
             table.on.iter().flat_map(|(_, clause)| &clause.add).any(|(name, _)| name == column)
         }
         Some(ViewDefinition::Query(sql)) => {
-            let (sql, column) = (sql.to_lowercase(), column.to_lowercase());
+            let sql = sql.to_lowercase();
+            let column = column.to_lowercase();
             let words: Vec<&str> = sql.split_whitespace().collect();
             let sql = words.join(" ");
             let items = sql.split(" from ").next().unwrap_or_default();

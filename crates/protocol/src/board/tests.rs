@@ -23,7 +23,8 @@ fn shop(views: &str) -> Engine {
 }
 
 fn tile(kind: Kind, view: &str, column: Option<&str>, by: Option<&str>, reach: Reach) -> Tile {
-    let (column, by) = (column.map(Into::into), by.map(Into::into));
+    let column = column.map(Into::into);
+    let by = by.map(Into::into);
     let measure = Measure { view: view.into(), column, by, per: Divisor::One };
     Tile { kind, measure, reach, size: Size::Medium, ..Tile::default() }
 }
@@ -100,7 +101,8 @@ fn a_reader_that_has_been_elsewhere_answers_like_a_new_one() {
 
 #[test]
 fn after_the_first_reading_a_seek_reads_only_the_rows_that_differ() {
-    let (mut engine, mut reader) = (shop(VIEWS), BoardReader::default());
+    let mut engine = shop(VIEWS);
+    let mut reader = BoardReader::default();
     let tiles = [tile(Kind::Lines, "orders", None, Some("status"), Reach::Total)];
     assert_eq!(
         read_once(&mut reader, &mut engine, &tiles, Effort::Rows(50)).tiles,

@@ -45,7 +45,8 @@ impl Unit {
         let name = name.to_ascii_lowercase();
         let words = || name.split(|sign: char| !sign.is_ascii_alphanumeric());
         let has = |wanted: &[&str]| words().any(|word| wanted.contains(&word));
-        let (is_cents, is_dollar) = (has(&["cents", "cent"]), has(&["usd", "dollars"]));
+        let is_cents = has(&["cents", "cent"]);
+        let is_dollar = has(&["usd", "dollars"]);
         match () {
             () if has(&["count", "id"]) => Self::Plain,
             () if has(&["pence"]) || is_cents && has(&["gbp"]) => Self::Pence,

@@ -10,8 +10,10 @@ fn log() -> Log {
             0 => ("Paid", r#"{"note":"data position","odd name":1,"to":{"city":"Köln"}}"#.into()),
             _ => ("Added", format!(r#"{{"sku":"Tea","quantity":{number},"tags":["t{number}"]}}"#)),
         };
-        let (id, subject) = (format!("e{number}"), format!("o-{}", number % 2));
-        let (source, event_type) = ("/t".into(), event_type.into());
+        let id = format!("e{number}");
+        let subject = format!("o-{}", number % 2);
+        let source = "/t".into();
+        let event_type = event_type.into();
         let event = NewEvent { id, source, event_type, subject, time: None, data };
         log.append(Epoch::new(number / 4 + 1), &event).unwrap();
     }

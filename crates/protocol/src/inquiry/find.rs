@@ -26,7 +26,8 @@ pub fn find(engine: &mut Engine, query: &FindQuery) -> Result<Found, ReadError> 
     } else {
         from.saturating_add(STRETCH).min(*to)
     };
-    let (start, stop) = (Position::new(*from), Position::new(end));
+    let start = Position::new(*from);
+    let stop = Position::new(end);
     let (found, next) = match goal {
         // The search includes both ends of the stretch.
         Goal::Holds { condition } => {
@@ -49,7 +50,8 @@ pub fn find(engine: &mut Engine, query: &FindQuery) -> Result<Found, ReadError> 
 /// Returns an error if there is no such view, or the condition is invalid.
 pub fn onsets(engine: &mut Engine, query: &OnsetQuery) -> Result<Onsets, ReadError> {
     let reached = query.after.saturating_add(STRETCH).min(engine.head().get());
-    let (after, to) = (Position::new(query.after), Position::new(reached));
+    let after = Position::new(query.after);
+    let to = Position::new(reached);
     let onsets = engine.onsets(&query.view, &query.condition, after, to)?;
     Ok(Onsets { positions: onsets.into_iter().map(Position::get).collect(), reached })
 }

@@ -28,7 +28,8 @@ impl Grid {
         query: &ViewQuery,
         definition: String,
     ) -> Option<ViewPage> {
-        let (view, rows) = (engine.view(&query.view)?, rows(query));
+        let view = engine.view(&query.view)?;
+        let rows = rows(query);
         let Some(selection) = selection(view, query) else {
             self.open = None;
             let shown = view.keyed(rows.start, rows.len()).collect();

@@ -119,7 +119,8 @@ impl EventList {
 
     /// Returns the progress of the search.
     pub fn state(&self, log: &impl Ends) -> SearchState {
-        let (base, head) = (log.base().get(), log.head().get());
+        let base = log.base().get();
+        let head = log.head().get();
         let is_filtered = !self.filter.is_empty();
         SearchState {
             found: if is_filtered { self.matches.len() as u64 } else { head - base },

@@ -15,7 +15,8 @@ const TYPES: usize = 300;
 
 /// Returns the views and the event at the playhead.
 pub fn playhead(engine: &Engine) -> Playhead {
-    let (log, position) = (engine.log(), engine.position());
+    let log = engine.log();
+    let position = engine.position();
     let event = row(log, position.get());
     Playhead {
         position: position.get(),

@@ -153,7 +153,8 @@ fn table_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<RowChanges
 
 /// Goes back from change to change within one stretch.
 fn derived_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<RowChanges> {
-    let (view, key) = (&*query.view, key_from_text(&query.key));
+    let view = &*query.view;
+    let key = key_from_text(&query.key);
     let delta = |engine: &mut Engine, position: Position| {
         let diff = engine.diff(view, position.previous(), position).ok()?;
         diff.deltas.into_iter().find(|delta| delta.key == key).map(|delta| (position, delta))

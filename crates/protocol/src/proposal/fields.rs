@@ -65,7 +65,8 @@ pub fn fields(log: &Log) -> Vec<TypeFields> {
         other.count.cmp(&one.count).then_with(|| one.event_type.cmp(&other.event_type))
     });
     types.truncate(TYPES);
-    let (first, last) = (log.base().next().get(), log.head().get());
+    let first = log.base().next().get();
+    let last = log.head().get();
     let step = (last.saturating_sub(first) / SAMPLE.0).max(1);
     let places = (0..).map(|number| first + number * step).take_while(|place| *place <= last);
     for place in places {

@@ -125,7 +125,9 @@ impl Comparison {
     /// Returns the filter that compares a field with a value as the user typed it. Returns nothing
     /// if the field has numbers and the value is none.
     pub fn filter(self, field: &FieldFacts, value: &str) -> Option<String> {
-        let (path, sign, value) = (&field.path, self.sign, value.trim());
+        let path = &field.path;
+        let sign = self.sign;
+        let value = value.trim();
         let digits = value.strip_prefix('-').unwrap_or(value).replacen('.', "", 1);
         let is_number = !digits.is_empty() && digits.bytes().all(|sign| sign.is_ascii_digit());
         let is_truth = |text: &str| matches!(text, "true" | "false");
@@ -302,7 +304,8 @@ set = {{ ended = "time" }}
 
     /// Returns the choices in a sentence. Chosen words are marked with true.
     pub fn sentence(&self) -> Vec<(String, bool)> {
-        let (said, chosen) = (|it: &str| (it.to_owned(), false), |it: &str| (it.to_owned(), true));
+        let said = |it: &str| (it.to_owned(), false);
+        let chosen = |it: &str| (it.to_owned(), true);
         let mut words = self.draft.sentence();
         if let Some(Duration { until, way, unit }) = &self.duration {
             let verb = match way {
@@ -334,7 +337,8 @@ set = {{ ended = "time" }}
         let name = text.split_once("[views.")?.1.split_once(']')?.0.trim_matches('"');
         let mut clauses = text.lines().filter_map(|line| line.split_once(".on."));
         let mut event_type = || Some(unquoted(clauses.next()?.1.trim_end_matches(']')));
-        let (known, until) = (fields_of(types, &event_type()?)?, event_type());
+        let known = fields_of(types, &event_type()?)?;
+        let until = event_type();
         let when = text.lines().find_map(|line| line.strip_prefix("when = ")).map(unquoted);
         let conditions: Vec<String> = when.map_or_else(Vec::new, |when| {
             let several = when.strip_prefix('(').and_then(|rest| rest.strip_suffix(')'));
@@ -356,7 +360,8 @@ set = {{ ended = "time" }}
         let mut all = groupings.flat_map(|both| numbers.iter().map(move |it| (both.clone(), it)));
         all.find_map(|((group, second), (work, duration))| {
             let guards = usize::from(duration.is_some() || work.guard().is_some());
-            let (event_type, group) = (known.event_type.clone(), group.clone());
+            let event_type = known.event_type.clone();
+            let group = group.clone();
             let mut recipe = Self {
                 draft: ViewDraft { event_type, group, work: work.clone() },
                 filters: conditions.iter().skip(guards).cloned().collect(),

@@ -39,15 +39,17 @@ impl Comparison {
     /// Compares up to so many rows. Returns true if all are compared.
     pub fn step(&mut self, before: &Engine, after: &Engine, rows: usize) -> bool {
         while let Some(change) = self.views.get_mut(self.view) {
-            let (old, new) = (before.view(&change.name), after.view(&change.name));
+            let old = before.view(&change.name);
+            let new = after.view(&change.name);
             if let Some((old, new)) = old.zip(new)
                 && (old.columns() != new.columns() || old.digest() != new.digest())
                 && self.done < old.len() + new.len()
             {
-                self.done += compare(change, (old, new), (self.done, rows.max(1)));
+                self.done += compare(change, old, new, self.done, rows.max(1));
                 return false;
             }
-            (self.view, self.done) = (self.view + 1, 0);
+            self.view = self.view + 1;
+            self.done = 0;
         }
         true
     }
@@ -64,32 +66,35 @@ impl Comparison {
                 view.change = ViewFate::Rebuilt;
             }
         }
-        let mut run = self.report((before, after), text, event);
+        let mut run = self.report(before, after, text, event);
         refusals::add_effects(&mut run, after);
         run
     }
 
     /// Returns the dry run of a text that says what the definitions of an engine say.
     pub fn of_same(engine: &Engine, text: &str, event: Option<u64>) -> DryRun {
-        Self::new(engine, engine).report((engine, engine), text, event)
+        Self::new(engine, engine).report(engine, engine, text, event)
     }
 
-    fn report(self, (before, after): (&Engine, &Engine), text: &str, event: Option<u64>) -> DryRun {
+    fn report(self, before: &Engine, after: &Engine, text: &str, event: Option<u64>) -> DryRun {
         // A window lacks most events, so it would miss names that the log has.
         let unmatched =
             if after.log().is_window() { Vec::new() } else { sources::unmatched(after) };
         let warnings = unmatched.iter().take(LISTED).map(|it| Mistake::of_unmatched(text, it));
-        let (position, warnings) = (after.position().get(), warnings.collect());
+        let position = after.position().get();
+        let warnings = warnings.collect();
         let mut run = DryRun { position, views: self.views, warnings, ..DryRun::default() };
-        refusals::compare(&mut run, (before, after), text, event);
+        refusals::compare(&mut run, before, after, text, event);
         run
     }
 }
 
 /// Returns what is known of a view without comparing its rows.
 fn outline(name: &str, before: &Engine, after: &Engine) -> ViewChange {
-    let (old, new) = (before.view(name), after.view(name));
-    let (was, is) = (before.definitions(), after.definitions());
+    let old = before.view(name);
+    let new = after.view(name);
+    let was = before.definitions();
+    let is = after.definitions();
     let change = match (old, new) {
         (None, _) => ViewFate::Added,
         (_, None) => ViewFate::Removed,
@@ -141,7 +146,8 @@ fn mark_readers(views: &mut [ViewChange], engine: &Engine) -> bool {
         };
         view.reads = rebuilt.iter().filter(is_read).cloned().collect();
         if view.change == ViewFate::Same && !view.reads.is_empty() {
-            (view.change, has_more) = (ViewFate::Rebuilt, true);
+            view.change = ViewFate::Rebuilt;
+            has_more = true;
         }
     }
     has_more
@@ -160,8 +166,10 @@ fn is_source(sql: &str, name: &str) -> bool {
 /// Compares some rows after the first ones. Returns their number.
 fn compare(
     change: &mut ViewChange,
-    (old, new): (View<'_>, View<'_>),
-    (first, most): (usize, usize),
+    old: View<'_>,
+    new: View<'_>,
+    first: usize,
+    most: usize,
 ) -> usize {
     let width = |view: View<'_>| view.keyed(0, 1).next().map(|(key, _)| key.len());
     let has_same_keys = width(old) == width(new);
@@ -184,7 +192,8 @@ fn compare(
             if cells == 0 {
                 continue;
             }
-            (change.changed, change.cells) = (change.changed + 1, change.cells + cells);
+            change.changed = change.changed + 1;
+            change.cells = change.cells + cells;
         } else {
             change.added += 1;
         }
@@ -198,7 +207,8 @@ type ComparedRow<'a> = Option<(View<'a>, &'a Row)>;
 
 fn list(change: &mut ViewChange, key: &[Value], before: ComparedRow<'_>, after: ComparedRow<'_>) {
     if change.rows.len() < LISTED {
-        let (is_added, is_removed) = (before.is_none(), after.is_none());
+        let is_added = before.is_none();
+        let is_removed = after.is_none();
         let cells = cells(before, after);
         change.rows.push(ChangedRow { key: text_from_key(key), is_added, is_removed, cells });
     }

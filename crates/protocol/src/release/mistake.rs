@@ -28,7 +28,7 @@ pub struct Mistake {
 
 impl Mistake {
     /// Places a message at a part such as `views.orders.sql`, and there at a byte of its text.
-    fn at(text: &str, (place, offset): (&str, Option<usize>), message: String) -> Self {
+    fn at(text: &str, place: &str, offset: Option<usize>, message: String) -> Self {
         let text = without_mark(text);
         let (line, column) = definitions::line_and_column_of(text, place, offset);
         Self { line, column, message }
@@ -41,7 +41,7 @@ impl Mistake {
                 Self { line: *line, column: *column, message: problem.clone() }
             }
             DefinitionsError::Meaning { place, .. } => {
-                Self::at(text, (place, None), error.to_string())
+                Self::at(text, place, None, error.to_string())
             }
             _ => Self { line: 1, column: 1, message: error.to_string() },
         }
@@ -57,7 +57,7 @@ impl Mistake {
             (format!("views.{view}.{place}"), format!("view `{view}`, {place}"))
         };
         let DefineProblem::Sql(sql) = problem else {
-            return Self::at(text, (&path, None), error.to_string());
+            return Self::at(text, &path, None, error.to_string());
         };
         let meant = match (&sql.problem, log) {
             (SqlProblem::UnknownColumn { name, .. }, Some(log)) if place != "sql" => {
@@ -68,13 +68,13 @@ impl Mistake {
             _ => None,
         };
         let problem = meant.unwrap_or_else(|| sql.problem.to_string());
-        Self::at(text, (&path, Some(sql.offset)), format!("{part}: {problem}"))
+        Self::at(text, &path, Some(sql.offset), format!("{part}: {problem}"))
     }
 
     pub(super) fn of_unmatched(text: &str, unmatched: &Unmatched) -> Self {
         let path = format!("views.{}.{}", unmatched.view, unmatched.place);
         let offset = expression(text, &path).and_then(|it| it.find(&unmatched.name));
-        Self::at(text, (&path, offset), unmatched.to_string())
+        Self::at(text, &path, offset, unmatched.to_string())
     }
 
     /// Returns the expression that a reason such as `on.ItemAdded.add.items: …` names, at its place.
@@ -83,7 +83,7 @@ impl Mistake {
         let place = parts.find(|part| !part.starts_with("element "))?;
         let place = if place == "the key is NULL" { "key" } else { place };
         let path = format!("views.{view}.{place}");
-        Some(Self::at(text, (&path, Some(0)), expression(text, &path)?))
+        Some(Self::at(text, &path, Some(0), expression(text, &path)?))
     }
 }
 

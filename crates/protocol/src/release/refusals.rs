@@ -16,13 +16,15 @@ const NOT_KEPT: &str = "only the reasons of the first refused events are kept";
 
 pub(super) fn compare(
     run: &mut DryRun,
-    (before, after): (&Engine, &Engine),
+    before: &Engine,
+    after: &Engine,
     text: &str,
     asked: Option<u64>,
 ) {
     // Removing a view repairs nothing.
     let views: Vec<&str> = after.views().map(View::name).collect();
-    let (old, new) = (refused(before, &views), refused(after, &views));
+    let old = refused(before, &views);
+    let new = refused(after, &views);
     let has = |all: &[Position], position: &Position| all.binary_search(position).is_ok();
     let repaired = old.iter().filter(|position| !has(&new, position));
     let newly = new.iter().filter(|position| !has(&old, position));
@@ -38,10 +40,12 @@ pub(super) fn compare(
     let describe = |position| {
         let refusing = |engine| views.iter().find(|view| refuses(engine, view, position));
         let view = *refusing(after).or_else(|| refusing(before))?;
-        let (before, after) = (reason(before, view, position), reason(after, view, position));
+        let before = reason(before, view, position);
+        let after = reason(after, view, position);
         let expression = after.as_ref().or(before.as_ref());
         let expression = expression.and_then(|reason| Mistake::of_refusal(text, view, reason));
-        let (position, view) = (position.get(), view.into());
+        let position = position.get();
+        let view = view.into();
         Some(RefusedEvent { position, view, before, after, expression, effect: None })
     };
     run.refused = listed.into_iter().filter_map(describe).collect();

@@ -37,7 +37,8 @@ fn engine(text: &str) -> Engine {
 /// Returns the dry run of a draft, which is the same for steps of any size.
 fn dry_run(draft: &str) -> DryRun {
     let [short, long] = [1, usize::MAX].map(|rows| {
-        let (before, mut after) = (engine(VIEWS), engine(draft));
+        let before = engine(VIEWS);
+        let mut after = engine(draft);
         let mut comparison = Comparison::new(&before, &after);
         while !comparison.step(&before, &after, rows) {}
         comparison.finish((&before, &mut after), draft, None)

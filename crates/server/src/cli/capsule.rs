@@ -100,8 +100,8 @@ fn make(sources: &ReplaySources, out: &Path) -> Result<ReplayOutcome, CapsuleFai
     let (mut engine, mut report) = sources.replay(&parsed, Limits::default(), true)?;
     let outcome = report.finish(&engine);
     let name = out.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    let (proof, events) =
-        (Capsule::proof(&mut engine, DIGESTS), Some(engine.store(Position::START)));
+    let proof = Capsule::proof(&mut engine, DIGESTS);
+    let events = Some(engine.store(Position::START));
     let bytes = Capsule { name, events, definitions, proof, ..Capsule::default() }.to_bytes();
     // The limit is on the unpacked bytes.
     Capsule::from_bytes(&bytes, MAX_BYTES).map_err(|_| CapsuleFailure::TooLarge)?;

@@ -139,7 +139,8 @@ impl ImportError {
     }
 
     fn too_large(moved: &MovedEvent, reason: &str) -> Self {
-        let (source_name, id) = (printable(&moved.event.source), printable(&moved.event.id));
+        let source_name = printable(&moved.event.source);
+        let id = printable(&moved.event.id);
         Self::TooLarge { source_name, id, reason: printable(reason) }
     }
 }
@@ -177,7 +178,7 @@ impl ImportOptions {
             Some(address) => Box::new(self.open_node(address)?),
             None => Box::new(self.open_target()?),
         };
-        let done = files::import((&self.files, &self.reading), &mut *target, tally);
+        let done = files::import(&self.files, &self.reading, &mut *target, tally);
         tally.end_rest(&mut *target, done)
     }
 
@@ -216,7 +217,7 @@ impl ImportOptions {
         target.lend_secrets(&source);
         source.check_secrets()?;
         let done = if keeps_names {
-            log::import(&source, (&mut target, self.append), tally)
+            log::import(&source, &mut target, self.append, tally)
         } else {
             log::append_events(&source, &mut target, tally)
         };

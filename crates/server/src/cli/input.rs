@@ -90,7 +90,8 @@ impl InputFile {
 /// Reads a small file as text, or standard input if the path is `-`.
 pub(crate) fn read_text(path: &Path) -> Result<String, InputError> {
     let is_none = || io::Error::other("it is not text in UTF-8, UTF-16 or Windows-1252");
-    let (mut input, mut bytes) = (InputFile::open(path)?, Vec::new());
+    let mut input = InputFile::open(path)?;
+    let mut bytes = Vec::new();
     let text =
         input.bytes.read_to_end(&mut bytes).and_then(|_| text_of(&bytes).ok_or_else(is_none));
     text.map_err(|error| InputError { name: input.name, error })

@@ -224,7 +224,8 @@ impl ReplaySources {
         if self.files.iter().chain([&path]).filter(|file| **file == Path::new("-")).count() > 1 {
             return Err(ReplayError::StandardInputTwice);
         }
-        let (text, file) = (input::read_text(&path)?, path.display().to_string());
+        let text = input::read_text(&path)?;
+        let file = path.display().to_string();
         let parsed =
             definitions::parse(&text).map_err(|error| ReplayError::Definitions { file, error })?;
         Ok((text, parsed))
@@ -261,9 +262,9 @@ impl ReplaySources {
         let drops = is_early && !goes_back && matches!(&self.files[..], [file] if is_file(file));
         let mut engine = match self.log() {
             Some(folder) => read_log(folder, engine)?,
-            None => match self.read_files(engine.clone(), (doubted, drops), &mut report) {
+            None => match self.read_files(engine.clone(), doubted, drops, &mut report) {
                 Err(ReplayError::Dropped) => {
-                    self.read_files(engine, (doubted, false), &mut report)?
+                    self.read_files(engine, doubted, false, &mut report)?
                 }
                 result => result?,
             },
@@ -289,10 +290,12 @@ impl ReplaySources {
     fn read_files(
         &self,
         engine: Engine,
-        (mut doubted, drops): (Option<&Definitions>, bool),
+        mut doubted: Option<&Definitions>,
+        drops: bool,
         report: &mut ReplayReport,
     ) -> Result<Engine, ReplayError> {
-        let (limits, (sender, stretches)) = (engine.limits(), sync_channel(STRETCHES));
+        let limits = engine.limits();
+        let (sender, stretches) = sync_channel(STRETCHES);
         let read = move || {
             let mut log = IngestStage::new(limits);
             if drops {
@@ -321,7 +324,8 @@ impl ReplaySources {
                 .map(|()| log.end())
         };
         thread::scope(|scope| {
-            let (reading, mut views) = (scope.spawn(read), FoldStage::new(engine));
+            let reading = scope.spawn(read);
+            let mut views = FoldStage::new(engine);
             for stretch in stretches {
                 views.fold(stretch);
             }
@@ -381,8 +385,8 @@ fn read_events(
     let name = input.name().to_owned();
     let (mut reader, start) = options.reading.begin(&mut input, log.engine().limits())?;
     let mut chunk = &start[..];
-    let (before, mut size) =
-        (log.engine().head().get(), path.metadata().ok().map(|file| file.len()));
+    let before = log.engine().head().get();
+    let mut size = path.metadata().ok().map(|file| file.len());
     while !chunk.is_empty() {
         log.receive(&mut reader, chunk);
         // The first records tell about how many the file has.

@@ -30,7 +30,9 @@ impl ReplayReport {
     pub(crate) fn note(&mut self, file: &str, engine: &Engine) {
         let intake = engine.intake();
         for refused in intake.refusals.iter().take(MAX_LISTED).skip(self.refusals) {
-            let (line, offset, reason) = (refused.line, refused.offset, &refused.reason);
+            let line = refused.line;
+            let offset = refused.offset;
+            let reason = &refused.reason;
             let hint = match reason {
                 RefuseReason::TooLong { .. } => ": --max-record allows more",
                 _ => "",
@@ -39,8 +41,10 @@ impl ReplayReport {
         }
         self.refusals = self.refusals.max(intake.refusals.len());
         for gap in intake.gaps.iter().take(MAX_LISTED).skip(self.gaps) {
-            let (source, position) = (&gap.source, gap.position);
-            let (expected, found) = (gap.expected, gap.found);
+            let source = &gap.source;
+            let position = gap.position;
+            let expected = gap.expected;
+            let found = gap.found;
             self.print(&format!(
                 "{file}, a gap before {position}: \
                  expected sequence {expected} from `{source}`, found {found}"
@@ -57,7 +61,9 @@ impl ReplayReport {
     /// Reports what the views did not take, then the totals.
     pub(crate) fn finish(&mut self, engine: &Engine) -> ReplayOutcome {
         for refused in engine.quarantine().take(MAX_LISTED) {
-            let (position, view, error) = (refused.position, &refused.view, &refused.error);
+            let position = refused.position;
+            let view = &refused.view;
+            let error = &refused.error;
             self.print(&format!("quarantined {position} in the view `{view}`: {error}"));
         }
         for notice in engine.notices().iter().take(MAX_LISTED) {
@@ -114,7 +120,8 @@ impl ReplayReport {
 fn left_out_rows(view: everview_core::View<'_>) -> Vec<String> {
     let row = |(key, error): (&everview_core::Key, &everview_core::EvaluateError)| {
         let key: Vec<String> = key.iter().map(Value::to_string).collect();
-        let (name, key) = (view.name(), key.join(", "));
+        let name = view.name();
+        let key = key.join(", ");
         format!("left out a row of the view `{name}` (from `{key}`): {error}")
     };
     view.errors().map(row).collect()

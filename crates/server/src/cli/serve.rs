@@ -201,8 +201,10 @@ fn serve(
     let _traces = TraceExport::start().map_err(ServeError::System)?;
     let running = extend(server(options)).start()?;
     let begin = || {
-        let (address, pulse) = (running.address(), running.pulse());
-        let (events, epoch) = (pulse.head.get(), pulse.epoch.get());
+        let address = running.address();
+        let pulse = running.pulse();
+        let events = pulse.head.get();
+        let epoch = pulse.epoch.get();
         logging::info!(%address, scheme, events, epoch, "the node has started");
         lines.write_plain(&format!("everview: {scheme}://{address} ({kept} in {folder})"));
     };

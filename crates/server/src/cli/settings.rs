@@ -257,7 +257,8 @@ fn from_table(value: Value, option: &Arg, folder: &Path) -> SettingValues {
 
 /// Returns the arguments that give an option these values.
 fn arguments(name: &str, option: &Arg, values: Vec<OsString>) -> SettingValues {
-    let (flag, range) = (format!("--{name}"), option.get_num_args().unwrap_or_default());
+    let flag = format!("--{name}");
+    let range = option.get_num_args().unwrap_or_default();
     if let ([value], 0) = (&values[..], range.min_values()) {
         let is_flag = !range.takes_values();
         match (value.to_ascii_lowercase().to_str(), is_flag) {

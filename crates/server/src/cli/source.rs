@@ -96,7 +96,8 @@ impl SecretsOption {
             return Ok(());
         }
         if let Some(file) = self.secrets.as_ref().filter(|file| !file.is_file()) {
-            let (file, problem) = (file.display().to_string(), "there is no such file".into());
+            let file = file.display().to_string();
+            let problem = "there is no such file".into();
             return Err(LogError::Keys { file, problem });
         }
         let keys = LogKeys::read(keys)?;

@@ -117,7 +117,8 @@ pub(crate) fn run(options: &StudyOptions) -> Result<(), StudyError> {
 /// Prints the assumptions behind the numbers.
 fn print_conditions(config: &StudyConfig) {
     let seeds = seeds(config);
-    let (first, last) = (seeds.start, seeds.end - 1);
+    let first = seeds.start;
+    let last = seeds.end - 1;
     let count = config.recovery.phases().len();
     eprint_line(&format!("seeds {first} to {last}, failovers drawn from {count} simulated ones"));
     for line in study::conditions(config) {

@@ -30,7 +30,8 @@ impl Machine {
     }
 
     fn write(&self, name: &str, text: &str) {
-        let (file, new) = (self.0.path().join(name), self.0.path().join("new"));
+        let file = self.0.path().join(name);
+        let new = self.0.path().join("new");
         fs::create_dir_all(file.parent().unwrap()).unwrap();
         fs::write(&new, text).unwrap();
         fs::rename(new, file).unwrap();

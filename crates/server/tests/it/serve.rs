@@ -127,7 +127,9 @@ impl Node {
         assert_eq!(response.status(), 200, "{path}");
         let mut lines = BufReader::new(response.into_body().into_reader()).lines();
         std::iter::from_fn(move || {
-            let (mut name, mut id, mut data) = ("message".to_owned(), String::new(), String::new());
+            let mut name = "message".to_owned();
+            let mut id = String::new();
+            let mut data = String::new();
             loop {
                 let line = lines.next()?.ok()?;
                 match line.split_once(": ") {

@@ -111,7 +111,9 @@ impl ViewAgreement {
     pub(super) fn forget_digests(&mut self) {
         self.digests = DigestHistory::default();
         self.projectors_differ_since = None;
-        (self.check, self.doubt, self.is_apart) = (None, None, false);
+        self.check = None;
+        self.doubt = None;
+        self.is_apart = false;
     }
 
     fn is_difference_lasting(&self) -> bool {
@@ -267,7 +269,8 @@ impl Client {
         let agreement = &mut self.agreement;
         if announced.is_some() && announced != agreement.announced {
             agreement.is_outdated = announced != Some(Digest::of(agreement.text.as_bytes()));
-            (agreement.announced, agreement.due) = (announced, None);
+            agreement.announced = announced;
+            agreement.due = None;
         }
         if announced.is_some() && !agreement.is_outdated {
             agreement.is_unconfirmed = false;
@@ -276,7 +279,8 @@ impl Client {
         // A node of the first release does not say when its definitions change back.
         let is_unsure = agreement.is_behind && agreement.announced.is_none();
         if !agreement.is_outdated && !is_unsure && agreement.doubt.is_none() {
-            (agreement.due, agreement.asked) = (None, 0);
+            agreement.due = None;
+            agreement.asked = 0;
         } else if agreement.due.is_none_or(|due| due <= self.now) {
             agreement.due =
                 Some(self.now + STALE_MS + self.line.pause_ms(agreement.asked + 1, 60_000));
@@ -293,7 +297,8 @@ impl Client {
             agreement.is_outdated = false;
             if text != agreement.text {
                 agreement.begin(text);
-                (agreement.has_changed, agreement.is_new) = (true, true);
+                agreement.has_changed = true;
+                agreement.is_new = true;
                 agreement.forget_digests();
             } else if agreement.is_difference_lasting() {
                 self.get(RequestPurpose::Views, self.feed.node, "/views");

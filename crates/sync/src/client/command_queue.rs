@@ -101,7 +101,8 @@ impl Client {
             self.queue.sends_singly = false;
             self.begin_next();
         }
-        let (is_held, since) = (self.keeping.is_on && command.is_some(), self.now);
+        let is_held = self.keeping.is_on && command.is_some();
+        let since = self.now;
         let user = self.identity.name.clone();
         self.queue.all.push_back(QueuedCommand {
             ticket,
@@ -158,7 +159,10 @@ impl Client {
         self.abort(&is_command);
         let queue = &mut self.queue;
         queue.batch_bytes = 0;
-        (queue.due, queue.failures, queue.misses, queue.problem) = (self.now, 0, 0, None);
+        queue.due = self.now;
+        queue.failures = 0;
+        queue.misses = 0;
+        queue.problem = None;
     }
 
     /// Tries again at once, and no longer waits for attempts that should have been answered.
@@ -231,13 +235,15 @@ impl Client {
                 if self.is_source_current().is_some() { "/views?source=true" } else { "/views" };
             return self.get(RequestPurpose::Command(ticket), node, path);
         };
-        let (kind, stream) = (encoded(&command.command_type), encoded(&command.stream));
+        let kind = encoded(&command.command_type);
+        let stream = encoded(&command.stream);
         let address = format!("{}/commands/{kind}?stream={stream}", self.nodes[node]);
         let mut headers = vec![("content-type", "application/json".into())];
         headers.extend(command.idempotency_key.clone().map(|key| ("idempotency-key", key)));
         headers.extend(command.expected_version.map(|it| ("if-match", format!("\"{it}\""))));
         self.fetch(
-            (RequestPurpose::Command(ticket), node),
+            RequestPurpose::Command(ticket),
+            node,
             address,
             headers,
             Some(command.data.clone()),
@@ -246,7 +252,8 @@ impl Client {
 
     fn finish_accepted(&mut self) {
         let Some(link) = self.link() else { return };
-        let (reached, head) = (link.reached(), link.pulse().map(|pulse| pulse.head));
+        let reached = link.reached();
+        let head = link.pulse().map(|pulse| pulse.head);
         while let Some(QueuedCommand { ticket, accepted: Some((outcome, last, at)), .. }) =
             self.queue.all.front()
         {
@@ -270,7 +277,8 @@ impl Client {
     /// Handles the end of an attempt. `failure` applies unless the answer is a decision.
     pub(super) fn hear_decision(
         &mut self,
-        (ticket, node): (u64, usize),
+        ticket: u64,
+        node: usize,
         json: Json<'_>,
         mut failure: RequestFailure,
     ) {
@@ -317,7 +325,8 @@ impl Client {
         }
         queue.failures += 1;
         queue.problem = Some(failure.error.message);
-        let (rounds, rest) = (queue.failures / self.nodes.len(), queue.failures % self.nodes.len());
+        let rounds = queue.failures / self.nodes.len();
+        let rest = queue.failures % self.nodes.len();
         let pause = if rest > 0 {
             0
         } else if failure.status == Some(413) {

@@ -52,7 +52,8 @@ impl Client {
     }
 
     fn new_link(&mut self) -> Link {
-        let (seed, now) = (self.line.rng.next_u64(), Timestamp::from_millis(self.now));
+        let seed = self.line.rng.next_u64();
+        let now = Timestamp::from_millis(self.now);
         let mut link = Link::new(self.nodes.clone(), seed, now);
         if let Some(path) = self.widened_filter() {
             link.narrow(path);
@@ -101,7 +102,7 @@ impl Client {
             let mut headers = vec![("accept", ACCEPT_PIECES.into())];
             let body = self.mirror.as_mut().and_then(|mirror| mirror.link_mut().body.take());
             headers.extend(body.as_ref().map(|_| ("content-type", "application/json".into())));
-            self.fetch((RequestPurpose::Events(number), node), address, headers, body);
+            self.fetch(RequestPurpose::Events(number), node, address, headers, body);
         }
         self.opening.goal = self.opening.goal.or(head);
         // The log may have lost events since the goal was told. But a first heartbeat may be old.
@@ -122,7 +123,9 @@ impl Client {
         self.heard = self.now;
         self.step_link(LinkInput::Bytes { request, bytes });
         let Some(link) = self.link().filter(|link| link.address().is_some()) else { return };
-        (self.feed.node, self.feed.followers) = (link.asked, link.decoder.notes.followers);
+        let followers = link.decoder.notes.followers;
+        self.feed.node = link.asked;
+        self.feed.followers = followers;
         if self.phase != Phase::Closed {
             self.problem = None;
         }
@@ -178,13 +181,14 @@ impl Client {
         while let Some(mirror) = self.mirror.as_mut().filter(|_| self.phase != Phase::Closed) {
             // The client knows the line, so it decides how long a node may be silent.
             mirror.link_mut().follower.keep_until(now.plus_millis(1));
-            let (was_followed, position) =
-                (mirror.link().address().is_some(), mirror.link().last_received());
+            let was_followed = mirror.link().address().is_some();
+            let position = mirror.link().last_received();
             let wanted = mirror.step(now, input);
             if position != mirror.link().last_received() {
                 self.opening.note_progress(self.now);
             }
-            let (node, is_pausing) = (mirror.link().asked, mirror.link().follower.is_pausing());
+            let node = mirror.link().asked;
+            let is_pausing = mirror.link().follower.is_pausing();
             let is_listing = wanted.open.is_some() && mirror.link().body.is_some();
             if is_pausing {
                 self.is_due(wanted.until.millis());

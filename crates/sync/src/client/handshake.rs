@@ -66,7 +66,8 @@ impl Handshake {
     }
 
     pub(super) const fn note_progress(&mut self, now: i64) {
-        (self.progress, self.failures) = (now, 0);
+        self.progress = now;
+        self.failures = 0;
     }
 }
 
@@ -108,7 +109,7 @@ impl Client {
         if !self.opening.last_id.is_empty() {
             headers.push(("last-event-id", self.opening.last_id.clone()));
         }
-        self.fetch((RequestPurpose::Source, 0), self.name_of(0).into(), headers, None);
+        self.fetch(RequestPurpose::Source, 0, self.name_of(0).into(), headers, None);
     }
 
     pub(super) fn wake_opening(&mut self) {
@@ -143,7 +144,8 @@ impl Client {
             if let Some(decoder) = &mut self.opening.introduction {
                 *decoder = Decoder::default();
             }
-            (self.problem, self.opening.is_first) = (None, true);
+            self.problem = None;
+            self.opening.is_first = true;
             self.signal(Signal::Stream);
         } else if is_probing && head.status == 200 {
             self.recognise(false);
@@ -188,7 +190,8 @@ impl Client {
     /// Handles an answer of a node before its events are asked for.
     pub(super) fn hear_opening(
         &mut self,
-        (purpose, node): (RequestPurpose, usize),
+        purpose: RequestPurpose,
+        node: usize,
         text: &str,
         json: Json<'_>,
     ) {
@@ -214,7 +217,9 @@ impl Client {
         self.abort(&|_| true);
         self.nodes.swap(0, node);
         add_members(&mut self.nodes, report);
-        (self.opening.is_found, self.opening.failure, self.problem) = (true, None, None);
+        self.opening.is_found = true;
+        self.opening.failure = None;
+        self.problem = None;
         self.signal(Signal::Answer);
         self.get(RequestPurpose::Definitions, 0, "/definitions");
         if self.filter.is_none() {
@@ -234,7 +239,8 @@ impl Client {
             return;
         }
         self.abort(&|_| true);
-        let (retry_ms, failures) = (failure.retry_ms.unwrap_or_default(), self.opening.failures);
+        let retry_ms = failure.retry_ms.unwrap_or_default();
+        let failures = self.opening.failures;
         if !self.bear(failure) {
             return;
         }

@@ -93,7 +93,8 @@ impl Client {
     /// Asks the driver for a request to a node.
     pub(super) fn fetch(
         &mut self,
-        (purpose, node): (RequestPurpose, usize),
+        purpose: RequestPurpose,
+        node: usize,
         address: String,
         headers: Vec<(&'static str, String)>,
         body: Option<String>,
@@ -119,7 +120,7 @@ impl Client {
     /// Asks for a path of a node.
     pub(super) fn get(&mut self, purpose: RequestPurpose, node: usize, path: &str) {
         let address = [&self.nodes[node], path].concat();
-        self.fetch((purpose, node), address, Vec::new(), None);
+        self.fetch(purpose, node, address, Vec::new(), None);
     }
 
     pub(super) fn abort(&mut self, is_meant: &dyn Fn(RequestPurpose) -> bool) {
@@ -154,7 +155,9 @@ impl Client {
     pub(super) fn hear_sent(&mut self, request: u64) {
         if let Some(at) = self.place_of(request) {
             let exchange = &mut self.exchanges[at];
-            (exchange.is_sent, exchange.begun, exchange.alive) = (true, self.now, self.now);
+            exchange.is_sent = true;
+            exchange.begun = self.now;
+            exchange.alive = self.now;
         }
     }
 
@@ -197,7 +200,8 @@ impl Client {
             self.line.note_answer(self.now - exchange.alive);
         }
         let seconds = head.get("retry-after").and_then(|seconds| seconds.parse::<u32>().ok());
-        (exchange.status, exchange.alive) = (Some(head.status), self.now);
+        exchange.status = Some(head.status);
+        exchange.alive = self.now;
         exchange.retry_ms = seconds.map(|seconds| i64::from(seconds.min(MAX_RETRY_S)) * 1_000);
         exchange.is_stream =
             is_stream && matches!(purpose, RequestPurpose::Source | RequestPurpose::Events(_));
@@ -302,7 +306,8 @@ impl Client {
     /// Passes the result of a request that has ended to the part that made it.
     fn conclude(&mut self, exchange: &PendingRequest, error: Option<&str>) {
         let PendingRequest { purpose, node, status, retry_ms, is_stream, .. } = *exchange;
-        let (name, text) = (self.name_of(node), String::from_utf8_lossy(&exchange.body));
+        let name = self.name_of(node);
+        let text = String::from_utf8_lossy(&exchange.body);
         let json = Json::parse(&text).unwrap_or(Json::NULL);
         let failure = match (error, status) {
             (Some(error), _) => RequestFailure::lost(format!("{name} does not answer: {error}")),
@@ -326,7 +331,7 @@ impl Client {
                 self.renew(0);
             }
             RequestPurpose::Events(request) => self.lose_events(request, node, failure),
-            RequestPurpose::Command(ticket) => self.hear_decision((ticket, node), json, failure),
+            RequestPurpose::Command(ticket) => self.hear_decision(ticket, node, json, failure),
             RequestPurpose::Batch => self.hear_batch(node, json, failure),
             RequestPurpose::Source => self.lose_opening(failure),
             RequestPurpose::Snapshot => self.hear_snapshot(Err(failure.error.message)),
@@ -337,9 +342,9 @@ impl Client {
             _ if self.mirror.is_some() && is_read => self.hear_views(purpose, &text, json),
             // They are asked for again as long as there is a reason to.
             _ if self.mirror.is_some() => {}
-            _ if is_read => self.hear_opening((purpose, node), &text, json),
+            _ if is_read => self.hear_opening(purpose, node, &text, json),
             _ if failure.is_final() && self.can_do_without(purpose) => {
-                self.hear_opening((purpose, node), "", Json::NULL);
+                self.hear_opening(purpose, node, "", Json::NULL);
             }
             _ => self.lose_opening(failure),
         }

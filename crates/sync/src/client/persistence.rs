@@ -83,7 +83,8 @@ impl Client {
             self.signal(signal);
         }
         let hidden = self.now + if self.identity.name.is_some() { HIDDEN_MS } else { 0 };
-        (self.keeping.hidden, self.keeping.must_ask) = (Some(hidden), true);
+        self.keeping.hidden = Some(hidden);
+        self.keeping.must_ask = true;
         Some(())
     }
 
@@ -144,7 +145,8 @@ impl Client {
     /// log. Each is a line with its position there, a space and its JSON. Returns none if the engine
     /// lacks one.
     pub fn kept_events(&self, engine: &Engine, range: Range<u64>) -> Option<String> {
-        let (mirror, mut text) = (self.mirror.as_ref()?, String::new());
+        let mirror = self.mirror.as_ref()?;
+        let mut text = String::new();
         for (arrival, place) in (range.start + 1..).zip(mirror.places(range)) {
             let position = mirror.link().server_position(Position::new(arrival))?;
             let event = engine.log().get(Position::new(place))?;

@@ -141,7 +141,8 @@ impl Predictions {
             return None;
         }
         if let Some(events) = expected {
-            (command.command_type, command.data) = (EXPECTED.into(), events);
+            command.command_type = EXPECTED.into();
+            command.data = events;
         }
         // This fails from the second time on.
         let _ = ahead.bus.register(EchoDecider);
@@ -155,8 +156,10 @@ impl Predictions {
             return rejection;
         }
         self.seen = ahead.outbox.position();
-        let (after, events) = (self.seen, Vec::new());
-        let (is_changed, has_candidate) = (false, false);
+        let after = self.seen;
+        let events = Vec::new();
+        let is_changed = false;
+        let has_candidate = false;
         self.shown.push(ShownPrediction {
             key,
             streams: vec![command.stream.clone()],
@@ -206,7 +209,7 @@ impl Predictions {
         if self.shown.is_empty() {
             return;
         }
-        self.place_all(ahead.engine.log(), (seen, confirmed));
+        self.place_all(ahead.engine.log(), seen, confirmed);
         let mut removed = BTreeSet::<String>::new();
         // A changed command goes to the end of the outbox, so the later ones must follow it there.
         let mut moving = 0;
@@ -237,7 +240,7 @@ impl Predictions {
     }
 
     /// Places the events after the first position, up to the second.
-    fn place_all(&mut self, log: &Log, (seen, last): (Position, Position)) {
+    fn place_all(&mut self, log: &Log, seen: Position, last: Position) {
         let are_queued = self.shown.iter().all(|shown| shown.stage == CommandStage::Queued);
         if !are_queued || last.get().saturating_sub(seen.get()) < MANY_EVENTS {
             for event in log.after(seen).take_while(|event| event.position <= last) {
@@ -298,7 +301,8 @@ impl Predictions {
             } else if !events.is_empty() {
                 events.remove(same.unwrap_or(0));
             }
-            (*is_changed, *has_candidate) = (true, true);
+            *is_changed = true;
+            *has_candidate = true;
         } else if let Some(shown) =
             self.shown.iter_mut().find(|it| is_open(it) && !it.has_candidate)
         {
@@ -360,8 +364,9 @@ impl ShownPrediction {
         let command = &mut self.command;
         // The log has events that are named after the key itself.
         command.idempotency_key = Some(format!("{}+", self.key));
-        (command.command_type, command.data, command.expected_version) =
-            (EXPECTED.into(), data, None);
+        command.command_type = EXPECTED.into();
+        command.data = data;
+        command.expected_version = None;
     }
 }
 

@@ -72,7 +72,7 @@ impl Client {
         let body = request_body(engine, position, &self.agreement.text);
         let url = [self.name_of(self.feed.node), "/slice/check"].concat();
         let headers = vec![("content-type", "application/json".into())];
-        self.fetch((RequestPurpose::SliceCheck, self.feed.node), url, headers, Some(body));
+        self.fetch(RequestPurpose::SliceCheck, self.feed.node, url, headers, Some(body));
     }
 }
 

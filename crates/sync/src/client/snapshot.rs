@@ -67,7 +67,8 @@ impl SnapshotState {
     }
 
     fn refuse(&mut self, reason: String) {
-        (self.stage, self.refusal) = (SnapshotStage::Unused, Some(reason));
+        self.stage = SnapshotStage::Unused;
+        self.refusal = Some(reason);
     }
 }
 

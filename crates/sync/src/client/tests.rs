@@ -38,7 +38,9 @@ impl Driver {
 
     fn of(target: Target, seed: u64) -> Self {
         let client = Client::new(target, seed, Timestamp::from_millis(0));
-        let (open, asked, told) = (Vec::new(), Vec::new(), Vec::new());
+        let open = Vec::new();
+        let asked = Vec::new();
+        let told = Vec::new();
         let mut driver = Self { client, engine: Engine::default(), now: 0, open, asked, told };
         driver.step(ClientInput::Tick);
         driver
@@ -199,8 +201,12 @@ fn event(position: u64) -> String {
 }
 
 fn heartbeat(head: u64, digest: Digest, notes: PulseNotes) -> String {
-    let (head, lineage, mut text) = (Position::new(head), Lineage::new(7), String::new());
-    let (node, role, epoch) = ("A".into(), Role::Leader, Epoch::new(1));
+    let head = Position::new(head);
+    let lineage = Lineage::new(7);
+    let mut text = String::new();
+    let node = "A".into();
+    let role = Role::Leader;
+    let epoch = Epoch::new(1);
     notes.write(
         &NodeHeartbeat { node, role, epoch, lineage, head, position: head, digest },
         &mut text,
@@ -258,7 +264,8 @@ fn a_part_of_the_log_has_no_gaps_and_resumes_and_rewinds_by_the_positions_of_the
 
     driver.lose("/events");
     driver.request("7.9");
-    let (epoch, position) = (Epoch::new(1), Position::new(5));
+    let epoch = Epoch::new(1);
+    let position = Position::new(5);
     driver.stream(&written(&Frame::Rewind { epoch, history: history(), position }));
     assert_eq!((driver.engine.head().get(), driver.client.position().get()), (1, 3));
 }

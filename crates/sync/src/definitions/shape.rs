@@ -39,7 +39,8 @@ pub(super) fn definitions(file: &TreeNode<'_>) -> Result<Definitions, UnplacedEr
 fn version_1(file: &TreeNode<'_>) -> Result<Definitions, UnplacedError> {
     let file = file.fields(&FILE)?;
     file.text("app")?;
-    let (mut definitions, mut groups) = (Definitions::default(), Vec::new());
+    let mut definitions = Definitions::default();
+    let mut groups = Vec::new();
     if file.get("tables").or(file.get("events")).is_none() {
         file.need("views")?;
     }
@@ -54,7 +55,7 @@ fn version_1(file: &TreeNode<'_>) -> Result<Definitions, UnplacedError> {
             };
             definitions.views.push((name.to_owned(), view?));
             if let Some(column) = fields.text("group")? {
-                groups.push(slices::group((name, column), &mut definitions));
+                groups.push(slices::group(name, column, &mut definitions));
             }
             for (field, is_unique) in [("indexes", false), ("unique", true)] {
                 for columns in fields.get(field).map_or(Ok(&[][..]), TreeNode::list)? {
@@ -166,7 +167,8 @@ fn clauses(node: &TreeNode<'_>) -> Result<Vec<(String, Clause)>, UnplacedError> 
 
 /// Returns an error if an event type with dots lacks quotes. TOML reads it as nested tables.
 fn check_dots(event_type: &str, node: &TreeNode<'_>) -> Result<(), UnplacedError> {
-    let (mut name, mut inner) = (event_type.to_owned(), node);
+    let mut name = event_type.to_owned();
+    let mut inner = node;
     while let Some((part, next)) = inner.entries().ok().and_then(|mut entries| entries.next())
         && !CLAUSE.contains(&part)
         && next.is_table()

@@ -107,7 +107,8 @@ fn names_position(expression: &str) -> bool {
 
 /// Adds the index by which the rows of groups are found, and returns the view of these groups.
 pub(super) fn group(
-    (view, column): (&str, String),
+    view: &str,
+    column: String,
     definitions: &mut Definitions,
 ) -> (String, ViewDefinition) {
     let sql = format!("SELECT {} FROM {} GROUP BY 1", quoted(&column), quoted(view));

@@ -30,7 +30,8 @@ pub(super) fn read(place: &str, node: &TreeNode<'_>) -> Result<Upcaster, Unplace
 fn splits(place: &str, node: &TreeNode<'_>) -> Result<Vec<(String, Split)>, UnplacedError> {
     let split = |(field, node): (&str, &TreeNode<'_>)| {
         let fields = node.fields(&["by", "into"])?;
-        let (by, into) = (fields.need("by")?.text()?, fields.need("into")?.texts()?);
+        let by = fields.need("by")?.text()?;
+        let into = fields.need("into")?.texts()?;
         let wrong =
             |part, problem| Err(UnplacedError::meaning(format!("{place}.{field}.{part}"), problem));
         match (&*by, &*into) {
@@ -50,7 +51,8 @@ pub(super) fn write(from: &str, upcaster: &Upcaster, lines: &mut Vec<String>) {
     }
     write_texts("rename", &upcaster.rename, lines);
     for (field, Split { by, into }) in &upcaster.split {
-        let (by, into) = (by.to_toml_value(), into.to_toml_value());
+        let by = by.to_toml_value();
+        let into = into.to_toml_value();
         lines.push(format!("split.{} = {{ by = {by}, into = {into} }}", field.to_toml_key()));
     }
     write_texts("default", &upcaster.default, lines);

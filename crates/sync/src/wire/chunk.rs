@@ -49,7 +49,8 @@ impl EventChunk {
     /// Reads the first line of a piece.
     pub(super) fn begin(line: &str) -> Option<Self> {
         let (place, digest) = line.split_once(' ')?;
-        let ((lineage, head), digest) = (cursor(place)?, Digest::from_u128(bits(digest)?));
+        let (lineage, head) = cursor(place)?;
+        let digest = Digest::from_u128(bits(digest)?);
         let lines = String::with_capacity(USUAL_BYTES);
         Some(Self { lineage, head, positions: Vec::new(), lines, digest })
     }
@@ -124,12 +125,14 @@ impl PieceWriter {
     }
 
     fn end_chunk(&mut self) {
-        let (piece, out) = (self.piece.take_part(), &mut self.text);
+        let piece = self.piece.take_part();
+        let out = &mut self.text;
         if piece.positions.is_empty() {
             return;
         }
         out.reserve(piece.lines.len() + 20 * piece.positions.len() + 128);
-        let (head, digest) = (piece.head.get(), Digest::of(piece.lines.as_bytes()));
+        let head = piece.head.get();
+        let digest = Digest::of(piece.lines.as_bytes());
         // Writing to a String cannot fail, here and below.
         let _ = writeln!(out, "event: piece\ndata: {}.{head} {digest}", piece.lineage);
         for (position, json) in piece.events() {

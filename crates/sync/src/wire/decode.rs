@@ -125,7 +125,8 @@ impl Decoder {
     ) -> Result<(), FrameError> {
         let mut rest = chunk;
         while let Some(end) = memchr::memchr(b'\n', rest) {
-            let (line, behind) = (&rest[..end], &rest[end + 1..]);
+            let line = &rest[..end];
+            let behind = &rest[end + 1..];
             rest = behind;
             if self.line.is_empty() {
                 self.take_line(line, take)?;

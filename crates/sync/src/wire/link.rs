@@ -157,7 +157,8 @@ impl Link {
             ..Timing::default()
         };
         let mut config = FollowerConfig::new(nodes, seed);
-        (config.timing, config.needs_all) = (timing, true);
+        config.timing = timing;
+        config.needs_all = true;
         // A user may be waiting.
         config.longest_pause_ms = MAX_PAUSE_MS;
         Self {
@@ -281,7 +282,8 @@ impl Link {
                 LinkAction::Lines { epoch, last, lines } => {
                     let first = last.get() - lines.matches('\n').count() as u64;
                     for (position, json) in (first..).zip(lines.split('\n')) {
-                        let (position, json) = (Position::new(position), json.into());
+                        let position = Position::new(position);
+                        let json = json.into();
                         out.push(LinkOutput::Apply { epoch, position, json });
                     }
                 }
@@ -365,13 +367,13 @@ impl Link {
                 Answer::RewindTo { epoch, history, position }
             }
             NodeMessage::Frame(Frame::Event { lineage, position, json }, _) => {
-                return self.hear_event(now, (lineage, position), json, out);
+                return self.hear_event(now, lineage, position, json, out);
             }
             NodeMessage::Piece(piece) => return self.hear_chunk(now, &piece, out),
             NodeMessage::Frame(Frame::Heartbeat(pulse), notes) => {
                 // With a filter, a node that is written to may never have sent all up to its latest head.
                 let heads = [self.head, pulse.head];
-                self.hear_heartbeat(now, (pulse, notes), out);
+                self.hear_heartbeat(now, pulse, notes, out);
                 for head in heads {
                     self.release_at(head, out);
                 }
@@ -413,7 +415,8 @@ impl Link {
     fn hear_event(
         &mut self,
         now: Timestamp,
-        (lineage, position): (Lineage, Position),
+        lineage: Lineage,
+        position: Position,
         json: String,
         out: &mut Vec<LinkAction>,
     ) -> Result<(), String> {
@@ -456,14 +459,16 @@ impl Link {
             part.quiet = None;
             self.follower.pass_over(entry.position.previous());
         }
-        let (session, epoch) = (Session(self.request), self.history.epoch());
+        let session = Session(self.request);
+        let epoch = self.history.epoch();
         self.step_follower(now, FollowerInput::Event { session, epoch, entry }, out);
     }
 
     fn hear_heartbeat(
         &mut self,
         now: Timestamp,
-        (pulse, notes): (NodeHeartbeat, PulseNotes),
+        pulse: NodeHeartbeat,
+        notes: PulseNotes,
         out: &mut Vec<LinkAction>,
     ) {
         if let Some(part) = &mut self.part
@@ -481,7 +486,9 @@ impl Link {
             // With a filter, the events up to the head need not come.
             head: if self.part.is_some() { Position::START } else { pulse.head },
         };
-        (self.head, self.pulse, self.problem) = (pulse.head, Some(pulse), None);
+        self.head = pulse.head;
+        self.pulse = Some(pulse);
+        self.problem = None;
         let session = Session(self.request);
         self.step_follower(now, FollowerInput::Heartbeat { session, heartbeat }, out);
         let is_followed = self.follower.node().is_some();
@@ -512,7 +519,8 @@ impl Link {
             let output = match output {
                 FollowerOutput::Connect { node, session, after, .. } => {
                     self.request = session.0;
-                    (self.decoder, self.held_since) = (Decoder::default(), None);
+                    self.decoder = Decoder::default();
+                    self.held_since = None;
                     self.asked = usize::from(node.get());
                     LinkOutput::Open { request: self.request, address: self.ask(&after) }
                 }
@@ -551,9 +559,12 @@ impl Link {
 
     /// Returns the address of the next request, and notes its body.
     fn ask(&mut self, after: &Cursor) -> String {
-        let (mut path, mut end) = ("/events?", String::new());
+        let mut path = "/events?";
+        let mut end = String::new();
         if let Some(part) = &mut self.part {
-            (part.quiet, part.presumed, path) = (None, Position::START, &part.path);
+            part.quiet = None;
+            part.presumed = Position::START;
+            path = &part.path;
             if let Some(slice) = &mut part.slice {
                 (end, self.body) = slice.ask(after.position);
             }

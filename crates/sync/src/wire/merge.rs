@@ -161,7 +161,8 @@ mod tests {
     }
 
     fn merged(log: &[u64], together: usize) -> (Engine, Merger) {
-        let (mut engine, mut merger) = (Engine::default(), Merger::new(Limits::default()));
+        let mut engine = Engine::default();
+        let mut merger = Merger::new(Limits::default());
         for some in log.chunks(together) {
             merger.receive(
                 &mut engine,
@@ -178,7 +179,8 @@ mod tests {
 
     #[test]
     fn an_event_whose_data_is_json_of_several_lines_in_a_string_can_be_moved() {
-        let (mut engine, mut merger) = (Engine::default(), Merger::new(Limits::default()));
+        let mut engine = Engine::default();
+        let mut merger = Merger::new(Limits::default());
         let later = line(2).replace('}', r#","data":"{\n}"}"#);
 
         for lines in [later, line(1)] {
@@ -191,7 +193,8 @@ mod tests {
     #[test]
     fn the_order_depends_neither_on_batches_nor_on_rewinds() {
         for kept in 0..=40 {
-            let (mut log, mut rng): (Vec<u64>, _) = ((1..=40).collect(), Rng::new(kept as u64));
+            let mut log: Vec<u64> = (1..=40).collect();
+            let mut rng = Rng::new(kept as u64);
             log.sort_by_cached_key(|time| time + rng.below(15));
             let (mut engine, mut merger) = merged(&log, 7);
 

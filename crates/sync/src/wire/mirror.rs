@@ -106,7 +106,8 @@ impl Mirror {
 
     /// Removes all events, and goes on with a link that has none.
     pub(crate) fn start_over(&mut self, link: Link) {
-        (self.link, self.changes) = (link, alloc::vec![LinkAction::Link(LinkOutput::Forget)]);
+        self.link = link;
+        self.changes = alloc::vec![LinkAction::Link(LinkOutput::Forget)];
     }
 
     /// Gives a new mirror a kept cursor and its events. Returns none if they do not fit.
@@ -183,7 +184,8 @@ impl Mirror {
                     if lines.epoch != epoch {
                         mirrored.note_rewind(lines.take(engine, merger)?);
                     }
-                    (lines.epoch, lines.last) = (epoch, position);
+                    lines.epoch = epoch;
+                    lines.last = position;
                     // The rest of a piece is short.
                     lines.text.reserve(json.len() + 4_096);
                     lines.text.push_str(&json);
@@ -219,8 +221,10 @@ fn rearrange(
     merger: &mut Merger,
     LogSplice { kept, events }: LogSplice,
 ) -> Result<Mirrored, MirrorError> {
-    let (playhead, was_at_head) = (engine.position(), engine.position() == engine.head());
-    let (mut stretches, mut moved) = (Vec::<EventLines>::new(), playhead.min(kept));
+    let playhead = engine.position();
+    let was_at_head = engine.position() == engine.head();
+    let mut stretches = Vec::<EventLines>::new();
+    let mut moved = playhead.min(kept);
     let mut known = engine.log().after(kept);
     for (position, event) in (kept.get() + 1..).map(Position::new).zip(events) {
         let (epoch, json) = match event {

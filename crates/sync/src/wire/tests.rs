@@ -53,7 +53,8 @@ fn frames_are_read_from_chunks_of_any_size() {
     }
     for text in [text.clone(), text.replace('\n', "\r\n")] {
         for size in [1, 2, 7, 64, text.len()] {
-            let (mut decoder, mut found) = (Decoder::default(), Vec::new());
+            let mut decoder = Decoder::default();
+            let mut found = Vec::new();
             for chunk in text.as_bytes().chunks(size) {
                 decoder.feed(chunk, &mut |frame| found.push(frame)).unwrap();
             }
@@ -164,7 +165,8 @@ fn a_link_resumes_at_its_last_event_and_rewinds_if_the_log_differs() {
     assert_eq!((link.address(), link.position()), (Some("http://a/"), Position::new(2)));
 
     assert!(step(&mut link, 20, LinkInput::Closed { request: 1 }).is_empty());
-    let (one, two) = (Lineage::new(1), Lineage::new(2));
+    let one = Lineage::new(1);
+    let two = Lineage::new(2);
     let again = step(&mut link, 1_020, LinkInput::Tick);
     assert_eq!(again, [format!("2: http://a/events?after={two}.2,{one}.1")]);
     let parted = [
@@ -196,8 +198,8 @@ fn a_link_closes_a_connection_with_a_broken_frame() {
 #[test]
 fn an_engine_mirrors_the_log_and_keeps_its_playhead() {
     let now = Timestamp::from_millis(0);
-    let (mut mirror, mut engine) =
-        (Mirror::new(vec!["http://a".into()], 7, now), Engine::default());
+    let mut mirror = Mirror::new(vec!["http://a".into()], 7, now);
+    let mut engine = Engine::default();
     let mut step = |engine: &mut Engine, input: LinkInput<'_>| {
         let opened = mirror.step(now, input).open;
         (opened, mirror.apply(engine))
@@ -239,8 +241,8 @@ fn an_engine_mirrors_the_log_and_keeps_its_playhead() {
 #[test]
 fn an_event_that_the_engine_refuses_is_reported() {
     let now = Timestamp::from_millis(0);
-    let (mut mirror, mut engine) =
-        (Mirror::new(vec!["http://a".into()], 7, now), Engine::default());
+    let mut mirror = Mirror::new(vec!["http://a".into()], 7, now);
+    let mut engine = Engine::default();
     mirror.step(now, LinkInput::Tick);
     let begin =
         Frame::Continue { epoch: Epoch::new(1), history: history([(1, 1)]), event_id: None };
@@ -289,7 +291,8 @@ fn a_server_that_is_down_for_long_is_asked_every_second() {
 #[test]
 fn an_event_may_give_its_distance_from_the_last_one() {
     let read = |first: Option<u64>| {
-        let (mut text, mut positions) = (String::new(), Vec::new());
+        let mut text = String::new();
+        let mut positions = Vec::new();
         if let Some(first) = first {
             super::write_event(Lineage::new(1), Position::new(first), "{}", &mut text);
         }

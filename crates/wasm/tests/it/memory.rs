@@ -69,7 +69,8 @@ fn engine() -> Engine {
 
 /// Returns an engine that has spilled what it can, and its file.
 fn spilled(spoil: &str) -> (Engine, FileDefinition) {
-    let (mut engine, file) = (engine(), file(spoil));
+    let mut engine = engine();
+    let file = file(spoil);
     engine.limit_memory(0.0, Some(file.clone().unchecked_into())).unwrap();
     assert!(memory(&mut engine).spilled > 0);
     (engine, file)
@@ -96,8 +97,10 @@ fn shown(engine: &mut Engine) -> (String, String) {
 
 #[wasm_bindgen_test]
 fn an_engine_that_spills_answers_as_one_that_does_not() {
-    let (mut plain, (mut spilled, _)) = (engine(), spilled("() => 0"));
-    let (before, after) = (memory(&mut plain), memory(&mut spilled));
+    let mut plain = engine();
+    let (mut spilled, _) = spilled("() => 0");
+    let before = memory(&mut plain);
+    let after = memory(&mut spilled);
     assert!(after.total < before.total && after.log < before.log, "{before:?} {after:?}");
     assert_eq!((before.budget, before.spilled, after.budget, after.full), (None, 0, Some(0), None));
     for position in [20.0, 9_000.0, 1.0, 13_000.0, 4_096.0] {
@@ -140,7 +143,8 @@ fn an_engine_keeps_to_its_budget_while_it_reads() {
 #[wasm_bindgen_test]
 fn data_that_a_file_refuses_stays_in_memory() {
     for (spoil, message) in FAULTS {
-        let (mut engine, file) = (engine(), file(spoil));
+        let mut engine = engine();
+        let file = file(spoil);
         let expected = shown(&mut engine);
         break_it(&file);
         engine.limit_memory(0.0, Some(file)).unwrap();

@@ -231,7 +231,8 @@ fn an_invalid_projector_is_refused() {
 
 #[wasm_bindgen_test]
 fn views_in_javascript_go_on_after_a_snapshot() {
-    let (text, mut whole) = (lines(&EVENTS), fed(EVENTS.len()));
+    let text = lines(&EVENTS);
+    let mut whole = fed(EVENTS.len());
     for cut in 0..text.len() {
         let mut first = engine(ACCOUNTS, VIEWS);
         first.read(&Uint8Array::from(text[..cut].concat().as_bytes()), None).unwrap();

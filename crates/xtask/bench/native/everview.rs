@@ -21,12 +21,12 @@ struct Everview {
 
 /// Measures the declared views.
 pub(crate) fn declared(events: &str, rows: &str, live: usize) -> Result<()> {
-    measure(|| Everview::declared(false), (events, rows, live))
+    measure(|| Everview::declared(false), events, rows, live)
 }
 
 /// Measures the declared views with stored batches as input.
 pub(crate) fn batches(events: &str, rows: &str, live: usize) -> Result<()> {
-    measure(|| Everview::declared(true), (events, rows, live))
+    measure(|| Everview::declared(true), events, rows, live)
 }
 
 /// Writes the events of a file as stored batches.
@@ -47,7 +47,7 @@ pub(crate) fn in_rust(events: &str, rows: &str, live: usize) -> Result<()> {
         engine.define(&Definitions { views, ..Definitions::default() })?;
         Everview::new(engine)
     };
-    measure(begin, (events, rows, live))
+    measure(begin, events, rows, live)
 }
 
 /// Reads a whole file into an engine.

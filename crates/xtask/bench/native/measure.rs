@@ -39,7 +39,9 @@ pub(crate) struct Kept {
 /// Measures the contender that `begin` makes, and prints the figures.
 pub(crate) fn measure<C: NativeContender>(
     begin: impl FnOnce() -> Result<C>,
-    (events, rows, live): (&str, &str, usize),
+    events: &str,
+    rows: &str,
+    live: usize,
 ) -> Result<()> {
     let bytes = fs::read(events)?;
     let memory_before = resident_bytes();

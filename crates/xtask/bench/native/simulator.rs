@@ -61,7 +61,8 @@ fn quiet_year() -> Result<()> {
     let mut simulation = script.simulation(None);
     script.play(&mut simulation)?;
     simulation.check_settled()?;
-    let (events, failovers) = (simulation.committed_log().head().get(), simulation.failovers());
+    let events = simulation.committed_log().head().get();
+    let failovers = simulation.failovers();
     ensure!(4_000 < events && failovers.is_empty(), "{events} events and {failovers:?}");
     Ok(())
 }

@@ -40,7 +40,7 @@ pub(crate) fn run(events: &str, rows: &str, live: usize) -> Result<()> {
         connection.execute_batch(SCHEMA)?;
         Ok(Sqlite { connection })
     };
-    measure(begin, (events, rows, live))
+    measure(begin, events, rows, live)
 }
 
 impl Sqlite {

@@ -43,7 +43,8 @@ pub(crate) fn run(path: &str) -> Result<()> {
     let memory = engine.memory();
     let resident = resident_bytes().zip(resident_before).map(|(after, before)| after - before);
     let mut rng = Rng::new(7);
-    let (mut seeks, mut pages) = (Vec::new(), Vec::new());
+    let mut seeks = Vec::new();
+    let mut pages = Vec::new();
     for _ in 0..SEEKS {
         let position = Position::new(rng.below(head + 1));
         seeks.push(milliseconds(|| engine.seek(position)));

@@ -29,7 +29,8 @@ type Paths = BTreeMap<(ModulePath, String), BTreeSet<String>>;
 impl Offer {
     /// Returns what a crate offers to programs that call it `name`.
     pub(super) fn of(source: &Source, name: &str) -> Self {
-        let (mut paths, mut offer) = (Paths::new(), Self::default());
+        let mut paths = Paths::new();
+        let mut offer = Self::default();
         find(source, &[], name, &mut paths, &mut offer);
         for ((module, item), paths) in &paths {
             for path in paths {

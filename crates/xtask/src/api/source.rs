@@ -85,8 +85,8 @@ impl Source {
             match item {
                 Item::Mod(child) => {
                     let name = child.ident.to_string();
-                    let (child_path, inside) =
-                        ([&path[..], std::slice::from_ref(&name)].concat(), folder.join(&name));
+                    let child_path = [&path[..], std::slice::from_ref(&name)].concat();
+                    let inside = folder.join(&name);
                     if let Some((_, items)) = child.content.clone() {
                         self.add(child_path, items, &inside)?;
                     } else {

@@ -136,8 +136,8 @@ impl Contender {
 
     /// Checks that it came to the same rows as another: only then did both do the same work.
     pub(super) fn require_rows_of(&self, other: &Self) -> Result<()> {
-        let (expected, found) =
-            (fs::read_to_string(other.rows())?, fs::read_to_string(self.rows())?);
+        let expected = fs::read_to_string(other.rows())?;
+        let found = fs::read_to_string(self.rows())?;
         ensure!(!expected.is_empty(), "{} came to no rows", other.name);
         if found == expected {
             return Ok(());

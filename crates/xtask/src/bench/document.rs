@@ -206,7 +206,8 @@ fn derived(report: &Report) -> String {
         for (suffix, batch) in [("", "1,000 events at once"), ("-single", "one at a time")] {
             let bench = format!("derived-update-{view}{suffix}");
             let figure = |who| report.get(&bench, who).map_or("–".into(), number);
-            let (ours, theirs) = (figure("everview-native"), figure("differential-dataflow"));
+            let ours = figure("everview-native");
+            let theirs = figure("differential-dataflow");
             if (&*ours, &*theirs) != ("–", "–") {
                 let _ = writeln!(out, "| {words} | {batch} | {ours} | {theirs} |");
             }
@@ -237,7 +238,9 @@ fn change(report: &Report) -> String {
         };
         let [all, bytes] =
             [all, bytes].map(|(few, many)| format!("{} / {}", number(few), number(many)));
-        let (ratio, few, many) = (many.value / few.value, number(few), number(many));
+        let ratio = many.value / few.value;
+        let few = number(few);
+        let many = number(many);
         let _ = writeln!(out, "| {words} | {few} | {many} | {ratio:.2} × | {all} | {bytes} |");
     }
     out
@@ -308,7 +311,8 @@ fn visit(report: &Report) -> String {
     let [everview, others @ ..] = visit::PROGRAMS;
     for (bench, most, words) in visit::SCRIPTS {
         if let Some(row) = report.get(bench, everview) {
-            let (most, found) = (most / 1000.0, row.value / 1000.0);
+            let most = most / 1000.0;
+            let found = row.value / 1000.0;
             let _ = writeln!(out, "| {words} | KB, gzip | {most} | {found:.1} | – | – |");
         }
     }

@@ -47,7 +47,8 @@ pub(super) const PEERS: [(&str, &str); 3] = [
 /// Builds the programs, and measures them. `release` is the command of the release, if it is built.
 pub(super) fn run(size: Size, release: Option<&Path>, report: &mut Report) -> Result<()> {
     let release = release.map_or_else(build_release, |command| Ok(command.canonicalize()?))?;
-    let (package, python) = (npm::build()?, python_with_duckdb()?);
+    let package = npm::build()?;
+    let python = python_with_duckdb()?;
     shell::run(&mut shell::cargo("build --release --package everview-server"))?;
     node::install(FOLDER)?;
     let mut script = script("node")?;

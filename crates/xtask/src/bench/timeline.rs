@@ -57,7 +57,7 @@ pub(super) fn run(options: &BenchOptions, size: Size, report: &mut Report) -> Re
         let file = native::batches(events)?;
         for (who, _) in WHERE.into_iter().zip(wanted).filter(|(_, is_wanted)| *is_wanted) {
             let run = || measured(who, &mut command(who, package.as_deref(), &file)?);
-            add(who, (events, figures), size.rounds, report, run)?;
+            add(who, events, figures, size.rounds, report, run)?;
         }
     }
     Ok(())
@@ -101,7 +101,8 @@ pub(super) fn figures(report: &Report) -> Vec<(&str, String)> {
 
 fn add(
     who: &'static str,
-    (events, figures): (u64, &[Figure]),
+    events: u64,
+    figures: &[Figure],
     rounds: usize,
     report: &mut Report,
     run: impl Fn() -> Result<Measurement>,

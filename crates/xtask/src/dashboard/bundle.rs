@@ -36,7 +36,8 @@ pub(crate) fn bundle(build: Build) -> Result<PathBuf> {
     ]))?;
     let page = project::read("index.html")?;
     let (first, links) = page.split_once(MARK).context("index.html names nothing to build")?;
-    let (mut finished, mut styles) = (String::new(), Vec::new());
+    let mut finished = String::new();
+    let mut styles = Vec::new();
     for link in links.split(MARK) {
         let (link, rest) = link.split_once("/>").context("a link of index.html has no end")?;
         let replaced = replace(link, build, folder, &mut styles);

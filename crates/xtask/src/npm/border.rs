@@ -26,7 +26,8 @@ import { guard, guardClass, held, takeBytes, takeList, takeNumber, takeNumbers, 
 import * as bindings from \"./everview_bg.js\";
 ";
     let bound = format!("const {{ {} }} = bindings;", border.classes.join(", "));
-    let (mut text, mut constructors) = (vec![head.to_owned(), bound], Vec::new());
+    let mut text = vec![head.to_owned(), bound];
+    let mut constructors = Vec::new();
     let mut class = None;
     for line in declarations.lines() {
         if let Some(name) = named(line, "export class ") {

@@ -15,7 +15,8 @@ const HOSTED: &str = "crates/wasm/npm/src/host/hosted-engine.ts";
 pub(super) fn functions(module: &[u8]) -> Result<Vec<(usize, usize)>> {
     let hosted = project::read(HOSTED)?;
     let members: BTreeSet<&str> = hosted.split('"').skip(1).step_by(2).chain(["new"]).collect();
-    let (mut reached, mut bodies) = (Vec::new(), Vec::new());
+    let mut reached = Vec::new();
+    let mut bodies = Vec::new();
     for payload in Parser::new(0).parse_all(module) {
         match payload? {
             Payload::ImportSection(imports) => {

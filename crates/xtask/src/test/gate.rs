@@ -58,7 +58,8 @@ impl Gate {
         }
         let observed =
             if let Runner::Nextest = runner { Observed::Errors } else { Observed::Output };
-        let (passed, mut kept) = (self.count.passed, String::new());
+        let passed = self.count.passed;
+        let mut kept = String::new();
         let outcome = shell::run_observed(command, observed, |line| {
             self.count.note(runner, line);
             if self.is_beside { kept.extend([line, "\n"]) } else { println!("{line}") }

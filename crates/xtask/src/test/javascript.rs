@@ -20,7 +20,8 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
     };
     shell::run(tool("@biomejs/biome/bin/biome").args(["ci", "--error-on-warnings"]))?;
 
-    let (files, settings) = (project::files()?, project::read("biome.jsonc")?);
+    let files = project::files()?;
+    let settings = project::read("biome.jsonc")?;
     let sources = |extensions| new_sources(&files, &settings, extensions);
     let untyped = sources(&["js", "mjs", "cjs", "jsx"]);
     ensure!(untyped.is_empty(), "new source is TypeScript, but found {}", untyped.join(", "));

@@ -104,7 +104,8 @@ fn is_within(module: &str, folder: &str) -> bool {
 
 /// Returns the paths in a text, with braces resolved: `a::{b, c::D}` gives `a::b` and `a::c::D`.
 fn paths(code: &str) -> Vec<String> {
-    let (mut paths, mut open) = (Vec::new(), Vec::<String>::new());
+    let mut paths = Vec::new();
+    let mut open = Vec::<String>::new();
     let lines = code.lines().map(|line| line.split("//").next().unwrap_or_default());
     let is_end = |sign: char| !sign.is_alphanumeric() && sign != '_' && sign != ':';
     for line in lines.map(|line| line.replace("pub(in crate::sql)", "")) {
@@ -141,7 +142,8 @@ fn file_of<'a>(path: &str, from: &str, modules: &BTreeMap<&'a str, &str>) -> Opt
 }
 
 fn reaches_itself(module: &str, imports: &BTreeMap<&str, BTreeSet<&str>>) -> bool {
-    let (mut seen, mut waiting) = (BTreeSet::new(), vec![module]);
+    let mut seen = BTreeSet::new();
+    let mut waiting = vec![module];
     while let Some(from) = waiting.pop() {
         waiting.extend(imports.get(from).into_iter().flatten().filter(|to| seen.insert(**to)));
     }

@@ -88,7 +88,7 @@ fn promise_tests(gate: &mut Gate) -> Result<Command> {
 /// Repeats the tests of the package, which otherwise run on the Node.js of the machine.
 pub(super) fn on_newest_node(gate: &mut Gate) -> Result<()> {
     let tools = project::target("tools");
-    let Some(node) = packages::from_conda_into(&tools, ("nodejs", "node"), NEWEST_NODE)? else {
+    let Some(node) = packages::from_conda_into(&tools, "nodejs", "node", NEWEST_NODE)? else {
         bail!(Skipped(format!("install micromamba, which fetches Node.js {NEWEST_NODE}")));
     };
     for tests in [package_tests, promise_tests] {

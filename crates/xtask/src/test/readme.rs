@@ -27,7 +27,8 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
     let readme = project::read("README.md")? + &project::read("docs/command-line.md")?;
     let blocks = blocks(&readme);
     ensure!(!blocks.is_empty(), "README.md has no block of commands (```sh)");
-    let (programs, folder) = (packaged::install()?, project::empty_target("readme")?);
+    let programs = packaged::install()?;
+    let folder = project::empty_target("readme")?;
     for block in blocks {
         let (serving, rest): (Vec<&str>, Vec<&str>) = block
             .lines()
@@ -78,7 +79,8 @@ pub(super) fn install(_: &mut Gate) -> Result<()> {
     // Both builds find their dependencies there. They lock the folders of different profiles.
     install.env("CARGO_TARGET_DIR", project::target(""));
     shell::run(install.env("EVERVIEW_PAGE_TARGET", project::target("")).arg("--root").arg(&root))?;
-    let (address, mut serve) = (http::free_address()?, Command::new(root.join("bin/everview")));
+    let address = http::free_address()?;
+    let mut serve = Command::new(root.join("bin/everview"));
     serve.args(["serve", "--listen", &address.to_string(), "--data"]).arg(root.join("data"));
     let mut node = in_own_group(&mut serve).spawn()?;
     let answer = wait_for_page(&mut node, || dashboard::is_served(address));

@@ -40,8 +40,7 @@ pub(super) fn install(tool: Tool, version: &str, found: Option<&str>) -> Result<
 /// Links a program of a package from conda-forge. Returns false if there is none to be had.
 #[cfg(unix)]
 fn from_conda(package: &str, program: &str, version: &str, root: &Path) -> bool {
-    let Ok(Some(built)) = crate::packages::from_conda_into(root, (package, program), version)
-    else {
+    let Ok(Some(built)) = crate::packages::from_conda_into(root, package, program, version) else {
         return false;
     };
     let link = root.join("bin").join(program);

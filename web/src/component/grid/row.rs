@@ -36,7 +36,8 @@ pub(super) fn Rows(
     let visible = move || {
         let first = scroll.first.get();
         let last = (first + scroll.shown()).min(count.get());
-        let (rows, numbers) = (rows.read(), numbers.read());
+        let rows = rows.read();
+        let numbers = numbers.read();
         let row = |place| {
             let content = RowContent { known: rows.at(place), numbers: &numbers };
             content.draw(label, place, picking)

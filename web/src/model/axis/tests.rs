@@ -84,7 +84,8 @@ proptest! {
     #[test]
     fn an_axis_goes_on_and_leads_back(axis in some_axis(), at in 0.0_f64..1.0, on in 0.0_f64..1.0) {
         let place = |share: f64| (axis.base() + share * (axis.head() - axis.base())).round();
-        let (first, second) = (place(at.min(on)), place(at.max(on)));
+        let first = place(at.min(on));
+        let second = place(at.max(on));
         prop_assert!(axis.share(first) < axis.share(second) || first == second);
         for position in [first, second] {
             prop_assert_eq!(axis.position(axis.share(position)).round(), position);

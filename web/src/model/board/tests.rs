@@ -33,7 +33,8 @@ fn two_changes_of_one_board_are_disputed_also_if_one_deletes_it() {
 
 #[test]
 fn a_tile_is_named_after_what_it_shows() {
-    let (column, by) = (Some("revenue_cents".into()), Some("region".into()));
+    let column = Some("revenue_cents".into());
+    let by = Some("region".into());
     let measure = Measure { view: "sales".into(), column, by, per: Divisor::One };
     let mut tile = TileSpec::from(Tile {
         kind: Kind::Lines,
@@ -44,7 +45,8 @@ fn a_tile_is_named_after_what_it_shows() {
     assert_eq!(title(&tile, Period::Day, Some(3_600_000), &[]), "Revenue by hour and region");
     assert_eq!(difference(&tile, 105.4, 100.0), "+5.4 %");
     assert_eq!(difference(&tile, 250.0, 0.0), "+€2.50");
-    (tile.kind, tile.measure.per) = (Kind::Number, Divisor::Column("orders".into()));
+    tile.kind = Kind::Number;
+    tile.measure.per = Divisor::Column("orders".into());
     assert_eq!(title(&tile, Period::Day, None, &[]), "Revenue per order");
     assert_eq!(difference(&tile, 3_695.0, 3_953.0), "−€2.58");
     tile.is_median = true;

@@ -15,7 +15,8 @@ struct ChartDomain {
 
 impl ChartDomain {
     fn place(self, (time, value): Point) -> (f64, f64) {
-        let ((from, to), (least, most)) = (self.times, self.values);
+        let (from, to) = self.times;
+        let (least, most) = self.values;
         let left = float(time.max(from).abs_diff(from)) / float(to.abs_diff(from).max(1));
         let top = if least < most { (most - value) / (most - least) } else { 1.0 };
         (left.min(1.0) * 100.0, top * 100.0)
@@ -61,7 +62,7 @@ impl Chart {
         Self {
             lines: lines.iter().map(paths).collect(),
             values: round_values(frame.values, look.unit, |value| frame.place((0, value)).1),
-            names: time_names((times.0 + look.ahead, times.1 + look.ahead), 1, look.apart),
+            names: time_names(times.0 + look.ahead, times.1 + look.ahead, 1, look.apart),
             ..Self::default()
         }
     }
@@ -81,9 +82,11 @@ pub(crate) struct SparklineShape {
 impl SparklineShape {
     /// Lays out a curve, unless it covers no time. It shows a shape, so it need not begin at zero.
     pub(crate) fn new(points: &[Point], before: &[Point]) -> Option<Self> {
-        let (first, newest) = (points.first()?, points.last()?);
+        let first = points.first()?;
+        let newest = points.last()?;
         let values = || points.iter().chain(before).map(|point| point.1);
-        let (least, most) = (values().fold(newest.1, f64::min), values().fold(newest.1, f64::max));
+        let least = values().fold(newest.1, f64::min);
+        let most = values().fold(newest.1, f64::max);
         let from = before.first().map_or(first.0, |point| point.0.min(first.0));
         let room = if least < most { (most - least) / 10.0 } else { 1.0 };
         let frame = ChartDomain { times: (from, newest.0), values: (least - room, most + room) };

@@ -79,7 +79,8 @@ fn the_step_to_a_period_that_has_not_ended_is_drawn_apart() {
         points: vec![(OCTOBER, 0.0), (OCTOBER + DAY_MS / 2, value)],
     };
     let look = LabelStyle { unit: Unit::Plain, apart: 9.0, ahead: 0 };
-    let (day, noon) = ((OCTOBER, OCTOBER + DAY_MS), OCTOBER + DAY_MS / 2);
+    let day = (OCTOBER, OCTOBER + DAY_MS);
+    let noon = OCTOBER + DAY_MS / 2;
     let chart = Chart::of_lines(&[line(4.0)], day, noon - 1, look);
     assert_eq!(chart.lines, [["M0.00 100.0h0", "M0.00 100.0L50.00 0.0"]]);
     assert_eq!((chart.names.len(), &chart.names[1]), (8, &(12.5, "03:00".into())));

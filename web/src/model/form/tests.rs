@@ -3,7 +3,8 @@ use everview_protocol::session::KnownField;
 use super::{InputKind, SchemaField, data, refusal};
 
 fn field(name: &str, is_required: bool, schema: &str) -> SchemaField {
-    let (name, schema) = (name.to_owned(), schema.to_owned());
+    let name = name.to_owned();
+    let schema = schema.to_owned();
     SchemaField::of(&KnownField { name, is_number: false, is_required, schema })
 }
 

@@ -4,7 +4,9 @@ use super::*;
 
 fn node(name: &str, role: MemberRole) -> NodeStatus {
     let mut node = NodeStatus::default();
-    (node.node, node.role, node.state) = (name.into(), role, Liveness::Running);
+    node.node = name.into();
+    node.role = role;
+    node.state = Liveness::Running;
     node
 }
 
@@ -20,13 +22,15 @@ fn cluster(change: impl FnOnce(&mut StatusReport)) -> Health {
 
 fn alone(change: impl FnOnce(&mut StatusReport)) -> Health {
     cluster(|report| {
-        (report.store, report.nodes) = (None, vec![node("everview", MemberRole::Leader)]);
+        report.store = None;
+        report.nodes = vec![node("everview", MemberRole::Leader)];
         change(report);
     })
 }
 
 fn kill(node: &mut NodeStatus, silent_ms: u64) {
-    (node.state, node.silent_ms) = (Liveness::Down, silent_ms);
+    node.state = Liveness::Down;
+    node.silent_ms = silent_ms;
 }
 
 fn texts(clauses: &[HealthClause]) -> String {
@@ -39,7 +43,8 @@ fn said(health: &Health) -> (Severity, String) {
 
 #[test]
 fn a_single_node_speaks_of_no_cluster() {
-    let (fine, full) = (alone(|_| {}), alone(|it| it.nodes[0].write_trouble = Some("full".into())));
+    let fine = alone(|_| {});
+    let full = alone(|it| it.nodes[0].write_trouble = Some("full".into()));
 
     assert_eq!(said(&fine), (Severity::Fine, "The server runs. Writes are accepted".into()));
     assert_eq!(said(&full), (Severity::Outage, "The server runs. The log takes no writes".into()));
@@ -71,7 +76,8 @@ fn writes_wait_while_a_killed_leader_has_no_successor() {
     let killed = cluster(|it| kill(&mut it.nodes[1], 1_200));
     let last = cluster(|it| {
         it.nodes[1..].iter_mut().for_each(|node| kill(node, 5_000));
-        (it.nodes[0].role, it.nodes[1].role) = (MemberRole::Leader, MemberRole::Standby);
+        it.nodes[0].role = MemberRole::Leader;
+        it.nodes[1].role = MemberRole::Standby;
     });
     let reader = cluster(|it| {
         it.nodes[1..].iter_mut().for_each(|node| kill(node, 5_000));
@@ -161,8 +167,11 @@ fn every_problem_is_named_or_counted() {
             retrying: 2,
             ..ReactionStatus::default()
         }];
-        (it.lost, it.refused, it.first_refused, it.failed_views, it.is_apart) =
-            (2, 1, Some(7), 1, true);
+        it.lost = 2;
+        it.refused = 1;
+        it.first_refused = Some(7);
+        it.failed_views = 1;
+        it.is_apart = true;
     });
 
     assert_eq!(

@@ -4,12 +4,16 @@ use super::*;
 fn hour(halves: impl Iterator<Item = u64>) -> Option<HourPlots> {
     let sample = |half| {
         let mut sample = Sample::default();
-        (sample.at_ms, sample.counted_ms, sample.written) = (half * Sample::MS, Sample::MS, 60);
-        (sample.answer_us, sample.lag_ms) = (Some((3_000, 12_000)), vec![("B".into(), 100)]);
+        sample.at_ms = half * Sample::MS;
+        sample.counted_ms = Sample::MS;
+        sample.written = 60;
+        sample.answer_us = Some((3_000, 12_000));
+        sample.lag_ms = vec![("B".into(), 100)];
         sample
     };
     let mut report = HistoryReport::default();
-    (report.now_ms, report.hour) = (120 * MINUTE_MS, halves.map(sample).collect());
+    report.now_ms = 120 * MINUTE_MS;
+    report.hour = halves.map(sample).collect();
     HourPlots::new(&report)
 }
 

@@ -23,7 +23,8 @@ fn a_store_that_is_silent_has_no_servers_that_run() {
     let server = |state| StoreServer { name: String::new(), state };
     store.servers =
         [ServerState::Leads, ServerState::Down, ServerState::Current].map(server).into();
-    (store.name, store.needs_majority) = ("JetStream".into(), true);
+    store.name = "JetStream".into();
+    store.needs_majority = true;
     assert_eq!(store_text(&store), "JetStream: 2 of 3 servers run, 2 are needed");
 
     store.silent_ms = Some(2_000);

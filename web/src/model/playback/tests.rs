@@ -5,7 +5,7 @@ fn played(pace: Pace, frames: u32, gap: impl Fn(u64) -> Option<i64>) -> Vec<u64>
     let mut playback = Playback::default();
     let mut at = 0;
     let mut frame = |_| {
-        at += playback.advance(20, (at, pace), &gap);
+        at += playback.advance(20, at, pace, &gap);
         at
     };
     (0..frames).map(&mut frame).collect()
@@ -47,18 +47,18 @@ fn an_event_without_a_time_and_one_that_steps_back_do_not_stop_it() {
 #[test]
 fn a_tab_that_slept_does_not_jump() {
     let mut playback = Playback::default();
-    assert_eq!(playback.advance(60_000, (0, Pace::Count(100)), |_| None), 25);
-    assert_eq!(playback.advance(60_000, (25, Pace::RealTime(100)), |_| Some(10)), 25);
-    assert_eq!(playback.advance(250, (0, Pace::RealTime(100)), |_| Some(0)), MOST);
+    assert_eq!(playback.advance(60_000, 0, Pace::Count(100), |_| None), 25);
+    assert_eq!(playback.advance(60_000, 25, Pace::RealTime(100), |_| Some(10)), 25);
+    assert_eq!(playback.advance(250, 0, Pace::RealTime(100), |_| Some(0)), MOST);
 }
 
 #[test]
 fn time_due_at_one_position_is_not_played_at_another() {
     let mut playback = Playback::default();
     let gap = |_| Some(100);
-    assert_eq!(playback.advance(99, (0, Pace::Time(100)), gap), 0);
-    assert_eq!(playback.advance(99, (7, Pace::Time(100)), gap), 0);
-    assert_eq!(playback.advance(1, (7, Pace::Time(100)), gap), 1);
+    assert_eq!(playback.advance(99, 0, Pace::Time(100), gap), 0);
+    assert_eq!(playback.advance(99, 7, Pace::Time(100), gap), 0);
+    assert_eq!(playback.advance(1, 7, Pace::Time(100), gap), 1);
 }
 
 #[test]

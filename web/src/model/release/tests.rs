@@ -8,7 +8,9 @@ fn run(refusals: [u64; 3], views: &[(ViewFate, [u64; 3])]) -> DryRun {
     [run.repaired, run.newly_refused, run.still_refused] = refusals;
     for (change, rows) in views {
         let mut view = ViewChange::default();
-        (view.name, view.change, view.cells) = ("top_orders".into(), *change, 2 * rows[2]);
+        view.name = "top_orders".into();
+        view.change = *change;
+        view.cells = 2 * rows[2];
         [view.added, view.removed, view.changed] = *rows;
         run.views.push(view);
     }

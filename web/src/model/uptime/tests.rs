@@ -10,7 +10,8 @@ fn report(up: &[(u64, u64)], down: &[(u64, u64)]) -> HistoryReport {
         cause: String::new(),
     };
     let mut report = HistoryReport::default();
-    (report.up, report.down) = (up.iter().map(period).collect(), down.iter().map(period).collect());
+    report.up = up.iter().map(period).collect();
+    report.down = down.iter().map(period).collect();
     report.now_ms = NOW;
     report
 }

@@ -116,9 +116,12 @@ pub(super) fn TileAlerts(slot_of: Slot) -> impl IntoView {
 
 #[component]
 pub(super) fn AlertForm(slot_of: Slot) -> impl IntoView {
-    let (slot, store) = (slot_of, slot_of.board_state.store());
-    let (is_above, is_busy) = (RwSignal::new(true), RwSignal::new(false));
-    let (limit, address) = (RwSignal::new(String::new()), RwSignal::new(String::new()));
+    let slot = slot_of;
+    let store = slot_of.board_state.store();
+    let is_above = RwSignal::new(true);
+    let is_busy = RwSignal::new(false);
+    let limit = RwSignal::new(String::new());
+    let address = RwSignal::new(String::new());
     let outcome = RwSignal::new(String::new());
     let watched = move || match slot.tile.with(|tile| tile.reach) {
         Reach::Total => "It watches the totals of this tile.",

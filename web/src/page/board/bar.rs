@@ -24,7 +24,8 @@ impl BoardState {
 
     /// Returns where the board is saved, more about that, and true if it is safe there.
     fn whereabouts(self) -> (&'static str, String, bool) {
-        let (boards, none) = (self.store().boards(), String::new());
+        let boards = self.store().boards();
+        let none = String::new();
         let keeping = self.store().session.with(|open| open.as_ref().map(|it| it.keeping.clone()));
         let is_proposed = boards.all.with(|all| all.as_ref().is_none_or(Vec::is_empty));
         let may_change = self.store().may_change_boards();
@@ -125,7 +126,8 @@ fn Chooser(board_state: BoardState) -> impl IntoView {
         board_state.board.with(|it| it.as_ref().map(|it| it.name.clone())).unwrap_or_default()
     });
     let link = move |board: &BoardSpec| {
-        let (page, is_shown) = (Page::Board(board.name.clone()), board.name == name.get());
+        let page = Page::Board(board.name.clone());
+        let is_shown = board.name == name.get();
         let href = store.address.with(|address| address.on(page).to_string());
         view! { <a class="hit" href=href aria-current=is_shown.then_some("true") on:click=move |_| { shut(); }>{board.name.clone()}</a> }
     };
@@ -162,7 +164,8 @@ fn Chooser(board_state: BoardState) -> impl IntoView {
         is_new.then(|| view! { <button type="button" class="button button-quiet" on:click=save>{format!("Save “{}” as its period", period.name())}</button> })
     };
     let delete = move |_| {
-        let (before, name) = (board_state.boards.get_untracked(), name.get_untracked());
+        let before = board_state.boards.get_untracked();
+        let name = name.get_untracked();
         store.change_boards(before.iter().filter(|board| board.name != name).cloned().collect());
         board_state.offer_undo(before, format!("The board “{name}” was deleted."));
         shut();

@@ -171,7 +171,8 @@ pub(super) fn TileSlot(
     wide_area: Signal<String>,
     narrow_area: Signal<String>,
 ) -> impl IntoView {
-    let (slot, store) = (Slot::new(board_state, index), board_state.store());
+    let slot = Slot::new(board_state, index);
+    let store = board_state.store();
     let frame = NodeRef::<html::Section>::new();
     let is_target = RwSignal::new(false);
     let may_change = Memo::new(move |_| store.may_change_boards());
@@ -220,7 +221,8 @@ pub(super) fn TileSlot(
     react(move || {
         let _ = slot.tile.with(|tile| tile.size);
         let Some(frame) = frame.get().filter(|_| has_menu.get()) else { return };
-        let (own, width) = (frame.get_bounding_client_rect(), window().inner_width().ok());
+        let own = frame.get_bounding_client_rect();
+        let width = window().inner_width().ok();
         side.set(match width.and_then(|width| width.as_f64()).unwrap_or_default() - own.right() {
             room if FLOATING <= room => "floating floating-after",
             _ if FLOATING <= own.left() && own.width() < 2.0 * FLOATING => {

@@ -173,7 +173,8 @@ fn Until(building: ViewBuilder) -> impl IntoView {
             let end = ends.iter().find(|end| **end != it.draft.event_type).or(ends.first());
             let unit = Unit::of_span(span(building.store()).unwrap_or_default());
             let new = end.map(|end| Duration { until: end.clone(), way: Way::Average, unit });
-            (it.draft.work, it.duration) = (Work::Count, it.duration.take().or(new));
+            it.draft.work = Work::Count;
+            it.duration = it.duration.take().or(new);
         });
     };
     let change = move |change: &dyn Fn(&mut Duration)| {
@@ -211,7 +212,8 @@ fn event_row(
     most: u64,
     building: ViewBuilder,
 ) -> AnyView {
-    let (wanted, own) = (event_type.to_owned(), event_type.to_owned());
+    let wanted = event_type.to_owned();
+    let own = event_type.to_owned();
     let choose = move |_| {
         let known = building.types.with_untracked(|types| fields_of(types, &wanted));
         building.choose(moved(building.draft.get_untracked(), &wanted, &known.unwrap_or_default()));
@@ -252,11 +254,13 @@ fn first_number(known: &TypeFields) -> Option<String> {
 }
 
 fn number_row(field: &FieldFacts, building: ViewBuilder) -> impl IntoView + use<> {
-    let (path, own) = (field.path.clone(), field.path.clone());
+    let path = field.path.clone();
+    let own = field.path.clone();
     let is_chosen = pressed(building, move |it| it.draft.work.field() == Some(&own));
     let choose = move |_| {
         building.change(|it| {
-            (it.draft.work, it.duration) = (it.way().unwrap_or(Way::Sum).work(path.clone()), None);
+            it.draft.work = it.way().unwrap_or(Way::Sum).work(path.clone());
+            it.duration = None;
         });
     };
     let bar = |(place, height): (usize, &u8)| format!("M{place} 100V{}h.8V100z", 100 - height);

@@ -12,8 +12,10 @@ use crate::reactive::{When, part, react};
 /// The filters so far, and a form for another one.
 #[component]
 pub(super) fn Filters(building: ViewBuilder, of_type: Memo<TypeFields>) -> impl IntoView {
-    let (field, comparison) = (RwSignal::new(0_usize), RwSignal::new(0_usize));
-    let (value, problem) = (RwSignal::new(String::new()), RwSignal::new(None::<String>));
+    let field = RwSignal::new(0_usize);
+    let comparison = RwSignal::new(0_usize);
+    let value = RwSignal::new(String::new());
+    let problem = RwSignal::new(None::<String>);
     react(move || {
         of_type.track();
         field.set(0);
@@ -25,7 +27,8 @@ pub(super) fn Filters(building: ViewBuilder, of_type: Memo<TypeFields>) -> impl 
             return;
         };
         let Some(filter) = how.filter(&field, &value.get()) else {
-            let (name, example) = (field_name(&field.path), field.examples.join(", "));
+            let name = field_name(&field.path);
+            let example = field.examples.join(", ");
             return problem
                 .set(Some(format!("Enter a number: {name} has {example} and the like.")));
         };

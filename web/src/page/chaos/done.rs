@@ -79,7 +79,8 @@ fn row(fault: &FaultState, store: Store) -> impl IntoView + use<> {
         (false, Some(until), None) => (Tone::Warn, format!("until {}", duration(until))),
         (false, Some(_), Some(_)) => (Tone::Ok, "over".to_owned()),
     };
-    let (at, at_ms) = (fault.position, fault.step.at_ms);
+    let at = fault.position;
+    let at_ms = fault.step.at_ms;
     view! {
         <tr>
             <th scope="row"><code>{fault.step.text.clone()}</code></th>

@@ -37,7 +37,8 @@ const QUICK_REGIONS: [(&str, &str); 8] = [
 /// A form for a fault, and buttons for common ones.
 #[component]
 pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
-    let (store, lab) = (expect_context::<Store>(), expect_context::<ChaosDrafts>());
+    let store = expect_context::<Store>();
+    let lab = expect_context::<ChaosDrafts>();
     let problem = RwSignal::new(None::<String>);
     let inject = move |text: String| {
         problem.set(None);

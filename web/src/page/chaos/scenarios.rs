@@ -11,7 +11,8 @@ use crate::store::Store;
 /// A choice of scenarios, and the text of the chosen one, which can be changed and played.
 #[component]
 pub(crate) fn Scenarios() -> impl IntoView {
-    let (store, lab) = (expect_context::<Store>(), expect_context::<ChaosDrafts>());
+    let store = expect_context::<Store>();
+    let lab = expect_context::<ChaosDrafts>();
     let option = move |(index, text): (usize, &'static str)| {
         let is_chosen = move || lab.scenario.with(|chosen| chosen == text);
         view! { <option value=index.to_string() prop:selected=is_chosen>{Source::title(text)}</option> }

@@ -213,8 +213,8 @@ fn ConflictTable(
         state.with(|state| {
             state.as_ref().map(|state| {
                 let observer = state.observer.as_deref().unwrap_or("nobody");
-                let (all, shown) =
-                    (counted(state.regions.conflicts, "conflict"), state.conflicts.len() as u64);
+                let all = counted(state.regions.conflicts, "conflict");
+                let shown = state.conflicts.len() as u64;
                 format!("{all}, as {observer} knows them; the latest {} are here.", grouped(shown))
             })
         })
@@ -269,7 +269,8 @@ fn conflict(state: &ConflictState, ask: Callback<RegionsRequest>) -> impl IntoVi
 }
 
 fn version(state: &VersionState, ask: Callback<RegionsRequest>) -> impl IntoView + use<> {
-    let (region, number) = (state.region, state.number);
+    let region = state.region;
+    let number = state.number;
     let value = state.value.clone();
     let shown = if state.is_overruled {
         view! { <s>{value}</s> }.into_any()

@@ -37,7 +37,8 @@ pub(crate) fn Failovers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     };
     let chosen = move || told.with(|told| told.as_ref().map(|(one, _)| one.at_ms));
     let rows = move || {
-        let (longest, chosen) = (longest(), chosen());
+        let longest = longest();
+        let chosen = chosen();
         all.get().into_iter().map(|one| row(&one, longest, chosen, store)).collect_view()
     };
     let title = move || all.with(|all| counted(all.len() as u64, "failover"));

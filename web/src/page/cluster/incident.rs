@@ -211,7 +211,8 @@ fn stops(failover: &FailoverState, known: &IncidentState, store: Store) -> AnyVi
     let middle = failover.at_ms + failover.total_ms.unwrap_or(last.at_ms - failover.at_ms) / 2;
     let during = known.moments.iter().rfind(|moment| moment.at_ms <= middle).unwrap_or(first);
     let stop = |name: &'static str, moment: &IncidentMoment, before: Option<&IncidentMoment>| {
-        let (at, position) = (moment.at_ms, moment.position);
+        let at = moment.at_ms;
+        let position = moment.position;
         let more = before.map(|before| moment.committed.saturating_sub(before.committed));
         let more = more.filter(|more| 0 < *more);
         view! {

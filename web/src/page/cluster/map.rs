@@ -40,7 +40,8 @@ fn map(cluster: &ClusterState) -> AnyView {
     let map = Map::of(cluster);
     let leader = cluster.leader.as_ref().and_then(|name| map.node(name));
     let links = cluster.nodes.iter().filter_map(|node| {
-        let (from, to) = (leader?, map.node(&node.name)?);
+        let from = leader?;
+        let to = map.node(&node.name)?;
         (from.name != to.name).then(|| link(from, to, node))
     });
     let middle = map.height / 2;
@@ -109,7 +110,8 @@ fn machine(node: &NodeState, spot: &MapSpot, cluster: &ClusterState) -> impl Int
         _ if behind == 0 => ("map-node", "has every event".to_owned()),
         _ => ("map-node", format!("{} behind", counted(behind, "event"))),
     };
-    let (x, y) = (spot.x + RADIUS + 10, spot.y);
+    let x = spot.x + RADIUS + 10;
+    let y = spot.y;
     view! {
         <g class=class>
             <circle cx=spot.x cy=spot.y r=RADIUS />

@@ -120,7 +120,8 @@ fn link(store: Store, section: ClusterSection) -> String {
 /// Says which moment is shown, unless that is now and the time bar is there too.
 #[component]
 fn Moment(status: Memo<StatusReport>) -> impl IntoView {
-    let (store, zone) = (expect_context::<Store>(), Zone::of_page());
+    let store = expect_context::<Store>();
+    let zone = Zone::of_page();
     let words = Memo::new(move |_| {
         let (is_known, at_ms) = status.with(|it| (!it.nodes.is_empty(), it.now_ms.cast_signed()));
         if is_known && store.with_status(|_| ()).is_none() {

@@ -16,7 +16,8 @@ const PAUSE_MS: u32 = 500;
 /// The conflicts of the followed server's region.
 #[component]
 pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
-    let (store, zone) = (expect_context::<Store>(), Zone::of_page());
+    let store = expect_context::<Store>();
+    let zone = Zone::of_page();
     let latest = store.report::<RegionReport>("/conflicts", PAUSE_MS, has_regions.into());
     let report = Memo::new(move |_| latest.get());
     let says = move || {

@@ -58,7 +58,8 @@ pub(super) fn ServerForm(
     });
     let send = move |event: leptos::ev::SubmitEvent| {
         event.prevent_default();
-        let (name, draft) = (name.get_untracked(), store.draft.get_untracked());
+        let name = name.get_untracked();
+        let draft = store.draft.get_untracked();
         let data = if draft.order.trim().is_empty() {
             Err(InvalidInput { field: None, problem: "Enter a stream.".into() })
         } else {
@@ -123,14 +124,17 @@ fn input(
 ) -> impl IntoView {
     // The inputs for the stream and the key have ids that begin with `command-`.
     let id = format!("data-{}", field.name.replace(' ', "-"));
-    let (about, label, kind) = (format!("about-{id}"), field.label(), field.kind.clone());
+    let about = format!("about-{id}");
+    let label = field.label();
+    let kind = field.kind.clone();
     let notes = [
         (!field.is_required).then_some("Optional."),
         (kind == InputKind::Json).then_some("As JSON."),
         field.description.as_deref(),
     ];
     let hint = notes.into_iter().flatten().collect::<Vec<_>>().join(" ");
-    let (is_wide, field) = (kind == InputKind::Json, StoredValue::new(field));
+    let is_wide = kind == InputKind::Json;
+    let field = StoredValue::new(field);
     let text = Signal::derive(move || {
         store.draft.with(|draft| field.with_value(|field| said(draft, &command_type.get(), field)))
     });
@@ -143,7 +147,8 @@ fn input(
         invalid.map(|invalid| invalid.problem)
     });
     let is_invalid = Signal::derive(move || problem.get().is_some().to_string());
-    let (own, described) = (id.clone(), about.clone());
+    let own = id.clone();
+    let described = about.clone();
     let control = match kind {
         InputKind::Checkbox => view! {
             <input

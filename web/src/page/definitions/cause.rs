@@ -19,7 +19,8 @@ const FIELDS: usize = 16;
 const LENGTH: usize = 80;
 
 pub(super) fn refused_event(drafting: DraftEditor) -> AnyView {
-    let (store, zone) = (drafting.store(), Zone::of_page());
+    let store = drafting.store();
+    let zone = Zone::of_page();
     // The event stays while the draft has a mistake.
     let shown = RwSignal::new(None::<RefusedEvent>);
     react(move || {
@@ -44,7 +45,8 @@ pub(super) fn refused_event(drafting: DraftEditor) -> AnyView {
         });
     });
     part(move || {
-        let (detail, event) = (detail.get()?, shown.get());
+        let detail = detail.get()?;
+        let event = shown.get();
         let at = detail.row.position;
         let time = detail.row.time_ms.map(|time| zone.date(time));
         let time = time.map(|date| format!(", {}", date.with_time()));
@@ -62,7 +64,8 @@ pub(super) fn refused_event(drafting: DraftEditor) -> AnyView {
         });
         let there = button(quiet, "Go there", move || {
             let mut address = store.address.get_untracked().on(crate::model::route::Page::Streams);
-            (address.at, address.event) = (Some(at), Some(at));
+            address.at = Some(at);
+            address.event = Some(at);
             store.go(&address);
         });
         let title = if event.is_some() { "The refused event" } else { "The event" };

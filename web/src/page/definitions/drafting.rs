@@ -77,7 +77,8 @@ impl DraftEditor {
     /// Creates the state, and keeps it up to date until the page is left.
     pub(super) fn begin(store: Store) -> Self {
         store.restore_draft();
-        let (draft, replayed) = (store.editing().draft, RwSignal::new(None::<ReplayResult>));
+        let draft = store.editing().draft;
+        let replayed = RwSignal::new(None::<ReplayResult>);
         let refused = Memo::new(move |_| {
             let (asked, view) = store.address.with(|it| (it.refused, it.edited.clone()));
             let is_meant = |event: &&RefusedEvent| match asked {
@@ -275,7 +276,8 @@ impl DraftEditor {
             ReleaseStep::Building(..) => store.get("/views").await.and_then(|it| it.json()).ok(),
             _ => None,
         };
-        let (in_use, releases) = (store.definitions_in_use().await, store.releases().await);
+        let in_use = store.definitions_in_use().await;
+        let releases = store.releases().await;
         let Some(known) = self.in_use.try_get_untracked() else { return };
         if releases.is_ok()
             && releases.as_ref().ok() != store.editing().releases.get_untracked().as_ref()
@@ -368,7 +370,8 @@ impl DraftEditor {
         let (store, Some(InUse { text: in_use, .. })) = (self.store(), self.in_use.get()) else {
             return;
         };
-        let (number, text) = (self.end_replay(), self.text());
+        let number = self.end_replay();
+        let text = self.text();
         let event = store.address.with(|address| address.refused);
         let is_latest = move || self.replays.try_with_value(|(latest, _)| *latest) == number;
         let pause =
@@ -430,8 +433,8 @@ impl DraftEditor {
             _ => shown.set(String::new()),
         });
         // The cursor goes to what the address names, once for each address.
-        let (store, pointed) =
-            (self.store(), StoredValue::new(None::<(Option<u64>, Option<String>)>));
+        let store = self.store();
+        let pointed = StoredValue::new(None::<(Option<u64>, Option<String>)>);
         react(move || {
             let meant = Some(store.address.with(|it| (it.refused, it.edited.clone())));
             if self.is_replaying.get() || meant == pointed.get_value() {

@@ -56,7 +56,8 @@ pub(super) fn result(drafting: DraftEditor) -> AnyView {
 fn words(drafting: DraftEditor) -> (Vec<Statement>, String, Option<AnyView>) {
     let one = |key: &str, rest: &str| vec![(key.to_owned(), rest.to_owned())];
     let again = || Some(button("link", "Replay again", move || untrack(|| drafting.replay())));
-    let (has_draft, is_replaying) = (drafting.has_draft.get(), drafting.is_replaying.get());
+    let has_draft = drafting.has_draft.get();
+    let is_replaying = drafting.is_replaying.get();
     match drafting.replayed.get() {
         _ if !has_draft && drafting.step.get() == ReleaseStep::Done && drafting.is_server => {
             let says = "It is published: the server and everyone else use it now.";
@@ -68,7 +69,8 @@ fn words(drafting: DraftEditor) -> (Vec<Statement>, String, Option<AnyView>) {
             (one("Applied", " to this tab."), says.into(), None)
         }
         _ if is_replaying && has_draft => {
-            let (head, store) = (untrack(|| drafting.store().head()), drafting.store());
+            let head = untrack(|| drafting.store().head());
+            let store = drafting.store();
             let place = if untrack(|| store.lacks_log()) { "on the node" } else { "in this tab" };
             let says = format!("{} are folded {place}. Nothing changes.", counted(head, "event"));
             (one("Replaying", " the log with the draft…"), says, None)
@@ -117,7 +119,7 @@ fn cells(drafting: DraftEditor, run: &DryRun, shows_all: RwSignal<bool>) -> Opti
     let store = drafting.store();
     let of_view = |view: &ViewChange| {
         let listed = view.rows.iter().take(rows).enumerate();
-        listed.flat_map(|(at, row)| lines(store, (view, at == 0), row, cells)).collect::<Vec<_>>()
+        listed.flat_map(|(at, row)| lines(store, view, at == 0, row, cells)).collect::<Vec<_>>()
     };
     let body: Vec<AnyView> = views().flat_map(of_view).collect();
     let is_cut = |view: &ViewChange| {
@@ -151,7 +153,8 @@ fn cells(drafting: DraftEditor, run: &DryRun, shows_all: RwSignal<bool>) -> Opti
 /// Draws a line for each cell of a row.
 fn lines(
     store: Store,
-    (view, is_first): (&ViewChange, bool),
+    view: &ViewChange,
+    is_first: bool,
     row: &ChangedRow,
     most: usize,
 ) -> Vec<AnyView> {

@@ -72,7 +72,8 @@ pub(super) fn publish(drafting: DraftEditor) -> AnyView {
 
 /// Says that other definitions came into use, and offers to go on from them.
 fn stale(drafting: DraftEditor) -> AnyView {
-    let (name, releases) = (drafting.name(), drafting.store().editing().releases.get());
+    let name = drafting.name();
+    let releases = drafting.store().editing().releases.get();
     let latest = releases.as_ref().and_then(|all| all.versions.first());
     let words = match latest {
         Some(it) => format!(
@@ -187,10 +188,13 @@ fn progress(drafting: DraftEditor) -> AnyView {
 }
 
 pub(super) fn versions(drafting: DraftEditor) -> AnyView {
-    let (store, zone, shows_all) = (drafting.store(), Zone::of_page(), RwSignal::new(false));
+    let store = drafting.store();
+    let zone = Zone::of_page();
+    let shows_all = RwSignal::new(false);
     part(move || {
         let releases = store.editing().releases.get().filter(|all| !all.versions.is_empty())?;
-        let (count, may) = (releases.versions.len(), store.may_operate());
+        let count = releases.versions.len();
+        let may = store.may_operate();
         let current = releases.versions.iter().find(|it| it.version == releases.in_use);
         let row = |release: &DefinitionsVersion| {
             let version = release.version;

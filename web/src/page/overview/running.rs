@@ -118,7 +118,8 @@ fn machines(cluster: &ClusterState) -> AnyView {
         line(tone, word.to_owned(), "checked against every event".to_owned(), String::new())
     });
     if let Some(regions) = &cluster.regions {
-        let (more, none) = (agreement(regions).to_owned(), String::new);
+        let more = agreement(regions).to_owned();
+        let none = String::new;
         return view! {
             {line(Tone::of_regions(regions), accepting(regions), more, none())}
             {line(Tone::Idle, conflicts(regions), String::new(), none())}

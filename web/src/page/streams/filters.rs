@@ -127,7 +127,9 @@ fn TypeBox(
     known: Memo<Vec<everview_protocol::session::TypeCount>>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let (counted, chosen, changed) = (name.clone(), name.clone(), name.clone());
+    let counted = name.clone();
+    let chosen = name.clone();
+    let changed = name.clone();
     let count = move || {
         known
             .with(|known| known.iter().find(|known| known.name == counted).map(|known| known.count))

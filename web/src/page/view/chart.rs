@@ -96,7 +96,8 @@ pub(in crate::page) fn ChartPane(
             let column = chart.with_untracked(|page| page.as_ref().map(|page| page.column.clone()));
             store.address.update(|address| {
                 address.selected = Some(SelectedRow { key, column });
-                (address.pane, address.event) = (Some(DrawerPane::Why), None);
+                address.pane = Some(DrawerPane::Why);
+                address.event = None;
             });
         }
     };

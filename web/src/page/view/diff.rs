@@ -37,7 +37,8 @@ pub(super) fn DiffPane(name: StoredValue<String>) -> impl IntoView {
     let problem = RwSignal::new(None::<String>);
     let is_past = Memo::new(move |_| stands.get() < store.head());
     let ends = Memo::new(move |_| {
-        let (marks, here) = (marks.get(), stands.get());
+        let marks = marks.get();
+        let here = stands.get();
         // Without mark A, a fork is compared with its parent, and the past with the latest rows.
         if marks.a.is_some() || fork.with(Option::is_some) {
             return Some((marks.a, marks.b.unwrap_or(here)));
@@ -119,7 +120,8 @@ fn visible(page: &DiffPage) -> VisibleRows {
 }
 
 fn words(page: &DiffPage, sides: Option<(String, String)>) -> String {
-    let (from, to) = (position(page.from), position(page.to));
+    let from = position(page.from);
+    let to = position(page.to);
     let (from, to) = match sides {
         Some((parent, fork)) => (format!("{parent} at {from}"), format!("{fork} at {to}")),
         None => (from, to),

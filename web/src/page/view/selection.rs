@@ -51,8 +51,8 @@ pub(super) fn cursor(store: Store, visible: Signal<VisibleRows>) -> GridCursor {
         choose: Callback::new(move |at| wanted.set(Some(at))),
         open: Callback::new(move |()| {
             store.address.update(|address| {
-                (address.pane, address.event) =
-                    (Some(address.pane.unwrap_or(DrawerPane::Why)), None);
+                address.pane = Some(address.pane.unwrap_or(DrawerPane::Why));
+                address.event = None;
             });
         }),
     }

@@ -94,7 +94,8 @@ pub(super) struct Term {
 impl ClusterPast {
     /// Records the present state of the cluster.
     pub(super) fn note(&mut self, observed: ObservedCluster) {
-        let (position, now) = (observed.position(), observed.now());
+        let position = observed.position();
+        let now = observed.now();
         // Events that were removed cannot be shown, so their moments move to the last one left.
         let later = |at: Position| position < at;
         let moments = self.moments.iter_mut().rev().take_while(|moment| later(moment.position));

@@ -61,7 +61,8 @@ impl RegionsSeen {
 impl RegionReader {
     /// Checks if the region runs, and chooses another one if it is silent for too long.
     pub(super) fn look(&mut self, regions: &Regions) {
-        let (now, status) = (regions.now(), regions.status());
+        let now = regions.now();
+        let status = regions.status();
         let mut running = status.iter().filter(|one| one.state == MachineState::Up);
         if running.clone().any(|one| Some(one.id) == self.at) {
             self.silent_since = None;
@@ -98,7 +99,8 @@ impl RegionReader {
         let of = Some((at, site.log().len(), site.log().last().map(|change| change.stamp)));
         if self.rows_of != of {
             let resolved = |row: &str| Some((row.to_owned(), site.resolved(row)?));
-            (self.rows, self.rows_of) = (site.rows().filter_map(resolved).collect(), of);
+            self.rows = site.rows().filter_map(resolved).collect();
+            self.rows_of = of;
         }
     }
 

@@ -42,7 +42,8 @@ impl Session {
     fn keep_boards(&mut self) {
         use everview_protocol::session::Keeping::{Kept, Writing};
         if matches!(self.keeping, Kept | Writing) && self.unkept == super::UnsavedPart::Nothing {
-            (self.keeping, self.unkept) = (Writing, super::UnsavedPart::About);
+            self.keeping = Writing;
+            self.unkept = super::UnsavedPart::About;
         }
     }
 }

@@ -80,7 +80,8 @@ impl Session {
             }
             Ok::<_, Box<Reply>>(fork)
         };
-        let (before, after) = (fork(&in_use)?, fork(&draft)?);
+        let before = fork(&in_use)?;
+        let after = fork(&draft)?;
         self.dry_run =
             Some(DraftReplay { id, text, event, removed, before, after, comparison: None }.into());
         Ok(())

@@ -92,7 +92,8 @@ impl Session {
         url: &str,
         definitions: String,
         (commands, opening): (&str, u32),
-        (head, now): (Option<(String, LogHead)>, Timestamp),
+        head: Option<(String, LogHead)>,
+        now: Timestamp,
     ) -> Result<(), FollowError> {
         let mut engine = blank_engine();
         // A key for some views gets no definitions, and never any events.
@@ -284,7 +285,8 @@ impl FollowedServer {
         &mut self,
         node: Option<&str>,
         (condition, heard, problem): (Condition, Timestamp, Option<String>),
-        (now, date): (Timestamp, Timestamp),
+        now: Timestamp,
+        date: Timestamp,
     ) {
         let state = &mut self.state;
         if let Some(node) = node.filter(|node| *node != state.url.trim_end_matches('/')) {
@@ -299,15 +301,19 @@ impl FollowedServer {
         if !is_waiting || state.heard_ms == 0 || silent_s < state.silent_s {
             state.heard_ms = if is_waiting { date.millis() - age } else { 0 };
         }
-        (state.condition, state.silent_s, state.problem) = (condition, silent_s, problem);
+        state.condition = condition;
+        state.silent_s = silent_s;
+        state.problem = problem;
     }
 
     fn note_remote(&mut self, remote: &RemoteLog, now: Timestamp, date: Timestamp) {
         let state = &mut self.state;
-        (state.is_complete, state.progress, state.check) = (true, None, None);
+        state.is_complete = true;
+        state.progress = None;
+        state.check = None;
         state.node.clone_from(&remote.head.node);
         self.position = remote.end().get();
-        self.note_health(Some(remote.node()), remote.health(now), (now, date));
+        self.note_health(Some(remote.node()), remote.health(now), now, date);
     }
 
     fn note_state(&mut self, client: &Client, now: Timestamp, date: Timestamp) {
@@ -317,7 +323,7 @@ impl FollowedServer {
             Status::Reconnecting => Condition::Reconnecting,
             Status::Closed => Condition::Stopped,
         };
-        self.note_health(client.node(), (condition, client.heard(), client.problem()), (now, date));
+        self.note_health(client.node(), (condition, client.heard(), client.problem()), now, date);
         let state = &mut self.state;
         state.is_complete |= client.phase() == Phase::Following;
         state.progress = client.progress().map(|it| (it.loaded.get(), it.total.get()));
@@ -334,7 +340,8 @@ impl FollowedServer {
 
     /// Records interruptions and their ends. `head` is the end of the log here.
     fn note_interruption(&mut self, client: &Client, head: Position, now: Timestamp) {
-        let (is_slice, pulse) = (self.state.is_slice(), client.link().and_then(Link::pulse));
+        let is_slice = self.state.is_slice();
+        let pulse = client.link().and_then(Link::pulse);
         let position = if is_slice { head } else { client.position() };
         // A slice is live only when it is complete, and need not have the server's last event.
         let has_all = is_slice || pulse.is_some_and(|pulse| pulse.head <= position);
@@ -394,7 +401,8 @@ fn known_commands(text: &str) -> Vec<KnownCommand> {
 fn known_fields(schema: Option<Json<'_>>) -> Vec<KnownField> {
     let part = |name: &str| schema?.get(name);
     let Some(properties) = part("properties") else {
-        let (name, schema) = (String::new(), r#"{"default":{}}"#.to_owned());
+        let name = String::new();
+        let schema = r#"{"default":{}}"#.to_owned();
         return vec![KnownField { name, is_number: false, is_required: true, schema }];
     };
     let required = part("required").into_iter().flat_map(Json::elements);

@@ -32,7 +32,8 @@ impl Session {
         }
         self.turn_aside();
         if self.keeping != Keeping::Never {
-            (self.keeping, self.unkept) = (Keeping::Writing, UnsavedPart::Events);
+            self.keeping = Keeping::Writing;
+            self.unkept = UnsavedPart::Events;
         }
         Reply::Done
     }

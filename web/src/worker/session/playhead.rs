@@ -57,7 +57,7 @@ impl Session {
             }
             Some(time(position)?.millis_since(time(position - 1)?))
         };
-        let events = self.playback.advance(elapsed_ms, (at, pace), gap);
+        let events = self.playback.advance(elapsed_ms, at, pace, gap);
         let end = limit.map_or(log.head().get(), |limit| limit.min(log.head().get()).max(at));
         let position = (at + events).min(end);
         if at < position {

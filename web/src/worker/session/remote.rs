@@ -106,10 +106,12 @@ impl RemoteLog {
 
     /// Goes on from what the page shows, until the node has answered.
     pub(super) fn after(shown: &SessionState, state: &ConnectionState, now: Timestamp) -> Self {
-        let (digest, views) = (shown.digest.clone(), shown.views.clone());
+        let digest = shown.digest.clone();
+        let views = shown.views.clone();
         let playhead = Playhead { position: shown.head, digest, views, ..Playhead::default() };
         let past = Playhead { position: shown.position, ..playhead.clone() };
-        let (types, node) = (shown.types.clone(), state.node.clone());
+        let types = shown.types.clone();
+        let node = state.node.clone();
         let head = LogHead { playhead, types, node, ..LogHead::default() };
         let past = (!shown.is_following).then_some(past);
         let wanted = past.as_ref().map(|past| past.position);
@@ -211,7 +213,7 @@ impl Session {
             if at.is_none() && matches!(asker, InquiryPurpose::Page(..)) {
                 remote.slowest_ms = remote.slowest_ms.max(took_ms);
             }
-            self.use_finding((question, at), asker, found.map_err(|error| error.to_string()));
+            self.use_finding(question, at, asker, found.map_err(|error| error.to_string()));
         }
     }
 
@@ -222,16 +224,19 @@ impl Session {
         }
         let is_back = remote.problem.take().is_some();
         let pause = (REST * std::mem::take(&mut remote.slowest_ms)).clamp(PAUSE_MS.0, PAUSE_MS.1);
-        (remote.heard, remote.due) = (now, now.plus_millis(pause));
+        remote.heard = now;
+        remote.due = now.plus_millis(pause);
         remote.node.clone_from(&remote.next);
         head.definitions = head.definitions.or_else(|| remote.head.definitions.clone());
         let lineage = remote.lineage().map(str::to_owned);
         let before = std::mem::replace(&mut remote.head, head);
-        let (old, new) = (&before.playhead, &remote.head.playhead);
+        let old = &before.playhead;
+        let new = &remote.head.playhead;
         let is_rewound = lineage.as_deref() != remote.lineage() || new.position < old.position;
         let has_other_views = before.definitions != remote.head.definitions
             || new.position == old.position && new.views != old.views;
-        let (wanted, end) = (remote.wanted, remote.end().get());
+        let wanted = remote.wanted;
+        let end = remote.end().get();
         // A node that hangs never ends its answers.
         let lost: Vec<_> = remote.pending.extract_if(.., |_, it| is_back || it.is_lost).collect();
         for (_, PendingInquiry { question, at, asker, .. }) in lost {
@@ -270,7 +275,8 @@ impl Session {
         };
         let engine = self.futures.root_mut();
         engine.seek(wanted.map_or(engine.head(), Position::new));
-        (self.is_following, self.previous) = (wanted.is_none(), None);
+        self.is_following = wanted.is_none();
+        self.previous = None;
         // Some answers of the node were bounded.
         self.generation += 1;
         self.diff.clear();

@@ -57,7 +57,8 @@ impl Session {
             Request::Kept => return self.leave(move |shell| tell_kept(shell, id)),
             Request::Forget { name } => return self.leave(move |shell| forget(shell, id, name)),
             Request::Dispatch { key, stream, command_type, data } => {
-                let (idempotency_key, expected_version) = (Some(key), None);
+                let idempotency_key = Some(key);
+                let expected_version = None;
                 let command =
                     Command { command_type, stream, data, idempotency_key, expected_version };
                 return self.dispatch(id, command);

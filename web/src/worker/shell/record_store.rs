@@ -121,7 +121,8 @@ impl RecordStore {
 
     async fn session(&self, folder_name: &str) -> Result<KeptSession, RecordStoreError> {
         let folder = folder(&self.folder, folder_name, false).await?;
-        let (about, events) = (open(&folder, ABOUT).await?, open(&folder, EVENTS).await?);
+        let about = open(&folder, ABOUT).await?;
+        let events = open(&folder, EVENTS).await?;
         let (name, count) = SessionParts::title(&self.cipher.decrypt(bytes(&about).await?).await?)?;
         Ok(KeptSession {
             name,
@@ -189,7 +190,8 @@ impl RecordStore {
 
     async fn read(&self, name: &str) -> Result<(Vec<u8>, Vec<u8>), RecordStoreError> {
         let folder = folder(&self.folder, &folder_name(name), false).await?;
-        let (about, events) = (open(&folder, ABOUT).await?, open(&folder, EVENTS).await?);
+        let about = open(&folder, ABOUT).await?;
+        let events = open(&folder, EVENTS).await?;
         let about = self.cipher.decrypt(bytes(&about).await?).await?;
         Ok((about, self.cipher.decrypt(bytes(&events).await?).await?))
     }
@@ -248,7 +250,8 @@ pub(super) async fn folder(
 pub(super) async fn names(
     folder: &FileSystemDirectoryHandle,
 ) -> Result<Vec<String>, RecordStoreError> {
-    let (keys, mut names) = (folder.keys(), Vec::new());
+    let keys = folder.keys();
+    let mut names = Vec::new();
     loop {
         let next = JsFuture::from(keys.next()?).await?;
         if Reflect::get(&next, &"done".into())?.is_truthy() {

@@ -127,7 +127,7 @@ async fn open(
     };
     let facts = (&*commands, connection.opening);
     let head = head.map(|head| (node, head));
-    let followed = shell.session.borrow_mut().follow_server(url, definitions, facts, (head, now()));
+    let followed = shell.session.borrow_mut().follow_server(url, definitions, facts, head, now());
     let mut connections = shell.connections.borrow_mut();
     connections.retain(|other| !Rc::ptr_eq(other, &connection));
     if let Err(error) = followed {

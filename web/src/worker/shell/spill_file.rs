@@ -45,8 +45,8 @@ pub(super) async fn open() -> Result<ColdStorage, RecordStoreError> {
 
 impl ColdFile for SpillFile {
     fn write(&mut self, at: u64, bytes: &[u8]) -> Result<(), String> {
-        let (nonce, mut sealed) =
-            (random::<12>().map_err(|error| message(&error))?, bytes.to_vec());
+        let nonce = random::<12>().map_err(|error| message(&error))?;
+        let mut sealed = bytes.to_vec();
         let tag =
             self.cipher.encrypt_inout_detached(&nonce.into(), &[], sealed.as_mut_slice().into());
         self.parts.retain(|(start, ..)| !(at..at + bytes.len() as u64).contains(start));

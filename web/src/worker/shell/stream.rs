@@ -52,7 +52,8 @@ impl ByteStream {
     pub(super) async fn of_url(url: &str) -> Result<Self, StreamError> {
         let response = fetch(url, &RequestInit::new()).await?;
         if !response.ok() {
-            let (status, text) = (response.status(), response.status_text());
+            let status = response.status();
+            let text = response.status_text();
             return Err(StreamError::Status { status, text });
         }
         match response.body() {

@@ -25,7 +25,8 @@ fn read(capsule: &SharedCapsule) -> (Capsule, Vec<u8>) {
 #[test]
 fn boards_are_kept_with_a_file_and_go_into_its_capsule() {
     use everview_protocol::board::{BoardReply, BoardRequest};
-    let (mut session, boards) = (file(&orders(30)), r#"[{"name":"Shop","tiles":[]}]"#);
+    let mut session = file(&orders(30));
+    let boards = r#"[{"name":"Shop","tiles":[]}]"#;
     let events = session.parcel().unwrap().events.unwrap();
     reply(&mut session, Request::Board(BoardRequest::Keep(boards.into())));
 

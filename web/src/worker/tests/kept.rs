@@ -41,7 +41,8 @@ fn a_kept_session_is_the_same_again_with_its_definitions() {
 fn what_is_damaged_or_of_another_session_is_refused() {
     let whole = file(&orders(40)).parcel().unwrap();
     let other = file(&orders(38)).parcel().unwrap();
-    let (about, events) = (whole.about, whole.events.unwrap());
+    let about = whole.about;
+    let events = whole.events.unwrap();
     let refused = |about: &[u8], events: &[u8]| reopen(about, events).err().unwrap().to_string();
 
     assert!(refused(&about[..about.len() - 1], &events).contains("damaged"));

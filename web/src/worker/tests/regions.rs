@@ -44,7 +44,8 @@ fn regions_that_are_parted_have_conflicts_whose_losers_can_be_restored() {
         row.fields.iter().find(|(name, _)| name == "note").map(|(_, value)| value.clone())
     };
     assert_eq!(note(&rows).as_deref(), Some("blue"));
-    let (region, number) = (conflict.versions[0].region, conflict.versions[0].number);
+    let region = conflict.versions[0].region;
+    let number = conflict.versions[0].number;
     assert_eq!(ask(&mut session, RegionsRequest::Restore { region, number }), Reply::Done);
     let state = conflicts(&mut session);
     assert_eq!(note(&state.rows).as_deref(), Some("red"));
@@ -124,7 +125,8 @@ fn a_scenario_with_a_log_per_region_is_played_and_its_views_converge() {
     let note = rows.columns.iter().position(|column| column.name == "note").expect("a column");
     assert_eq!(rows.rows[0][note], "blue", "{rows:?}");
 
-    let (region, number) = (conflict.versions[0].region, conflict.versions[0].number);
+    let region = conflict.versions[0].region;
+    let number = conflict.versions[0].number;
     let restore = Request::Regions(RegionsRequest::Restore { region, number });
     assert_eq!(reply(&mut session, restore), Reply::Done);
     once(&mut session, |_, regions| regions.is_agreed);

@@ -8,7 +8,9 @@ use everview_protocol::session::{
 use super::*;
 
 fn why(session: &mut Session, view: &str, key: &str, column: Option<&str>) -> WhyPage {
-    let (view, key, column) = (view.into(), key.into(), column.map(Into::into));
+    let view = view.into();
+    let key = key.into();
+    let column = column.map(Into::into);
     match reply(session, Request::Why(WhyQuery { view, key, column })) {
         Reply::Why(why) => why,
         other => panic!("expected why, found {other:?}"),
@@ -41,7 +43,9 @@ fn a_cell_has_the_events_that_made_it_and_what_they_say_of_their_origin() {
 
     reply(&mut session, Request::Seek { position: 1 });
     assert_eq!(why(&mut session, "orders", "o0", Some("total_cents")).causes.len(), 1);
-    let (view, key, column) = ("orders".into(), "o1".into(), None);
+    let view = "orders".into();
+    let key = "o1".into();
+    let column = None;
     let answer = reply(&mut session, Request::Why(WhyQuery { view, key, column }));
     assert_eq!(answer, Reply::Impossible("view `orders` has no such row at #1".into()));
 }
@@ -148,7 +152,8 @@ fn a_search_goes_on_from_stretch_to_stretch() {
 #[test]
 fn a_breakpoint_is_looked_for_to_the_end_of_the_log() {
     let mut session = file(&orders(10_000));
-    let (mut positions, mut after) = (Vec::new(), 0);
+    let mut positions = Vec::new();
+    let mut after = 0;
     while after < 10_000 {
         let query = OnsetQuery {
             view: "orders".into(),
@@ -198,7 +203,8 @@ fn a_difference_beyond_the_head_grows_with_it() {
             other => panic!("expected a difference, found {other:?}"),
         }
     };
-    let (before, fixed) = (diff(&mut session, u64::MAX), diff(&mut session, 50));
+    let before = diff(&mut session, u64::MAX);
+    let fixed = diff(&mut session, 50);
     for _ in 0..50 {
         session.advance(100);
     }

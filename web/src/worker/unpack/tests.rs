@@ -11,7 +11,9 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 
 /// Unpacks chunks. Returns the bytes and the length of the longest piece.
 fn unpacked(chunks: &[&[u8]]) -> Result<(Vec<u8>, usize), UnpackError> {
-    let (mut unpacker, mut bytes, mut longest) = (Unpacker::default(), Vec::new(), 0);
+    let mut unpacker = Unpacker::default();
+    let mut bytes = Vec::new();
+    let mut longest = 0;
     let mut drain = |unpacker: &mut Unpacker| {
         while let Some(piece) = unpacker.piece()? {
             longest = longest.max(piece.len());

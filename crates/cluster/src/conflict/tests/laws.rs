@@ -85,7 +85,8 @@ fn history(start: u64, policy: &Policy) -> (Vec<Change>, [Row; 3]) {
             let mut ready = vec![];
             for change in all.iter().filter(|_| rng.chance(700_000)) {
                 clocks[place].hear(now, change.stamp.time).unwrap();
-                let (stamp, seen) = (change.stamp, change.seen.clone());
+                let stamp = change.stamp;
+                let seen = change.seen.clone();
                 inboxes[place].offer(stamp, seen, change.clone(), &mut ready).unwrap();
             }
             for change in ready {
@@ -131,7 +132,8 @@ proptest! {
             row.insert(change.clone()).unwrap();
             row
         });
-        let (mut rng, mut letters) = (Rng::new(order), [all.clone(), all].concat());
+        let mut rng = Rng::new(order);
+        let mut letters = [all.clone(), all].concat();
         letters.sort_by_cached_key(|_| rng.next_u64());
         let mut row = Row::new(Arc::new(policy));
         for change in letters {

@@ -24,7 +24,8 @@ fn played(script: &str, skips_idle: bool) -> Simulation {
 
 #[test]
 fn skipping_idle_time_changes_nothing_but_what_was_idle() {
-    let (whole, skipped) = (played(DAY, false), played(DAY, true));
+    let whole = played(DAY, false);
+    let skipped = played(DAY, true);
 
     let texts = |simulation: &Simulation| {
         let log = simulation.committed_log();

@@ -216,7 +216,9 @@ impl Site {
         match input {
             SiteInput::Tick => {}
             SiteInput::Write { row: subject, deed, data } => {
-                let (event_type, id, source) = ("Written".into(), String::new(), String::new());
+                let event_type = "Written".into();
+                let id = String::new();
+                let source = String::new();
                 let event = NewEvent { id, source, event_type, subject, time: None, data };
                 self.make(now, event, deed, out);
             }

@@ -225,8 +225,11 @@ impl Server {
         for output in outputs {
             match &output {
                 FollowerOutput::Connect { node, session, after, silent, needs_all } => {
-                    let (to, after) = (*node, after.clone());
-                    let (session, silent, needs_all) = (*session, *silent, *needs_all);
+                    let to = *node;
+                    let after = after.clone();
+                    let session = *session;
+                    let silent = *silent;
+                    let needs_all = *needs_all;
                     let request = Request::Resume { session, after, silent, needs_all };
                     out.push(ServerOutput::Send { to, request });
                     continue;

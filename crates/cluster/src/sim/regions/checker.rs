@@ -92,7 +92,8 @@ impl RegionsChecker {
         let resolved: Vec<_> = rows.iter().map(|row| site.resolved(row)).collect();
         for (node, other, digest) in sites {
             let differ = |what: &str| {
-                let (node, other) = (*node, *first);
+                let node = *node;
+                let other = *first;
                 Err(Violation::RegionsDiffer { node, other, what: what.to_string() })
             };
             if let Some(stamp) = self.confirmed.iter().find(|stamp| !other.seen().has_seen(stamp)) {
@@ -137,7 +138,8 @@ fn check_overruled(
                 about && conflict.versions.iter().any(|one| one.change.stamp == change.stamp)
             });
             if !(is_there || is_replaced || is_told) {
-                let (stamp, row) = (change.stamp, row.to_string());
+                let stamp = change.stamp;
+                let row = row.to_string();
                 return Err(Violation::OverruledUntold { stamp, row });
             }
         }

@@ -173,7 +173,8 @@ impl Regions {
         let lost = known.saturating_sub(machine.disk.len()) as u64;
         machine.power = SitePower::Down;
         machine.waiting = VecDeque::new();
-        (machine.sync, machine.wake) = (None, None);
+        machine.sync = None;
+        machine.wake = None;
         if 0 < lost {
             self.coverage.reach(Sometimes::UnsyncedLost);
             self.trace(id, TraceEvent::Unsynced { count: lost, is_torn: false });

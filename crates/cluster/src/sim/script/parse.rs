@@ -284,7 +284,8 @@ fn parse_happening(at: Timestamp, words: &mut Words<'_>) -> ParseResult<Step> {
             value: words.need("a value")?.to_string(),
         },
         "restore" => {
-            let (node, number) = (words.node()?, words.number("the number of a change")?);
+            let node = words.node()?;
+            let number = words.number("the number of a change")?;
             words.expect("of", "`of`")?;
             Action::Restore { node, number, region: Region::new(words.number("a region")?) }
         }
@@ -334,7 +335,8 @@ fn parse_fault(kind: &str, words: &mut Words<'_>) -> ParseResult<Fault> {
 
 fn place(word: &str) -> ParseResult<Place> {
     let parts = word.split_once('.').and_then(|(region, zone)| {
-        let (region, zone) = (region.parse().ok()?, zone.parse().ok()?);
+        let region = region.parse().ok()?;
+        let zone = zone.parse().ok()?;
         Some(Place::new(region, zone))
     });
     parts.ok_or_else(|| unexpected("a place such as 1.2", word))

@@ -144,7 +144,8 @@ struct Seconds(Timestamp);
 impl fmt::Display for Seconds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let millis = self.0.millis();
-        let (whole, rest) = (millis / 1_000, millis % 1_000);
+        let whole = millis / 1_000;
+        let rest = millis % 1_000;
         match rest {
             0 => write!(f, "{whole}"),
             rest if rest % 100 == 0 => write!(f, "{whole}.{}", rest / 100),

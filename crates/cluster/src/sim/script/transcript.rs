@@ -80,7 +80,8 @@ fn write_log(simulation: &Simulation, out: &mut String) {
     let now = since(simulation.start_time(), simulation.now());
     put(out, format_args!("{now}  -       all have the same log"));
     for event in simulation.committed_log().after(Position::START) {
-        let (position, epoch) = (event.position, event.epoch);
+        let position = event.position;
+        let epoch = event.epoch;
         put(out, format_args!("  {position} {epoch} {} {}", event.subject, event.data));
     }
     let lost = simulation.status().lost;
@@ -97,7 +98,8 @@ fn write_failover(failover: &Failover, out: &mut String) {
         .collect();
     let phases = phases.concat();
     let total = failover.total_micros().map_or("going on".to_string(), shown);
-    let (from, from_epoch) = (failover.from, failover.from_epoch);
+    let from = failover.from;
+    let from_epoch = failover.from_epoch;
     match (failover.to, failover.to_epoch) {
         (Some(to), Some(epoch)) => put(
             out,

@@ -29,7 +29,8 @@ pub(super) fn check(simulation: &mut Simulation) -> Result<(), Violation> {
     let ask = |(position, key, account, amount): (Position, String, String, i64)| {
         let mut send =
             |amount| simulation.submit(bank::pay(account.clone(), amount).with_key(key.clone()));
-        let (again, other) = (send(amount), send(amount + 1));
+        let again = send(amount);
+        let other = send(amount + 1);
         RetriedPayment { key, position, again, other }
     };
     let asked: Vec<_> = made.into_iter().map(ask).collect();

@@ -117,7 +117,8 @@ proptest! {
     fn answers_are_those_of_one_bus_that_never_restarted(
         steps in prop::collection::vec(step(), 1..40),
     ) {
-        let (mut bus, mut engine) = (bus(), Engine::default());
+        let mut bus = bus();
+        let mut engine = Engine::default();
         let mut reference = Reference {
             bus: self::bus(),
             log: Log::new(),
@@ -150,7 +151,8 @@ proptest! {
                     for event in events {
                         other.append(event.epoch, &event.to_new()).unwrap();
                     }
-                    (bus, engine) = (self::bus(), other);
+                    bus = self::bus();
+                    engine = other;
                     reference.fail_over();
                 }
             }
@@ -160,7 +162,8 @@ proptest! {
 
 #[test]
 fn another_command_with_a_used_key_is_refused_by_a_new_bus_too() {
-    let (mut log, first) = (Log::new(), pour(3).with_key("k"));
+    let mut log = Log::new();
+    let first = pour(3).with_key("k");
     let answer = send(&mut bus(), &mut log, &first);
     let mut events = Log::new();
     for event in log.after(Position::START) {
@@ -182,7 +185,8 @@ fn another_command_with_a_used_key_is_refused_by_a_new_bus_too() {
 fn a_new_bus_repeats_rejections_and_outcomes_without_events() {
     let mut log = Log::new();
     send(&mut bus(), &mut log, &pour(5)).unwrap();
-    let (too_much, nothing) = (pour(6).with_key("r"), pour(0).with_key("n"));
+    let too_much = pour(6).with_key("r");
+    let nothing = pour(0).with_key("n");
     let answers = [&too_much, &nothing].map(|command| send(&mut bus(), &mut log, command));
     send(&mut bus(), &mut log, &Command::new("glass-1", &Wash)).unwrap();
     assert_eq!([&too_much, &nothing].map(|command| send(&mut bus(), &mut log, command)), answers);
@@ -243,7 +247,8 @@ fn a_key_follows_its_events_when_others_are_inserted_before_them() {
     let send = |engine: &mut Engine, command: &Command| {
         bus().dispatch(engine, Epoch::new(1), NOW, command)
     };
-    let (first, full) = (pour(7).with_key("k"), pour(4).with_key("r"));
+    let first = pour(7).with_key("k");
+    let full = pour(4).with_key("r");
     send(&mut engine, &first).unwrap();
     let rejected = send(&mut engine, &full);
     let late = NewEvent {

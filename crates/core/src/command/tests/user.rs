@@ -28,7 +28,8 @@ fn users(engine: &Engine) -> Vec<Value> {
 
 #[test]
 fn predicted_events_have_the_user_also_when_they_are_decided_again_or_stored() {
-    let (mut engine, mut bus) = (Engine::default(), CommandBus::new());
+    let mut engine = Engine::default();
+    let mut bus = CommandBus::new();
     engine.define(&by_user()).unwrap();
     bus.register(Orders).unwrap();
     let mut outbox = Outbox::new(&engine);
@@ -77,7 +78,8 @@ impl AnyDecider for Once {
 
 #[test]
 fn a_prediction_knows_the_user_and_reads_rows_at_the_head_while_the_views_show_the_past() {
-    let (mut engine, mut bus) = (Engine::default(), CommandBus::new());
+    let mut engine = Engine::default();
+    let mut bus = CommandBus::new();
     engine.define(&by_user()).unwrap();
     bus.register(Once).unwrap();
     let mut outbox = Outbox::new(&engine);

@@ -115,10 +115,10 @@ impl Collector {
         match self.aggregate {
             Aggregation::List(list) => {
                 let bag = &mut held.bag;
-                self.entries.add((list, bag), (group, sign), [&self.cells, key], dictionary);
+                self.entries.add(list, bag, (group, sign), [&self.cells, key], dictionary);
             }
-            Aggregation::Percentile(at) => held.add_ranked(at, (group, cell), sign, dictionary),
-            _ => held.add_squared((group, cell), sign, dictionary),
+            Aggregation::Percentile(at) => held.add_ranked(at, group, cell, sign, dictionary),
+            _ => held.add_squared(group, cell, sign, dictionary),
         }
     }
 
@@ -132,7 +132,7 @@ impl Collector {
         let result = match self.aggregate {
             Aggregation::List(list) => {
                 let is_json = entry(&self.argument).0;
-                return self.entries.result((list, is_json), &held.bag, group, dictionary);
+                return self.entries.result(list, is_json, &held.bag, group, dictionary);
             }
             Aggregation::Percentile(at) => held.percentile(at, group, dictionary),
             Aggregation::Spread(spread) => held.spread(spread, group, dictionary),

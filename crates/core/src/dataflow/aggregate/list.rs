@@ -27,7 +27,8 @@ impl ListEntries {
     /// Adds the entry of a row with a key to a group. With a sign of -1, removes it.
     pub(super) fn add(
         &mut self,
-        (list, bag): (ListAggregate, &mut Multiset),
+        list: ListAggregate,
+        bag: &mut Multiset,
         (group, sign): (Slot, i64),
         [cells, key]: [&[Cell]; 2],
         dictionary: &Dictionary,
@@ -55,13 +56,14 @@ impl ListEntries {
         };
         let place =
             bag.find(|held| held.group.cmp(&group).then_with(|| by_cells(of(numbers, held.cell))));
-        bag.count(place, (group, number), sign);
+        bag.count(place, group, number, sign);
     }
 
     /// Returns the list of a group. `is_json` is true if its values are JSON.
     pub(super) fn result(
         &self,
-        (list, is_json): (ListAggregate, bool),
+        list: ListAggregate,
+        is_json: bool,
         bag: &Multiset,
         group: Slot,
         dictionary: &mut Dictionary,
@@ -76,14 +78,16 @@ impl ListEntries {
             ListForm::Object => ("{", "}"),
             ListForm::Joined => ("", ""),
         };
-        let (mut out, mut is_first) = (String::from(open), true);
+        let mut out = String::from(open);
+        let mut is_first = true;
         let mut seen = list.is_distinct.then(|| Table::new(Vec::new(), ListAggregate::VALUES));
         for held in held {
             let cells = &of(numbers, held.cell)[..ListAggregate::VALUES];
             if seen.as_mut().is_some_and(|seen| seen.slots() != seen.slot(cells)) {
                 continue;
             }
-            let (value, beside) = (dictionary.value(cells[0]), || dictionary.value(cells[1]));
+            let value = dictionary.value(cells[0]);
+            let beside = || dictionary.value(cells[1]);
             for _ in 0..if list.is_distinct { 1 } else { held.times } {
                 let is_later = !core::mem::take(&mut is_first);
                 if list.is_json() {

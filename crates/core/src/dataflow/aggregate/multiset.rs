@@ -43,7 +43,8 @@ impl Multiset {
     pub(super) fn count(
         &mut self,
         place: Result<SortedPlace, SortedPlace>,
-        (group, cell): (Slot, Cell),
+        group: Slot,
+        cell: Cell,
         sign: i64,
     ) {
         match place {

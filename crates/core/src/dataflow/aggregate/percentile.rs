@@ -16,12 +16,13 @@ impl CollectorState {
     pub(super) fn add_ranked(
         &mut self,
         percentile: Percentile,
-        (group, cell): (Slot, Cell),
+        group: Slot,
+        cell: Cell,
         sign: i64,
         dictionary: &Dictionary,
     ) {
         let Self { bag, totals, marks } = self;
-        bag.count(bag.place(group, cell, dictionary), (group, cell), sign);
+        bag.count(bag.place(group, cell, dictionary), group, cell, sign);
         let ([count, below], [mark]) =
             (totals.get_mut(group as usize), marks.get_mut(group as usize))
         else {
@@ -42,7 +43,8 @@ impl CollectorState {
             let place = bag.place(group, *mark, dictionary).unwrap_or_else(|place| place);
             if rank < *below {
                 let Some(before) = bag.before(place) else { return };
-                (*mark, *below) = (before.cell, *below - before.times);
+                *mark = before.cell;
+                *below = *below - before.times;
                 continue;
             }
             let Some(here) = bag.get(place) else { return };
@@ -52,7 +54,8 @@ impl CollectorState {
             }
             let next = bag.place(group, here.cell, dictionary).ok().and_then(|at| bag.after(at));
             let Some(next) = next else { return };
-            (*mark, *below) = (next.cell, *below + here.times);
+            *mark = next.cell;
+            *below = *below + here.times;
         }
     }
 
@@ -86,7 +89,8 @@ impl CollectorState {
 /// Returns the number of values below a percentile among `count`, and the fraction of the way to the
 /// next value, in parts of [`Percentile::WHOLE`].
 fn position(Percentile { fraction, choice, is_downwards }: Percentile, count: u32) -> (u32, u64) {
-    let (whole, last) = (u128::from(Percentile::WHOLE), u128::from(count - 1));
+    let whole = u128::from(Percentile::WHOLE);
+    let last = u128::from(count - 1);
     let fraction = u128::from(fraction);
     let at = match choice {
         PercentileChoice::Interpolated => fraction * last,

@@ -27,7 +27,8 @@ impl CollectorState {
     /// Adds a number to a group. With a sign of -1, removes it.
     pub(super) fn add_squared(
         &mut self,
-        (group, cell): (Slot, Cell),
+        group: Slot,
+        cell: Cell,
         sign: i64,
         dictionary: &Dictionary,
     ) {
@@ -48,7 +49,9 @@ impl CollectorState {
         dictionary: &mut Dictionary,
     ) -> Option<Cell> {
         let totals = self.totals.get(group as usize).unwrap_or(&[0; TOTALS]);
-        let (sum, squares, count) = (&totals[..PARTS], &totals[PARTS..], totals[2 * PARTS]);
+        let sum = &totals[..PARTS];
+        let squares = &totals[PARTS..];
+        let count = totals[2 * PARTS];
         let divisor = count.saturating_sub(is_sample.into());
         if divisor == 0 {
             return Some(Cell::NULL);

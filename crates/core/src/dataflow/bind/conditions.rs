@@ -76,7 +76,8 @@ impl SourceOffsets<'_> {
         let Expr::Binary(operator @ (Operator::And | Operator::Or), a, b) = expr else {
             return if self.sources(expr).len() > 1 { vec![expr] } else { Vec::new() };
         };
-        let (mut a, b) = (self.shared(a), self.shared(b));
+        let mut a = self.shared(a);
+        let b = self.shared(b);
         if *operator == Operator::And {
             a.extend(b);
             a.truncate(MAX_COMPARED);
@@ -196,7 +197,8 @@ impl SourceOffsets<'_> {
 /// Returns the bounds of both sides that narrow most: those of an equality, or else of two
 /// inequalities that enclose one value, or else of any.
 pub(super) fn bounds(comparisons: &[JoinComparison<'_>]) -> Option<[RangeExprs; 2]> {
-    let (mut less, mut greater) = (Vec::new(), Vec::new());
+    let mut less = Vec::new();
+    let mut greater = Vec::new();
     for (operator, sides) in comparisons.iter().take(MAX_COMPARED) {
         match operator {
             Operator::Equal => return Some(sides.map(|it| [Some(it.clone()), Some(it.clone())])),

@@ -45,7 +45,9 @@ struct CarriedColumns {
 
 impl WrittenJoins {
     pub(super) fn bind(select: &Select, names: &mut SelectNames<'_>) -> Result<Self, SqlError> {
-        let (mut on, mut is_left, mut kept_right) = (Vec::new(), vec![false], Vec::new());
+        let mut on = Vec::new();
+        let mut is_left = vec![false];
+        let mut kept_right = Vec::new();
         let later = names.inputs.split_off(1);
         for (clause, mut input) in select.joins.iter().zip(later) {
             let source = is_left.len();
@@ -81,7 +83,8 @@ impl WrittenJoins {
     /// Adds the joins to the branch and renumbers the columns, so that joins carry only the columns
     /// in use.
     pub(super) fn finish(self, branch: &mut SelectBranch, shapes: &[SourceShape<'_>]) {
-        let (mut starts, mut width) = (Vec::new(), 0);
+        let mut starts = Vec::new();
+        let mut width = 0;
         for shape in shapes {
             starts.push(width);
             width += shape.columns.len();
@@ -109,21 +112,25 @@ impl WrittenJoins {
             return;
         }
         for_each_expr(branch, &mut |expr| carried.renumber(expr, 0));
-        let (mut key, mut width) = (shapes[order[0]].key_width, branch.reads[order[0]].len());
+        let mut key = shapes[order[0]].key_width;
+        let mut width = branch.reads[order[0]].len();
         let mut key_starts = vec![0; shapes.len()];
         for (place, assigned) in assign(&graph, &order, &branch.places).iter().enumerate().skip(1) {
             let source = order[place];
             let end = width + branch.reads[source].len();
             let mut parts = carried.join(&graph, source, assigned, [0, width, end]);
-            (parts.sides[0].key_width, parts.sides[1].key_width) = (key, shapes[source].key_width);
+            parts.sides[0].key_width = key;
+            parts.sides[1].key_width = shapes[source].key_width;
             if let Some((_, is_full)) = graph.kept_right.iter().find(|(at, _)| *at == source) {
-                (parts.is_left, parts.is_right) = (*is_full, true);
+                parts.is_left = *is_full;
+                parts.is_right = true;
                 parts.sides[1].key_width += 1;
             }
             parts.stage = JOINED + 3 * u16::try_from(place - 1).unwrap_or(0);
             parts.is_last = place + 1 == order.len();
             key_starts[source] = key;
-            (key, width) = (key + parts.sides[1].key_width, end);
+            key = key + parts.sides[1].key_width;
+            width = end;
             if parts.is_last && !order.is_sorted() {
                 // The key of a row has those of its sources as they are written.
                 for (start, shape) in key_starts.iter().zip(shapes) {
@@ -140,7 +147,8 @@ impl WrittenJoins {
         shapes: &'a [SourceShape<'a>],
         starts: SourceOffsets<'a>,
     ) -> JoinGraph<'a> {
-        let (Self { on, mut is_left, kept_right, written }, mut conditions) = (self, Vec::new());
+        let Self { on, mut is_left, kept_right, written } = self;
+        let mut conditions = Vec::new();
         for (source, on) in &on {
             starts.add(on, Some(*source), &mut conditions);
         }
@@ -221,7 +229,9 @@ impl CarriedColumns {
         AssignedConditions { usable, filters, checked }: &AssignedConditions<'_>,
         borders: [usize; 3],
     ) -> JoinParts {
-        let (mut equal, mut others, mut orderings) = (Vec::new(), Vec::new(), Vec::new());
+        let mut equal = Vec::new();
+        let mut others = Vec::new();
+        let mut orderings = Vec::new();
         let mut checked = checked.clone();
         for &condition in usable {
             match graph.starts.comparison(&condition.expr, source) {
@@ -270,7 +280,8 @@ impl CarriedColumns {
         if let Some(residual) = &mut residual {
             self.renumber(residual, 0);
         }
-        let (is_left, key_order) = (graph.is_left[source], Vec::new());
+        let is_left = graph.is_left[source];
+        let key_order = Vec::new();
         JoinParts { sides, residual, is_left, is_right: false, is_last: false, key_order, stage: 0 }
     }
 }

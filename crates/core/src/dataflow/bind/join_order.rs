@@ -102,7 +102,8 @@ impl JoinGraph<'_> {
         if joined.contains(&source) || !self.is_ready(source, joined) {
             return None;
         }
-        let (mut equal, mut link) = (Vec::new(), JoinLinkage::AllPairs);
+        let mut equal = Vec::new();
+        let mut link = JoinLinkage::AllPairs;
         for Conjunct { expr, sources, clause, .. } in &self.conditions {
             if !self.serves(*clause, source)
                 || !sources.contains(&source)
@@ -138,7 +139,8 @@ impl JoinGraph<'_> {
 
     /// Returns true if each column in the key of a source is one side of an equality.
     pub(super) fn has_key(&self, equal: &[ComparedPair<'_>], source: usize) -> bool {
-        let (start, width) = (self.starts.0[source], self.shapes[source].key_columns);
+        let start = self.starts.0[source];
+        let width = self.shapes[source].key_columns;
         let is_equal = |column| {
             equal.iter().flatten().any(|side| **side == Expr::Leaf(Operand::Column(column)))
         };

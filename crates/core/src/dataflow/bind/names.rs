@@ -61,7 +61,9 @@ impl<'a> SelectNames<'a> {
         dictionary: &'a mut Dictionary,
         offset: usize,
     ) -> Self {
-        let (aliases, group, aggregates) = (None, None, AggregateStates::default());
+        let aliases = None;
+        let group = None;
+        let aggregates = AggregateStates::default();
         Self {
             inputs,
             dictionary,
@@ -212,8 +214,8 @@ impl<'a> SelectNames<'a> {
                     && find(&known, view).is_none()
                     && find(&known, field).is_some()
                 {
-                    let (expected, found) =
-                        ("the name or alias of a view in FROM", alloc::format!("`{view}`"));
+                    let expected = "the name or alias of a view in FROM";
+                    let found = alloc::format!("`{view}`");
                     let problem = SqlProblem::Unexpected { expected, found };
                     return Err(SqlError { offset: name.offset, problem });
                 }

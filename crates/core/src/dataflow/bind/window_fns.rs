@@ -28,7 +28,8 @@ pub(super) fn bind(
         });
         let OverCall { function, frame, .. } = *call;
         let is_it = |item: &Expr<Leaf>| matches!(item, Expr::Leaf(Leaf::Name(name)) if name.over() == Some(call.number));
-        let (argument, column) = (argument.transpose()?, items.iter().position(is_it));
+        let argument = argument.transpose()?;
+        let column = items.iter().position(is_it);
         let column = OverColumn { function, argument, frame, number, column, most: i64::MAX };
         bound.push((order(wide, call)?, column));
     }

@@ -128,7 +128,9 @@ impl IntervalTrees {
     /// compared with `range`. Returns the number of rows that were looked at.
     pub(super) fn search(
         &self,
-        (number, range, window): (u32, JoinRange, RangeProbe),
+        number: u32,
+        range: JoinRange,
+        window: RangeProbe,
         dictionary: &Dictionary,
         found: &mut Vec<Slot>,
     ) -> u64 {
@@ -166,7 +168,8 @@ impl IntervalTrees {
     /// Moves a row from the join values `was` to the join values `is` and to a new range.
     pub(super) fn put(
         &mut self,
-        (slot, range): (Slot, JoinRange),
+        slot: Slot,
+        range: JoinRange,
         [was, is]: [Option<u32>; 2],
         dictionary: &Dictionary,
     ) {
@@ -245,7 +248,8 @@ impl IntervalTrees {
     #[inline(never)]
     fn attach(&mut self, slot: Slot, children: [Option<Slot>; 2], dictionary: &Dictionary) -> Slot {
         let range = self.range(slot);
-        let (mut reach, mut height) = (range.end, 0);
+        let mut reach = range.end;
+        let mut height = 0;
         for child in children.into_iter().flatten() {
             let child = self.node(Some(child));
             height = height.max(child.height);

@@ -115,7 +115,8 @@ const HASHER: FixedState = FixedState::with_seed(0);
 
 impl JoinSide {
     pub(super) fn new(parts: SideParts) -> Self {
-        let (key_width, width) = (parts.key_width, parts.matters.len());
+        let key_width = parts.key_width;
+        let width = parts.matters.len();
         Self {
             key_width,
             width,
@@ -270,12 +271,14 @@ impl JoinSide {
     /// `needs_all` is false, those whose pairs do not change may be left out.
     pub(super) fn meet(
         &self,
-        (slot, needs_all): (Slot, bool),
+        slot: Slot,
+        needs_all: bool,
         other: &Self,
         meetings: &mut Vec<PartnerRow>,
         context: &mut QueryContext<'_>,
     ) {
-        let (was, is) = (self.link_of(slot).presence.number(), self.presence.number());
+        let was = self.link_of(slot).presence.number();
+        let is = self.presence.number();
         meetings.clear();
         if let ([bounds @ ([None, _] | [_, None])], true) =
             (&*self.parts.bounds, self.is_quiet && !needs_all)
@@ -284,8 +287,9 @@ impl JoinSide {
             && let Some(window) = old.between(new, context.dictionary)
         {
             // A single bound has moved, so only the rows that it has passed come or go.
-            let (ranges, mut found) = (&other.state.ranges[0], Vec::new());
-            context.work += ranges.search((number, new, window), context.dictionary, &mut found);
+            let ranges = &other.state.ranges[0];
+            let mut found = Vec::new();
+            context.work += ranges.search(number, new, window, context.dictionary, &mut found);
             for partner in found {
                 let meets =
                     |own: JoinRange| own.meets(bounds, ranges.range(partner), context.dictionary);
@@ -293,9 +297,9 @@ impl JoinSide {
             }
             return;
         }
-        self.search((slot, was == is, true), other, meetings, context);
+        self.search(slot, was == is, true, other, meetings, context);
         if was != is || !self.ranges.is_empty() {
-            self.search((slot, was == is, false), other, meetings, context);
+            self.search(slot, was == is, false, other, meetings, context);
         }
     }
 
@@ -304,7 +308,9 @@ impl JoinSide {
     #[inline(never)]
     pub(super) fn search(
         &self,
-        (slot, stays, is_old): (Slot, bool, bool),
+        slot: Slot,
+        stays: bool,
+        is_old: bool,
         other: &Self,
         meetings: &mut Vec<PartnerRow>,
         context: &mut QueryContext<'_>,
@@ -316,7 +322,8 @@ impl JoinSide {
         let all = &self.parts.bounds;
         if all.is_empty() {
             let rows = core::iter::successors(other.first(number), |at| other.link_of(*at).next);
-            let (was, is) = (is_old, stays || !is_old);
+            let was = is_old;
+            let is = stays || !is_old;
             meetings.extend(rows.map(|partner| PartnerRow { partner, was, is }));
         }
         let dictionary = &*context.dictionary;
@@ -330,9 +337,10 @@ impl JoinSide {
             })
         };
         for (index, (bounds, ranges)) in all.iter().zip(&other.state.ranges).enumerate() {
-            let (range, mut found) = (own(index, is_old), Vec::new());
+            let range = own(index, is_old);
+            let mut found = Vec::new();
             context.work +=
-                ranges.search((number, range, range.window(bounds)), dictionary, &mut found);
+                ranges.search(number, range, range.window(bounds), dictionary, &mut found);
             for partner in found {
                 let is_both = stays && meets(partner, all.len(), !is_old);
                 // A partner is listed once: for the first range in which it is met.
@@ -375,7 +383,8 @@ impl JoinSide {
     /// Returns the number of the changed row's join values. New values get a new number.
     fn number(&mut self) -> u32 {
         let Self { common: cells, numbers, arriving, .. } = self;
-        let (width, next) = (arriving.len(), u32::try_from(numbers.len()).unwrap_or(u32::MAX));
+        let width = arriving.len();
+        let next = u32::try_from(numbers.len()).unwrap_or(u32::MAX);
         let entry = numbers.entry(
             HASHER.hash_one(&**arriving),
             |number| common(cells, width, *number) == arriving,
@@ -390,7 +399,8 @@ impl JoinSide {
 
     /// Replaces the stored row with the changed one.
     pub(super) fn settle(&mut self, change: StreamChange<'_>, dictionary: &Dictionary) {
-        let (slot, is) = (change.slot, self.presence);
+        let slot = change.slot;
+        let is = self.presence;
         let was = self.link_of(slot).presence;
         if let Some(row) = self.arriving(change) {
             let (key, cells) = self.state.cells.get_mut(slot as usize).split_at_mut(self.key_width);
@@ -399,7 +409,7 @@ impl JoinSide {
         }
         for (index, ranges) in self.state.ranges.iter_mut().enumerate() {
             let range = self.ranges.get(index).copied().unwrap_or_default();
-            ranges.put((slot, range), [was.number(), is.number()], dictionary);
+            ranges.put(slot, range, [was.number(), is.number()], dictionary);
         }
         if was == is {
             return;
@@ -419,7 +429,8 @@ impl JoinSide {
             self.link_mut(next).previous = Some(slot);
         }
         let link = self.link_mut(slot);
-        (link.next, link.previous) = (next, None);
+        link.next = next;
+        link.previous = None;
     }
 
     fn unlink(&mut self, slot: Slot, number: u32) {

@@ -47,7 +47,8 @@ fn rewritten_forms_work_with_why_and_snapshots() {
         let why = engine.why("q", &key, "g", 9).unwrap();
         let has = |view: &&str| why.causes.iter().any(|cause| cause.view == *view);
         assert!(causes.iter().all(has), "{sql}: {why:?}");
-        let (bytes, limits) = (engine.snapshot(), engine.limits());
+        let bytes = engine.snapshot();
+        let limits = engine.limits();
         let restored = Engine::restore(&bytes, engine.definitions(), limits).unwrap();
         assert_eq!(rows(&restored, "q"), [expected], "{sql}");
     }
@@ -100,7 +101,8 @@ fn a_long_row_of_conditions_may_stand_anywhere() {
         let terms = (2..4_000).map(|number| format!("{term} {number}"));
         terms.collect::<Vec<_>>().join(between)
     };
-    let (any, all) = (row("l.g + 1 =", " OR "), row("l.g + r.n <>", " AND "));
+    let any = row("l.g + 1 =", " OR ");
+    let all = row("l.g + r.n <>", " AND ");
     for sql in [
         format!("SELECT id FROM l WHERE {any}"),
         format!("SELECT id FROM l GROUP BY id, g HAVING {any}"),

@@ -17,16 +17,19 @@ impl WindowPass<'_> {
     /// Goes on from each mark until a row has the state that it had. `marks` are the places of the
     /// `marked` rows, in order.
     pub(super) fn run(&mut self, marks: &[RowAt], marked: &BTreeSet<Slot>) {
-        let (function, order) = (self.function, self.order);
+        let function = self.function;
+        let order = self.order;
         let reads_peers = function.frame == WindowFrame::ToEqual
             && matches!(function.function, OverFunction::Last | OverFunction::Aggregate(_));
-        let (mut marks, mut passed) = (marks.iter().copied().peekable(), Vec::new());
+        let mut marks = marks.iter().copied().peekable();
+        let mut passed = Vec::new();
         let mut resumed: Option<RowAt> = None;
         loop {
             let mark = marks.peek().copied();
             let is_first = |row: &RowAt| mark.is_none_or(|mark| row.place < mark.place);
             let Some(start) = resumed.take().filter(is_first).or(mark) else { break };
-            let (mut before, mut next) = (order.before(start), Some(start));
+            let mut before = order.before(start);
+            let mut next = Some(start);
             while let Some(row) = next {
                 let running = self.advance(before, row);
                 let differs = self.values.set_running(row.slot, function.number, running);
@@ -43,7 +46,8 @@ impl WindowPass<'_> {
                     let value = self.value(running);
                     self.set(row.slot, value);
                 }
-                (before, next) = (Some(row), order.after(row));
+                before = Some(row);
+                next = order.after(row);
             }
         }
         self.set_peers(&passed, marked);

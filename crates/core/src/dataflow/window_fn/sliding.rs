@@ -15,16 +15,21 @@ impl WindowPass<'_> {
     /// Computes the rows that have a mark within their reach. The marks are in order.
     pub(super) fn slide(&mut self, marks: &[RowAt], reach: i64) {
         let rows = usize::try_from(reach.unsigned_abs()).unwrap_or(usize::MAX);
-        let (mut marks, mut slots, mut cells) = (marks.iter().peekable(), Vec::new(), Vec::new());
+        let mut marks = marks.iter().peekable();
+        let mut slots = Vec::new();
+        let mut cells = Vec::new();
         while let Some(&mark) = marks.next() {
             // The stretch goes from the reach before a mark to the reach after the last one in it.
-            let (mut row, mut first) = (mark, 0);
+            let mut row = mark;
+            let mut first = 0;
             while first < rows
                 && let Some(before) = self.order.before(row)
             {
-                (row, first) = (before, first + 1);
+                row = before;
+                first = first + 1;
             }
-            let (mut next, mut last) = (Some(row), first);
+            let mut next = Some(row);
+            let mut last = first;
             slots.clear();
             cells.clear();
             while let Some(row) = next.filter(|_| slots.len().saturating_sub(last) <= rows) {

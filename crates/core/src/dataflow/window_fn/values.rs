@@ -32,7 +32,8 @@ pub(super) struct RunningState {
 
 impl OverValues {
     pub(super) fn new(functions: usize) -> Self {
-        let (cells, sums) = (PagedRows::new(2 * functions), vec![PagedRows::new(1); functions]);
+        let cells = PagedRows::new(2 * functions);
+        let sums = vec![PagedRows::new(1); functions];
         Self { cells, sums, errors: Rc::default() }
     }
 

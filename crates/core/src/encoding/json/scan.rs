@@ -187,7 +187,8 @@ impl<'a> JsonScanner<'a> {
     pub(crate) fn value_within(&mut self, deepest: usize) -> Result<(), JsonError> {
         // Each level has a bit, which is set for an object. The first levels are put aside while
         // there are more.
-        let (mut levels, mut first_levels): (u128, u128) = (0, 0);
+        let mut levels: u128 = 0;
+        let mut first_levels: u128 = 0;
         let mut depth = 0;
         loop {
             self.space();

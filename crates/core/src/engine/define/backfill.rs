@@ -26,7 +26,8 @@ impl Backfill {
         current: &[ViewState],
         work: u64,
     ) -> bool {
-        let (inputs, mut left) = (views.new_inputs(), work);
+        let inputs = views.new_inputs();
+        let mut left = work;
         let step = if work == u64::MAX { Slot::MAX } else { STEP_ROWS };
         for (number, &(view, input)) in
             inputs.iter().enumerate().skip(self.0.len().saturating_sub(1))
@@ -106,7 +107,8 @@ impl ViewSet {
         current: &[ViewState],
         run: &mut QueryUpdate<'_>,
     ) {
-        let (source, budget) = (self.source_index(index, input), self.budget.bytes());
+        let source = self.source_index(index, input);
+        let budget = self.budget.bytes();
         let Ok([view, source]) = self.all.get_disjoint_mut([index, source]) else { return };
         let (FoldStrategy::Query { query, .. }, None) = (&mut view.fold, view.failure) else {
             return;

@@ -68,7 +68,8 @@ impl Engine {
         self.program.interpreter = Some(&INTERPRETER);
         let build = self.prepare(definitions, &self.program.clone())?;
         self.cancel_define();
-        (self.building, self.build_error) = (Some(build), None);
+        self.building = Some(build);
+        self.build_error = None;
         Ok(())
     }
 
@@ -85,7 +86,8 @@ impl Engine {
             // There is nothing to fold, so the new views start at the position of the current ones.
             None => build.go_on(&self.timeline, &self.views),
             Some(view) if base > Position::START => {
-                let (view, place) = (view.name.clone(), "history".into());
+                let view = view.name.clone();
+                let place = "history".into();
                 let problem = DefineProblem::HistoryMissing { base };
                 return Err(DefineError { view, place, problem });
             }
@@ -149,7 +151,8 @@ impl Engine {
 
     /// Returns the event types whose upcasters differ between the current and the new views.
     fn lifted_otherwise(&self, build: &ViewBuild, program: &RustCode) -> Vec<String> {
-        let (now, then) = (&self.definitions.upcasters, &build.definitions.upcasters);
+        let now = &self.definitions.upcasters;
+        let then = &build.definitions.upcasters;
         let changed = |these: &[(String, Upcaster)], those: &[(String, Upcaster)]| -> Vec<String> {
             let changed = these.iter().filter(|upcaster| !those.contains(upcaster));
             changed.map(|(from, _)| from.clone()).collect()
@@ -201,8 +204,10 @@ impl Engine {
         let Some(build) = &mut self.building else { return Progress { done: total, total } };
         let events = u64::try_from(events).unwrap_or(u64::MAX);
         let done = build.timeline.folded.get().saturating_add(events).min(total);
-        let (log, ViewBuild { views, timeline, .. }) = (&self.log, &mut **build);
-        let (is_last, playhead) = (done == total, self.timeline.position);
+        let log = &self.log;
+        let ViewBuild { views, timeline, .. } = &mut **build;
+        let is_last = done == total;
+        let playhead = self.timeline.position;
         let go = |views: &mut ViewSet| {
             (is_last && timeline.folded == target
                 || views.seek_tables(Position::new(done), log, timeline))
@@ -221,7 +226,8 @@ impl Engine {
             swap(&mut self.views.dictionary, &mut build.views.dictionary);
         }
         if !may_fail && let Some(error) = build.views.error() {
-            (self.building, self.build_error) = (None, Some(error));
+            self.building = None;
+            self.build_error = Some(error);
         } else if !is_done {
             return Progress { done: done.min(total.saturating_sub(1)), total };
         } else if let Some(build) = self.building.take() {
@@ -267,7 +273,8 @@ impl Engine {
         self.check_defined()?;
         // The other sets of views lack the new registration, so they start again.
         let [building, previous] = beside.map(|build| self.begin_again(&*build?));
-        (self.building, self.previous) = (building, previous);
+        self.building = building;
+        self.previous = previous;
         Ok(())
     }
 
@@ -300,7 +307,8 @@ impl Engine {
     /// The previous tables were kept, so only later events are folded.
     pub fn undo_define(&mut self) -> bool {
         let Some(previous) = self.previous.take() else { return false };
-        (self.building, self.build_error) = (Some(previous), None);
+        self.building = Some(previous);
+        self.build_error = None;
         true
     }
 
@@ -315,7 +323,8 @@ impl Engine {
         self.program.interpreter = Some(&INTERPRETER);
         let rehearsal = self.prepare(definitions, &self.program.clone()).map(|mut build| {
             let ViewBuild { views, timeline, .. } = &mut *build;
-            let (log, last) = (&self.log, self.timeline.folded);
+            let log = &self.log;
+            let last = self.timeline.folded;
             self.views.lend_to(views, |views| views.seek_tables(last, log, timeline));
             for view in views.all.iter_mut().filter(|view| view.is_elsewhere) {
                 if let Some(known) = self.views.find(&view.name) {
@@ -396,8 +405,9 @@ impl ViewState {
     fn exchange(&mut self, other: &mut Self) {
         swap(&mut self.table, &mut other.table);
         swap(&mut self.quarantine, &mut other.quarantine);
-        (self.bytes, self.failure, self.is_outdated) =
-            (other.bytes, other.failure, other.is_outdated);
+        self.bytes = other.bytes;
+        self.failure = other.failure;
+        self.is_outdated = other.is_outdated;
         if let (FoldStrategy::Query { query, .. }, FoldStrategy::Query { query: others, .. }) =
             (&mut self.fold, &mut other.fold)
         {

@@ -38,7 +38,8 @@ impl ViewState {
                 Some(&[][..])
             }
         };
-        let (columns, key_width) = (&self.table.columns, self.table.key_width());
+        let columns = &self.table.columns;
+        let key_width = self.table.key_width();
         let key_columns = if self.key_columns == key_width { key_width } else { 0 };
         let identity = match &self.fold {
             FoldStrategy::Query { query, .. } => query.identity,

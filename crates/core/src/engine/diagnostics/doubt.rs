@@ -77,12 +77,14 @@ impl Doubt {
     ///
     /// Returns the reason if a view has failed, or would fail with other rows.
     pub fn update(&mut self, engine: &mut Engine) -> Result<bool, OverBudget> {
-        let (views, names) = (&mut engine.views, self.views.iter().map(String::as_str));
+        let views = &mut engine.views;
+        let names = self.views.iter().map(String::as_str);
         let names: Vec<&str> = names.collect();
         let is_stale = |variant: &mut ViewVariant| !Rc::ptr_eq(&variant.identity, &views.identity);
         let mut has_changed = core::mem::take(&mut self.has_other_keys);
         if self.variants.iter_mut().flatten().any(is_stale) {
-            (self.variants, has_changed) = ([None, None], true);
+            self.variants = [None, None];
+            has_changed = true;
         }
         let mut wanted =
             if has_changed { replacements(views, &self.keys).map(Some) } else { [None, None] };
@@ -95,7 +97,8 @@ impl Doubt {
                 match variant.update(views, wanted.take(), &watched) {
                     Ok(is_other) => has_changed |= is_other,
                     Err(reason) => {
-                        (self.variants, self.has_other_keys) = ([None, None], true);
+                        self.variants = [None, None];
+                        self.has_other_keys = true;
                         return Err(reason);
                     }
                 }

@@ -103,7 +103,8 @@ impl Engine {
             for name in names.iter().filter(|name| **name != "*") {
                 if !types.contains(name) && !lifted.contains(name) {
                     let closest = closest(name, others()).map(String::from);
-                    let (view, name) = (view.to_string(), (*name).to_string());
+                    let view = view.to_string();
+                    let name = (*name).to_string();
                     let place = place.clone();
                     missing.push(Unmatched { view, place, name, events: 0, closest });
                 }
@@ -116,7 +117,7 @@ impl Engine {
             if !names.iter().any(|name| lifted.contains(name)) {
                 for (part, text) in expressions(clause) {
                     let place = format!("{place}.{part}");
-                    self.check_fields(view, (&place, text), &found, unmatched);
+                    self.check_fields(view, &place, text, &found, unmatched);
                 }
             }
             read.extend(found);
@@ -138,14 +139,16 @@ impl Engine {
         };
         for (name, events) in self.log.types().filter(is_left_out) {
             if let Some(closest) = read.iter().find(|read| is_alike(read, name)) {
-                let (view, place, name) = (view.to_string(), "on".into(), name.to_string());
+                let view = view.to_string();
+                let place = "on".into();
+                let name = name.to_string();
                 let closest = Some((*closest).to_string());
                 unmatched.push(Unmatched { view, place, name, events, closest });
             }
         }
         if lifted.is_empty() {
             for text in table.key.iter().chain(&table.each) {
-                self.check_fields(view, ("key", text), &read, unmatched);
+                self.check_fields(view, "key", text, &read, unmatched);
             }
         }
     }
@@ -162,7 +165,8 @@ impl Engine {
     fn check_fields(
         &self,
         view: &str,
-        (place, text): (&str, &str),
+        place: &str,
+        text: &str,
         types: &[&str],
         unmatched: &mut Vec<Unmatched>,
     ) {
@@ -173,7 +177,9 @@ impl Engine {
         expr.for_each_leaf(&mut |leaf| {
             let Leaf::Name(name) = leaf else { return };
             let Some(UnmatchedField { closest }) = self.missing_field(name, types) else { return };
-            let (view, place, name) = (view.to_string(), place.to_string(), name.to_string());
+            let view = view.to_string();
+            let place = place.to_string();
+            let name = name.to_string();
             let is_new = |known: &Unmatched| known.view != view || known.name != name;
             if unmatched.iter().all(is_new) {
                 unmatched.push(Unmatched { view, place, name, events: 0, closest });

@@ -105,7 +105,8 @@ impl ViewSet {
 impl ViewState {
     fn drop_rows(&mut self) {
         self.table = Table::new(self.table.columns.to_vec(), self.table.key_width());
-        (self.quarantine, self.bytes) = (Quarantine::default(), 0);
+        self.quarantine = Quarantine::default();
+        self.bytes = 0;
         for index in &mut self.indexes {
             index.forget();
         }

@@ -105,9 +105,11 @@ impl Quarantine {
             position if position <= head => Ok(position),
             _ => Err(blob.damaged("a position beyond the head")),
         };
-        let (all, mut counts) = (blob.list(position)?, [0; 2]);
+        let all = blob.list(position)?;
+        let mut counts = [0; 2];
         let kept = blob.list(|blob| {
-            let (position, first) = (position(blob)?, blob.option()?.map(Position::new));
+            let position = position(blob)?;
+            let first = blob.option()?.map(Position::new);
             let text = blob.text()?.to_string();
             let error =
                 first.map_or(ProjectError::Refused(text), |first| ProjectError::Waiting { first });

@@ -41,7 +41,8 @@ impl RetentionSweep {
 
     /// Takes over the clock of other views.
     pub(crate) fn go_on(&mut self, others: &Self) {
-        (self.clock, self.base) = (others.clock, others.base);
+        self.clock = others.clock;
+        self.base = others.base;
         self.leaps.clone_from(&others.leaps);
     }
 
@@ -115,10 +116,11 @@ impl RetentionSweep {
     pub(crate) fn far_ahead(&self, micros: i64, log: &Log) -> Option<(Position, Timestamp)> {
         let is_far =
             |(RetentionMoment { position, clock }, before): &&(RetentionMoment, EventTimeClock)| {
-                let (time, leap) = (clock.micros(), clock.micros() - before.micros());
+                let time = clock.micros();
+                let leap = clock.micros() - before.micros();
                 let is_contradicted = || {
-                    let (time, from) =
-                        (Timestamp::from_micros(time - micros), log.base().max(*position));
+                    let time = Timestamp::from_micros(time - micros);
+                    let from = log.base().max(*position);
                     let earlier = if from == log.base() {
                         log.count_up_to(time, from)
                     } else {

@@ -66,7 +66,8 @@ impl Engine {
         let Some(field) = reader.chosen_subject() else { return };
         let streams = self.log.sequences().map(|(source, _)| (source, self.log.version(source)));
         let Some((stream, count)) = { streams }.find(|(_, count)| *count > 0) else { return };
-        let (input, stream) = (reader.name().to_string(), stream.to_string());
+        let input = reader.name().to_string();
+        let stream = stream.to_string();
         let remark = NoticeKind::NoSubject { field, stream };
         note(&mut self.notices, Notice { input, line: 1, count, remark }, self.limits.kept);
     }

@@ -139,7 +139,8 @@ impl Engine {
         events: &[NewEvent],
     ) -> Result<Inserted, InsertError> {
         self.check_place(after)?;
-        let (before, position) = (self.log.epoch_at(after), after.next());
+        let before = self.log.epoch_at(after);
+        let position = after.next();
         if epoch < before {
             let error = AppendError::Fenced { expected: before, found: epoch };
             return Err(InsertError::Append { number: 1, error });
@@ -209,7 +210,8 @@ impl Engine {
         bytes: &[u8],
     ) -> Result<Inserted, InsertError> {
         self.check_place(after)?;
-        let (head, epoch) = (self.log.head(), self.epoch_behind(after));
+        let head = self.log.head();
+        let epoch = self.epoch_behind(after);
         let before = self.intake.clone();
         reader.prepare(bytes, true);
         reader.feed(bytes, &mut self.intake_of(reader));
@@ -256,7 +258,8 @@ impl Engine {
     }
 
     fn check_place(&self, after: Position) -> Result<(), InsertError> {
-        let (first, last) = (self.log.base(), self.log.head());
+        let first = self.log.base();
+        let last = self.log.head();
         if (first..=last).contains(&after) {
             return Ok(());
         }
@@ -330,7 +333,8 @@ impl Engine {
             EventRun { after, count, epoch: None }
         };
         let mut order = Vec::new();
-        let (mut new, mut at) = (head, first);
+        let mut new = head;
+        let mut at = first;
         let splices = splices.iter().copied().filter(LogSplice::is_something);
         for LogSplice { after, dropped, inserted, epoch } in splices {
             order.push(stay(at, after));
@@ -353,7 +357,8 @@ fn first_of(splices: &[LogSplice]) -> Option<Position> {
 fn moved(position: Position, head: Position, splices: &[LogSplice]) -> Position {
     let is_new = position > head;
     let mut number = if is_new { position.get() - head.get() } else { position.get() };
-    let (mut came, mut went) = (0, 0);
+    let mut came = 0;
+    let mut went = 0;
     for LogSplice { after, dropped, inserted, .. } in splices {
         let here = after.get() + came - went;
         if is_new {

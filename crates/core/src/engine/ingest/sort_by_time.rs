@@ -30,7 +30,8 @@ impl Engine {
     /// Returns an error if a part of the log cannot be read back from where it was spilled.
     pub fn order_by_time(&mut self) -> Result<(), AppendError> {
         self.log.check()?;
-        let (base, head) = (self.log.base(), self.log.head());
+        let base = self.log.base();
+        let head = self.log.head();
         let order = self.log.by_time();
         self.log.check()?;
         if order.len() < 2 {

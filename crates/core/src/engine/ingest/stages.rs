@@ -180,8 +180,8 @@ mod tests {
         let pairs = |all: &[(&str, &str)]| {
             all.iter().map(|&(name, value)| (name.into(), value.into())).collect()
         };
-        let (set, add) =
-            (pairs(&[("last", "id")]), pairs(&[("cents", "data.cents * stream_version")]));
+        let set = pairs(&[("last", "id")]);
+        let add = pairs(&[("cents", "data.cents * stream_version")]);
         let on = [("*".into(), Clause { set, add, ..Clause::default() })].into();
         let table =
             TableDefinition { key: ["subject".into()].into(), on, ..TableDefinition::default() };
@@ -200,9 +200,12 @@ mod tests {
             || Reader::new(Format::Ndjson, &Mapping::cloud_events(), "in", limits).unwrap();
         for seed in 0..60 {
             let mut rng = Rng::new(seed);
-            let (first, second) = (input(&mut rng), input(&mut rng));
-            let (mut whole, mut views) = (defined(limits), FoldStage::new(defined(limits)));
-            let (mut log, mut readers) = (IngestStage::new(limits), [reader(), reader()]);
+            let first = input(&mut rng);
+            let second = input(&mut rng);
+            let mut whole = defined(limits);
+            let mut views = FoldStage::new(defined(limits));
+            let mut log = IngestStage::new(limits);
+            let mut readers = [reader(), reader()];
             for chunk in first.as_bytes().chunks(3_001) {
                 whole.read(&mut readers[0], chunk);
                 log.receive(&mut readers[1], chunk);

@@ -158,7 +158,8 @@ impl ViewSet {
             if view.is_derived() {
                 return 0;
             }
-            let (table, mut bytes) = (&view.table, 0);
+            let table = &view.table;
+            let mut bytes = 0;
             for (slot, _, row) in table.rows() {
                 bytes += ROW_BYTES;
                 for cell in table.key(slot).iter().chain(row.unwrap_or_default()) {

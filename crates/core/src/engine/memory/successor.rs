@@ -38,7 +38,8 @@ impl Engine {
             {
                 self.cancel_define();
                 let awaited = PendingRebuild { definitions: definitions.clone(), done: 0 };
-                (self.awaited, self.build_error) = (Some(Box::new(awaited)), None);
+                self.awaited = Some(Box::new(awaited));
+                self.build_error = None;
                 Ok(())
             }
             begun => begun,
@@ -113,8 +114,10 @@ impl Engine {
     /// budgets stay, and the storage does not. Other definitions that are under way begin again.
     pub fn hand_over(&mut self, mut next: Self) -> Self {
         let coming = self.coming().cloned();
-        (self.building, self.previous) = (None, None);
-        let (storage, budget) = (self.log.take_storage(), self.views.budget);
+        self.building = None;
+        self.previous = None;
+        let storage = self.log.take_storage();
+        let budget = self.views.budget;
         next.views.budget = ViewBudget { events: next.head().get(), ..budget };
         let mut before = self.replace(next);
         if let Some(storage) = storage {

@@ -67,7 +67,7 @@ impl Engine {
         let state = self.views.with_source(view, |source, dictionary| {
             let compiled = CompiledQuery::new(selection, source, dictionary)?;
             let has_cursor = selection.read.after.is_some();
-            let is_long = compiled.is_long(source, (has_cursor, most), dictionary);
+            let is_long = compiled.is_long(source, has_cursor, most, dictionary);
             Ok::<_, ReadError>(is_long.then(|| ScanState::new(source.table)))
         })?;
         Ok(state.map(|state| Scan {
@@ -111,7 +111,7 @@ impl Engine {
             if let Some(cells) = compiled.uncopied(state, source.table) {
                 selection.check_size(cells, dictionary)?;
             }
-            if !compiled.scan(state, (source.table, after.as_ref()), rows.max(1), dictionary) {
+            if !compiled.scan(state, source.table, after.as_ref(), rows.max(1), dictionary) {
                 return Ok(ScanStep::Partly);
             }
             let place = (as_of.position, as_of.digest);

@@ -142,7 +142,8 @@ impl Capsule {
     /// evenly spaced and end at the head; in a short log, every event has one. The playhead stays
     /// where it is. The result is empty if spilled data cannot be read back ([`Engine::failure`]).
     pub fn proof(engine: &mut Engine, wanted: u32) -> Vec<(Position, Digest)> {
-        let (first, head) = (engine.log().base().get(), engine.head().get());
+        let first = engine.log().base().get();
+        let head = engine.head().get();
         let events = head - first;
         let rungs = u64::from(wanted.max(1)).min(events.max(1)).min(MAX_DIGESTS);
         // This cannot overflow: a log has far fewer than 2^60 events.
@@ -243,7 +244,8 @@ impl Capsule {
             return Err(blob.damaged("digests out of order"));
         }
         let mut place = || Ok::<_, CapsuleError>(blob.option()?.map(Position::new));
-        let (position, marks) = (place()?, [place()?, place()?]);
+        let position = place()?;
+        let marks = [place()?, place()?];
         let bookmarks =
             blob.list(|blob| Ok((Position::new(blob.number()?), blob.text()?.to_string())))?;
         let breakpoints =
@@ -283,9 +285,11 @@ fn write_plan(out: &mut BlobWriter, plan: &ForkPlan) {
 
 fn read_plan(blob: &mut BlobReader<'_, CapsuleError>) -> Result<ForkPlan, CapsuleError> {
     let name = blob.text()?.to_string();
-    let (parent, head) = (blob.option()?, Position::new(blob.number()?));
+    let parent = blob.option()?;
+    let head = Position::new(blob.number()?);
     let edits = blob.list(|blob| {
-        let (after, dropped) = (Position::new(blob.number()?), blob.number()?);
+        let after = Position::new(blob.number()?);
+        let dropped = blob.number()?;
         let events = blob.list(read_event)?;
         Ok(Edit { after, dropped, events })
     })?;
@@ -294,7 +298,11 @@ fn read_plan(blob: &mut BlobReader<'_, CapsuleError>) -> Result<ForkPlan, Capsul
 
 fn read_event(blob: &mut BlobReader<'_, CapsuleError>) -> Result<NewEvent, CapsuleError> {
     let mut text = || Ok::<_, CapsuleError>(blob.text()?.to_string());
-    let (id, source, event_type, subject, data) = (text()?, text()?, text()?, text()?, text()?);
+    let id = text()?;
+    let source = text()?;
+    let event_type = text()?;
+    let subject = text()?;
+    let data = text()?;
     let time = blob.option()?.map(|micros| Timestamp::from_micros(micros.cast_signed()));
     Ok(NewEvent { id, source, event_type, subject, time, data })
 }

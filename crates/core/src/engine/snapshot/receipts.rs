@@ -25,7 +25,8 @@ pub(super) fn write(out: &mut BlobWriter, receipt: &Receipt) {
 }
 
 pub(super) fn read(blob: &mut BlobReader<'_, RestoreError>) -> Result<Receipt, RestoreError> {
-    let (key, command) = (blob.text()?, blob.number()?);
+    let key = blob.text()?;
+    let command = blob.number()?;
     let outcome = match blob.option()? {
         Some(version) => {
             let positions = blob.list(|blob| blob.number().map(Position::new))?;
@@ -33,6 +34,7 @@ pub(super) fn read(blob: &mut BlobReader<'_, RestoreError>) -> Result<Receipt, R
         }
         None => Outcome::Rejected(blob.text()?.to_string()),
     };
-    let (position, epoch) = (blob.option()?.map(Position::new), blob.option()?.map(Epoch::new));
+    let position = blob.option()?.map(Position::new);
+    let epoch = blob.option()?.map(Epoch::new);
     Ok(Receipt::new(key, command, outcome, position.zip(epoch)))
 }

@@ -104,7 +104,8 @@ impl Engine {
 
     /// Writes all of a view but its rows.
     fn describe(&self, out: &mut BlobWriter, view: &ViewState) {
-        let (table, dictionary) = (&view.table, &self.views.dictionary);
+        let table = &view.table;
+        let dictionary = &self.views.dictionary;
         out.text(&view.name);
         out.list(table.columns.iter(), |out, column| out.text(column));
         out.number(table.len() as u64);
@@ -137,11 +138,14 @@ impl TableDumpWriter {
         if let Some(first) = self.first.take() {
             return Some(first);
         }
-        let (dictionary, table) = (&engine.views.dictionary, self.tables.front_mut()?);
-        let (mut texts, mut rows) = (BlobWriter::default(), BlobWriter::default());
-        let (end, known) =
-            (table.line.as_ref().map_or(table.rows.slots() as usize, Vec::len), self.texts);
-        let (mut before, mut count) = (Vec::new(), 0);
+        let dictionary = &engine.views.dictionary;
+        let table = self.tables.front_mut()?;
+        let mut texts = BlobWriter::default();
+        let mut rows = BlobWriter::default();
+        let end = table.line.as_ref().map_or(table.rows.slots() as usize, Vec::len);
+        let known = self.texts;
+        let mut before = Vec::new();
+        let mut count = 0;
         while table.next < end && texts.len() + rows.len() < CHUNK_BYTES {
             let waiting = table.line.as_ref().map(|line| line[table.next]);
             let slot = waiting.map_or(table.next, |(slot, _)| slot as usize);
@@ -220,7 +224,8 @@ impl TableDumpReader {
             self.expected = Some(self.engine.take_description(&mut piece)?);
             return piece.end();
         };
-        let (name, views) = (piece.text()?, &mut self.engine.views);
+        let name = piece.text()?;
+        let views = &mut self.engine.views;
         let texts = piece.list(BlobReader::short_text)?;
         for texts in texts.chunks(TOUCHED_TOGETHER) {
             views.dictionary.expect(texts.iter().copied());
@@ -295,13 +300,18 @@ impl Engine {
             return Err(piece.damaged("other upcasters"));
         }
         self.log = Log::of_image(&image, DedupWindow::new(self.limits.duplicate_window));
-        (self.timeline, self.views.budget.events) = (Timeline::new(image.head), image.head.get());
+        self.timeline = Timeline::new(image.head);
+        self.views.budget.events = image.head.get();
         self.views.retaining.read(piece, image.head)?;
         piece.list(|piece| Ok(self.log.add_stream(piece.text()?, piece.number()?)))?;
-        let (mut rows, mut digests, mut found) = (0_u64, Vec::new(), Vec::new());
+        let mut rows = 0_u64;
+        let mut digests = Vec::new();
+        let mut found = Vec::new();
         piece.list(|piece| {
-            let (name, columns) = (piece.text()?, piece.list(BlobReader::text)?);
-            let (count, digest) = (piece.number()?, piece.list(BlobReader::array)?.pop());
+            let name = piece.text()?;
+            let columns = piece.list(BlobReader::text)?;
+            let count = piece.number()?;
+            let digest = piece.list(BlobReader::array)?.pop();
             let aside =
                 piece.list(|piece| Ok((piece.number()?, piece.list(BlobReader::value)?)))?;
             let quarantine = Quarantine::read(piece, name, image.head)?;
@@ -327,7 +337,8 @@ impl Engine {
                 };
                 view.table.aside.add(key, Position::new(position));
             }
-            (view.quarantine, rows) = (quarantine, rows.saturating_add(count));
+            view.quarantine = quarantine;
+            rows = rows.saturating_add(count);
             digests
                 .extend(digest.map(|bytes| (index, Digest::from_u128(u128::from_le_bytes(bytes)))));
             found.push(index);

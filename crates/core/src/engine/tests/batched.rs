@@ -51,7 +51,9 @@ fn account(
             let by = data.get("amount").and_then(Json::as_i64);
             let by = by.ok_or_else(|| ProjectError::Refused("no amount".into()))?;
             let now = |name: &str| amount(row(&[name.into()]).as_ref());
-            let (from, to, all) = (text("from"), text("to"), "all");
+            let from = text("from");
+            let to = text("to");
+            let all = "all";
             let mut changes = vec![set(&from, now(&from) - by)];
             let so_far = if from == to { now(&from) - by } else { now(&to) };
             changes.push(set(&to, so_far + by));
@@ -256,7 +258,8 @@ fn views_of_a_program_go_on_after_a_snapshot() {
 #[test]
 fn a_follower_gets_the_changes_that_a_snapshot_brings() {
     let events = events();
-    let (mut engine, mut ahead) = (batched(&events[..2]), batched(&events[..5]));
+    let mut engine = batched(&events[..2]);
+    let mut ahead = batched(&events[..5]);
     engine
         .add_index(&IndexDefinition {
             view: "accounts".into(),

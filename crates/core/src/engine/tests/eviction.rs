@@ -30,7 +30,8 @@ fn read(engine: &Engine, pieces: &[Vec<u8>]) -> Option<Engine> {
 }
 
 fn compare(window: &mut Engine, whole: &mut Engine, rng: &mut Rng) {
-    let (base, head) = (window.log().base(), whole.head());
+    let base = window.log().base();
+    let head = whole.head();
     for position in [base.get() + rng.below(head.get() - base.get() + 1), base.get(), head.get()] {
         window.seek(Position::new(position));
         whole.seek(Position::new(position));
@@ -53,8 +54,8 @@ fn compare(window: &mut Engine, whole: &mut Engine, rng: &mut Rng) {
 #[test]
 fn a_window_has_the_rows_the_events_and_the_histories_of_its_positions() {
     for seed in 0..4 {
-        let (mut rng, mut whole) =
-            (Rng::new(seed), Engine::new(Limits { checkpoint_events: 40, ..Limits::default() }));
+        let mut rng = Rng::new(seed);
+        let mut whole = Engine::new(Limits { checkpoint_events: 40, ..Limits::default() });
         whole.define(&views()).unwrap();
         let mut window = whole.clone();
         for number in 0..1_500 {
@@ -67,7 +68,8 @@ fn a_window_has_the_rows_the_events_and_the_histories_of_its_positions() {
                 time: None,
                 data: format!(r#"{{"n":{}}}"#, rng.below(7)),
             };
-            let (after, epoch) = (whole.head(), Epoch::new(1 + number / 400));
+            let after = whole.head();
+            let epoch = Epoch::new(1 + number / 400);
             whole.append(epoch, &event).unwrap();
             window.log_mut().append(epoch, &event).unwrap();
             window.set_versions(after, [whole.log().version(&event.subject)].into_iter());

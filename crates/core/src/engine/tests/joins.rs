@@ -149,10 +149,13 @@ const VALUES: [&str; 14] = [
 
 /// Requires equal answers of two queries while rows with values of all kinds change, and after seeks.
 fn require_same(fast: &str, plain: &str, rows: u64, answer: fn(&mut Engine, &str) -> String) {
-    let (mut engine, mut rng) = (engine(&[fast, plain]), Rng::new(rows));
+    let mut engine = engine(&[fast, plain]);
+    let mut rng = Rng::new(rows);
     let mut answers = Vec::new();
     for step in 0..120 {
-        let (subject, is_gone, g) = (rng.below(rows), rng.below(6) == 0, rng.below(2));
+        let subject = rng.below(rows);
+        let is_gone = rng.below(6) == 0;
+        let g = rng.below(2);
         let [v, w] = [(); 2].map(|()| match usize::try_from(rng.below(40)).unwrap() {
             odd if odd < VALUES.len() && step >= 40 => VALUES[odd].to_string(),
             _ => rng.below(rows).to_string(),

@@ -54,7 +54,8 @@ fn lists_have_their_last_elements_after_rewinds_and_restores() {
         r#""größer als die kürzeste Liste, die Elemente mit anderen teilt""#,
     ];
     for (seed, limit) in [1, 2, 7, 30].into_iter().enumerate() {
-        let (mut rng, mut engine) = (Rng::new(seed as u64), engine(&lists(limit), &[]));
+        let mut rng = Rng::new(seed as u64);
+        let mut engine = engine(&lists(limit), &[]);
         let mut below = |bound: usize| usize::try_from(rng.below(bound as u64)).unwrap();
         let mut added: Vec<(&str, &str)> = Vec::new();
         for _ in 0..400 {
@@ -62,7 +63,8 @@ fn lists_have_their_last_elements_after_rewinds_and_restores() {
                 added.truncate(added.len().saturating_sub(below(4)));
                 engine.rewind(Position::new(added.len() as u64));
             }
-            let (subject, value) = (["s", "t"][below(2)], values[below(values.len())]);
+            let subject = ["s", "t"][below(2)];
+            let value = values[below(values.len())];
             add(&mut engine, subject, value);
             added.push((subject, value));
             let own: Vec<&str> = added.iter().filter(|it| it.0 == subject).map(|it| it.1).collect();

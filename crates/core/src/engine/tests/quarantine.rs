@@ -154,7 +154,8 @@ fn duplicates_are_known_within_the_window_also_after_a_snapshot() {
         let event = engine.log().get(Position::new(number)).unwrap();
         NewEvent { id: format!("{number}"), ..event.to_new() }
     };
-    let (known, forgotten) = (repeated(&engine, 3), repeated(&engine, 2));
+    let known = repeated(&engine, 3);
+    let forgotten = repeated(&engine, 2);
     let mut restored =
         Engine::restore(&engine.snapshot(), &Definitions::default(), limits).unwrap();
     for engine in [&mut engine, &mut restored] {

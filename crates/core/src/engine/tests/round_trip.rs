@@ -148,7 +148,8 @@ fn engine_of(given: &[EngineInput]) -> Engine {
 
 /// Creates an engine with these inputs, which are numbered from `first`.
 fn engine_from(first: usize, given: &[EngineInput]) -> Engine {
-    let (mut engine, mut inputs) = (empty(), inputs());
+    let mut engine = empty();
+    let mut inputs = inputs();
     for (number, given) in (first..).zip(given) {
         give(&mut engine, &mut inputs, number, given);
     }
@@ -176,9 +177,11 @@ fn not_new(engine: &Engine) -> u64 {
 proptest! {
     #[test]
     fn an_event_is_read_the_same_whatever_came_before_it(given in given()) {
-        let (mut all, mut inputs) = (empty(), inputs());
+        let mut all = empty();
+        let mut inputs = inputs();
         for (number, given) in given.iter().enumerate() {
-            let (before, known) = (all.head(), not_new(&all));
+            let before = all.head();
+            let known = not_new(&all);
             give(&mut all, &mut inputs, number, given);
             if known == not_new(&all) {
                 let alone = engine_from(number, core::slice::from_ref(given));

@@ -81,7 +81,8 @@ fn queries_scans_and_lists_have_the_number_of_stale_rows_after_any_events_seeks_
                 0 => engine.seek(earlier),
                 1 => engine.rewind(earlier),
                 _ => {
-                    let (account, is_bad) = (rng.below(9), rng.below(6) == 0);
+                    let account = rng.below(9);
+                    let is_bad = rng.below(6) == 0;
                     let amount = if is_bad { "\"5 EUR\"" } else { "5" };
                     let fields = format!(r#""n":{amount},"team":{}"#, account % 3);
                     append(&mut engine, "Added", &format!("a{account}"), &fields);

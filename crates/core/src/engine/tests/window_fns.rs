@@ -34,7 +34,8 @@ fn work(engine: &Engine) -> u64 {
 /// the middle and the last one.
 fn cost(sql: &str, rows: i64, place: i64) -> u64 {
     let mut engine = counted(sql, rows);
-    let (before, v) = (work(&engine), [-2, rows / 2, rows][usize::try_from(place).unwrap()]);
+    let before = work(&engine);
+    let v = [-2, rows / 2, rows][usize::try_from(place).unwrap()];
     for v in [Some(v), Some(v + 1), None] {
         put(&mut engine, rows, v);
     }
@@ -43,7 +44,8 @@ fn cost(sql: &str, rows: i64, place: i64) -> u64 {
 
 fn require_same_cost(sql: &str, places: &[i64]) {
     for place in places {
-        let (few, many) = (cost(sql, 60, *place), cost(sql, 600, *place));
+        let few = cost(sql, 60, *place);
+        let many = cost(sql, 600, *place);
         assert!(0 < many && many <= 2 * few, "{few} and {many} at {place}: {sql}");
     }
 }
@@ -121,7 +123,8 @@ fn limited_ranks_and_running_sums_are_explained_and_restored() {
     let mut engine = counted(sql, 5);
     let why = engine.why("q", &["s3".into()], "n", 9).unwrap();
     assert_eq!((why.value, why.causes[0].position), (2.into(), Position::new(4)));
-    let (snapshot, mut restored) = (engine.snapshot_of_views(), counted(sql, 0));
+    let snapshot = engine.snapshot_of_views();
+    let mut restored = counted(sql, 0);
     restored.resume(&snapshot).unwrap();
     for engine in [&mut engine, &mut restored] {
         put(engine, 4, None);

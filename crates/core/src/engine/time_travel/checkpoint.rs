@@ -66,7 +66,8 @@ impl Checkpoints {
         self.all.insert(event, views);
         if self.all.len() > MOST {
             self.apart = self.apart.saturating_mul(2);
-            let (apart, head) = (self.apart, event);
+            let apart = self.apart;
+            let head = event;
             self.all.retain(|place, _| place.is_multiple_of(apart) || *place == head);
         }
     }
@@ -100,7 +101,8 @@ impl Checkpoints {
     /// Returns the first place on the way between two events that should have a checkpoint and has
     /// none.
     pub(crate) fn missing(&self, from: u32, to: u32) -> Option<u32> {
-        let (first, last) = (from.min(to) / self.apart, from.max(to) / self.apart);
+        let first = from.min(to) / self.apart;
+        let last = from.max(to) / self.apart;
         let on_the_way = |place: &u32| {
             let between = if from < to { from < *place } else { *place < from };
             between && (from.min(to)..=from.max(to)).contains(place)

@@ -236,7 +236,8 @@ impl Engine {
         }
         let mut expected = first;
         for (number, Edit { after, dropped, .. }) in (1..).zip(edits) {
-            let (after, dropped) = (*after, *dropped);
+            let after = *after;
+            let dropped = *dropped;
             if after < first || last < after || last.get() - after.get() < dropped {
                 return Err(ForkError::Place { number, first, last, after, dropped });
             }
@@ -257,7 +258,8 @@ impl Engine {
                 let position = self.log.recognised(source, id);
                 let is_there = position.is_some_and(|position| !is_left_out(position));
                 if is_there || !added.insert((source, id)) {
-                    let (source_name, id) = (source.clone(), id.clone());
+                    let source_name = source.clone();
+                    let id = id.clone();
                     let error = AppendError::Duplicate { source_name, id };
                     return Err(ForkError::Append { number, error });
                 }
@@ -320,7 +322,8 @@ impl Engine {
         if !self.has_same_views(other) {
             return Err(CompareError::Definitions);
         }
-        let (from, to) = (self.within_log(position), other.within_log(other_position));
+        let from = self.within_log(position);
+        let to = other.within_log(other_position);
         let parting = self.log.parting(&other.log).ok_or(CompareError::Unrelated)?;
         let parting = parting.min(from).min(to);
         let here = self.diff(view, parting, from)?;

@@ -105,12 +105,14 @@ impl Engine {
     }
 
     fn table_history(&self, view: usize, key: &[Value], latest: usize) -> VecDeque<Written> {
-        let (table, dictionary) = (&self.views.all[view].table, &self.views.dictionary);
+        let table = &self.views.all[view].table;
+        let dictionary = &self.views.dictionary;
         let Some(slot) = table.find_values(key, dictionary) else { return VecDeque::new() };
         let values = |row: Option<Vec<_>>| row.map(|row| dictionary.values::<Row>(&row));
         let key = dictionary.values(table.key(slot));
         let written = |(event, before, after)| {
-            let (before, after) = (values(before), values(after));
+            let before = values(before);
+            let after = values(after);
             let delta = Delta { key: Arc::clone(&key), before, after };
             Written { position: self.timeline.position_of(event), delta }
         };
@@ -121,13 +123,14 @@ impl Engine {
 
     /// Takes the view back event by event and notes the changes of the row.
     fn derived_history(&mut self, view: usize, key: &[Value], latest: usize) -> VecDeque<Written> {
-        let (mut position, base) = (self.timeline.position, self.log.base());
+        let mut position = self.timeline.position;
+        let base = self.log.base();
         self.scoped_seek(view, base, |scoped_seek| {
             let mut written = VecDeque::new();
             while position > base && written.len() < latest {
                 scoped_seek.seek(position.previous());
-                let (table, dictionary) =
-                    (&scoped_seek.views.all[view].table, &scoped_seek.views.dictionary);
+                let table = &scoped_seek.views.all[view].table;
+                let dictionary = &scoped_seek.views.dictionary;
                 if table.has_changes()
                     && let Some(slot) = table.find_values(key, dictionary)
                     && let Some((_, after, before)) =

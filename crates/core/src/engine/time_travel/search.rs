@@ -75,7 +75,7 @@ impl Engine {
     ) -> Result<Option<Position>, ReadError> {
         let number = self.views.number(view)?;
         let mut holds = self.holding(number, condition)?;
-        self.walk(number, (from, to), |views, is_first| holds.look(views, is_first))
+        self.walk(number, from, to, |views, is_first| holds.look(views, is_first))
     }
 
     /// Returns the events after `after` and up to `to` with which a condition begins to hold:
@@ -130,12 +130,13 @@ impl Engine {
     ) -> Result<Vec<Position>, ReadError> {
         let number = self.views.number(view)?;
         let mut holds = self.holding(number, condition)?;
-        let (mut onsets, mut held) = (Vec::new(), true);
+        let mut onsets = Vec::new();
+        let mut held = true;
         let mut position = self.within_log(after);
         if self.within_log(to) <= position {
             return Ok(onsets);
         }
-        self.walk(number, (position, to), |views, is_first| {
+        self.walk(number, position, to, |views, is_first| {
             let holds_now = holds.look(views, is_first);
             if !is_first {
                 position = position.next();
@@ -178,7 +179,8 @@ impl Engine {
         to: Position,
     ) -> Result<Option<Position>, ReadError> {
         let number = self.views.number(view)?;
-        let (from, to) = (self.within_log(from), self.within_log(to));
+        let from = self.within_log(from);
+        let to = self.within_log(to);
         let is_back = to < from;
         // The change by an event shows between the position before it and its own.
         let from = if is_back { from.previous() } else { from };
@@ -186,8 +188,9 @@ impl Engine {
         if is_back && from <= to {
             return Ok(None);
         }
-        let found = self.walk(number, (from, to), |views, is_first| {
-            let (table, dictionary) = (&views.all[number].table, &views.dictionary);
+        let found = self.walk(number, from, to, |views, is_first| {
+            let table = &views.all[number].table;
+            let dictionary = &views.dictionary;
             let is_row = |(slot, ..): ChangedRow<'_>| match key {
                 None => true,
                 Some(key) => table.find_values(key, dictionary) == Some(slot),
@@ -236,7 +239,8 @@ impl Engine {
         from: Position,
         to: Position,
     ) -> Result<Option<Position>, DefineError> {
-        let (from, to) = (self.within_log(from), self.within_log(to));
+        let from = self.within_log(from);
+        let to = self.within_log(to);
         let mark = self.views.dictionary.mark();
         let mut views = ViewSet::new(self.limits);
         let definitions = matching(condition);
@@ -270,10 +274,12 @@ impl Engine {
     fn walk(
         &mut self,
         view: usize,
-        (from, to): (Position, Position),
+        from: Position,
+        to: Position,
         mut is_found: impl FnMut(&mut ViewSet, bool) -> bool,
     ) -> Result<Option<Position>, ReadError> {
-        let (from, to) = (self.within_log(from), self.within_log(to));
+        let from = self.within_log(from);
+        let to = self.within_log(to);
         self.fold_up_to(from.max(to));
         let found = self.scoped_seek(view, from.min(to), |scoped_seek| {
             let mut position = from;

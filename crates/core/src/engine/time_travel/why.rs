@@ -237,7 +237,8 @@ impl Engine {
             let position = self.timeline.position_of(event);
             let clause = self.views.clause(&self.log, position, place, before.as_deref());
             let Some(event) = self.log.read(position, &mut text) else { continue };
-            let (view, dictionary) = (&self.views.all[place.view], &self.views.dictionary);
+            let view = &self.views.all[place.view];
+            let dictionary = &self.views.dictionary;
             let column = |column: usize| view.table.columns[column].clone();
             let before = before.as_deref().zip(place.column).map(|(row, column)| row[column]);
             causes.push(Cause {
@@ -300,7 +301,8 @@ impl ViewSet {
     /// Returns the sources of a cell in a derived view, at most `most`, and the number of the
     /// others.
     fn origins(&mut self, place: CellLocation, most: usize) -> (Vec<CellOrigin>, usize) {
-        let (mut asked, mut tables): (Option<&mut ViewState>, _) = (None, Vec::new());
+        let mut asked: Option<&mut ViewState> = None;
+        let mut tables = Vec::new();
         for (index, view) in self.all.iter_mut().enumerate() {
             if index == place.view {
                 asked = Some(view);
@@ -319,7 +321,7 @@ impl ViewSet {
         let sources: Vec<&Table> = sources.iter().filter_map(table_of).collect();
         let key = table.key(place.slot).to_vec();
         let dictionary = &mut self.dictionary;
-        query.origins((&key, place.column), &sources, most, (table, dictionary))
+        query.origins(&key, place.column, &sources, most, table, dictionary)
     }
 
     fn contribution(&self, view: usize, origin: &CellOrigin) -> Contribution {

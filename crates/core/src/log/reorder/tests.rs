@@ -213,7 +213,8 @@ fn segments_behind_an_edit_are_shared_and_so_are_the_bytes_of_those_that_change(
             .collect()
     };
     let unshared = |edited: &ModelledLog, other: &ModelledLog| {
-        let (mine, theirs) = (segments(&edited.log), segments(&other.log));
+        let mine = segments(&edited.log);
+        let theirs = segments(&other.log);
         let count = |is_same: &dyn Fn(usize, usize) -> bool| {
             let is_there = |at: &usize| (0..theirs.len()).any(|other| is_same(*at, other));
             (0..mine.len()).filter(|at| !is_there(at)).count()

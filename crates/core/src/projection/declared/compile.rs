@@ -53,7 +53,9 @@ impl DeclaredProjection {
             let column_type = columns.key_type(part);
             key.push(KeyPart { value: CompiledExpr::of(expr), column_type, column: *column });
         }
-        let (mut changes, mut plans, mut any) = (Vec::new(), Vec::new(), Vec::new());
+        let mut changes = Vec::new();
+        let mut plans = Vec::new();
+        let mut any = Vec::new();
         for (index, (types, clause)) in definition.on.iter().enumerate() {
             let place = place(&definition.on, index);
             for event_type in compiler.event_types(&place, types)? {
@@ -67,8 +69,11 @@ impl DeclaredProjection {
         let types = columns.types();
         let TableColumns { names, key_width: key_columns, nesting, defaults, .. } = columns;
         let each = slot.zip(compiler.item_paths).map(|(slot, paths)| EachClause { slot, paths });
-        let (types, nesting, defaults) = (types.into(), nesting.into(), defaults.into());
-        let (columns, flat) = (names, Vec::new());
+        let types = types.into();
+        let nesting = nesting.into();
+        let defaults = defaults.into();
+        let columns = names;
+        let flat = Vec::new();
         Ok(Self {
             key,
             each,
@@ -192,7 +197,9 @@ impl ViewCompiler<'_> {
                 Some(ClauseCondition::of(expr))
             }
         };
-        let (mut steps, mut written, mut is_entangled) = (Vec::new(), Vec::new(), false);
+        let mut steps = Vec::new();
+        let mut written = Vec::new();
+        let mut is_entangled = false;
         for (verb, action, column, text) in assignments(clause) {
             let place = format!("{place}.{verb}.{column}");
             let parsed = self.parse(&place, text)?;

@@ -116,7 +116,8 @@ impl DeclaredProjection {
     fn flat_plan(&self, plan: &[usize]) -> Option<FlatPlan> {
         let ([part], None, [_, ..]) = (&self.key[..], &self.each, plan) else { return None };
         let (CompiledExpr::Leaf(key), None) = (&part.value, part.column_type) else { return None };
-        let (key, mut by_column) = (FlatValue::of(*key)?, alloc::vec![None; self.columns.len()]);
+        let key = FlatValue::of(*key)?;
+        let mut by_column = alloc::vec![None; self.columns.len()];
         for clause in plan.iter().map(|number| &self.changes[*number]) {
             if clause.when.is_some() || clause.delete {
                 return None;
@@ -231,8 +232,8 @@ mod tests {
             "1e999",
         ];
         for seed in 0..200 {
-            let (mut rng, mut engines) =
-                (Rng::new(seed), [defined(None), defined(Some("id <> ''"))]);
+            let mut rng = Rng::new(seed);
+            let mut engines = [defined(None), defined(Some("id <> ''"))];
             for id in 0..40 {
                 let [k, a, b] =
                     [(); 3].map(|()| values[usize::try_from(rng.below(1 + seed % 10)).unwrap()]);

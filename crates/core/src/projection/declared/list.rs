@@ -11,7 +11,8 @@ use crate::value::cell::{Cell, Dictionary};
 /// the empty list. Appending NULL changes nothing.
 pub(super) fn append(
     list: Cell,
-    (value, is_json): (Cell, bool),
+    value: Cell,
+    is_json: bool,
     limit: usize,
     dictionary: &mut Dictionary,
 ) -> Result<Cell, EvaluateError> {
@@ -45,7 +46,7 @@ pub(super) fn append(
     separate(&mut out);
     dictionary.value(value).write_json(is_json, &mut out);
     out.push(']');
-    Ok(dictionary.list(&out, limit.min(count + 1), (list, kept)))
+    Ok(dictionary.list(&out, limit.min(count + 1), list, kept))
 }
 
 /// Returns the JSON array in a value, if it is one.

@@ -117,7 +117,8 @@ impl CompiledExpr {
         match self {
             Self::Leaf(source) => scope.leaf(source),
             Self::Binary(operator, a, b) => {
-                let (a, b) = (scope.leaf(a)?, scope.leaf(b)?);
+                let a = scope.leaf(a)?;
+                let b = scope.leaf(b)?;
                 binary(*operator, a, b, scope.event.dictionary)
             }
             Self::Tree(expr) => expr.evaluate(scope),
@@ -151,7 +152,8 @@ impl ClauseCondition {
     pub(super) fn holds(&self, scope: &mut ClauseScope<'_, '_>) -> Result<bool, EvaluateError> {
         match self {
             Self::Compare(operator, a, b) => {
-                let (a, b) = (scope.leaf(a)?, scope.leaf(b)?);
+                let a = scope.leaf(a)?;
+                let b = scope.leaf(b)?;
                 let dictionary = &mut *scope.event.dictionary;
                 match operator {
                     Operator::Equal if a.is_text() && b.is_text() => {
@@ -209,8 +211,8 @@ impl ColumnAction {
             Self::Min if value.is_null() => before,
             Self::Min if before.is_null() || dictionary.compare(value, before).is_lt() => value,
             Self::Max | Self::Min => before,
-            Self::Append(limit) => list::append(before, (value, false), limit, dictionary)?,
-            Self::AppendJson(limit) => list::append(before, (value, true), limit, dictionary)?,
+            Self::Append(limit) => list::append(before, value, false, limit, dictionary)?,
+            Self::AppendJson(limit) => list::append(before, value, true, limit, dictionary)?,
         })
     }
 }

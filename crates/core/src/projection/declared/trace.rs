@@ -36,14 +36,14 @@ impl DeclaredProjection {
         let plan = self.plans.get(plan).map_or(&self.any, |(_, plan)| plan);
         match &self.each {
             None => {
-                self.trace_row(plan, ClauseScope::new(event, None), (traced, table), &mut tracing);
+                self.trace_row(plan, ClauseScope::new(event, None), traced, table, &mut tracing);
             }
             Some(each) => {
                 let elements = item::elements(event.json(each.slot)).ok().flatten();
                 for (index, element) in elements.into_iter().flatten().enumerate() {
                     let item = ArrayItem { index, element, paths: &each.paths };
                     let scope = ClauseScope::new(event, Some(item));
-                    self.trace_row(plan, scope, (traced, table), &mut tracing);
+                    self.trace_row(plan, scope, traced, table, &mut tracing);
                 }
             }
         }
@@ -54,10 +54,13 @@ impl DeclaredProjection {
         &self,
         plan: &[usize],
         scope: ClauseScope<'_, '_>,
-        (traced, table): (TracedCell<'_>, &Table),
+        traced: TracedCell<'_>,
+        table: &Table,
         tracing: &mut TraceRow,
     ) {
-        let (mut scope, mut key, mut staged) = (scope, Vec::new(), Vec::new());
+        let mut scope = scope;
+        let mut key = Vec::new();
+        let mut staged = Vec::new();
         if self.find_key(&mut scope, &mut key).is_err() || table.find(&key) != Some(traced.slot) {
             return;
         }

@@ -92,7 +92,7 @@ impl CompiledQuery {
     ) -> Option<RowValues> {
         let row =
             source.references.0.iter().rfind(|row| (row.position, row.reference) == wanted)?;
-        self.matching_values((&row.cells, &row.key), source, dictionary)
+        self.matching_values(&row.cells, &row.key, source, dictionary)
     }
 
     /// Returns the values of the row that a reference means, if the view has that row now.
@@ -108,7 +108,7 @@ impl CompiledQuery {
         let slot = slots
             .find(|slot| hash_cells(table.key(*slot), dictionary, &mut buffer) == reference.key)?;
         let cells = self.sorted_cells(source, slot)?;
-        let last = self.matching_values((cells, table.key(slot)), source, dictionary)?;
+        let last = self.matching_values(cells, table.key(slot), source, dictionary)?;
         let after =
             PageCursor { query: 0, position: Position::START, digest: Digest::default(), last };
         let following = if self.has_hidden_order() {
@@ -139,7 +139,8 @@ impl CompiledQuery {
     /// reader of some groups could compare their rows with those of other groups.
     fn matching_values(
         &self,
-        (cells, key): (&[Cell], &[Cell]),
+        cells: &[Cell],
+        key: &[Cell],
         source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Option<RowValues> {

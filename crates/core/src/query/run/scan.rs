@@ -51,10 +51,12 @@ impl CompiledQuery {
     pub(crate) fn is_long(
         &self,
         source: &mut ReadSource<'_>,
-        (has_cursor, most): (bool, usize),
+        has_cursor: bool,
+        most: usize,
         dictionary: &mut Dictionary,
     ) -> bool {
-        let (key, table) = (source.key(), source.table);
+        let key = source.key();
+        let table = source.table;
         let wanted = IndexRequest { filter: &self.filter, order: &self.order, key: &key };
         if table.len() <= most
             || self.order == ReadOrder::View
@@ -93,7 +95,8 @@ impl CompiledQuery {
     pub(crate) fn scan(
         &self,
         scan: &mut ScanState,
-        (table, after): (&Table, Option<&PageCursor>),
+        table: &Table,
+        after: Option<&PageCursor>,
         most: usize,
         dictionary: &mut Dictionary,
     ) -> bool {
@@ -111,7 +114,8 @@ impl CompiledQuery {
                 false
             });
             let by = |one: Slot, other: Slot| {
-                let (one, other) = (place(one), place(other));
+                let one = place(one);
+                let other = place(other);
                 let term = |at: usize| (one.0[terms[at].column], other.0[terms[at].column]);
                 compare(terms, term, (one.1, other.1), dictionary)
             };

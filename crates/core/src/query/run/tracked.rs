@@ -46,7 +46,7 @@ impl CompiledQuery {
                 .by_key(source.table, dictionary)
                 .is_none_or(|(slots, _)| 1 < slots.len());
         }
-        self.is_long(source, (false, max_rows), dictionary)
+        self.is_long(source, false, max_rows, dictionary)
     }
 
     /// Begins a tracked query, with the candidates that the best index gives.

@@ -312,7 +312,8 @@ type ExprMapper<'a, L, M, E> = dyn FnMut(&Expr<L>) -> Result<Option<Expr<M>>, E>
 impl<L> Expr<L> {
     /// Returns the operands of a row of ANDs or of ORs.
     pub(crate) fn operands(&self, of: Operator) -> Vec<&Self> {
-        let (mut waiting, mut all) = (Vec::from([self]), Vec::new());
+        let mut waiting = Vec::from([self]);
+        let mut all = Vec::new();
         while let Some(expr) = waiting.pop() {
             match expr {
                 Self::Binary(operator, a, b) if *operator == of => waiting.extend([&**b, &**a]),

@@ -22,7 +22,8 @@ impl TimeSpan {
     /// Parses a text such as `1 hour 30 minutes`.
     pub(in crate::sql) fn parse(text: &str) -> Option<Self> {
         let mut words = text.split_ascii_whitespace();
-        let (mut total, mut months): (Option<i64>, i64) = (None, 0);
+        let mut total: Option<i64> = None;
+        let mut months: i64 = 0;
         while let Some(number) = words.next() {
             let number: i64 = number.parse().ok()?;
             let unit = match words.next()?.to_ascii_lowercase().trim_end_matches('s') {
@@ -83,7 +84,8 @@ impl TimeSpan {
             let civil = CivilTime::of(micros);
             let months = civil.year * 12 + civil.month - 1 + self.months;
             let first = |months: i64| {
-                let (year, month) = (months.div_euclid(12), months.rem_euclid(12) + 1);
+                let year = months.div_euclid(12);
+                let month = months.rem_euclid(12) + 1;
                 CivilTime { year, month, day: 1, micros: 0 }.micros_since_1970()
             };
             let days = (first(months + 1) - first(months)) / DAY;

@@ -45,7 +45,8 @@ impl<L> Expr<L> {
                 logic(*operator, a, b, scope)?
             }
             Self::Binary(operator, a, b) => {
-                let (a, b) = (a.evaluate(scope)?, b.evaluate(scope)?);
+                let a = a.evaluate(scope)?;
+                let b = b.evaluate(scope)?;
                 binary(*operator, a, b, scope.dictionary())?
             }
             Self::IsNull(inner) => inner.evaluate(scope)?.is_null().into(),
@@ -80,7 +81,8 @@ impl<L> Expr<L> {
                         scope.dictionary(),
                     );
                 }
-                let (mut few, mut many) = ([Cell::NULL; 4], Vec::new());
+                let mut few = [Cell::NULL; 4];
+                let mut many = Vec::new();
                 let values = few.get_mut(..arguments.len()).unwrap_or_else(|| {
                     many.resize(arguments.len(), Cell::NULL);
                     &mut many

@@ -48,7 +48,8 @@ fn child<'a>(json: Json<'a>, place: &Value) -> Option<Json<'a>> {
 
 /// Returns the names and indexes of a path without its `$`, or `None` if it is not a path.
 fn places(path: &str) -> Option<Vec<Value>> {
-    let (mut rest, mut places) = (path, Vec::new());
+    let mut rest = path;
+    let mut places = Vec::new();
     while !rest.is_empty() {
         if let Some(index) = rest.strip_prefix('[') {
             let (index, after) = index.split_once(']')?;

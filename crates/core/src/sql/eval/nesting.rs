@@ -18,7 +18,8 @@ impl JsonFunction {
         arguments: &[Cell],
         dictionary: &mut Dictionary,
     ) -> Result<Cell, EvaluateError> {
-        let (function, mut out) = (Function::Json(self, json), String::new());
+        let function = Function::Json(self, json);
+        let mut out = String::new();
         if self == Self::Document {
             let cell = arguments[0];
             if !cell.is_text() || cell.is_list() {
@@ -51,7 +52,8 @@ impl JsonFunction {
         };
         out.push_str(open);
         for (index, argument) in arguments.iter().enumerate() {
-            let (value, is_name) = (dictionary.value(*argument), self.bit(index) == 0);
+            let value = dictionary.value(*argument);
+            let is_name = self.bit(index) == 0;
             if index > 0 {
                 out.push(if self == Self::Object && !is_name { ':' } else { ',' });
             }

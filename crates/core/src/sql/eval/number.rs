@@ -45,7 +45,8 @@ impl Function {
             _ => {
                 let digits = arguments.get(1).map_or(Ok(0), |digits| self.integer(digits))?;
                 let digits = u32::try_from(digits.clamp(0, 18)).unwrap_or(0);
-                let (number, rounded) = (self.number(first)?, self.number(first)?.round(digits));
+                let number = self.number(first)?;
+                let rounded = self.number(first)?.round(digits);
                 let is_negative = number < Decimal::ZERO;
                 if self == Self::Round || rounded == number || (rounded < number) != is_negative {
                     return Ok(rounded.into());

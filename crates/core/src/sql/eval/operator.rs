@@ -73,7 +73,8 @@ pub(crate) fn binary(
         {
             return Ok(result);
         }
-        let (a, b) = (dictionary.value(a), dictionary.value(b));
+        let a = dictionary.value(a);
+        let b = dictionary.value(b);
         let result = match operator {
             Operator::Concat => {
                 let joined = format!("{a}{b}");
@@ -92,7 +93,8 @@ pub(crate) fn binary(
         }
         .into());
     }
-    let (a, b) = (dictionary.value(a), dictionary.value(b));
+    let a = dictionary.value(a);
+    let b = dictionary.value(b);
     Ok(holds(if operator.is_ordering() { order(&a, &b) } else { compare(&a, &b) }).into())
 }
 
@@ -122,7 +124,8 @@ pub(super) fn arithmetic(operator: Operator, a: &Value, b: &Value) -> Result<Val
     if let (Some(a), Some(b)) = (integer(a), integer(b)) {
         return whole(operator, a, b).map(Value::Int);
     }
-    let (x, y) = (number(a)?, number(b)?);
+    let x = number(a)?;
+    let y = number(b)?;
     if y == Decimal::ZERO && matches!(operator, Operator::Divide | Operator::Remainder) {
         return Err(EvaluateError::DivisionByZero { operation });
     }

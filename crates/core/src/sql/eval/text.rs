@@ -155,7 +155,8 @@ fn split_part<'a>(text: &'a str, between: &str, number: i64) -> &'a str {
 /// the last one can match whatever the earlier one would. So the time is at most the product of the
 /// two lengths.
 fn is_like(text: &str, pattern: &str, escape: Option<char>, fold: fn(char) -> char) -> bool {
-    let (mut text, mut pattern) = (text.chars(), pattern.chars());
+    let mut text = text.chars();
+    let mut pattern = pattern.chars();
     let mut again = None;
     loop {
         let mut rest = pattern.clone();
@@ -182,7 +183,8 @@ fn is_like(text: &str, pattern: &str, escape: Option<char>, fold: fn(char) -> ch
         if start.next().is_none() {
             return false;
         }
-        (text, pattern) = (start.clone(), after.clone());
+        text = start.clone();
+        pattern = after.clone();
     }
 }
 

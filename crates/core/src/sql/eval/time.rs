@@ -89,7 +89,8 @@ impl Function {
     /// Returns the moment in the arguments, after all modifiers.
     fn modified(self, arguments: &[Cell], dictionary: &Dictionary) -> Result<i64, EvaluateError> {
         let arguments = &arguments[usize::from(self == Self::Strftime)..];
-        let (moment, modifiers) = (arguments[0], &arguments[1..]);
+        let moment = arguments[0];
+        let modifiers = &arguments[1..];
         if modifiers.is_empty() {
             return self.micros(moment, dictionary);
         }
@@ -154,11 +155,13 @@ impl Function {
                 Some('w') => write!(out, "{}", part(DatePart::Dow)),
                 Some('s') => write!(out, "{}", part(DatePart::Epoch)),
                 Some('F') => {
-                    let (month, day) = (part(DatePart::Month), part(DatePart::Day));
+                    let month = part(DatePart::Month);
+                    let day = part(DatePart::Day);
                     write!(out, "{:04}-{month:02}-{day:02}", part(DatePart::Year))
                 }
                 Some('T') => {
-                    let (minute, second) = (part(DatePart::Minute), part(DatePart::Second));
+                    let minute = part(DatePart::Minute);
+                    let second = part(DatePart::Second);
                     write!(out, "{:02}:{minute:02}:{second:02}", part(DatePart::Hour))
                 }
                 Some('%') => out.write_char('%'),

@@ -278,7 +278,8 @@ impl Parser<'_> {
         let first = self.length()?;
         if word.eq_ignore_ascii_case("tumble") {
             if self.take_symbol(",") {
-                let (place, zone) = (self.offset(), self.expr()?);
+                let place = self.offset();
+                let zone = self.expr()?;
                 self.expect_symbol(")", "`)`")?;
                 return zoned(ZoneStep::Tumble(first), moment, zone, place);
             }

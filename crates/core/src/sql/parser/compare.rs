@@ -32,7 +32,8 @@ impl Parser<'_> {
             self.expect_symbol("(", "`(`")?;
             if self.take_symbol(")") {
                 // The operand stays, so that its names are checked.
-                let (first, never) = (Expr::IsNull(Box::new(first)), Expr::Literal(false.into()));
+                let first = Expr::IsNull(Box::new(first));
+                let never = Expr::Literal(false.into());
                 return Ok(negate_if(negated, binary(Operator::And, first, never)));
             }
             if self.is_select() {

@@ -41,7 +41,8 @@ impl Parser<'_> {
         let having =
             binary(Operator::And, is(Aggregation::Min, 0), is(Aggregation::Max, is_in_both.into()));
         let mut groups = self.all_of(Statement::new(both), offset);
-        (groups.is_distinct, groups.having) = (true, Some(having));
+        groups.is_distinct = true;
+        groups.having = Some(having);
         // Everywhere else, DISTINCT applies after HAVING.
         self.all_of(Statement::new(vec![groups]), offset)
     }
@@ -56,7 +57,9 @@ impl Parser<'_> {
         is_in_both: bool,
         items: &[SelectItem],
     ) -> Result<Select, SqlError> {
-        let (offset, mut names, mut columns) = (right.offset, Vec::new(), Vec::new());
+        let offset = right.offset;
+        let mut names = Vec::new();
+        let mut columns = Vec::new();
         for item in items {
             let SelectItem::Column { name, .. } = item else {
                 let construct = "EXCEPT ALL or INTERSECT ALL after `*` or parentheses; write the \
@@ -70,7 +73,8 @@ impl Parser<'_> {
         }
         let mut numbered = |selects| {
             let side = self.renamed(Statement::new(selects), &names, false)?;
-            let (mut all, number) = (self.all_of(side, offset), self.nested.next_number());
+            let mut all = self.all_of(side, offset);
+            let number = self.nested.next_number();
             all.overs.push(OverCall {
                 number,
                 function: OverFunction::RowNumber,
@@ -84,7 +88,8 @@ impl Parser<'_> {
             all.items.push(SelectItem::Column { expr, name: "(copy)".into(), offset });
             Ok::<_, SqlError>(self.without_window_fns(all))
         };
-        let (left, right) = (numbered(left)?, numbered(vec![right])?);
+        let left = numbered(left)?;
+        let right = numbered(vec![right])?;
         Ok(Select { items: columns, ..self.compared(vec![left], right, is_in_both) })
     }
 

@@ -137,14 +137,16 @@ impl Parser<'_> {
     /// value is greater than `x` if the greatest is, and one differs from `x` if one of any two does.
     fn witnesses(&mut self, mut body: Select, parts: SubqueryConjuncts) -> Select {
         let SubqueryConjuncts { own, mut keys, mut comparisons, .. } = parts;
-        let ((operator, (outside, value)), offset) = (comparisons.remove(0), body.offset);
+        let (operator, (outside, value)) = comparisons.remove(0);
+        let offset = body.offset;
         body.group = keys.iter().map(|(_, inside)| inside.clone()).collect();
         body.filter = Expr::all_of(own);
         let witness = if operator == Operator::NotEqual {
             let value = Expr::Call(Function::Common, vec![value]);
             let last_null =
                 SortTerm { expr: value.clone(), is_downwards: false, offset, nulls: Some(offset) };
-            let (partition, order) = (body.group.clone(), vec![last_null]);
+            let partition = body.group.clone();
+            let order = vec![last_null];
             body.qualify = Some(Qualify { partition, order, limit: 2 });
             body.group.push(value.clone());
             value
@@ -153,9 +155,11 @@ impl Parser<'_> {
             let is_greater = matches!(operator, Operator::Greater | Operator::GreaterOrEqual);
             aggregate(if is_greater { Aggregation::Max } else { Aggregation::Min }, value, offset)
         };
-        let (name, last) = (self.new_name(), keys.len());
+        let name = self.new_name();
+        let last = keys.len();
         keys.push((outside, witness));
-        let (mut columns, mut conditions) = (Vec::new(), Vec::new());
+        let mut columns = Vec::new();
+        let mut conditions = Vec::new();
         for (number, (outside, inside)) in keys.into_iter().enumerate() {
             let operator = if number == last { operator } else { Operator::Equal };
             conditions.push(binary(operator, column(&name, &key(number), offset), outside));

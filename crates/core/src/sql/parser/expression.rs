@@ -32,7 +32,8 @@ impl Parser<'_> {
         operand: fn(&mut Self) -> Result<Expr<Leaf>, SqlError>,
         operator: fn(&mut Self) -> Option<Operator>,
     ) -> Result<Expr<Leaf>, SqlError> {
-        let (first, mut rest) = (operand(self)?, Vec::new());
+        let first = operand(self)?;
+        let mut rest = Vec::new();
         while let Some(operator) = operator(self) {
             rest.push((operator, operand(self)?));
         }
@@ -56,7 +57,8 @@ impl Parser<'_> {
 
     pub(super) fn sum(&mut self) -> Result<Expr<Leaf>, SqlError> {
         let mut expr = if self.is_word("INTERVAL") { self.after_span()? } else { self.product()? };
-        let (depth, mut rest) = (self.depth, Vec::new());
+        let depth = self.depth;
+        let mut rest = Vec::new();
         while let Some(operator) = self.one_of(&[("+", Operator::Add), ("-", Operator::Subtract)]) {
             if self.is_word("INTERVAL") {
                 self.deepen()?;
@@ -98,7 +100,8 @@ impl Parser<'_> {
 
     fn concat(&mut self) -> Result<Expr<Leaf>, SqlError> {
         let mut expr = self.unary()?;
-        let (depth, mut rest) = (self.depth, Vec::new());
+        let depth = self.depth;
+        let mut rest = Vec::new();
         loop {
             expr = self.at_zones(expr)?;
             let function = if self.take_symbol("||") {

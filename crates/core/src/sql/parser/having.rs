@@ -33,14 +33,17 @@ impl Parser<'_> {
     }
 
     fn move_having(&mut self, select: &mut Select, order: &mut [SortTerm]) {
-        let (name, offset) = (self.new_name(), select.offset);
+        let name = self.new_name();
+        let offset = select.offset;
         let mut groups = select.clone();
         let mut hide = |expr: &Expr<Leaf>| {
             let hidden = format!("{SUBQUERY} {})", groups.items.len());
             groups.items.extend(items(&[(hidden.clone(), expr.clone())], offset));
             column(&name, &hidden, offset)
         };
-        let (mut moved, mut kept, mut joins) = (Vec::new(), Vec::new(), Vec::new());
+        let mut moved = Vec::new();
+        let mut kept = Vec::new();
+        let mut joins = Vec::new();
         for part in select.having.iter().flat_map(|all| all.operands(Operator::And)) {
             let compared = match part {
                 Expr::Binary(operator, a, b) => operator.mirrored().and_then(|mirrored| {
@@ -107,13 +110,16 @@ fn of_subqueries(select: &Select, expr: &Expr<Leaf>) -> Option<Expr<Leaf>> {
                 && name.qualifier() == Some(&source.qualifier)
         })
     };
-    let (mut expr, mut count, mut has_others) = (expr.clone(), 0, false);
+    let mut expr = expr.clone();
+    let mut count = 0;
+    let mut has_others = false;
     expr.for_each_leaf_mut(&mut |leaf| {
         if let Leaf::Aggregate(Aggregation::Max, Some(argument), _) = leaf
             && let Expr::Leaf(Leaf::Name(name)) = &**argument
             && is_uncorrelated(name)
         {
-            (*leaf, count) = (Leaf::Name(name.clone()), count + 1);
+            *leaf = Leaf::Name(name.clone());
+            count = count + 1;
         } else {
             has_others = true;
         }

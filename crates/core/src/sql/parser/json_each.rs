@@ -42,7 +42,8 @@ impl Parser<'_> {
             1 => arguments.remove(0),
             2 => Expr::Call(Function::Part, arguments),
             found => {
-                let (function, expected) = ("json_each", "JSON and at most a path");
+                let function = "json_each";
+                let expected = "JSON and at most a path";
                 let problem = SqlProblem::Arguments { function, expected, found };
                 return Err(SqlError { offset, problem });
             }
@@ -62,7 +63,8 @@ impl Parser<'_> {
         }
         elements.push(column(&owner, Expr::Leaf(Leaf::Name(QualifiedName::of(vec![row], offset)))));
         for items in [vec![SelectItem::Everything(None, offset), number], elements] {
-            let (reads, qualifier) = (SourceKind::Nothing, String::new());
+            let reads = SourceKind::Nothing;
+            let qualifier = String::new();
             let from = FromItem { reads, qualifier, offset, is_helper: false };
             let select = Select::new(items, from, offset);
             self.nested.add("json_each".into(), Statement::new(vec![select]));
@@ -140,7 +142,8 @@ impl JsonEachCall {
 
     /// Returns the name of the view whose columns it reads, if they are written with one.
     fn view(&self) -> Result<Option<String>, SqlError> {
-        let (mut view, mut is_mixed): (Option<String>, _) = (None, false);
+        let mut view: Option<String> = None;
+        let mut is_mixed = false;
         self.list.for_each_leaf(&mut |leaf| match leaf {
             Leaf::Name(name) => {
                 if let Some(other) = name.qualifier() {

@@ -25,7 +25,8 @@ impl Parser<'_> {
     /// Parses a text with its type, which is the next word. Returns `None` if no text follows.
     #[inline(never)]
     pub(super) fn typed(&mut self, word: &str) -> Result<Option<Expr<Leaf>>, SqlError> {
-        let (start, kind) = (self.offset(), CastType::find(word));
+        let start = self.offset();
+        let kind = CastType::find(word);
         let has_zone = kind == Some(CastType::Moment)
             && (self.is_word_at(1, "WITH") || self.is_word_at(1, "WITHOUT"))
             && self.is_word_at(2, "TIME")

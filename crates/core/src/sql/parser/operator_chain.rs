@@ -48,7 +48,8 @@ impl Parser<'_> {
 
 /// Joins each second operand with the one before it. `- a + b` becomes `- (a - b)`.
 fn in_pairs(operands: OperatorChain) -> OperatorChain {
-    let (mut pairs, mut operands) = (Vec::new(), operands.into_iter());
+    let mut pairs = Vec::new();
+    let mut operands = operands.into_iter();
     while let Some((before, a)) = operands.next() {
         let pair = match (before, operands.next()) {
             (_, None) => a,

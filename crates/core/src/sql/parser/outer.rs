@@ -108,7 +108,8 @@ impl NestedSelects {
     fn has(&self, source: &FromItem, name: &str) -> bool {
         let is_it = |column: &String| column.eq_ignore_ascii_case(name);
         // Each source comes with the number of its first columns that have got other names.
-        let (mut waiting, mut is_seen) = (vec![(source, 0)], vec![false; self.made.len()]);
+        let mut waiting = vec![(source, 0)];
+        let mut is_seen = vec![false; self.made.len()];
         while let Some((source, renamed)) = waiting.pop() {
             let select = match &source.reads {
                 SourceKind::View(view) => {

@@ -95,7 +95,8 @@ fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
     is_apart |= parser.is_word("INTERSECT");
     let mut selects = vec![intersection(parser, first)?];
     while parser.is_word("UNION") || parser.is_word("EXCEPT") {
-        let (offset, is_union) = (parser.offset(), parser.is_word("UNION"));
+        let offset = parser.offset();
+        let is_union = parser.is_word("UNION");
         let is_all = set_operator(parser)?;
         if let Some(last) = selects.pop() {
             selects.push(parser.without_window_fns(last));
@@ -166,8 +167,8 @@ fn intersection(parser: &mut Parser<'_>, first: Select) -> Result<Select, SqlErr
         let is_all = set_operator(parser)?;
         let right = select(parser)?;
         let right = parser.without_copies(right);
-        let (first, right) =
-            (vec![parser.without_window_fns(left)], parser.without_window_fns(right));
+        let first = vec![parser.without_window_fns(left)];
+        let right = parser.without_window_fns(right);
         left = if is_all {
             parser.compared_with_copies(first, right, true, &items)?
         } else {
@@ -217,7 +218,8 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
         let rows = values(parser)?;
         return Ok(parser.all_of(rows, offset));
     }
-    let (subqueries, overs) = (parser.nested.subqueries.len(), parser.nested.overs.len());
+    let subqueries = parser.nested.subqueries.len();
+    let overs = parser.nested.overs.len();
     let unnestings = parser.nested.unnestings.len();
     parser.expect_word("SELECT")?;
     let mut is_distinct = parser.take_word("DISTINCT");
@@ -226,8 +228,8 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
         parser.expect_symbol("(", "`(`")?;
         let partition = terms(parser, "DISTINCT ON")?;
         parser.expect_symbol(")", "`,` or `)`")?;
-        (is_distinct, qualified) =
-            (false, Some(Qualify { partition, order: Vec::new(), limit: 1 }));
+        is_distinct = false;
+        qualified = Some(Qualify { partition, order: Vec::new(), limit: 1 });
     } else if !is_distinct {
         parser.take_word("ALL");
     }
@@ -341,7 +343,8 @@ fn source(parser: &mut Parser<'_>) -> Result<FromItem, SqlError> {
 }
 
 fn joins(parser: &mut Parser<'_>) -> Result<Vec<JoinClause>, SqlError> {
-    let (mut joins, mut has_comma) = (Vec::new(), false);
+    let mut joins = Vec::new();
+    let mut has_comma = false;
     loop {
         if parser.take_symbol(",") {
             has_comma = true;
@@ -358,8 +361,8 @@ fn joins(parser: &mut Parser<'_>) -> Result<Vec<JoinClause>, SqlError> {
         let offset = parser.offset();
         let side =
             ["LEFT", "RIGHT", "FULL"].into_iter().find(|it| !is_cross && parser.take_word(it));
-        let (is_left, is_right) =
-            (matches!(side, Some("LEFT" | "FULL")), matches!(side, Some("RIGHT" | "FULL")));
+        let is_left = matches!(side, Some("LEFT" | "FULL"));
+        let is_right = matches!(side, Some("RIGHT" | "FULL"));
         if is_right && has_comma {
             // Databases disagree on which of the two comes first.
             let construct =
@@ -455,7 +458,8 @@ fn qualify(parser: &mut Parser<'_>) -> Result<Qualify, SqlError> {
 /// Parses `LIMIT count OFFSET skipped` or one of its other forms. Returns the count and the number
 /// of rows to skip.
 fn cut(parser: &mut Parser<'_>) -> Result<(Option<u64>, u64), SqlError> {
-    let (mut limit, mut skipped) = (None, 0);
+    let mut limit = None;
+    let mut skipped = 0;
     let is_skipped_first = parser.take_word("OFFSET");
     if is_skipped_first {
         skipped = rows(parser)?;

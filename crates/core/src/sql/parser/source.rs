@@ -13,7 +13,8 @@ use crate::sql::error::SqlError;
 pub(super) fn values(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
     let mut rows = Vec::new();
     loop {
-        let (offset, mut items) = (parser.offset(), Vec::new());
+        let offset = parser.offset();
+        let mut items = Vec::new();
         parser.take_word("ROW");
         parser.expect_symbol("(", "`(`")?;
         for expr in parser.without_subqueries("VALUES; write it without VALUES", Parser::list)? {
@@ -34,7 +35,8 @@ pub(crate) fn changed_view(name: &str) -> Option<&str> {
 
 /// Parses the name of a view, or `changes(view)`.
 pub(super) fn view(parser: &mut Parser<'_>) -> Result<String, SqlError> {
-    let (offset, is_lateral) = (parser.offset(), parser.is_word("LATERAL"));
+    let offset = parser.offset();
+    let is_lateral = parser.is_word("LATERAL");
     let view = parser.identifier("the name of a view")?;
     if view.eq_ignore_ascii_case("changes") && parser.take_symbol("(") {
         let changed = parser.identifier("the name of a view")?;

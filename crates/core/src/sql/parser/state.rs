@@ -84,7 +84,8 @@ pub(super) struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     pub(super) fn new(text: &'a str) -> Result<Self, SqlError> {
-        let (tokens, nested) = (tokens(text)?, NestedSelects::default());
+        let tokens = tokens(text)?;
+        let nested = NestedSelects::default();
         Ok(Self { text, tokens, at: 0, depth: 0, copied: 0, nested })
     }
 

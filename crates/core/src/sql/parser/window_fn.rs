@@ -61,7 +61,8 @@ impl Parser<'_> {
         require_plain(&default, offset)?;
         // The default stands in for a missing row, not for a NULL in a row. A second call, of a
         // constant, tells them apart.
-        let (number, argument) = (self.nested.next_number(), Some(Expr::Literal(true.into())));
+        let number = self.nested.next_number();
+        let argument = Some(Expr::Literal(true.into()));
         self.nested.overs.push(OverCall { number, argument, ..call });
         let is_missing =
             Expr::IsNull(Expr::Leaf(Leaf::Name(QualifiedName::of_over(number, offset))).into());

@@ -21,7 +21,8 @@ fn row(cells: &Cells, slot: u32) -> Vec<Cell> {
 
 /// Returns the cells after each event, and the history of these events.
 fn written(rng: &mut Rng, events: u32) -> (Vec<Cells>, UndoHistory) {
-    let (mut history, mut dictionary) = (UndoHistory::default(), Dictionary::default());
+    let mut history = UndoHistory::default();
+    let mut dictionary = Dictionary::default();
     let mut states = Vec::from([Cells::new()]);
     for event in 1..=events {
         let mut state = states[event as usize - 1].clone();
@@ -73,7 +74,8 @@ fn a_history_leads_to_every_event_and_back() {
 fn watched(states: &[Cells], slot: u32, event: u32) -> Vec<RowUpdate> {
     let row = |event: u32| (0..WIDTH).map(move |index| cell(&states[event as usize], slot, index));
     let change = |event| {
-        let (before, after) = (row(event - 1).collect(), row(event).collect());
+        let before = row(event - 1).collect();
+        let after = row(event).collect();
         RowUpdate { event, before, after }
     };
     let changes = (1..=event).rev().map(change);
@@ -105,10 +107,12 @@ fn blocks_some_way_behind_an_inserted_event_stay_the_same() {
     const EVENTS: u32 = 4_000;
     const BETWEEN: u32 = 1_001;
     let mut rng = Rng::new(10);
-    let (mut history, mut other) = (UndoHistory::default(), UndoHistory::default());
+    let mut history = UndoHistory::default();
+    let mut other = UndoHistory::default();
     let mut cells = Cells::new();
     for event in 1..=EVENTS {
-        let (slot, index) = (u32::try_from(rng.below(40)).unwrap(), 0);
+        let slot = u32::try_from(rng.below(40)).unwrap();
+        let index = 0;
         let before = cell(&cells, slot, index);
         let after = Cell::of_count(usize::try_from(rng.below(1 << 30)).unwrap());
         cells.insert((slot, index), after);

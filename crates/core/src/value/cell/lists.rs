@@ -105,7 +105,8 @@ impl ListTexts {
         before: Option<(usize, usize)>,
     ) -> (usize, usize) {
         let elements = &text[1..text.len() - 1];
-        let (hash, known) = (hash(elements.as_bytes()), self.bytes);
+        let hash = hash(elements.as_bytes());
+        let known = self.bytes;
         if let Some(code) = self.find_hashed(hash, elements.as_bytes()) {
             return (code, 0);
         }
@@ -125,8 +126,9 @@ impl ListTexts {
         };
         Rc::make_mut(&mut self.runs[run]).push_str(&elements[kept..]);
         self.bytes += elements.len() - kept;
-        let (code, end) = (self.stretches.len(), self.runs[run].len());
-        self.codes.add((hash, narrow(code)), |_| false, |code| self.stretches[code as usize].hash);
+        let code = self.stretches.len();
+        let end = self.runs[run].len();
+        self.codes.add(hash, narrow(code), |_| false, |code| self.stretches[code as usize].hash);
         self.stretches.push(ListSpan {
             run,
             start: end - elements.len(),
@@ -150,8 +152,9 @@ impl ListTexts {
         let Self { runs, stretches, codes, bytes, pieces } = self;
         pieces.truncate(mark.pieces);
         while stretches.len() > mark.stretches {
-            let (last, hash_of) = (stretches.len() - 1, |code: u32| stretches[code as usize].hash);
-            codes.remove((stretches[last].hash, narrow(last)), hash_of);
+            let last = stretches.len() - 1;
+            let hash_of = |code: u32| stretches[code as usize].hash;
+            codes.remove(stretches[last].hash, narrow(last), hash_of);
             stretches.pop();
         }
         for run in runs.drain(mark.runs..) {

@@ -43,7 +43,8 @@ fn a_cell_has_the_value_that_it_was_made_from() {
         assert_eq!(dictionary.cell(value), *cell);
         assert_eq!(dictionary.find(value), Some(*cell));
         assert_eq!(cells.iter().position(|other| other == cell), Some(index), "{value}");
-        let (mut encoded, mut expected) = (Vec::new(), Vec::new());
+        let mut encoded = Vec::new();
+        let mut expected = Vec::new();
         dictionary.encode(*cell, &mut encoded);
         value.encode(&mut expected);
         assert_eq!(encoded, expected);

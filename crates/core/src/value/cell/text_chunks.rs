@@ -92,9 +92,11 @@ impl ChunkedTexts {
 
 /// Returns the outline of a text, or none if one of its pieces has no code.
 fn outline(text: &str, of_chunk: &mut dyn FnMut(&str) -> Option<usize>) -> Option<String> {
-    let (mut codes, mut cuts) = (cut(text, of_chunk)?, 1);
+    let mut codes = cut(text, of_chunk)?;
+    let mut cuts = 1;
     while codes.len() > 4 * SMALLEST {
-        (codes, cuts) = (cut(&codes, of_chunk)?, cuts + 1);
+        codes = cut(&codes, of_chunk)?;
+        cuts = cuts + 1;
     }
     codes.insert(0, char::from(cuts));
     Some(codes)
@@ -102,7 +104,9 @@ fn outline(text: &str, of_chunk: &mut dyn FnMut(&str) -> Option<usize>) -> Optio
 
 /// Returns the codes of the pieces of a text.
 fn cut(text: &str, of_chunk: &mut dyn FnMut(&str) -> Option<usize>) -> Option<String> {
-    let (mut codes, mut start, mut recent) = (String::new(), 0, 0_u32);
+    let mut codes = String::new();
+    let mut start = 0;
+    let mut recent = 0_u32;
     for (end, byte) in (1..).zip(text.bytes()) {
         // A byte has left this hash 16 bytes later.
         recent = (recent << 2).wrapping_add(u32::from(byte));

@@ -106,7 +106,9 @@ fn order_of_pattern(pattern: &str) -> Option<DateOrder> {
     } else {
         [find(&["y", "Y"]), find(&["M", "m"]), find(&["d", "D"])]
     };
-    let (year, month, day) = (year?, month?, day?);
+    let year = year?;
+    let month = month?;
+    let day = day?;
     Some(match year.min(month).min(day) {
         first if first == year => DateOrder::Year,
         first if first == month => DateOrder::Month,
@@ -270,9 +272,13 @@ pub(crate) fn digits(number: i64) -> Option<Timestamp> {
         17 => (number / 1_000_000_000, number % 1_000_000_000),
         _ => return None,
     };
-    let (year, month, day) = (date / 10_000, date / 100 % 100, date % 100);
-    let (hour, minute) = (clock / 10_000_000, clock / 100_000 % 100);
-    let (second, millis) = (clock / 1_000 % 100, clock % 1_000);
+    let year = date / 10_000;
+    let month = date / 100 % 100;
+    let day = date % 100;
+    let hour = clock / 10_000_000;
+    let minute = clock / 100_000 % 100;
+    let second = clock / 1_000 % 100;
+    let millis = clock % 1_000;
     let is_date = (1..=12).contains(&month) && (1..=days_in_month(year, month)).contains(&day);
     if !is_date || hour > 23 || minute > 59 || second > 59 {
         return None;

@@ -75,7 +75,8 @@ fn sorted<'a>(text: &'a [u8], key: Option<&'a MomentKey>) -> &'a [u8] {
 /// equal.
 #[inline]
 pub(crate) fn compare(a: &str, b: &str) -> Ordering {
-    let (a, b) = (a.as_bytes(), b.as_bytes());
+    let a = a.as_bytes();
+    let b = b.as_bytes();
     if !may_be(a) && !may_be(b) || are_alike(a, b) { a.cmp(b) } else { compare_keys(a, b) }
 }
 
@@ -92,8 +93,10 @@ fn are_alike(a: &[u8], b: &[u8]) -> bool {
 
 #[cold]
 fn compare_keys(a: &[u8], b: &[u8]) -> Ordering {
-    let (a_key, b_key) = (key(a), key(b));
-    let (a_sorted, b_sorted) = (sorted(a, a_key.as_ref()), sorted(b, b_key.as_ref()));
+    let a_key = key(a);
+    let b_key = key(b);
+    let a_sorted = sorted(a, a_key.as_ref());
+    let b_sorted = sorted(b, b_key.as_ref());
     // Of the texts for one moment, the key itself comes first.
     let order = a_sorted.cmp(b_sorted);
     order.then_with(|| (a != a_sorted).cmp(&(b != b_sorted))).then_with(|| a.cmp(b))
@@ -108,7 +111,8 @@ pub(crate) fn compare_meaning(a: &str, b: &str) -> Ordering {
 /// Returns true if two different texts name one moment.
 #[inline]
 pub(crate) fn is_same(a: &str, b: &str) -> bool {
-    let (a, b) = (a.as_bytes(), b.as_bytes());
+    let a = a.as_bytes();
+    let b = b.as_bytes();
     (may_be(a) || may_be(b))
         && !are_alike(a, b)
         && sorted(a, key(a).as_ref()) == sorted(b, key(b).as_ref())

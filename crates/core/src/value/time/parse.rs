@@ -276,7 +276,8 @@ impl<'a> TimeRest<'a> {
     /// Reads a time of day. Returns the microseconds since midnight.
     fn time_of_day(&mut self, is_compact: bool) -> Option<i64> {
         let (mut hour, count) = self.number()?;
-        let (mut minute, mut second) = (None, None);
+        let mut minute = None;
+        let mut second = None;
         if is_compact && count > 2 {
             (hour, minute, second) = match count {
                 4 => (hour / 100, Some(hour % 100), None),
@@ -306,7 +307,8 @@ impl<'a> TimeRest<'a> {
         let is = |word: &[u8], dotted: &[u8]| {
             half.eq_ignore_ascii_case(word) || half.eq_ignore_ascii_case(dotted)
         };
-        let (is_morning, is_evening) = (is(b"am", b"a.m."), is(b"pm", b"p.m."));
+        let is_morning = is(b"am", b"a.m.");
+        let is_evening = is(b"pm", b"p.m.");
         if is_morning || is_evening {
             self.0 = ahead.0;
             if !(1..=12).contains(&hour) {
@@ -315,7 +317,8 @@ impl<'a> TimeRest<'a> {
             hour = hour % 12 + if is_evening { 12 } else { 0 };
             minute = minute.or(Some(0));
         }
-        let (minute, second) = (minute?, second.unwrap_or(0));
+        let minute = minute?;
+        let second = second.unwrap_or(0);
         // Timestamps have no leap seconds, so one is read as the second before it.
         let is_time = hour <= 23 && minute <= 59 && second <= 60;
         is_time.then_some(((hour * 60 + minute) * 60 + second.min(59)) * 1_000_000 + micros)

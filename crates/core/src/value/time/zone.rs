@@ -79,7 +79,8 @@ struct ZonePeriod {
 impl Zone {
     /// Returns the zone with this name, in any case.
     pub(crate) fn find(name: &[u8]) -> Option<Self> {
-        let (mut low, mut high) = (0, ZONES.len());
+        let mut low = 0;
+        let mut high = ZONES.len();
         while low < high {
             let before = memrchr(b'\n', &ZONES[low..low.midpoint(high)]);
             let start = before.map_or(low, |at| low + at + 1);
@@ -108,7 +109,8 @@ impl Zone {
     fn period(self, moment: i64) -> ZonePeriod {
         let mut numbers = ZoneNumbers(&ZONES[self.0..]);
         let mut next = || numbers.next().unwrap_or_default();
-        let (winter, summer) = (next(), next());
+        let winter = next();
+        let summer = next();
         let mut rules = [[0; 4]; 2];
         if winter != summer {
             rules.as_flattened_mut().fill_with(next);
@@ -116,14 +118,16 @@ impl Zone {
         let mut since = numbers.next().map_or(i64::MIN, |back| -back * SECOND);
         let mut offset = winter;
         if since <= moment && winter != summer {
-            let (this_year, mut last) = (CivilTime::of(moment).year, i64::MIN);
+            let this_year = CivilTime::of(moment).year;
+            let mut last = i64::MIN;
             for year in [this_year - 1, this_year] {
                 for (rule, before, after) in
                     [(rules[0], winter, summer), (rules[1], summer, winter)]
                 {
                     let change = local_change(year, rule) - before * SECOND;
                     if last < change && change <= moment {
-                        (last, offset) = (change, after);
+                        last = change;
+                        offset = after;
                     }
                 }
             }
@@ -154,7 +158,8 @@ impl Zone {
 
     /// Returns the first moment at which the clock shows a local time, or jumps over it.
     pub(crate) fn first(self, local: i64) -> i64 {
-        let (mut end, mut first) = (local + DAY, local);
+        let mut end = local + DAY;
+        let mut first = local;
         while local - DAY < end {
             let ZonePeriod { since, offset } = self.period(end - 1);
             if local - offset < end {
@@ -197,7 +202,8 @@ struct ZoneNumbers(&'static [u8]);
 impl ZoneNumbers {
     #[inline(never)]
     fn next(&mut self) -> Option<i64> {
-        let (mut number, mut sign) = (None, 1);
+        let mut number = None;
+        let mut sign = 1;
         while let [byte, rest @ ..] = self.0
             && *byte != b'\n'
         {

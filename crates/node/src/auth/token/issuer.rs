@@ -231,7 +231,8 @@ impl KeySource {
             Ok(serde_json::from_slice(&bytes).map_err(|error| format!("expected JSON: {error}"))?)
         };
         // The rest of the address may have a password or a key.
-        let (host, path) = (address.host().unwrap_or_default(), address.path());
+        let host = address.host().unwrap_or_default();
+        let path = address.path();
         let port = address.port().map(|port| format!(":{port}")).unwrap_or_default();
         get().map_err(|error| format!("{host}{port}{path}: {}", http_client::reason(&*error)))
     }
@@ -240,7 +241,8 @@ impl KeySource {
 impl FetchedKeys {
     /// Notes the end of a fetch. `keys` is none if it failed.
     fn take(&mut self, begun: Instant, keys: Option<Vec<SigningKey>>) {
-        (self.begun, self.has_succeeded) = (Some(begun), keys.is_some());
+        self.begun = Some(begun);
+        self.has_succeeded = keys.is_some();
         let Some(mut keys) = keys else { return };
         keys.sort_by_key(|key| *key.digest.as_bytes());
         let differ = |known: &[SigningKey]| {

@@ -44,7 +44,8 @@ pub(super) fn in_set(set: &Value, algorithm: Algorithm) -> Result<Vec<SigningKey
     match (set["keys"].as_array(), set.as_object()) {
         (Some(jwks), _) => {
             let usable = jwks.iter().filter_map(|jwk| {
-                let (id, key) = (jwk["kid"].as_str(), for_signatures(jwk, algorithm)?);
+                let id = jwk["kid"].as_str();
+                let key = for_signatures(jwk, algorithm)?;
                 Some(SigningKey::new(id, key, jwk.to_string().as_bytes(), algorithm))
             });
             usable.collect()

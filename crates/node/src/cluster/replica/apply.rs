@@ -89,7 +89,8 @@ impl Replica {
         }
         // After a restore, secrets may be lost or erased without an entry that says so.
         self.load_secrets()?;
-        (self.is_verified, self.ahead_since) = (true, None);
+        self.is_verified = true;
+        self.ahead_since = None;
         Ok(())
     }
 
@@ -114,7 +115,8 @@ impl Replica {
 
     /// Replaces a copy whose end the store has lost. The old one is kept for the operator.
     fn give_back(&mut self, head: u64) -> Result<(), LogError> {
-        let (history, end) = (self.copy.history().clone(), self.copy.head());
+        let history = self.copy.history().clone();
+        let end = self.copy.head();
         let file = self.folder.join(format!("lost-{}.sqlite", clock::now().millis()));
         self.copy.reader()?.back_up(&file)?;
         logging::error!(
@@ -138,7 +140,9 @@ impl Replica {
     fn start_over(&mut self) -> Result<(), LogError> {
         self.copy.clear()?;
         self.sent.is_copied = false;
-        (self.mark, self.needs_term, self.waiting_since) = (ReplicationMark::default(), true, None);
+        self.mark = ReplicationMark::default();
+        self.needs_term = true;
+        self.waiting_since = None;
         self.publisher.rewritten(&mut self.copy, []);
         self.read_erasures()?;
         self.load_secrets()
@@ -184,7 +188,7 @@ impl Replica {
                  it; otherwise restore the store"
             )));
         }
-        let entry = read_or_skip((number, bytes), &self.store.wrapping, &self.skipped);
+        let entry = read_or_skip(number, bytes, &self.store.wrapping, &self.skipped);
         let entry = entry.map_err(|error| {
             LogError::Unsuitable(format!(
                 "this node stops before entry {number} ({error}). If no node wrote it, start \
@@ -202,7 +206,8 @@ impl Replica {
         match change {
             EntryChange::Group(rows) => return self.insert(rows, mark),
             EntryChange::Term { lineage, epoch, leader } => {
-                let (lineage, epoch) = (Lineage::new(lineage), Epoch::new(epoch));
+                let lineage = Lineage::new(lineage);
+                let epoch = Epoch::new(epoch);
                 self.copy.begin(Term { lineage, epoch, first: self.copy.head().next() })?;
                 self.publisher.begin_term(&self.copy);
                 if leader != mark.leader {

@@ -54,7 +54,8 @@ impl StoreConnection {
         wrapping: EntryCodec,
         cluster: &Arc<Cluster>,
     ) -> Result<Self, LogError> {
-        let (cluster, of_notices) = (Arc::clone(cluster), wrapping.clone());
+        let cluster = Arc::clone(cluster);
+        let of_notices = wrapping.clone();
         let hear = Arc::new(move |bytes: &[u8]| {
             // Later versions may send other notices.
             if let Ok(Ok(notice)) =
@@ -95,9 +96,11 @@ impl StoreConnection {
             return Ok(false);
         }
         let connecting = self.address.connect(self.attempt, Arc::clone(&self.hear));
-        (self.attempt, self.answers) = (self.attempt + 1, 0);
+        self.attempt = self.attempt + 1;
+        self.answers = 0;
         self.store = Some(self.within(3 * TIMEOUT, connecting)?);
-        (self.last_answer, self.has_gap) = (Instant::now(), false);
+        self.last_answer = Instant::now();
+        self.has_gap = false;
         Ok(true)
     }
 
@@ -109,7 +112,8 @@ impl StoreConnection {
         &mut self,
         call: impl AsyncFnOnce(&dyn SharedLogStore) -> Result<T, LogError>,
     ) -> Result<T, LogError> {
-        let (store, start) = (self.current()?, Instant::now());
+        let store = self.current()?;
+        let start = Instant::now();
         let result = self.within(self.timeout, call(&*store));
         if matches!(result, Ok(_) | Err(LogError::Refused(_) | LogError::TooLarge { .. })) {
             let now = Instant::now();
@@ -131,10 +135,12 @@ impl StoreConnection {
     /// page counts against `bytes` until its permit is dropped. It ends at the first failure.
     pub(super) fn read_ahead(
         &self,
-        (mut after, last): (u64, u64),
+        mut after: u64,
+        last: u64,
         bytes: u32,
     ) -> Result<PrefetchedPages, LogError> {
-        let (store, (pages, received)) = (self.current()?, mpsc::unbounded_channel());
+        let store = self.current()?;
+        let (pages, received) = mpsc::unbounded_channel();
         let room = Arc::new(Semaphore::new(bytes as usize));
         self.runtime.spawn(async move {
             while after < last

@@ -49,8 +49,8 @@ impl Replica {
 
     /// Gets the secrets for the next group, except those of streams that were erased before.
     pub(super) fn prepare_secrets(&mut self, rows: &BatchRows, count: u32) -> Result<(), LogError> {
-        let (are_loaded, erased) =
-            (self.store.need_secrets(count)?, self.erased_streams.slots_in(rows));
+        let are_loaded = self.store.need_secrets(count)?;
+        let erased = self.erased_streams.slots_in(rows);
         erased.iter().try_for_each(|slot| self.store.forget_secret(*slot))?;
         if are_loaded || !erased.is_empty() {
             self.publish_erasures(&[]);

@@ -77,7 +77,8 @@ impl Replica {
         self.needs_term = false;
         self.import(|replica| {
             let is_next = term.first == replica.copy.head().next();
-            let (lineage, epoch) = (term.lineage.get(), term.epoch.get());
+            let lineage = term.lineage.get();
+            let epoch = term.epoch.get();
             let leader = replica.mark.leader.clone();
             Ok((is_next.then_some(EntryChange::Term { lineage, epoch, leader }), ()))
         })
@@ -85,7 +86,8 @@ impl Replica {
 
     /// Begins a term with a higher epoch than this one, and than all of the log.
     pub fn begin_after(&mut self, epoch: Epoch) -> Result<(), LogError> {
-        (self.highest, self.needs_term) = (self.highest.max(epoch), true);
+        self.highest = self.highest.max(epoch);
+        self.needs_term = true;
         self.import(|_| Ok((None, ())))
     }
 }

@@ -16,7 +16,8 @@ impl StoreConnection {
     pub(super) fn load_secrets(&mut self, from: u32) -> Result<(), LogError> {
         let Some(keys) = self.wrapping.0.clone() else { return Ok(()) };
         let first = from.min(known(&keys)) / BLOCK;
-        let (mut block, mut found) = (first, Vec::new());
+        let mut block = first;
+        let mut found = Vec::new();
         while let Some((_, secrets)) = self.block(block)? {
             found.extend(secrets);
             block += 1;

@@ -121,12 +121,13 @@ impl Replica {
 
     /// Copies the entries up to this one at least.
     pub(super) fn read_in_batches(&mut self, last: u64) -> Result<(), LogError> {
-        let mut pages = self.store.read_ahead((self.mark.number, last), BATCH_BYTES)?;
+        let mut pages = self.store.read_ahead(self.mark.number, last, BATCH_BYTES)?;
         let mut unread = VecDeque::new();
         self.tell_progress(last);
         while self.mark.number < last {
-            let (mut rows, mut mark) = (BatchRows::default(), self.mark.clone());
-            let other = self.gather((&mut rows, &mut mark), (&mut unread, &mut pages), last);
+            let mut rows = BatchRows::default();
+            let mut mark = self.mark.clone();
+            let other = self.gather(&mut rows, &mut mark, &mut unread, &mut pages, last);
             // The groups before an error are kept, or a store that often fails would never be copied.
             if self.mark.number < mark.number {
                 self.insert(rows, mark)?;
@@ -144,8 +145,10 @@ impl Replica {
     /// the batch, if it is no plain group.
     fn gather(
         &mut self,
-        (rows, mark): (&mut BatchRows, &mut ReplicationMark),
-        (unread, pages): (&mut VecDeque<(u64, Bytes)>, &mut PrefetchedPages),
+        rows: &mut BatchRows,
+        mark: &mut ReplicationMark,
+        unread: &mut VecDeque<(u64, Bytes)>,
+        pages: &mut PrefetchedPages,
         last: u64,
     ) -> Result<Option<(u64, Bytes)>, LogError> {
         let mut size = 0;
@@ -166,14 +169,17 @@ impl Replica {
                 }
                 _ => return Ok(Some((number, bytes))),
             }
-            (mark.number, mark.last, size) = (number, hash(&bytes), size + bytes.len());
+            mark.number = number;
+            mark.last = hash(&bytes);
+            size = size + bytes.len();
         }
         Ok(None)
     }
 
     fn tell_progress(&self, total: u64) {
         if let Some(starting) = &self.starting {
-            let (entries, events) = (self.mark.number, self.copy.head().get());
+            let entries = self.mark.number;
+            let events = self.copy.head().get();
             starting.send_replace(CopyProgress { entries, total, events });
         }
     }

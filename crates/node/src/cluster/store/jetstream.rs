@@ -105,7 +105,8 @@ async fn connect_to(
     let (client, denial) = login::connect(store, &address, attempt).await?;
     let api =
         address.domain.as_ref().map_or("$JS.API".into(), |domain| format!("$JS.{domain}.API"));
-    let (writes, listening) = (store.writes(), JoinSet::new());
+    let writes = store.writes();
+    let listening = JoinSet::new();
     let mut connected = JetStream { client, address, api, denial, writes, listening };
     let subject = format!("{}.notices", connected.address.name);
     let mut notices = connected.client.subscribe(subject.clone()).await.map_err(unavailable)?;
@@ -219,7 +220,8 @@ impl JetStream {
         (header, sequence): (&str, u64),
         bytes: Bytes,
     ) -> Result<AppendOutcome, LogError> {
-        let (mut headers, found) = (HeaderMap::new(), bytes.len());
+        let mut headers = HeaderMap::new();
+        let found = bytes.len();
         headers.insert(header, sequence.to_string());
         let answer = self.request(subject, headers, bytes).await?;
         match answer.get("error") {
@@ -300,7 +302,8 @@ impl SharedLogStore for JetStream {
 
     async fn servers(&self) -> Result<StoreStatus, LogError> {
         let info = self.call(format!("STREAM.INFO.{}", self.address.name), json!({}), &[]).await?;
-        let (cluster, mut status) = (&info.unwrap_or_default()["cluster"], StoreStatus::default());
+        let cluster = &info.unwrap_or_default()["cluster"];
+        let mut status = StoreStatus::default();
         let replica = |replica: &Value| {
             let state = match replica["lag"].as_u64() {
                 _ if is_down(replica) => ServerState::Down,

@@ -203,7 +203,8 @@ impl SharedLogStore for PostgresStore {
 
     async fn announce(&self, notice: Bytes) -> Result<(), LogError> {
         let notify = "SELECT pg_notify($1, replace(encode($2, 'base64'), chr(10), ''))";
-        let (channel, notice) = (&self.schema.channel, &notice[..]);
+        let channel = &self.schema.channel;
+        let notice = &notice[..];
         let sent =
             self.client.query_typed(notify, &[(channel, Type::TEXT), (&notice, Type::BYTEA)]).await;
         sent.map(drop).map_err(unavailable)

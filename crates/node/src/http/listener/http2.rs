@@ -58,9 +58,12 @@ pub(super) async fn serve(
     Http2Limits { requests, idle, blocked }: Http2Limits,
     stop: &mut watch::Receiver<()>,
 ) {
-    let (routes, first) = (TowerToHyperService::new(routes), Arc::new(Semaphore::new(1)));
+    let routes = TowerToHyperService::new(routes);
+    let first = Arc::new(Semaphore::new(1));
     let service = service_fn(move |request| {
-        let (answer, first, others) = (routes.call(request), first.clone(), requests.clone());
+        let answer = routes.call(request);
+        let first = first.clone();
+        let others = requests.clone();
         async move {
             let place = tokio::select! {
                 biased;

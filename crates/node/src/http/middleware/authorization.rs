@@ -188,7 +188,7 @@ pub(crate) async fn check(
     // Caches may keep the files of the dashboard.
     let introduction = identity.as_ref().ok().filter(|_| route.is_some()).map(introduce);
     let url = request.uri().clone();
-    let mut response = check_with((access, identity), route.as_ref(), request, next).await;
+    let mut response = check_with(access, identity, route.as_ref(), request, next).await;
     response.headers_mut().extend(introduction.unwrap_or_default());
     if is_limited && let Some(DiscreetBody(body)) = response.extensions_mut().remove() {
         response.headers_mut().remove(header::CONTENT_LENGTH);
@@ -212,7 +212,8 @@ pub(crate) async fn check(
 }
 
 async fn check_with(
-    (access, identity): (Arc<AccessControl>, Result<Identity, AccessRefusal>),
+    access: Arc<AccessControl>,
+    identity: Result<Identity, AccessRefusal>,
     route: Option<&MatchedPath>,
     mut request: Request,
     next: Next,

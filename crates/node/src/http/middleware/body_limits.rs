@@ -134,7 +134,8 @@ pub(crate) async fn receive(
     }
     // A task completes what the request began, even if its client hangs up.
     tokio::spawn(answer.with_current_context()).await.unwrap_or_else(|error| {
-        let (status, detail) = (StatusCode::INTERNAL_SERVER_ERROR, error.to_string());
+        let status = StatusCode::INTERNAL_SERVER_ERROR;
+        let detail = error.to_string();
         Problem::new(status, "request-failed", detail).into_response()
     })
 }

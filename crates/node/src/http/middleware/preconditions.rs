@@ -48,7 +48,8 @@ pub(crate) async fn check(route: Option<MatchedPath>, request: Request, next: Ne
 
 /// Returns what headers such as `If-Match: "3"` and `If-None-Match: *` expect of a stream.
 pub(crate) fn precondition(headers: &HeaderMap) -> Result<Precondition, Problem> {
-    let (one_of, none_of) = (versions(headers, IF_MATCH)?, versions(headers, IF_NONE_MATCH)?);
+    let one_of = versions(headers, IF_MATCH)?;
+    let none_of = versions(headers, IF_NONE_MATCH)?;
     Ok(Precondition { one_of, none_of })
 }
 

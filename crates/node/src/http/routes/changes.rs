@@ -108,7 +108,8 @@ pub(crate) async fn changes(
         (ViewFollower::Keyed(follower), events::changes(&rows))
     };
     let pause = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
-    let (check, heartbeat) = (Instant::now(), Instant::now() + pause);
+    let check = Instant::now();
+    let heartbeat = Instant::now() + pause;
     let connected = new_follower.register(&reads, node.views.state().position);
     let mut changes = ChangeStream {
         node,

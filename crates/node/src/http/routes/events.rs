@@ -138,7 +138,7 @@ async fn answer(
                 Problem::new(StatusCode::GONE, "cursor-gone", detail).with("shared", shared.get())
             );
         }
-        return Ok((tag, listing(node, &history, (shared, head), wanted)).into_response());
+        return Ok((tag, listing(node, &history, shared, head, wanted)).into_response());
     }
     let epoch = history.epoch();
     // By this header, clients know a node before its first message.
@@ -154,7 +154,8 @@ async fn answer(
         // An `EventSource` then comes back with an id, and is not taken for the npm package.
         fields = format!("{fields}id: {}\n", cursor_at(&history, shared));
     }
-    let (pause, start) = (heartbeat_pause(query.heartbeat), (history, shared, wanted));
+    let pause = heartbeat_pause(query.heartbeat);
+    let start = (history, shared, wanted);
     let reader = (new_follower, limited, slice);
     let mut events = FollowerStream::new(node, start, (fields, &answer), pause, reader);
     events.takes_chunks = event_stream::takes_chunks(headers);
@@ -210,10 +211,12 @@ async fn id_at(
 fn listing(
     node: Arc<Node>,
     history: &History,
-    (after, head): (Position, Position),
+    after: Position,
+    head: Position,
     wanted: EventFilter,
 ) -> Response {
-    let (cursor, region) = (cursor_at(history, head), node.region);
+    let cursor = cursor_at(history, head);
+    let region = node.region;
     let chunks = stream::unfold((Pager::new(node), after), move |(mut pager, after)| {
         let wanted = wanted.clone();
         async move {

@@ -106,7 +106,9 @@ impl FollowerStream {
 
     /// Returns the body of the response.
     pub(crate) fn body(self) -> Body {
-        let (node, history, limited) = (Arc::clone(&self.node), self.history.clone(), self.limited);
+        let node = Arc::clone(&self.node);
+        let history = self.history.clone();
+        let limited = self.limited;
         let pieces = stream::unfold(self, |mut following| async {
             let mut bytes = following.next().await?;
             following.connected.reach(following.position);
@@ -144,7 +146,8 @@ impl FollowerStream {
             let mut news = pin!(stream.notified());
             // Subscribed before the feed is read, so no event in between is missed.
             news.as_mut().enable();
-            let (feed, takes_all) = (&self.node.feed, self.takes_chunks && self.wanted.is_all());
+            let feed = &self.node.feed;
+            let takes_all = self.takes_chunks && self.wanted.is_all();
             let chunk = takes_all.then(|| feed.chunk_after(self.position)).flatten();
             match chunk.unwrap_or_else(|| feed.after(self.position, &self.wanted)) {
                 NextEvents::Frames(bytes, last) => {
@@ -218,7 +221,7 @@ impl FollowerStream {
             return Ok(Bytes::new());
         }
         Ok(if self.takes_chunks {
-            self.tell_end(pieces(&records, (&self.history, range.1), &self.wanted), is_end)
+            self.tell_end(pieces(&records, &self.history, range.1, &self.wanted), is_end)
         } else {
             frames(&records, &self.history, &self.wanted)
         })
@@ -255,14 +258,17 @@ pub(super) fn heartbeat(
     if !is_limited && own.sent.is_none() {
         return node.heartbeat();
     }
-    let (mut pulse, mut text) = (node.pulse(), String::new());
+    let mut pulse = node.pulse();
+    let mut text = String::new();
     pulse.lineage = node.feed.lineage(followed);
     let mut notes = node.pulse_notes(is_limited);
     if is_limited {
-        (pulse.position, pulse.digest) = (Position::START, Digest::default());
+        pulse.position = Position::START;
+        pulse.digest = Digest::default();
     }
     notes.is_closed = own.is_closed;
-    (notes.sent, notes.sum) = (own.sent, own.sum);
+    notes.sent = own.sent;
+    notes.sum = own.sum;
     // An empty list lets the follower of a slice know that `/slice/check` has something to compare.
     let digests = node.has_projectors().then(ViewDigests::default);
     write_heartbeat(&pulse, &notes, digests.as_ref(), &mut text);

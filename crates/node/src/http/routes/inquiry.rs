@@ -163,14 +163,16 @@ impl InquiryTarget {
     }
 
     async fn head(&self, after: Option<u64>) -> Result<LogHead, Problem> {
-        let (node, mut states) = (&self.node, self.node.views.states());
+        let node = &self.node;
+        let mut states = self.node.views.states();
         let news = states.wait_for(|state| Some(state.position.get()) != after);
         tokio::select! {
             _ = tokio::time::timeout(TIMEOUT, async { news.await.is_ok() }) => {}
             () = node.stopping() => {}
         }
         // Read before the rows, which are then at least as new.
-        let (pulse, definitions) = (node.pulse(), node.pulse_notes(false).definitions);
+        let pulse = node.pulse();
+        let definitions = node.pulse_notes(false).definitions;
         let latest = node.views.run_on_latest(|it| (playhead(it), types(it.log()), bytes(it)));
         let (playhead, types, bytes) = latest.await?;
         Ok(LogHead {
@@ -190,7 +192,8 @@ impl InquiryTarget {
                 events::answer(&self.node, Question::Event(playhead.position)).await?
         {
             playhead.latest_ms = playhead.latest_ms.max(event.row.time_ms);
-            (playhead.epoch, playhead.event) = (event.epoch, Some(event.row));
+            playhead.epoch = event.epoch;
+            playhead.event = Some(event.row);
         }
         Ok(())
     }

@@ -98,7 +98,8 @@ async fn answer(
     // The history is read first. If a term follows, the answer ends with that history.
     let (history, _, shared) = events::place_of(&node, &resume, FollowerKind::Slice).await?;
     wait_for_permissions(&node).await?;
-    let (epoch, mut first) = (history.epoch(), String::new());
+    let epoch = history.epoch();
+    let mut first = String::new();
     let is_rewound = shared < resume.position();
     if is_rewound {
         Frame::Rewind { epoch, history: history.clone(), position: shared }.write(&mut first);

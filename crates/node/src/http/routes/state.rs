@@ -72,8 +72,12 @@ pub(super) async fn cluster(
     let mut told = ClusterReport::default();
     for MemberReport { node, address, role, epoch, is_down, silent_ms, .. } in report.nodes {
         let mut member = MemberReport::default();
-        (member.node, member.address, member.role) = (node, address, role);
-        (member.epoch, member.is_down, member.silent_ms) = (epoch, is_down, silent_ms);
+        member.node = node;
+        member.address = address;
+        member.role = role;
+        member.epoch = epoch;
+        member.is_down = is_down;
+        member.silent_ms = silent_ms;
         told.nodes.push(member);
     }
     Json(told)
@@ -91,7 +95,8 @@ pub(crate) async fn conflicts(
     let mut report = RegionReport::default();
     if node.region.is_some() {
         report.conflicts = node.views.run(region::conflicts).await?;
-        (report.region, report.problem) = (node.region, node.exchange_problem.borrow().clone());
+        report.region = node.region;
+        report.problem = node.exchange_problem.borrow().clone();
     }
     Ok(Json(report))
 }

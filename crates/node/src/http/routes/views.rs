@@ -383,7 +383,8 @@ fn write(
     form: RowFormat,
     reservation: Option<ResponseReservation>,
 ) -> Response {
-    let (position, digest) = (found.as_of.position, found.as_of.digest);
+    let position = found.as_of.position;
+    let digest = found.as_of.digest;
     let mut prefix = String::new();
     let mut suffix = String::new();
     let kind = match form {

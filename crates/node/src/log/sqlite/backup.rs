@@ -243,8 +243,9 @@ fn copy(
     // An incomplete copy is deleted, so it needs neither a journal nor a sync.
     to.pragma_update_and_check(None, "journal_mode", "off", |_| Ok(()))?;
     to.pragma_update(None, "synchronous", "off")?;
-    let (recent, mut indexer, mut end) =
-        (RecentEntries::default(), Indexer::new(Position::START), LogTail::default());
+    let recent = RecentEntries::default();
+    let mut indexer = Indexer::new(Position::START);
+    let mut end = LogTail::default();
     let mut slots = HashMap::new();
     while end.position < head {
         let left = head.get() - end.position.get();

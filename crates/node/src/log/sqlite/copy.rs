@@ -82,9 +82,11 @@ impl SqliteLog {
             log.shared.clear();
             Ok(transaction.commit()?)
         })?;
-        (self.stored, self.history) = (History::default(), History::default());
-        (self.term, self.end, self.indexer) =
-            (None, LogTail::default(), Indexer::new(Position::START));
+        self.stored = History::default();
+        self.history = History::default();
+        self.term = None;
+        self.end = LogTail::default();
+        self.indexer = Indexer::new(Position::START);
         self.lookups.take();
         Ok(())
     }

@@ -254,7 +254,8 @@ impl LogKeys {
         let mut bytes = [&length[..], &outline, json.as_bytes()].concat();
         // The two parts have different keys, so they may share the nonce.
         let cipher = self.subject_key(key, &secret).ok_or_else(not_encrypted)?;
-        let (place, text) = (Aad::from(position.to_le_bytes()), length.len() + outline.len());
+        let place = Aad::from(position.to_le_bytes());
+        let text = length.len() + outline.len();
         let tag = cipher.seal_in_place_separate_tag(Nonce::from(&nonce), place, &mut bytes[text..]);
         bytes.extend_from_slice(tag.map_err(|_| not_encrypted())?.as_ref());
         Ok(Ciphertext { key, nonce, bytes })
@@ -264,7 +265,8 @@ impl LogKeys {
     /// the event was changed.
     pub(super) fn open_event(
         &self,
-        (position, slot): (u64, u32),
+        position: u64,
+        slot: u32,
         sealed: &Ciphertext,
     ) -> Result<Option<String>, LogError> {
         let secret = self.subjects.get(slot)?;
@@ -276,7 +278,8 @@ impl LogKeys {
                     self.open(position, &Ciphertext { bytes: outline.into(), ..*sealed })?;
                 return erased_event(position, slot, &outline);
             };
-            let (mut json, place) = (json.to_vec(), Aad::from(position.to_le_bytes()));
+            let mut json = json.to_vec();
+            let place = Aad::from(position.to_le_bytes());
             let cipher = self.subject_key(sealed.key, &secret)?;
             let length =
                 cipher.open_in_place(Nonce::from(&sealed.nonce), place, &mut json).ok()?.len();

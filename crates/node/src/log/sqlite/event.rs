@@ -68,7 +68,8 @@ impl StoredEvent {
     /// When it is encrypted and was read without keys.
     pub(super) fn into_record(self) -> Result<Record, LogError> {
         if self.sealed.is_some() && self.record.json.is_empty() {
-            let (file, problem) = ("the log".into(), "it is encrypted, and has no keys".into());
+            let file = "the log".into();
+            let problem = "it is encrypted, and has no keys".into();
             return Err(LogError::Keys { file, problem });
         }
         Ok(self.record)
@@ -135,7 +136,8 @@ impl StoredEvent {
     /// Reads a row. Returns None if its checksum does not match.
     /// `previous` is the checksum of the event before.
     fn from_row(
-        (row, position): (&Row<'_>, u64),
+        row: &Row<'_>,
+        position: u64,
         previous: Fingerprint,
         keys: Option<&LogKeys>,
     ) -> Result<Option<Self>, LogError> {
@@ -152,11 +154,12 @@ impl StoredEvent {
             // Anybody could have written it: checksums need no key.
             (None, Some(_)) => return Ok(None),
             (Some(_), None) => Some(String::new()),
-            (Some((slot, sealed)), Some(keys)) => keys.open_event((position, *slot), sealed)?,
+            (Some((slot, sealed)), Some(keys)) => keys.open_event(position, *slot, sealed)?,
         };
         let unfit_keys = keys.filter(|_| json.is_none());
         let json = json.unwrap_or_default();
-        let (epoch, version) = (Epoch::new(number(2)?), number(3)?);
+        let epoch = Epoch::new(number(2)?);
+        let version = number(3)?;
         let record = Record { position: Position::new(position), epoch, version, json };
         let event = Self::new(record, [row.get(4)?, row.get(5)?], previous, sealed);
         if event.checksum != row.get(1)? {
@@ -238,7 +241,7 @@ fn read_rows(
     let mut bytes = 0;
     while last < head && events.len() < most {
         let next = last.next();
-        let read = |row: &Row<'_>| StoredEvent::from_row((row, next.get()), previous, keys);
+        let read = |row: &Row<'_>| StoredEvent::from_row(row, next.get(), previous, keys);
         let event = match take(&mut rows, next, next, read) {
             Err(LogError::Damaged { .. }) if !events.is_empty() => break,
             event => event?,
@@ -247,7 +250,8 @@ fn read_rows(
         if PAGE_BYTES < bytes && !events.is_empty() {
             break;
         }
-        (last, previous) = (next, event.checksum);
+        last = next;
+        previous = event.checksum;
         events.push(event);
     }
     Ok(events)

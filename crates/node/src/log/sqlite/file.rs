@@ -297,7 +297,8 @@ pub(super) fn lock(folder: &Path) -> Result<FileLock, LogError> {
 /// Returns the folder of the log in a data folder. If a restore was interrupted before its last
 /// step, this completes it.
 pub(super) fn place(folder: &Path) -> io::Result<PathBuf> {
-    let (log, restored) = (folder.join(FOLDER), folder.join(RESTORED));
+    let log = folder.join(FOLDER);
+    let restored = folder.join(RESTORED);
     if !log.exists() && restored.exists() {
         watermark::reset(folder)?;
         fs::rename(&restored, &log).map_err(naming(&restored))?;

@@ -53,7 +53,8 @@ impl Fingerprint {
         let length = |part: &[u8]| (part.len() as u64).to_le_bytes();
         let total = parts.iter().fold(1, |total, part| total + 8 + part.len());
         if total <= SHORT_BYTES {
-            let (mut bytes, mut at) = ([0; SHORT_BYTES], 1);
+            let mut bytes = [0; SHORT_BYTES];
+            let mut at = 1;
             bytes[0] = kind as u8;
             for part in parts {
                 bytes[at..at + 8].copy_from_slice(&length(part));

@@ -132,7 +132,8 @@ impl SqliteLog {
             let mut page = Vec::new().into_iter();
             for (count, moved) in events.iter().enumerate() {
                 if let Some(from) = moved.from.filter(|_| page.len() == 0) {
-                    let (after, most) = (from.position.previous(), events.len() - count);
+                    let after = from.position.previous();
+                    let most = events.len() - count;
                     page = log.shared.read(connection, after, most)?.into_iter();
                 }
                 let Some(known) = page.next() else { return Ok((count, erasures)) };
@@ -169,10 +170,13 @@ impl SqliteLog {
         }
         let is_whole = after.is_some();
         self.with_connection(|log, connection| {
-            let (file, keys) = (connection.transaction()?, log.shared.keys.as_deref());
+            let file = connection.transaction()?;
+            let keys = log.shared.keys.as_deref();
             log.lookups.borrow_mut().prepare(&log.file, events.len())?;
-            let (mut made, mut position) = (MovedRows::default(), log.end.position);
-            let (mut streams, mut identities) = (HashMap::new(), HashSet::new());
+            let mut made = MovedRows::default();
+            let mut position = log.end.position;
+            let mut streams = HashMap::new();
+            let mut identities = HashSet::new();
             for moved in events {
                 let names = moved.names.map(|name| log.name_of(name, moved.hidings));
                 let StreamEnd { version, slot } = match streams.get(&names[0]) {
@@ -251,7 +255,9 @@ impl SqliteLog {
         answers: Vec<MovedReceipt>,
     ) -> Result<(Vec<MovedReceipt>, u64), LogError> {
         self.with_connection(|log, connection| {
-            let (file, mut lacking, mut others) = (connection.transaction()?, Vec::new(), 0);
+            let file = connection.transaction()?;
+            let mut lacking = Vec::new();
+            let mut others = 0;
             for moved in answers {
                 let name = log.name_of(moved.name, moved.hidings);
                 match receipts::find_hidden(&file, name, log.shared.keys.as_deref())? {

@@ -187,8 +187,9 @@ impl RecentEntries {
         (after, head): (Position, Position),
         most: usize,
     ) -> rusqlite::Result<Vec<Position>> {
-        let (half, after, head) =
-            (name.half(), after.get().cast_signed(), head.get().cast_signed());
+        let half = name.half();
+        let after = after.get().cast_signed();
+        let head = head.get().cast_signed();
         // Memory is read first, because an entry is removed from it only after it is in the file.
         let mut found: BTreeSet<i64> = {
             let bucket = &self.buckets()[part_of(half, BUCKET_BITS)];

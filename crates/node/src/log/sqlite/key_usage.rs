@@ -31,7 +31,8 @@ fn events_of_latest_key(log: &Connection, head: u64) -> rusqlite::Result<u64> {
         log.query_row(select, [position.cast_signed()], |row| row.get::<_, Option<u32>>(0))
     };
     let Some(latest) = key_at(head)? else { return Ok(0) };
-    let (mut before, mut first) = (0, head);
+    let mut before = 0;
+    let mut first = head;
     while before + 1 < first {
         let middle = before.midpoint(first);
         if key_at(middle)? == Some(latest) { first = middle } else { before = middle }
@@ -44,7 +45,8 @@ mod tests {
     use super::*;
 
     fn warnings(key_at: impl Fn(u32) -> Option<u32>) -> Vec<(u32, u64)> {
-        let (log, mut wear) = (Connection::open_in_memory().unwrap(), KeyWear::default());
+        let log = Connection::open_in_memory().unwrap();
+        let mut wear = KeyWear::default();
         log.execute("CREATE TABLE events (position INTEGER PRIMARY KEY, key)", []).unwrap();
         let append = |head: u32| {
             log.execute("INSERT INTO events VALUES (?1, ?2)", (head, key_at(head))).unwrap();

@@ -107,7 +107,7 @@ impl SqliteReader {
         let connection = file::open_to_read(file)?;
         let (_, end) = terms::read(&connection)?;
         let shared = SharedReadState::new(end.position, None);
-        recovery::read_latest((file, &connection), &shared)?;
+        recovery::read_latest(file, &connection, &shared)?;
         Ok(Self { connection, shared: Arc::new(shared) })
     }
 
@@ -136,7 +136,8 @@ impl SqliteReader {
         mut checked: impl FnMut(Position) -> Result<(), LogError>,
     ) -> Result<(), LogError> {
         let Self { connection, shared } = self;
-        let (mut after, head) = (Position::START, shared.head());
+        let mut after = Position::START;
+        let head = shared.head();
         while after < head {
             for event in shared.read(connection, after, PAGE)? {
                 after = event.record.position;
@@ -168,8 +169,11 @@ impl LogReader for SqliteReader {
         after: Position,
         most: usize,
     ) -> Result<Vec<Record>, LogError> {
-        let (name, head) = (self.shared.hide(stream_of(stream)), self.shared.head());
-        let (mut after, mut bytes, mut records) = (after, 0, Vec::new());
+        let name = self.shared.hide(stream_of(stream));
+        let head = self.shared.head();
+        let mut after = after;
+        let mut bytes = 0;
+        let mut records = Vec::new();
         let mut version = (after == Position::START).then_some(0);
         // Another stream may have the same half of a fingerprint. Then no event is found, and the
         // search goes on.

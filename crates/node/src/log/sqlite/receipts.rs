@@ -187,7 +187,8 @@ pub(super) fn for_each(
     let select = "SELECT key, position, checksum, answer FROM answers \
                   WHERE ?1 < key AND position <= ?2 ORDER BY key LIMIT ?3";
     let mut statement = connection.prepare(select)?;
-    let (mut last, head) = (Fingerprint::default(), head.get().cast_signed());
+    let mut last = Fingerprint::default();
+    let head = head.get().cast_signed();
     loop {
         // In pages, since a long read keeps SQLite from reusing space in its write-ahead log.
         let page = statement.query_map(

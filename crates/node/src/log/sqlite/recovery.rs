@@ -29,7 +29,7 @@ fn checked_after(connection: &Connection, head: Position) -> Position {
     let first = head.get().saturating_sub(ALWAYS_CHECKED);
     let mut bytes = 0;
     // The check itself reports a page that cannot be read.
-    let sizes = sizes(connection, (Position::new(first), head)).unwrap_or_default();
+    let sizes = sizes(connection, Position::new(first), head).unwrap_or_default();
     let beyond = sizes.into_iter().rev().find(|(_, size)| {
         bytes += size;
         MAX_CHECKED_BYTES < bytes
@@ -41,7 +41,8 @@ fn checked_after(connection: &Connection, head: Position) -> Position {
 /// these in the heads of the rows, without reading long events.
 fn sizes(
     connection: &Connection,
-    (after, until): (Position, Position),
+    after: Position,
+    until: Position,
 ) -> rusqlite::Result<Vec<(Position, u64)>> {
     let select = "SELECT position, octet_length(record) FROM events \
                   WHERE ?1 < position AND position <= ?2 ORDER BY position";
@@ -55,7 +56,8 @@ fn sizes(
 
 /// Reads the last events, and returns the state of the file's index.
 pub(super) fn read_latest(
-    (file, connection): (&Path, &Connection),
+    file: &Path,
+    connection: &Connection,
     shared: &SharedReadState,
 ) -> Result<Indexer, LogError> {
     // The event at which the index ends may be damaged. Then all entries are built anew.
@@ -68,17 +70,17 @@ pub(super) fn read_latest(
     let first = index_end.min(checked);
     let middle = Position::new(first.get().midpoint(checked.get()));
     let (earlier, later) = if checked.get() - first.get() < FEWEST_SHARED {
-        (entries(connection, shared, (first, checked), false)?, Vec::new())
+        (entries(connection, shared, first, checked, false)?, Vec::new())
     } else {
         thread::scope(|scope| {
             let earlier =
-                scope.spawn(|| entries(&file::open_to_read(file)?, shared, (first, middle), false));
-            let later = entries(connection, shared, (middle, checked), false);
+                scope.spawn(|| entries(&file::open_to_read(file)?, shared, first, middle, false));
+            let later = entries(connection, shared, middle, checked, false);
             let earlier = earlier.join().unwrap_or_else(|panic| panic::resume_unwind(panic));
             Ok::<_, LogError>((earlier?, later?))
         })?
     };
-    let last = entries(connection, shared, (checked, head), true)?;
+    let last = entries(connection, shared, checked, head, true)?;
     let mut indexer = Indexer::new(index_end);
     let all = [earlier, later, last].into_iter().flatten();
     let lacking = all.filter(|([(_, position), _], _)| index_end.get() < position.cast_unsigned());
@@ -110,7 +112,7 @@ pub(super) fn check_index(
 ) -> Result<(), LogError> {
     let checked = checked_after(connection, shared.head());
     let _transaction = connection.unchecked_transaction()?;
-    let events = entries(connection, shared, (checked, indexed), false)?;
+    let events = entries(connection, shared, checked, indexed, false)?;
     for (half, position) in events.into_iter().flat_map(|(entries, _)| entries) {
         if shared.recent.last_entry(connection, half, position + 1)? != Some(position) {
             return Err(index::lacks(&format!("event {position}")));
@@ -123,10 +125,13 @@ pub(super) fn check_index(
 fn entries(
     connection: &Connection,
     shared: &SharedReadState,
-    (mut after, until): (Position, Position),
+    mut after: Position,
+    until: Position,
     decrypts: bool,
 ) -> Result<Vec<([IndexEntry; 2], u64)>, LogError> {
-    let (keys, mut entries, mut highest_slot) = (shared.keys.as_deref(), Vec::new(), None);
+    let keys = shared.keys.as_deref();
+    let mut entries = Vec::new();
+    let mut highest_slot = None;
     while after < until {
         match event::read(connection, after, until, PAGE, keys.filter(|_| decrypts)) {
             Ok(events) => {

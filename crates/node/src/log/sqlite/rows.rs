@@ -87,7 +87,8 @@ impl SqliteLog {
         answers: &[IdempotencyRecord],
         allot: AllocateSlot<'_>,
     ) -> Result<BatchRows, LogError> {
-        let (mut position, keys) = (self.end.position, self.shared.keys.as_deref());
+        let mut position = self.end.position;
+        let keys = self.shared.keys.as_deref();
         let mut events = Vec::with_capacity(drafts.len());
         let mut streams = HashMap::with_capacity(drafts.len());
         let mut identities = HashSet::with_capacity(drafts.len());
@@ -106,7 +107,8 @@ impl SqliteLog {
             };
             let version = version + 1;
             if draft.version != version {
-                let (stream, found) = (subject.clone(), draft.version);
+                let stream = subject.clone();
+                let found = draft.version;
                 return Err(LogError::Version { stream, expected: version, found });
             }
             position = position.next();
@@ -166,7 +168,8 @@ impl SqliteLog {
         let term = self.term.ok_or_else(|| LogError::Other("no term has begun".into()))?;
         let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         let rows = make(self, &transaction)?;
-        let (mut end, mut events) = (self.end, Vec::with_capacity(rows.events.len()));
+        let mut end = self.end;
+        let mut events = Vec::with_capacity(rows.events.len());
         for EventRow { names, version, json, sealed } in rows.events {
             let record = Record { position: end.position.next(), epoch: term.epoch, version, json };
             let event = StoredEvent::new(record, names, end.checksum, sealed);
@@ -194,13 +197,14 @@ impl SqliteLog {
 
     /// Returns the events of rows that follow the head, decrypted.
     pub(crate) fn drafts(&self, rows: &BatchRows) -> Result<Vec<Draft>, LogError> {
-        let (mut position, mut parser) = (self.end.position, EventParser::default());
+        let mut position = self.end.position;
+        let mut parser = EventParser::default();
         let draft = |row: &EventRow| {
             position = position.next();
             let damaged = |detail| LogError::Damaged { position, detail };
             let json = match (&row.sealed, &self.shared.keys) {
                 (Some((slot, sealed)), Some(keys)) => keys
-                    .open_event((position.get(), *slot), sealed)?
+                    .open_event(position.get(), *slot, sealed)?
                     .ok_or_else(|| damaged("the key of its subject does not fit".into()))?,
                 _ => row.json.clone(),
             };

@@ -195,9 +195,11 @@ impl SourceLog {
             }
             stored => stored?,
         };
-        let (mut parser, hidings) = (EventParser::default(), keys.map_or(0, LogKeys::hidings));
+        let mut parser = EventParser::default();
+        let hidings = keys.map_or(0, LogKeys::hidings);
         let moved = |stored: StoredEvent| {
-            let (names, slot) = ([stored.stream, stored.identity], stored.slot());
+            let names = [stored.stream, stored.identity];
+            let slot = stored.slot();
             let is_erased = stored.is_erased(keys)?;
             let record = stored.into_record()?;
             let position = record.position;

@@ -84,7 +84,8 @@ impl SecretSlots {
             return Ok(secrets.get(slot).copied());
         }
         let Some(file) = self.file.as_mut().filter(|_| slot < self.count) else { return Ok(None) };
-        let (number, index) = (slot / PAGE_SLOTS, slot % PAGE_SLOTS);
+        let number = slot / PAGE_SLOTS;
+        let index = slot % PAGE_SLOTS;
         let page = &mut self.pages[number % PAGES];
         if page.0 != number || page.1.len() <= index {
             let first = number * PAGE_SLOTS;
@@ -162,7 +163,8 @@ impl SubjectSecrets {
     /// none, if the file has other secrets in these slots.
     #[doc(hidden)]
     pub fn adopt(&self, other: &Self) -> Result<bool, LogError> {
-        let (own, all) = (self.count(), other.count());
+        let own = self.count();
+        let all = other.count();
         for slot in 0..own.min(all) {
             if self.get(slot)?.zip(other.get(slot)?).is_some_and(|(own, other)| own != other) {
                 return Ok(false);

@@ -25,7 +25,8 @@ pub(super) fn read(connection: &Connection) -> Result<(History, LogTail), LogErr
     let select = "SELECT epoch, lineage, first, last, end, checksum FROM terms ORDER BY epoch";
     let mut statement = connection.prepare(select)?;
     let mut rows = statement.query([])?;
-    let (mut terms, mut end) = (Vec::new(), LogTail::default());
+    let mut terms = Vec::new();
+    let mut end = LogTail::default();
     while let Some(row) = rows.next()? {
         let (term, its_end) = from_row(row)?;
         if row.get::<_, Fingerprint>(5)? != checksum(term, its_end)

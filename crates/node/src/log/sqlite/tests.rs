@@ -201,7 +201,8 @@ fn another_process_reads_and_backs_up_a_log_that_is_in_use() {
 
     assert_eq!((restored.head, restored.replaced), (Position::new(10), None));
     let mut copy = open(&other);
-    let (old, new) = (log.history().clone(), copy.history().clone());
+    let old = log.history().clone();
+    let new = copy.history().clone();
     assert_eq!(new.parting(copy.head(), &old), Position::new(10));
     assert!(old.epoch() < new.epoch());
     append(&mut copy, 1);
@@ -286,7 +287,8 @@ fn a_log_is_encrypted_when_it_is_restored_with_keys() {
     let answer = IdempotencyRecord { key: "k".into(), answer: "done".into() };
     log.append(&[], std::slice::from_ref(&answer)).unwrap();
     let records = log.reader().unwrap().read(Position::START, 9).unwrap();
-    let (backup, keys) = (folder.path().join("backup"), folder.path().join("keys"));
+    let backup = folder.path().join("backup");
+    let keys = folder.path().join("keys");
     log.reader().unwrap().back_up(&backup).unwrap();
     LogKeys::add(&keys).unwrap();
     let keys = Arc::new(LogKeys::read(&keys).unwrap());

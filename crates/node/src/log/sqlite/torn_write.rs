@@ -59,7 +59,9 @@ fn measure(mut file: impl Read) -> io::Result<IgnoredTail> {
         return Ok(IgnoredTail::default());
     }
     let word = |at| word(&header, at, u32::from_be_bytes);
-    let (magic, page, salts) = (word(0), word(8), [word(16), word(20)]);
+    let magic = word(0);
+    let page = word(8);
+    let salts = [word(16), word(20)];
     let read_word = if magic & 1 == 0 { u32::from_le_bytes } else { u32::from_be_bytes };
     let mut sum = checksum([0, 0], &header[..24], read_word);
     let mut is_whole = magic & !1 == MAGIC && sum == [word(24), word(28)] && page <= 1 << 16;
@@ -70,7 +72,9 @@ fn measure(mut file: impl Read) -> io::Result<IgnoredTail> {
     }
     // Counts of bytes: read so far, up to the last frame of this log, and up to the last finished
     // write.
-    let (mut seen, mut written, mut finished) = (0, 0, 0);
+    let mut seen = 0;
+    let mut written = 0;
+    let mut finished = 0;
     let mut frame = Vec::new();
     let mut follows_ignored_write = false;
     let mut is_damaged = false;

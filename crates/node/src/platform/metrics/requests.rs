@@ -52,7 +52,8 @@ impl RequestMetrics {
         &self,
         &ServedRequest { method, route, status, code, took }: &ServedRequest<'_>,
     ) {
-        let (status, ms) = (status.as_u16(), u64::try_from(took.as_millis()).unwrap_or(u64::MAX));
+        let status = status.as_u16();
+        let ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
         // A client may make up a method.
         let method =
             if method.as_str().len() <= "OPTIONS".len() { method.as_str() } else { "OTHER" };

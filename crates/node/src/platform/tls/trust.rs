@@ -63,7 +63,8 @@ impl TrustStore {
     }
 
     pub(super) fn parse(file: &Path, pem: &[u8]) -> Result<Self, CertificateError> {
-        let (listed, mut roots) = (certificates(file, pem)?, RootCertStore::empty());
+        let listed = certificates(file, pem)?;
+        let mut roots = RootCertStore::empty();
         listed.iter().try_for_each(|root| roots.add(root.clone()))?;
         Ok(Self::new(listed, roots))
     }
@@ -229,7 +230,8 @@ impl ServerCertVerifier for TrustStore {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         if self.check != CertificateCheck::Nothing {
-            let (roots, algorithms) = (&self.roots, self.algorithms.all);
+            let roots = &self.roots;
+            let algorithms = self.algorithms.all;
             let chained = ParsedCertificate::try_from(der).and_then(|found| {
                 verify_server_cert_signed_by_trust_anchor(&found, roots, signers, now, algorithms)
             });
@@ -349,12 +351,14 @@ mod tests {
         let authority = Issuer::new(CertificateParams::default(), KeyPair::generate().unwrap());
         let make = |is_ca| {
             let mut settings = CertificateParams::new(["db".into()]).unwrap();
-            (settings.not_before, settings.not_after, settings.is_ca) =
-                (date_time_ymd(2000, 1, 1), date_time_ymd(2010, 1, 1), is_ca);
+            settings.not_before = date_time_ymd(2000, 1, 1);
+            settings.not_after = date_time_ymd(2010, 1, 1);
+            settings.is_ca = is_ca;
             settings.signed_by(&KeyPair::generate().unwrap(), &authority).unwrap()
         };
         for is_ca in [IsCa::NoCa, IsCa::Ca(BasicConstraints::Unconstrained)] {
-            let (listed, other) = (make(is_ca), make(IsCa::NoCa));
+            let listed = make(is_ca);
+            let other = make(IsCa::NoCa);
             let trust = || TrustStore::parse(Path::new("file"), listed.pem().as_bytes()).unwrap();
             let at = |year: u64| {
                 UnixTime::since_unix_epoch(Duration::from_hours((year - 1970) * 365 * 24))

@@ -64,7 +64,8 @@ impl OtlpCollector {
 fn as_grpc(request: Request<Bytes>) -> Result<Request<Bytes>, HttpError> {
     let (mut about, message) = request.into_parts();
     let encoding = about.headers.remove(header::CONTENT_ENCODING);
-    let (is_packed, length) = ([encoding.is_some().into()], u32::try_from(message.len())?);
+    let is_packed = [encoding.is_some().into()];
+    let length = u32::try_from(message.len())?;
     if let Some(encoding) = encoding {
         about.headers.insert("grpc-encoding", encoding);
     }

@@ -33,7 +33,8 @@ impl NamedView {
     ///
     /// When the views cannot follow the log.
     pub fn find(&self, key: impl IntoKey) -> Result<Option<NamedRow>> {
-        let (name, key) = (self.name.clone(), key.into_key());
+        let name = self.name.clone();
+        let key = key.into_key();
         self.everview.read(move |engine| row(engine, &name, &key))?
     }
 
@@ -43,7 +44,8 @@ impl NamedView {
     ///
     /// When there is no such row.
     pub fn get(&self, key: impl IntoKey) -> Result<NamedRow> {
-        let (view, key) = (self.name.clone(), key.into_key());
+        let view = self.name.clone();
+        let key = key.into_key();
         self.everview.read(move |engine| {
             row(engine, &view, &key)?.ok_or_else(|| missing_row(engine, &view, &key).into())
         })?
@@ -74,7 +76,9 @@ impl NamedView {
     ///
     /// When there is no such cell.
     pub fn why(&self, key: impl IntoKey, column: &str) -> Result<Why> {
-        let (name, key, column) = (self.name.clone(), key.into_key(), column.to_owned());
+        let name = self.name.clone();
+        let key = key.into_key();
+        let column = column.to_owned();
         Ok(self.everview.ask(move |engine| engine.why(&name, &key, &column, CONTRIBUTIONS))??)
     }
 }

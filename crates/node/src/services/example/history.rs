@@ -69,7 +69,8 @@ pub(super) fn busyness(time: Timestamp) -> f64 {
         let index = usize::try_from(count).unwrap_or_default() % shares.len();
         f64::from(shares[index]) / 100.0
     };
-    let (hour, within) = (time.millis() / HOUR_MS, time.millis() % HOUR_MS);
+    let hour = time.millis() / HOUR_MS;
+    let within = time.millis() % HOUR_MS;
     let late = f64::from(i32::try_from(within).unwrap_or_default()) / 3_600_000.0;
     let of_hour = share(&HOURS, hour) * (1.0 - late) + share(&HOURS, hour + 1) * late;
     of_hour * share(&DAYS, hour / 24)
@@ -91,7 +92,8 @@ pub(super) async fn fill(node: &Node, rate: f64, days: u16) {
     let mut orders = orders().skip(done).map(|generated| generated.to_event());
     let mut last_told = None;
     loop {
-        let (mut events, now) = (Vec::new(), clock::now());
+        let mut events = Vec::new();
+        let now = clock::now();
         let days_left = today - time.millis() / DAY_MS;
         if last_told.replace(days_left) != Some(days_left) {
             logging::info!(days_left, "the example shop writes its past orders");
@@ -100,7 +102,8 @@ pub(super) async fn fill(node: &Node, rate: f64, days: u16) {
             let gap = pause(rate * busyness(time)).as_millis().max(1);
             let next = time.plus_millis(i64::try_from(gap).unwrap_or(HOUR_MS));
             let Some(mut event) = (next <= now).then(|| orders.next()).flatten() else { break };
-            (time, event.time) = (next, Some(next));
+            time = next;
+            event.time = Some(next);
             events.extend(as_line(&event));
         }
         let is_last = events.len() < BATCH;

@@ -89,7 +89,8 @@ mod tests {
     fn a_chain_ends_however_it_branches() {
         for (branches, expected) in [(1, MAX_DEPTH), (2, 3 + MAX_COMMANDS), (9, 10 + MAX_COMMANDS)]
         {
-            let (mut counts, mut commands) = (ChainCounts::default(), 0);
+            let mut counts = ChainCounts::default();
+            let mut commands = 0;
             let mut open = VecDeque::from([CausationChain::begun_by(HashedId(u128::MAX))]);
             while let Some(chain) = open.pop_front() {
                 commands += 1;

@@ -214,7 +214,8 @@ impl JobLedger {
     pub(super) fn apply(&mut self, change: LedgerChange) {
         match change {
             LedgerChange::Begin { cursor, old } => {
-                (self.cursor, self.wants_old) = (Some(cursor), old);
+                self.cursor = Some(cursor);
+                self.wants_old = old;
             }
             LedgerChange::End => (self.cursor, self.wants_old) = (None, false),
             LedgerChange::Cursor(cursor) => (self.cursor, self.wants_old) = (Some(cursor), false),

@@ -225,7 +225,8 @@ impl ViewSubscriptions {
         }
         let views: BTreeSet<String> = looks.iter().map(|look| look.reaction.view.clone()).collect();
         let views: Vec<&str> = views.iter().map(String::as_str).collect();
-        let (mut is_read, mut allowed) = (BTreeMap::new(), None);
+        let mut is_read = BTreeMap::new();
+        let mut allowed = None;
         while cursor < past.head.get() {
             cursor += 1;
             let (event_type, cause) = cause_at(past, cursor)?;
@@ -258,7 +259,8 @@ impl ViewSubscriptions {
     }
 
     fn revisit(&mut self, look: &mut ViewPoll, past: &mut RewoundViews<'_>) -> Result<(), String> {
-        let (view, base) = (&*look.reaction.view, past.engine().log().base().get());
+        let view = &*look.reaction.view;
+        let base = past.engine().log().base().get();
         let mut start = None;
         for &position in look.revisited.iter().take_while(|position| base < **position) {
             let (_, cause) = cause_at(past, position)?;
@@ -361,7 +363,8 @@ impl ViewPoll {
             Some(stale) => Err(stale),
             None => Ok(view.and_then(|it| it.get(key)).filter(|row| !is_erased(engine, key, row))),
         };
-        (poll_result.is_at_head, poll_result.rows) = (true, due.iter().map(row).collect());
+        poll_result.is_at_head = true;
+        poll_result.rows = due.iter().map(row).collect();
         if let Some(sought) = sought.as_ref().filter(|sought| !sought.is_empty()) {
             poll_result.found = locate(engine, &reaction.view, &poll_result.columns, salt, sought);
         }

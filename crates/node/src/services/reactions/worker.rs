@@ -147,8 +147,8 @@ impl ReactionWorker {
             seat = services.reactions.seat.lock() => seat,
             _ = &mut stopped => return,
         };
-        let (mut states, mut declared) =
-            (services.node.views.states(), services.reactions.declared.subscribe());
+        let mut states = services.node.views.states();
+        let mut declared = services.reactions.declared.subscribe();
         loop {
             let head = services.node.feed.head().get();
             let has_failed = !self.turn(true).await;
@@ -160,7 +160,8 @@ impl ReactionWorker {
             sleep(if has_failed { TICK } else { (2 * self.took).clamp(SHORTEST_PAUSE, TICK) })
                 .await;
             let is_idle = self.is_settled && self.declared.reactions.is_empty() && !has_failed;
-            let (pause, follows_views) = (self.pause(), self.is_working && !is_idle);
+            let pause = self.pause();
+            let follows_views = self.is_working && !is_idle;
             tokio::select! {
                 biased;
                 _ = &mut stopped => break,
@@ -290,8 +291,8 @@ impl ReactionWorker {
 
     /// Drops the plans that other definitions, an erasure or another hand's records have outdated.
     fn notice_changes(&mut self, journal: &mut ReactionJournal) {
-        let (declared, history) =
-            (self.services.reactions.declared(), self.services.node.feed.history());
+        let declared = self.services.reactions.declared();
+        let history = self.services.node.feed.history();
         let mut is_outdated = std::mem::take(&mut journal.has_news);
         if !Arc::ptr_eq(&declared, &self.declared) {
             self.declared = declared;
@@ -354,9 +355,10 @@ impl ReactionWorker {
         journal: &mut ReactionJournal,
         may_act: bool,
     ) -> Result<bool, WriteError> {
-        let (services, declared) = (Arc::clone(&self.services), Arc::clone(&self.declared));
-        let (settings, salt) =
-            (&services.reactions.settings, journal.salt(&services.node.writer).await?);
+        let services = Arc::clone(&self.services);
+        let declared = Arc::clone(&self.declared);
+        let settings = &services.reactions.settings;
+        let salt = journal.salt(&services.node.writer).await?;
         let keys = if settings.secrets.is_empty() {
             vec![journal.webhook_key(&services.node.writer).await?.to_vec()]
         } else {
@@ -452,7 +454,8 @@ impl ReactionWorker {
         may_act: bool,
     ) -> Result<Vec<DueWork>, WriteError> {
         let mut looks = self.ask(turn, may_act);
-        let (declared, salt) = (Arc::clone(&self.declared), turn.salt);
+        let declared = Arc::clone(&self.declared);
+        let salt = turn.salt;
         let mut subscriptions = std::mem::take(&mut self.subscriptions);
         let cursor = looks.iter().map(ViewPoll::first).min();
         let answered = self.services.node.views.run_in_past(cursor, move |past| {
@@ -468,7 +471,8 @@ impl ReactionWorker {
             (looks, subscriptions, start.elapsed())
         });
         let (looks, subscriptions, took) = answered.await.map_err(|_| WriteError::Stopped)?;
-        (self.subscriptions, self.took) = (subscriptions, took);
+        self.subscriptions = subscriptions;
+        self.took = took;
         // Another process may have announced these events since the journal was read.
         let has_changes = looks.iter().any(|it| {
             !it.poll_result.changes.is_empty() || !it.poll_result.gone_missing.is_empty()

@@ -21,7 +21,8 @@ const CHANGES: usize = 200;
 
 /// Returns the latest conflicts in the views whose key is the subject.
 pub(crate) fn conflicts(engine: &mut Engine) -> Vec<ConflictState> {
-    let (mut found, views) = (Vec::new(), engine.definitions().views.clone());
+    let mut found = Vec::new();
+    let views = engine.definitions().views.clone();
     for (stream, regions) in contested(engine) {
         for (view, definition) in &views {
             let ViewDefinition::Table(table) = definition else { continue };
@@ -31,7 +32,7 @@ pub(crate) fn conflicts(engine: &mut Engine) -> Vec<ConflictState> {
             let mut row = Row::new(Arc::new(Policy::by_field()));
             for written in &history.written {
                 // This policy has a rule for every change.
-                let _ = change(engine, (table, &history.columns), written, regions)
+                let _ = change(engine, table, &history.columns, written, regions)
                     .map(|change| row.insert(change));
             }
             let name = format!("{view}: {stream}");
@@ -49,7 +50,8 @@ pub(crate) fn conflicts(engine: &mut Engine) -> Vec<ConflictState> {
 
 /// Returns the streams in which an event follows one that its region had not seen, with the regions.
 fn contested(engine: &Engine) -> BTreeMap<String, [u8; 2]> {
-    let (mut last, mut streams) = (BTreeMap::new(), BTreeMap::new());
+    let mut last = BTreeMap::new();
+    let mut streams = BTreeMap::new();
     for event in engine.log().after(Position::new(engine.head().get().saturating_sub(SEARCHED))) {
         if let Some(stamp) = EventStamp::of(&event.raw)
             && let Some(before) = last.insert(event.subject, stamp)
@@ -65,7 +67,8 @@ fn contested(engine: &Engine) -> BTreeMap<String, [u8; 2]> {
 /// Returns the cells that an event has set. Sums and extremes count all events, and so have no conflicts.
 fn change(
     engine: &Engine,
-    (table, columns): (&TableDefinition, &[String]),
+    table: &TableDefinition,
+    columns: &[String],
     written: &Written,
     regions: [u8; 2],
 ) -> Option<Change> {

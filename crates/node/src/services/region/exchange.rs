@@ -127,7 +127,8 @@ impl RegionExchange {
             return Err("expected a node with another --region".into());
         }
         let mut lines = BufReader::new(answer);
-        let (mut events, mut bytes) = (Vec::new(), 0);
+        let mut events = Vec::new();
+        let mut bytes = 0;
         loop {
             let mut line = String::new();
             let is_end =

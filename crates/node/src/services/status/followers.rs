@@ -163,9 +163,12 @@ impl FollowerRegistry {
         let told = |(position, follower): &(u64, Arc<ListedFollower>)| {
             let (ClientIdentity { name, groups, client }, reads) = follower.kind.clone();
             let mut told = FollowerStatus::default();
-            (told.name, told.groups, told.client, told.reads) = (name, groups, client, reads);
-            (told.lag, told.connected_ms) =
-                (lag(feed, *position, now), millis(now - follower.since));
+            told.name = name;
+            told.groups = groups;
+            told.client = client;
+            told.reads = reads;
+            told.lag = lag(feed, *position, now);
+            told.connected_ms = millis(now - follower.since);
             told
         };
         all.iter().take(most).map(told).collect()
@@ -176,7 +179,8 @@ impl FollowerRegistry {
 /// that it `had` and that have come nowhere.
 pub(super) fn trace(
     all: &mut Vec<FollowerStatus>,
-    (node, silent_ms): (&str, u64),
+    node: &str,
+    silent_ms: u64,
     had: &[FollowerStatus],
 ) {
     let mut newcomers: BTreeSet<usize> = (0..all.len())
@@ -192,7 +196,8 @@ pub(super) fn trace(
             all[at].from = Some(node.into());
         } else {
             let mut lost = lost.clone();
-            (lost.node, lost.from) = (None, Some(node.into()));
+            lost.node = None;
+            lost.from = Some(node.into());
             all.push(lost);
         }
     }
@@ -205,7 +210,8 @@ mod tests {
 
     fn on(node: &str, name: &str, connected_ms: u64) -> FollowerStatus {
         let mut follower = FollowerStatus::default();
-        (follower.node, follower.name) = (Some(node.into()), Some(name.into()));
+        follower.node = Some(node.into());
+        follower.name = Some(name.into());
         follower.connected_ms = connected_ms;
         follower
     }
@@ -215,7 +221,7 @@ mod tests {
         let mut all = vec![on("A", "depot", 60_000), on("B", "shop", 900), on("B", "new", 10)];
         let had = [on("C", "depot", 5_000), on("C", "shop", 5_000), on("C", "shop", 5_000)];
 
-        trace(&mut all, ("C", 2_000), &had);
+        trace(&mut all, "C", 2_000, &had);
 
         let told = |it: &FollowerStatus| {
             [&it.name, &it.from, &it.node].map(|it| it.as_deref().unwrap_or("-")).join(" ")
@@ -226,7 +232,8 @@ mod tests {
 
     #[test]
     fn a_follower_that_connects_again_at_once_is_no_newcomer() {
-        let (followers, start) = (FollowerRegistry::default(), Instant::now());
+        let followers = FollowerRegistry::default();
+        let start = Instant::now();
         let add = |name, seconds| {
             let kind = (ClientIdentity::new(Some(name), &[], "node"), String::new());
             followers.add(kind, Position::START, start + Duration::from_secs(seconds))
@@ -240,7 +247,8 @@ mod tests {
 
     #[test]
     fn those_furthest_behind_are_listed_first() {
-        let (followers, now) = (FollowerRegistry::default(), Instant::now());
+        let followers = FollowerRegistry::default();
+        let now = Instant::now();
         let add = |agent, position| {
             followers.add(
                 (ClientIdentity::new(None, &[], agent), String::new()),

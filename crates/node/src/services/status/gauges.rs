@@ -98,7 +98,8 @@ fn register_budgets(services: &Services, registry: &mut Registry) {
 }
 
 fn register_cluster(services: &Services, registry: &mut Registry) {
-    let (nodes, lost) = (services.node.report().nodes, Counter::<u64>::default());
+    let nodes = services.node.report().nodes;
+    let lost = Counter::<u64>::default();
     let down = nodes.iter().skip(1).filter(|other| other.is_down).count();
     let files = services.node.folder.as_deref().map_or(0, cluster::count_lost_files);
     for (name, help, value) in [

@@ -253,7 +253,8 @@ impl StatusObserver {
     }
 
     fn gossip(&mut self, peers: &[ObservedPeer], now: Instant) -> Option<StatusGossip> {
-        let (status, own) = (&self.services.status, &peers.first()?.status);
+        let status = &self.services.status;
+        let own = &peers.first()?.status;
         let short = |trouble: &Option<String>| trouble.as_deref().map(|it| shortened(it, 200));
         let down = peers.iter().filter(|peer| peer.status.state == Liveness::Down);
         let arrived =

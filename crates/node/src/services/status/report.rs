@@ -75,10 +75,11 @@ impl Services {
     /// Returns this node, and then the others by name.
     pub(super) fn peers(&self, now: Instant) -> Vec<ObservedPeer> {
         let mut own = NodeStatus::default();
-        (own.node, own.state) = (self.node.pulse().node, Liveness::Running);
+        own.node = self.node.pulse().node;
+        own.state = Liveness::Running;
         own.position = self.node.views.state().position.get();
-        (own.lag, own.followers) =
-            (lag(&self.node.feed, own.position, now), self.status.followers.count());
+        own.lag = lag(&self.node.feed, own.position, now);
+        own.followers = self.status.followers.count();
         own.write_trouble = self
             .node
             .writer
@@ -89,11 +90,14 @@ impl Services {
         let is_other =
             |it: &&NodeFailure| !matches!(it, NodeFailure::Writes(_) | NodeFailure::OutOfTouch);
         own.trouble = self.node.health().gravest().filter(is_other).map(NodeFailure::to_string);
-        let (mut heard, mut others) = (now, Vec::new());
+        let mut heard = now;
+        let mut others = Vec::new();
         if let Some(cluster) = &self.node.cluster {
             let members = cluster.members();
-            (own.role, own.address) = (members.role(), members.own.address.clone());
-            (heard, others) = (members.touched.unwrap_or(now), members.heard_nodes(now));
+            own.role = members.role();
+            own.address = members.own.address.clone();
+            heard = members.touched.unwrap_or(now);
+            others = members.heard_nodes(now);
         }
         let own = ObservedPeer { status: own, is_own: true, heard, gossip: None };
         let mut all = vec![own];
@@ -101,8 +105,8 @@ impl Services {
         let latest = all.iter().map(|peer| peer.status.position).max().unwrap_or_default();
         if self.node.feed.head().get() < latest && all[0].status.lag.events == 0 {
             // Its copy of the log lacks them, so it cannot know their age.
-            (all[0].status.lag.events, all[0].status.lag.ms) =
-                (latest - all[0].status.position, None);
+            all[0].status.lag.events = latest - all[0].status.position;
+            all[0].status.lag.ms = None;
         }
         all
     }
@@ -124,17 +128,21 @@ impl Services {
     ) -> ObservedPeer {
         let gossip = gossip.filter(|(_, told)| at - *told < GOSSIP_LIFE);
         let mut status = NodeStatus::default();
-        (status.node, status.address, status.role) = (report.node, report.address, report.role);
-        (status.state, status.silent_ms) = (state, millis(now - at));
-        (status.position, status.followers) =
-            (report.head.saturating_sub(report.lag), report.followers);
+        status.node = report.node;
+        status.address = report.address;
+        status.role = report.role;
+        status.state = state;
+        status.silent_ms = millis(now - at);
+        status.position = report.head.saturating_sub(report.lag);
+        status.followers = report.followers;
         // A node that runs is compared with the log as it was when the node told its position.
         let mut compared = (status.position, at);
         if let Some((gossip, told)) = &gossip {
             status.write_trouble.clone_from(&gossip.write_trouble);
             status.trouble.clone_from(&gossip.trouble);
             status.position = status.position.max(gossip.position);
-            (status.followers, compared) = (gossip.connected, (gossip.position, *told));
+            status.followers = gossip.connected;
+            compared = (gossip.position, *told);
         }
         if state != Liveness::Running {
             compared = (status.position, now);
@@ -160,7 +168,7 @@ impl Services {
         }
         for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Down) {
             if let Some((gossip, _)) = &peer.gossip {
-                trace(&mut all, (&peer.status.node, peer.status.silent_ms), &gossip.followers);
+                trace(&mut all, &peer.status.node, peer.status.silent_ms, &gossip.followers);
             }
         }
         all
@@ -174,7 +182,8 @@ impl Services {
         peers: &[ObservedPeer],
         traced: &[FollowerStatus],
     ) -> Vec<(String, u64)> {
-        let (name, mut moved) = (&lost.status.node, BTreeMap::new());
+        let name = &lost.status.node;
+        let mut moved = BTreeMap::new();
         let listed = lost.gossip.as_ref().map_or(0, |(it, _)| it.followers.len() as u64);
         if listed == lost.status.followers {
             let came = traced.iter().filter(|follower| follower.from.as_ref() == Some(name));
@@ -259,14 +268,17 @@ impl Services {
         let mut report = StatusReport::default();
         if !is_limited {
             let RefusedEventsCache { events, first } = self.refused().await;
-            (report.refused, report.first_refused) = (events, first);
+            report.refused = events;
+            report.first_refused = first;
         }
-        let (now, now_ms) = (Instant::now(), now_ms());
+        let now = Instant::now();
+        let now_ms = now_ms();
         let peers = self.peers(now);
         report.is_limited = is_limited;
         if let Some(cluster) = &self.node.cluster {
             let silence = self.store_silence_while_awake(now);
-            let (members, mut store) = (cluster.members(), StoreStatus::default());
+            let members = cluster.members();
+            let mut store = StoreStatus::default();
             if !is_limited {
                 store = members.store.clone();
                 store.name = members.facts.store.clone().unwrap_or_default();
@@ -295,21 +307,23 @@ impl Services {
         report.source = self.source_status();
         report.failed_views = self.node.views.state().failed;
         report.reactions = self.reactions.summary().statuses();
-        (report.region, report.is_apart) =
-            (self.node.region, self.node.exchange_problem.borrow().is_some());
+        report.region = self.node.region;
+        report.is_apart = self.node.exchange_problem.borrow().is_some();
         report
     }
 
     /// Returns the followers of all nodes, with or without their names and groups.
     pub(crate) fn followers_report(&self, has_names: bool) -> FollowersReport {
-        let (now, mut report) = (Instant::now(), FollowersReport::default());
+        let now = Instant::now();
+        let mut report = FollowersReport::default();
         let peers = self.peers(now);
         let running = peers.iter().filter(|peer| peer.status.state == Liveness::Running);
         report.total = running.fold(0, |sum, peer| sum.saturating_add(peer.status.followers));
         report.followers = self.traced(&peers, now);
         if !has_names {
             for follower in &mut report.followers {
-                (follower.name, follower.groups) = (None, Vec::new());
+                follower.name = None;
+                follower.groups = Vec::new();
             }
         }
         report.followers.sort_by_cached_key(|it| {
@@ -323,8 +337,11 @@ impl Services {
 /// Returns the part of a node's status that `/cluster` and `/readyz` tell a limited key too.
 fn discreet(status: NodeStatus) -> NodeStatus {
     let mut told = NodeStatus::default();
-    (told.node, told.address, told.role) = (status.node, status.address, status.role);
-    (told.state, told.silent_ms) = (status.state, status.silent_ms);
+    told.node = status.node;
+    told.address = status.address;
+    told.role = status.role;
+    told.state = status.state;
+    told.silent_ms = status.silent_ms;
     told.write_trouble = status.write_trouble.map(|_| "the log takes no writes".into());
     told
 }

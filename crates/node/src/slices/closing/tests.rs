@@ -38,7 +38,8 @@ struct Node {
 
 impl Node {
     fn new() -> Self {
-        let (mut log, mut engine) = (MemoryLog::default(), Engine::default());
+        let mut log = MemoryLog::default();
+        let mut engine = Engine::default();
         log.lead().unwrap();
         engine.define(&definitions::parse(TEAMS).unwrap()).unwrap();
         let mut node = Self { log, views: LogEngine::new(engine) };
@@ -136,7 +137,8 @@ fn a_right_that_cannot_be_computed_is_missing_until_it_is_mended() {
 
 /// Returns a window with the same rows and no events.
 fn window_of(engine: &Engine) -> Engine {
-    let (mut writer, definitions) = (engine.image().unwrap(), engine.definitions());
+    let mut writer = engine.image().unwrap();
+    let definitions = engine.definitions();
     let mut reader = TableDumpReader::new(engine.blank_tables(definitions).unwrap());
     while let Some(chunk) = writer.next_piece(engine) {
         reader.take(&chunk).unwrap();
@@ -177,7 +179,8 @@ fn a_failed_view_closes_all() {
 #[test]
 fn following_each_event_gives_the_same_as_starting_anew() {
     for seed in 0..4 {
-        let (mut node, mut rng) = (Node::new(), Rng::new(seed));
+        let mut node = Node::new();
+        let mut rng = Rng::new(seed);
         for _ in 0..60 {
             let [user, team, project, stream] = [6, 4, 4, 30].map(|count| rng.below(count));
             let (kind, user) = match rng.below(12) {

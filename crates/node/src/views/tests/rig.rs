@@ -82,7 +82,8 @@ impl BatchProjector for Lengths {
 /// Returns the name, the digest, the rows and the number of refused events of each view.
 pub(super) fn rows(engine: &Engine) -> Vec<String> {
     let of_view = |view: everview_core::View<'_>| {
-        let (name, rows) = (view.name(), view.rows().collect::<Vec<_>>());
+        let name = view.name();
+        let rows = view.rows().collect::<Vec<_>>();
         format!("{name} {} {} {rows:?}", view.digest(), engine.quarantined(name))
     };
     engine.views().map(of_view).collect()
@@ -142,7 +143,8 @@ fn engine(definitions: &Definitions, has_code: bool) -> Engine {
 
 /// Returns an event of one of a few long streams, or of many short ones. Some are late.
 fn event(rng: &mut Rng, position: u64) -> NewEvent {
-    let (k, n) = (rng.below(100), rng.below(100));
+    let k = rng.below(100);
+    let n = rng.below(100);
     let (event_type, data) = match rng.below(1_000) {
         0 => ("Bad", format!(r#"{{"k":{},"n":"x"}}"#, 90 + k % 10)),
         1..100 => ("Gone", "{}".into()),
@@ -168,11 +170,12 @@ fn event(rng: &mut Rng, position: u64) -> NewEvent {
 
 impl Rig {
     pub(crate) fn new(text: &str, window: u64, is_sealed: bool) -> Self {
-        let (folder, definitions) =
-            (tempfile::tempdir().unwrap(), definitions::parse(text).unwrap());
+        let folder = tempfile::tempdir().unwrap();
+        let definitions = definitions::parse(text).unwrap();
         let file = folder.path().join("keys");
         LogKeys::add(&file).unwrap();
-        let (log, budget) = (CountedLog::default(), MemoryBudget { bytes: 1 << 30, window });
+        let log = CountedLog::default();
+        let budget = MemoryBudget { bytes: 1 << 30, window };
         let idle = ViewArchive::new(
             (Box::new(log.clone()), History::default(), Position::START),
             None,
@@ -190,7 +193,8 @@ impl Rig {
     }
 
     pub(super) fn without_code(mut self) -> Self {
-        (self.has_code, self.whole) = (false, LogEngine::new(engine(&self.definitions, false)));
+        self.has_code = false;
+        self.whole = LogEngine::new(engine(&self.definitions, false));
         self.restart();
         self
     }
@@ -208,7 +212,8 @@ impl Rig {
             ViewArchive::new(whole, Some(self.folder.path()), self.keys.as_ref(), self.budget);
         archive.spilling.bytes = 256 << 10;
         archive.ahead = Some(Box::new(self.log.clone()));
-        let (definitions, has_code) = (self.definitions.clone(), self.has_code);
+        let definitions = self.definitions.clone();
+        let has_code = self.has_code;
         (self.views, self.thread) =
             ViewsHandle::start::<LogError>(archive, move || Ok(engine(&definitions, has_code)))
                 .unwrap();
@@ -251,7 +256,8 @@ impl Rig {
     /// Does the same with so many more bytes in each event.
     pub(super) fn commit_padded(&mut self, rng: &mut Rng, events: u64, bytes: usize) {
         let mut log = self.log.0.lock().unwrap();
-        let (after, mut drafts) = (log.head(), Vec::new());
+        let after = log.head();
+        let mut drafts = Vec::new();
         for position in after.get() + 1..=after.get() + events {
             let mut event = event(rng, position);
             event.data.insert_str(1, &" ".repeat(bytes));
@@ -292,7 +298,8 @@ impl Rig {
 
     /// Gives the log another history, in which the events of a stream have lost their data.
     pub(super) fn erase_in_log(&mut self, stream: &str) {
-        let (mut log, mut erased) = (self.log.0.lock().unwrap(), MemoryLog::default());
+        let mut log = self.log.0.lock().unwrap();
+        let mut erased = MemoryLog::default();
         erased.lead().unwrap();
         for Record { position, version, mut json, .. } in
             log.read(Position::START, usize::MAX).unwrap()

@@ -23,7 +23,8 @@ impl ViewsThread {
         {
             self.current.folded.unchecked = u64::MAX;
         }
-        let (engine, lacking) = (self.current.engine(), self.lacking());
+        let engine = self.current.engine();
+        let lacking = self.lacking();
         let whole =
             self.whole_needed.filter(|_| !engine.log().is_window()).map(|_| Position::START);
         let is_outdated = |it: &mut ReplayEngine| {
@@ -60,7 +61,8 @@ impl ViewsThread {
 
     /// Returns the position after which events are wanted, if the engine has forgotten some of them.
     fn lacking(&self) -> Option<Position> {
-        let (engine, may_try) = (self.current.engine(), self.whole_failed.is_none());
+        let engine = self.current.engine();
+        let may_try = self.whole_failed.is_none();
         let wants_all = !self.waiting.is_empty();
         let cursor = self.cursor.filter(|_| may_try).map(|(position, _)| position);
         wants_all.then_some(Position::START).or(cursor).filter(|it| *it < engine.log().base())
@@ -177,12 +179,13 @@ impl ViewsThread {
         second: Option<ReplayEngine>,
         purpose: ReplayPurpose,
     ) -> Result<(ReplayEngine, bool), String> {
-        let (engine, bytes) = (self.current.engine(), self.room(0));
+        let engine = self.current.engine();
+        let bytes = self.room(0);
         let awaited = engine.awaited().filter(|_| purpose == ReplayPurpose::Build);
         let views = (engine, awaited.unwrap_or(engine.definitions()));
         let first =
             if let ReplayPurpose::Whole(position) = purpose { position } else { Position::START };
-        let begin = || ReplayEngine::new(views, purpose, (first, bytes), &self.archive);
+        let begin = || ReplayEngine::new(views, purpose, first, bytes, &self.archive);
         let mut second = second.map_or_else(begin, Ok)?;
         second.limit(bytes);
         let has_arrived = second.step(engine, engine.head(), &mut self.archive)?;

@@ -21,7 +21,7 @@ pub(super) fn restore(engine: &mut Engine, archive: &mut ViewArchive) -> Vec<Vec
         return Vec::new();
     }
     let mut room = budget.window.saturating_mul(4);
-    let first = pages(&mut **log, (reader.position, *head)).take_while(move |page| {
+    let first = pages(&mut **log, reader.position, *head).take_while(move |page| {
         room = room.saturating_sub(page.iter().map(|record| record.json.len() as u64).sum());
         0 < room
     });
@@ -46,7 +46,7 @@ impl ViewsThread {
     /// The caller folds what is left.
     pub(super) fn fold_while_reading(&mut self, last: Position) {
         let Some(mut log) = self.archive.ahead.take() else { return };
-        let mut unread = pages(&mut *log, (self.current.engine().head(), last));
+        let mut unread = pages(&mut *log, self.current.engine().head(), last);
         thread::scope(|scope| {
             let (read, received) = sync_channel(0);
             let reading = move || unread.try_for_each(|page| read.send(page));
@@ -81,7 +81,8 @@ impl ViewsThread {
 /// Returns the events of a range in pages. They end at an error, which shows when the rest is read.
 fn pages(
     log: &mut dyn LogReader,
-    (mut after, last): (Position, Position),
+    mut after: Position,
+    last: Position,
 ) -> impl Iterator<Item = Vec<Record>> + Send {
     iter::from_fn(move || {
         let left = last.get().checked_sub(after.next().get())? + 1;

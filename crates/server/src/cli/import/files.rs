@@ -31,15 +31,18 @@ pub(super) fn check(files: &[PathBuf]) -> Result<(), ReplayError> {
 
 /// Appends the events of files.
 pub(super) fn import(
-    (files, options): (&[PathBuf], &FileOptions),
+    files: &[PathBuf],
+    options: &FileOptions,
     target: &mut dyn EventTarget,
     tally: &mut ImportTally,
 ) -> Result<(), ImportError> {
     let mut engine = Engine::new(Limits { record_bytes: options.max_record, ..Limits::default() });
-    let (mut report, mut batch) = (ReplayReport::new(true), EventBatch::new(target));
+    let mut report = ReplayReport::new(true);
+    let mut batch = EventBatch::new(target);
     let size = |file: &PathBuf| Some(file.metadata().ok().filter(Metadata::is_file)?.len());
     tally.bar.begin("bytes", files.iter().map(size).sum());
-    let (mut taken, mut problems) = (Position::START, 0);
+    let mut taken = Position::START;
+    let mut problems = 0;
     for file in files {
         let input = InputFile::open_with(file, |bytes| tally.bar.counting(bytes));
         let mut input = input.map_err(ReplayError::Read)?;
@@ -135,7 +138,8 @@ impl<'a> EventBatch<'a> {
     fn moved(&mut self, event: &NewEvent, record: &str) -> Result<MovedEvent, RefuseReason> {
         let texts = [&event.id, &event.source, &event.event_type, &event.subject];
         if let Some(index) = texts.iter().position(|text| text.is_empty()) {
-            let (field, found) = (WRITTEN[index + 1].into(), "an empty one".into());
+            let field = WRITTEN[index + 1].into();
+            let found = "an empty one".into();
             return Err(RefuseReason::Field { field, expected: "a text", found });
         }
         let parsed = Json::parse(record)?;

@@ -28,11 +28,13 @@ type NewPlaces = HashMap<u64, (Position, u64)>;
 /// the events of another log is refused.
 pub(super) fn import(
     source: &SourceLog,
-    (target, may_append): (&mut LogTarget, bool),
+    target: &mut LogTarget,
+    may_append: bool,
     tally: &mut ImportTally,
 ) -> Result<(), ImportError> {
     tally.bar.begin("events", Some(source.head.get()));
-    let (shared, head) = (compare(source, target, tally)?, target.log().head());
+    let shared = compare(source, target, tally)?;
+    let head = target.log().head();
     if shared == head {
         return move_whole(source, target, tally);
     }
@@ -165,9 +167,11 @@ fn move_whole(
     target: &mut LogTarget,
     tally: &mut ImportTally,
 ) -> Result<(), ImportError> {
-    let (after, is_alone) = (target.log().head(), target.prepare_for(source)?);
+    let after = target.log().head();
+    let is_alone = target.prepare_for(source)?;
     // A damaged text must stop the import before its events have moved.
-    let (definitions, mut current) = (definitions(source)?, None);
+    let definitions = definitions(source)?;
+    let mut current = None;
     // Otherwise the journal of the source comes along, and tells which rows have had their work.
     let has_own_reactions = match target.memo(SEED)? {
         Some(own) => source.memo(SEED).is_ok_and(|seed| seed != Some(own)),
@@ -236,7 +240,10 @@ fn move_answers(
     tally: &mut ImportTally,
 ) -> Result<u64, LogError> {
     tally.bar.begin("answers and memos", source.answer_count().ok());
-    let (mut batch, mut bytes, mut seen, mut left_out) = (Vec::new(), 0, 0, 0);
+    let mut batch = Vec::new();
+    let mut bytes = 0;
+    let mut seen = 0;
+    let mut left_out = 0;
     let mut flush = |batch: Vec<MovedReceipt>| {
         seen += batch.len() as u64;
         let (mut lacking, others) = target.log().lacking(batch)?;
@@ -275,12 +282,14 @@ fn renumber(answer: &mut MovedReceipt, shared: Position, places: &NewPlaces) -> 
             serde_json::from_value(accepted.take()).ok()?;
         for position in positions.iter_mut().filter(|position| shared.get() < **position) {
             let place = places.get(position)?;
-            (*position, version) = (place.0.get(), place.1);
+            *position = place.0.get();
+            version = place.1;
         }
         *accepted = json!([positions, version]);
     }
     receipt.as_object_mut()?.remove("last");
     // A restore up to an earlier position must not keep it without its events.
-    (answer.text, answer.position) = (receipt.to_string(), Position::new(u64::MAX));
+    answer.text = receipt.to_string();
+    answer.position = Position::new(u64::MAX);
     Some(())
 }

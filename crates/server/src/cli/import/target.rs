@@ -78,7 +78,8 @@ impl LogTarget {
     /// Goes on in a term of the source, if that fits the terms so far. Followers of the source then
     /// keep their events.
     pub(super) fn follow_term(&mut self, term: Term) -> Result<(), LogError> {
-        let (head, history) = (self.log().head(), self.log().stored_history().clone());
+        let head = self.log().head();
+        let history = self.log().stored_history().clone();
         let mut used = history.terms().iter().filter(|known| known.first <= head);
         let is_next = term.first == head.next() && used.all(|known| known.epoch < term.epoch);
         match self {

@@ -67,7 +67,8 @@ fn a_killed_node_keeps_every_acknowledged_event_once() {
         let address = node.address.clone();
         thread::scope(|scope| {
             for source in &mut sources {
-                let (address, sender) = (&address, sender.clone());
+                let address = &address;
+                let sender = sender.clone();
                 scope.spawn(move || source.send(address, &sender));
             }
             for follower in &mut followers {

@@ -78,7 +78,8 @@ impl Follower {
             } else if line.is_empty() && !cursor.is_empty() {
                 let position = cursor.rsplit('.').next().unwrap().parse().unwrap();
                 assert_eq!(self.position + 1, position);
-                (self.cursor, self.position) = (std::mem::take(&mut cursor), position);
+                self.cursor = std::mem::take(&mut cursor);
+                self.position = position;
             }
         }
     }

@@ -52,7 +52,8 @@ fn a_trace_has_the_request_the_append_and_the_fold() {
         .env("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json")
         .env("OTEL_BSP_SCHEDULE_DELAY", "50");
     let node = Node::start_with(command, folder.path());
-    let (trace, sender) = ("0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331");
+    let trace = "0af7651916cd43dd8448eb211c80319c";
+    let sender = "b7ad6b7169203331";
     let event = r#"{"specversion":"1.0","id":"1","source":"/s","type":"T","subject":"a"}"#;
 
     let request = node.agent.post(format!("{}/events", node.address));

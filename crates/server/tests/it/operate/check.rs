@@ -52,7 +52,8 @@ fn a_check_tells_all_of_its_failures_at_once() {
 
 #[test]
 fn a_check_fails_for_a_certificate_that_is_not_valid_now() {
-    let (machine, key) = (Machine::new(), KeyPair::generate().unwrap());
+    let machine = Machine::new();
+    let key = KeyPair::generate().unwrap();
     machine.write("key", &key.serialize_pem());
     for (years, code) in [([2001, 2002], 1), ([2998, 2999], 1), ([2001, 2999], 0)] {
         let mut certificate = CertificateParams::new(["localhost".into()]).unwrap();

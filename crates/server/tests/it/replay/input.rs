@@ -45,8 +45,10 @@ fn a_json_array_means_the_same_as_lines() {
 fn several_files_make_one_log() {
     let bytes = shop_bytes();
     let lines: Vec<&[u8]> = bytes.split_inclusive(|byte| *byte == b'\n').collect();
-    let (head, tail) = (lines[..2].concat(), lines[2..].concat());
-    let (head, tail) = (written("shop-1.ndjson", &head), written("shop-2.gz", &gzipped(&tail)));
+    let head = lines[..2].concat();
+    let tail = lines[2..].concat();
+    let head = written("shop-1.ndjson", &head);
+    let tail = written("shop-2.gz", &gzipped(&tail));
     let run = replay_of(&[&head, &tail], &fixture("shop.toml"), &[], b"");
     assert_eq!((run.code, run.json()), (0, shop(&[]).json()));
 }

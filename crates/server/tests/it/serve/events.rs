@@ -35,7 +35,8 @@ fn a_repeated_event_changes_nothing_and_another_with_its_id_is_refused() {
 #[test]
 fn a_batch_is_taken_as_a_whole_or_not_at_all() {
     let node = Node::start();
-    let (one, two) = (event("1", "OrderPlaced", "{}"), event("2", "ItemAdded", r#"{"price":7}"#));
+    let one = event("1", "OrderPlaced", "{}");
+    let two = event("2", "ItemAdded", r#"{"price":7}"#);
 
     let (status, problem) = node.post("/events", &format!("[{one},{{\"id\":\"x\"}}]"));
     assert_eq!((status, &problem["event"]), (400, &json!(2)));

@@ -439,7 +439,8 @@ fn a_client_that_is_taken_out_of_the_file_loses_its_connections_and_sessions() {
             assert!(start.elapsed() < Duration::from_secs(10));
         }
     };
-    let (withdrawn, mut going_on) = (follow(&old).unwrap(), follow(&kept).unwrap());
+    let withdrawn = follow(&old).unwrap();
+    let mut going_on = follow(&kept).unwrap();
     assert!(follow(&new).is_err());
 
     trust(&["new.crt", "kept.crt"]);

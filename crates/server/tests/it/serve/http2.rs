@@ -95,7 +95,8 @@ fn one_connection_follows_many_addresses_and_writes_until_the_node_stops() {
         }
         body
     });
-    let (open, start) = (open.collect::<Vec<_>>(), Instant::now());
+    let open = open.collect::<Vec<_>>();
+    let start = Instant::now();
     node.running.stop();
     assert!(start.elapsed() < Duration::from_secs(9), "it has waited for the connection");
     assert!(open.into_iter().all(|body| node.runtime.block_on(body.collect()).is_ok()));

@@ -83,8 +83,8 @@ fn add(node: &Node, stream: &str, id: &str) {
 
 /// Places an order with an idempotency key. A second order in a stream is rejected.
 fn place(node: &Node, stream: &str, key: &str) -> (u16, Value) {
-    let (path, body) =
-        (format!("/commands/PlaceOrder?stream={stream}"), r#"{"customer":"Ada","region":"north"}"#);
+    let path = format!("/commands/PlaceOrder?stream={stream}");
+    let body = r#"{"customer":"Ada","region":"north"}"#;
     node.post_with(&path, body, |request| request.header("idempotency-key", key))
 }
 

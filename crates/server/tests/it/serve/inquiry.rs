@@ -138,7 +138,8 @@ impl Pair {
         let stream = Filter { stream: Some("s-7".into()), ..Filter::default() };
         let text = |text: &str| Filter { text: text.into(), ..Filter::default() };
         for filter in [stream, text("S-299"), text("pos:20000..20003")] {
-            let (mut found, mut after) = (Vec::new(), 0);
+            let mut found = Vec::new();
+            let mut after = 0;
             while after < EVENTS {
                 let question = Question::Search { filter: filter.clone(), after };
                 let Finding::Positions(part) = self.ask(&question) else { panic!() };

@@ -17,7 +17,9 @@ fn text(example: &Value) -> String {
 
 /// Sends the example of an operation, and returns the status of the response.
 fn send_example(node: &Node, method: &str, path: &str, operation: &Value) -> u16 {
-    let (mut path, mut query, mut headers) = (path.to_owned(), Vec::new(), Vec::new());
+    let mut path = path.to_owned();
+    let mut query = Vec::new();
+    let mut headers = Vec::new();
     for parameter in operation["parameters"].as_array().into_iter().flatten() {
         let Some(example) = parameter.get("example").map(text) else { continue };
         let name = parameter["name"].as_str().unwrap();

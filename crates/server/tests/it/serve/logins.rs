@@ -82,7 +82,8 @@ impl Issuer {
         let tls = tls.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
         let tls = Arc::new(tls.with_single_cert(vec![own.cert.der().clone()], key).unwrap());
         let site = Arc::<Mutex<Site>>::default();
-        let (served, is_plain) = (Arc::clone(&site), scheme == "http");
+        let served = Arc::clone(&site);
+        let is_plain = scheme == "http";
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 // A node may hang up early.

@@ -15,8 +15,10 @@ const VIEWS: &str =
 
 fn post(node: &Node, numbers: Range<i64>) {
     let event = |number: i64| {
-        let (subject, time) = (format!("s-{}", number % 4_500), Timestamp::from_millis(number));
-        let (id, data) = (number.to_string(), json!({ "k": number % 10 }));
+        let subject = format!("s-{}", number % 4_500);
+        let time = Timestamp::from_millis(number);
+        let id = number.to_string();
+        let data = json!({ "k": number % 10 });
         json!({ "id": id, "source": "/", "type": "T", "subject": subject, "time": time.to_string(), "data": data })
     };
     assert_eq!(node.post("/events", &numbers.map(event).collect::<Value>().to_string()).0, 201);

@@ -89,7 +89,8 @@ fn odd_event(rng: &mut Rng, number: u64) -> String {
 /// Returns the digest of a follower that gets the first `head` events, so many at a time.
 fn followed(node: &Node, head: u64, together: u64) -> String {
     let now = Timestamp::from_millis(0);
-    let (mut mirror, mut engine) = (Mirror::new(vec![String::new()], 7, now), Engine::default());
+    let mut mirror = Mirror::new(vec![String::new()], 7, now);
+    let mut engine = Engine::default();
     engine.define(&everview_protocol::definitions::parse(VIEWS).unwrap()).unwrap();
     let request = mirror.step(now, LinkInput::Tick).open.unwrap();
     let mut frames = node.follow(&request.address).filter(|(name, _, _)| name != "heartbeat");

@@ -52,7 +52,8 @@ struct Receiver {
 impl Receiver {
     fn start(answer: impl Fn(&Post) -> String + Send + Sync + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (host, posts) = (listener.local_addr().unwrap().to_string(), Arc::default());
+        let host = listener.local_addr().unwrap().to_string();
+        let posts = Arc::default();
         let shared: Arc<(Arc<Mutex<Vec<Post>>>, _)> = Arc::new((Arc::clone(&posts), answer));
         thread::spawn(move || {
             for mut stream in listener.incoming().flatten() {
@@ -73,7 +74,8 @@ impl Receiver {
     }
 
     fn read(stream: &TcpStream) -> Post {
-        let (mut reader, mut head) = (BufReader::new(stream), String::new());
+        let mut reader = BufReader::new(stream);
+        let mut head = String::new();
         while !head.ends_with("\r\n\r\n") && reader.read_line(&mut head).unwrap() != 0 {}
         let header = |name| head.lines().find_map(|line| line.strip_prefix(name)).unwrap();
         let mut body = vec![0; header("content-length: ").parse().unwrap()];
@@ -219,7 +221,8 @@ fn old_rows_are_work_only_if_asked_and_only_once() {
 #[test]
 fn rows_that_only_new_definitions_have_are_no_work() {
     let receiver = Receiver::accepting();
-    let (node, reaction) = (receiver.node(), receiver.reaction("view = 'tasks'"));
+    let node = receiver.node();
+    let reaction = receiver.reaction("view = 'tasks'");
     node.define(&[TASKS, "on.Opened.when = \"subject = 'new'\"", &reaction]);
     let subjects: Vec<String> = (0..5_000).map(|number| number.to_string()).collect();
 
@@ -243,7 +246,8 @@ fn writes_that_make_no_work_cause_hardly_any_records() {
         let count = text.lines().find_map(|it| it.strip_prefix("everview_commit_seconds_count "));
         count.unwrap().parse().unwrap()
     };
-    let (before, start) = (commits(), Instant::now());
+    let before = commits();
+    let start = Instant::now();
 
     for due in [PAST, FUTURE].repeat(25) {
         node.record(&[("Opened", "a", due)]);
@@ -255,7 +259,8 @@ fn writes_that_make_no_work_cause_hardly_any_records() {
 #[test]
 fn a_reaction_that_comes_back_has_its_open_work_and_not_the_rows_in_between() {
     let receiver = Receiver::accepting();
-    let (node, reaction) = (receiver.node(), receiver.reaction("view = 'tasks'\nat = 'due'"));
+    let node = receiver.node();
+    let reaction = receiver.reaction("view = 'tasks'\nat = 'due'");
     node.define(&[TASKS, &reaction]);
     node.record(&[("Opened", "open", FUTURE)]);
     node.reaction("notify", &[("waiting", 1)]);
@@ -334,7 +339,8 @@ fn much_work_is_the_same_after_a_checkpoint_and_a_restart() {
 
 #[test]
 fn an_erasure_makes_no_work_and_ends_that_of_its_stream() {
-    let (receiver, keys) = (Receiver::accepting(), tempfile::tempdir().unwrap());
+    let receiver = Receiver::accepting();
+    let keys = tempfile::tempdir().unwrap();
     everview(keys.path(), &["log-key", "log.keys"]);
     let mut node = Node::without_definitions();
     let server = Server::new(node.folder.path().join("data")).listen(([127, 0, 0, 1], 0).into());
@@ -375,10 +381,12 @@ fn the_rows_of_a_view_that_has_failed_have_not_left() {
 #[test]
 fn one_of_two_regions_works_and_late_events_repeat_nothing() {
     let receiver = Receiver::accepting();
-    let (mut one, mut two) = (Node::without_definitions(), Node::without_definitions());
+    let mut one = Node::without_definitions();
+    let mut two = Node::without_definitions();
     // Each has events before it hears of the other's, and those of the second are earlier.
     let peer = |node: &Node, number| Region::new(number, node.address("")).reactions_in(1);
-    let (lonely, definitions) = (Node::start(), [TASKS, &receiver.reaction("view = 'tasks'")]);
+    let lonely = Node::start();
+    let definitions = [TASKS, &receiver.reaction("view = 'tasks'")];
     one.restart_with(|server| server.region(Region::new(1, lonely.address(""))));
     let refused = one.put("/definitions", &definitions.join("\n")).1;
     assert!(refused["detail"].as_str().unwrap().contains("--reactions-in"), "{refused}");
@@ -399,7 +407,8 @@ fn one_of_two_regions_works_and_late_events_repeat_nothing() {
 
 #[test]
 fn a_node_that_forgets_its_events_misses_no_row() {
-    let (receiver, mut node) = (Receiver::accepting(), Node::without_definitions());
+    let receiver = Receiver::accepting();
+    let mut node = Node::without_definitions();
     node.restart_with(|server| server.allow_webhook(&receiver.host).memory(4 << 20));
     node.define(&[TASKS, &receiver.reaction("view = 'tasks'\nat = 'due'")]);
     let others: Vec<_> = (0..5_000).map(|number| format!("other-{number}")).collect();

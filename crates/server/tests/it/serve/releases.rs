@@ -81,7 +81,8 @@ fn definitions_that_came_without_a_record_are_a_version_too() {
 fn of_several_drafts_of_one_version_exactly_one_is_published() {
     let node = Node::start();
     let draft = |number| format!("{ORDERS}[views.v{number}]\nsql = 'SELECT * FROM orders'\n");
-    let (address, agent) = (node.address("/definitions?reason=mine"), &node.agent);
+    let address = node.address("/definitions?reason=mine");
+    let agent = &node.agent;
     let statuses: Vec<u16> = thread::scope(|scope| {
         let put = |number| {
             let request = agent.put(&address).header("if-match", "\"1\"");
@@ -108,7 +109,8 @@ fn a_dry_run_reaches_forgotten_events_and_changes_nothing() {
     assert_eq!(node.post("/events", &event("0", "ItemAdded", r#"{"price":"two"}"#)).0, 201);
     for batch in 0..5 {
         let placed = |number: u32| {
-            let (id, subject) = (format!("{batch}-{number}"), format!("p-{}", number % 50));
+            let id = format!("{batch}-{number}");
+            let subject = format!("p-{}", number % 50);
             json!({ "id": id, "source": "/", "type": "OrderPlaced", "subject": subject, "data": { "region": id } })
         };
         assert_eq!(
@@ -116,8 +118,8 @@ fn a_dry_run_reaches_forgotten_events_and_changes_nothing() {
             201
         );
     }
-    let (views, mended) =
-        (node.get("/views?after=25001").1, "CASE data.price WHEN 'two' THEN 2 END");
+    let views = node.get("/views?after=25001").1;
+    let mended = "CASE data.price WHEN 'two' THEN 2 END";
 
     let (status, run) = node.post("/definitions/dry-run", &ORDERS.replace("data.price", mended));
 
@@ -137,7 +139,8 @@ fn a_dry_run_reaches_forgotten_events_and_changes_nothing() {
 
 #[test]
 fn a_mistake_has_its_line_and_column() {
-    let (node, draft) = (Node::start(), ORDERS.replace("data.price", "1 + )"));
+    let node = Node::start();
+    let draft = ORDERS.replace("data.price", "1 + )");
     for (status, problem) in
         [node.post("/definitions/dry-run", &draft), node.put("/definitions", &draft)]
     {

@@ -64,10 +64,12 @@ fn event(id: u64, event_type: &str) -> NewEvent {
 
 #[test]
 fn a_name_is_taken_once_however_many_ask_at_once() {
-    let ((node, everview), barrier) = (start(), Barrier::new(16));
+    let (node, everview) = start();
+    let barrier = Barrier::new(16);
     thread::scope(|scope| {
         for sender in 0..16 {
-            let (everview, barrier) = (&everview, &barrier);
+            let everview = &everview;
+            let barrier = &barrier;
             scope.spawn(move || {
                 for name in 0..30 {
                     let data = json!({ "name": name.to_string() });
@@ -87,7 +89,8 @@ fn a_name_is_taken_once_however_many_ask_at_once() {
 #[test]
 fn a_command_waits_for_busy_views_while_other_writes_go_on() {
     let (_node, everview) = start();
-    let (is_busy, may_end) = (Arc::new(Barrier::new(2)), Arc::new(Barrier::new(2)));
+    let is_busy = Arc::new(Barrier::new(2));
+    let may_end = Arc::new(Barrier::new(2));
     thread::scope(|scope| {
         let barriers = [&is_busy, &may_end].map(Arc::clone);
         scope.spawn(|| everview.ask(move |_| barriers.map(|barrier| barrier.wait())).unwrap());
@@ -162,7 +165,8 @@ impl AnyDecider for Keeping {
         self.0.load(Ordering::Relaxed)
     }
     fn decide(&self, got: &[Event<'_>], _: &str, _: Json<'_>) -> Result<Decision, DispatchError> {
-        let (first, last) = (got[0].version, got[got.len() - 1].version);
+        let first = got[0].version;
+        let last = got[got.len() - 1].version;
         self.0.store(last, Ordering::Relaxed);
         Ok(Err(format!("{first} to {last}")))
     }

@@ -81,7 +81,8 @@ fn a_decider_knows_its_circumstances_and_reads_rows() {
     assert_eq!(node.command("Big", "{}").0, 200);
 
     let told: Value = serde_json::from_str(&node.reason("Tell")).unwrap();
-    let (user, row) = (json!({ "id": "$anonymous" }), json!({ "name": "kim", "n": 1.5 }));
+    let user = json!({ "id": "$anonymous" });
+    let row = json!({ "name": "kim", "n": 1.5 });
     assert_eq!(told, json!([user, "o-1", null, true, [1, 2], row, "1152921504606846977"]));
     assert_told(node.command("Stray", "{}"), 500, "`nmes`");
 }
@@ -124,7 +125,8 @@ fn a_schema_checks_the_data_and_describes_it() {
 
 #[test]
 fn a_module_with_an_error_leaves_the_old_one_running() {
-    let (node, good) = (Node::with_app(&telling("old")), telling("new"));
+    let node = Node::with_app(&telling("old"));
+    let good = telling("new");
     for (bad, words) in [
         (module("Tell: () => ) "), "app.js:5: SyntaxError"),
         (format!("\nnothing();{good}"), "app.js:2: ReferenceError"),

@@ -21,7 +21,8 @@ fn a_follower_that_reads_a_byte_a_second_delays_no_other_and_gets_every_event() 
     let request = "GET /events HTTP/1.1\r\nhost: localhost\r\naccept: text/event-stream\r\n\r\n";
     let mut slow = connect(&node, request);
     let mut quick = node.follow("/events").filter(|(name, _, _)| name == "message");
-    let (begin, mut bytes) = (Instant::now(), Vec::new());
+    let begin = Instant::now();
+    let mut bytes = Vec::new();
     let text = format!("\"{}\"", "x".repeat(1 << 20));
     for id in 0..EVENTS {
         let sent = event(&id.to_string(), "Noted", &text);

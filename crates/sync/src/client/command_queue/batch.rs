@@ -57,7 +57,7 @@ impl Client {
         self.queue.batch_bytes = body.len();
         let url = [&self.nodes[node], "/commands"].concat();
         let headers = vec![("content-type", "application/json".into())];
-        self.fetch((RequestPurpose::Batch, node), url, headers, Some(body + "]"));
+        self.fetch(RequestPurpose::Batch, node, url, headers, Some(body + "]"));
         true
     }
 
@@ -80,7 +80,7 @@ impl Client {
             let [code, detail] = ["code", "detail"].map(|it| text_at(body, it).unwrap_or_default());
             let failure =
                 RequestFailure { error: ClientError::new(&code, detail), status, retry_ms: None };
-            self.hear_decision((next.ticket, node), body, failure);
+            self.hear_decision(next.ticket, node, body, failure);
         }
         if first == self.queue.current().map(|it| it.ticket) {
             // An earlier release or a proxy does not know the route.

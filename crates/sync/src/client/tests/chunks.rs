@@ -12,7 +12,8 @@ const EVENTS: u64 = 300;
 const SECOND: u64 = 120;
 
 fn two_terms() -> History {
-    let (lineage, epoch) = (Lineage::new(8), Epoch::new(2));
+    let lineage = Lineage::new(8);
+    let epoch = Epoch::new(2);
     history().followed_by(Term { lineage, epoch, first: Position::new(SECOND) })
 }
 
@@ -49,7 +50,8 @@ impl Driver {
     /// `spoil` changes the lines of the answer.
     fn answer_in_chunks(
         &mut self,
-        (all, json): (&[u64], &dyn Fn(u64) -> String),
+        all: &[u64],
+        json: &dyn Fn(u64) -> String,
         rng: &mut Rng,
         spoil: &dyn Fn(&mut Vec<Vec<u8>>, &mut Rng),
     ) {
@@ -102,7 +104,8 @@ fn spoil(lines: &mut Vec<Vec<u8>>, rng: &mut Rng, may_lose: bool) {
 #[test]
 fn no_event_is_lost_doubled_or_invented_whatever_happens_to_the_chunks() {
     for seed in 0..300 {
-        let (mut rng, is_filtered) = (Rng::new(seed), seed % 3 == 0);
+        let mut rng = Rng::new(seed);
+        let is_filtered = seed % 3 == 0;
         let all: Vec<u64> = (1..=EVENTS).filter(|it| !is_filtered || it % 4 == 0).collect();
         let mut driver =
             Driver::new(&[if is_filtered { "http://a?type=T" } else { "http://a" }], seed);
@@ -113,10 +116,10 @@ fn no_event_is_lost_doubled_or_invented_whatever_happens_to_the_chunks() {
 
         for _ in 0..5 {
             let spoil = |lines: &mut _, rng: &mut _| spoil(lines, rng, !is_filtered);
-            driver.answer_in_chunks((&all, &json), &mut rng, &spoil);
+            driver.answer_in_chunks(&all, &json, &mut rng, &spoil);
             assert!(all.starts_with(&driver.ids()), "{seed}: {:?}", driver.ids());
         }
-        driver.answer_in_chunks((&all, &json), &mut rng, &|_, _| {});
+        driver.answer_in_chunks(&all, &json, &mut rng, &|_, _| {});
 
         assert_eq!(driver.ids(), all, "{seed}");
         for (event, position) in driver.engine.log().after(Position::START).zip(all) {
@@ -137,7 +140,7 @@ fn the_events_of_two_regions_get_their_order_also_across_chunks() {
         let mut driver = Driver::new(&["http://a"], seed);
         driver.find(EVENTS);
 
-        driver.answer_in_chunks((&all, &stamped), &mut Rng::new(seed), &|_, _| {});
+        driver.answer_in_chunks(&all, &stamped, &mut Rng::new(seed), &|_, _| {});
 
         assert_eq!(driver.ids(), sorted);
     }
@@ -177,7 +180,8 @@ fn a_slice_takes_chunks_after_its_cursor_at_once_and_those_before_it_with_the_su
     while driver.client.link().is_none() {
         driver.answer("", 200, &headers, ANY_STREAM);
     }
-    let (request, mut sum) = (driver.begin("/slice", 200, &headers), SliceSum::default());
+    let request = driver.begin("/slice", 200, &headers);
+    let mut sum = SliceSum::default();
     let more = |driver: &mut Driver, text: String| {
         driver.step(ClientInput::Bytes { request, bytes: text.as_bytes() });
     };
@@ -192,7 +196,8 @@ fn a_slice_takes_chunks_after_its_cursor_at_once_and_those_before_it_with_the_su
             sum.add_json(&json(position));
         }
     }
-    let (sent, sum) = (Some(Position::new(50)), Some(sum));
+    let sent = Some(Position::new(50));
+    let sum = Some(sum);
     more(
         &mut driver,
         heartbeat(50, Digest::default(), PulseNotes { sent, sum, ..PulseNotes::default() }),
@@ -219,15 +224,19 @@ fn a_client_that_falls_far_behind_tells_its_progress() {
 
 #[test]
 fn a_decoder_and_a_link_of_a_program_get_the_events_of_a_chunk_one_by_one() {
-    let (text, now) = (going_on(0) + &piece(&[1, 2, 3, 4], 4, &json), Timestamp::from_millis(0));
-    let (mut frames, mut outputs) = (Vec::new(), Vec::new());
+    let text = going_on(0) + &piece(&[1, 2, 3, 4], 4, &json);
+    let now = Timestamp::from_millis(0);
+    let mut frames = Vec::new();
+    let mut outputs = Vec::new();
     Decoder::default().feed(text.as_bytes(), &mut |frame| frames.push(frame)).unwrap();
     let mut link = Link::new(vec!["http://a".into()], 1, now);
     link.step(now, LinkInput::Tick, &mut Vec::new());
     link.step(now, LinkInput::Bytes { request: 1, bytes: text.as_bytes() }, &mut outputs);
 
     for (at, number) in (1..=4).enumerate() {
-        let (position, lineage, epoch) = (Position::new(number), Lineage::new(7), Epoch::new(1));
+        let position = Position::new(number);
+        let lineage = Lineage::new(7);
+        let epoch = Epoch::new(1);
         assert_eq!(frames[at + 1], Frame::Event { lineage, position, json: json(number) });
         assert_eq!(outputs[at], LinkOutput::Apply { epoch, position, json: json(number) });
     }

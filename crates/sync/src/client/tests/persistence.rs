@@ -29,7 +29,9 @@ fn second_visit(first: &mut Driver) -> Driver {
     let mut client = Client::new(first.client.target.clone(), 2, Timestamp::from_millis(0));
     client.keep();
     assert!(client.resume(&head, &events));
-    let (open, asked, told) = (Vec::new(), Vec::new(), Vec::new());
+    let open = Vec::new();
+    let asked = Vec::new();
+    let told = Vec::new();
     let mut driver = Driver { client, engine: Engine::default(), now: 0, open, asked, told };
     driver.step(ClientInput::Tick);
     driver
@@ -128,7 +130,8 @@ fn events_of_two_regions_are_kept_in_the_order_of_their_arrival() {
 #[test]
 fn a_rewind_is_told_once_with_the_events_that_stay() {
     let mut driver = returned();
-    let (epoch, position) = (Epoch::new(1), Position::new(1));
+    let epoch = Epoch::new(1);
+    let position = Position::new(1);
     driver.begin("/events", 200, ANN);
     driver.more(&written(&Frame::Rewind { epoch, history: history(), position }));
 

@@ -66,7 +66,8 @@ fn give(driver: &mut Driver, signal: Signal) {
             }
             Signal::CaughtUp if is_stream => driver.stream(&(introduction() + &event(1))),
             Signal::Difference if phase == Phase::Following => {
-                let (epoch, event_id) = (Epoch::new(1), Some("1".into()));
+                let epoch = Epoch::new(1);
+                let event_id = Some("1".into());
                 driver.stream(&written(&Frame::Continue { epoch, history: history(), event_id }));
                 driver.differ(VIEWS);
             }

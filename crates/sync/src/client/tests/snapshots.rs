@@ -18,7 +18,8 @@ fn node(views: &str, events: u64) -> Engine {
 /// Returns a client that has asked a node with three events for its snapshot.
 fn asking(own_views: Option<&str>) -> Driver {
     let mut target = Target::nodes(vec!["http://a".into()]);
-    (target.starts_from_snapshot, target.has_views) = (true, own_views.is_some());
+    target.starts_from_snapshot = true;
+    target.has_views = own_views.is_some();
     let mut driver = Driver::of(target, 1);
     driver.open_with(COUNTS, 3);
     driver.engine.define(&definitions::parse(own_views.unwrap_or(COUNTS)).unwrap()).unwrap();
@@ -53,11 +54,11 @@ impl Driver {
     }
 
     fn give_snapshot(&mut self, mut node: Engine, change: fn(&mut Vec<u8>)) {
-        let (cursor, digest) =
-            (format!("{}.{}", Lineage::new(7), node.head().get()), node.digest());
+        let cursor = format!("{}.{}", Lineage::new(7), node.head().get());
+        let digest = node.digest();
         let headers = format!("everview-cursor: {cursor}\neverview-digest: {digest}");
-        let (request, mut bytes) =
-            (self.begin("/snapshot", 200, &headers), node.snapshot_of_views());
+        let request = self.begin("/snapshot", 200, &headers);
+        let mut bytes = node.snapshot_of_views();
         change(&mut bytes);
         self.step(ClientInput::Bytes { request, bytes: &bytes });
         self.open.retain(|fetch| fetch.request != request);
@@ -157,7 +158,8 @@ fn an_event_of_one_of_two_regions_ends_the_use_of_snapshots() {
     let mut driver = started();
     let json =
         EventStamp { time: 1, region: 1, seen: 0 }.on(r#"{"id":"6","source":"/s","type":"T"}"#);
-    let (lineage, position) = (Lineage::new(7), Position::new(6));
+    let lineage = Lineage::new(7);
+    let position = Position::new(6);
 
     driver.more(&written(&Frame::Event { lineage, position, json }));
 

@@ -57,7 +57,8 @@ impl TreeNode<'_> {
                 (sign.len_utf8(), sign.len_utf8())
             };
             let Some(less) = left.checked_sub(read) else { break };
-            (left, rest) = (less, rest.get(length..).unwrap_or_default());
+            left = less;
+            rest = rest.get(length..).unwrap_or_default();
         }
         file.len() - rest.len()
     }

@@ -127,7 +127,8 @@ impl<'t> TomlReader<'t, '_> {
 
     #[inline(never)]
     fn name(&self, event: &Event) -> Result<KeyName<'t>, UnplacedError> {
-        let (mut text, mut error) = (Cow::Borrowed(""), None);
+        let mut text = Cow::Borrowed("");
+        let mut error = None;
         if let Some(raw) = self.source.get(event) {
             raw.decode_key(&mut text, &mut error);
         }
@@ -162,7 +163,8 @@ impl<'t> TomlReader<'t, '_> {
 
     #[inline(never)]
     fn scalar(&self, event: &Event) -> Result<TreeValue<'t>, UnplacedError> {
-        let (mut text, mut error) = (Cow::Borrowed(""), None);
+        let mut text = Cow::Borrowed("");
+        let mut error = None;
         let Some(raw) = self.source.get(event) else { return Ok(TreeValue::Null) };
         let kind = raw.decode_scalar(&mut text, &mut error);
         refuse(error)?;
@@ -200,7 +202,8 @@ fn descend<'n, 't>(
     form: TableForm,
 ) -> Result<&'n mut TreeTable<'t>, UnplacedError> {
     for name in path {
-        let (at, text) = (name.at, name.text.clone());
+        let at = name.at;
+        let text = name.text.clone();
         let Some(next) = table.child(name, form)?.newest(form) else {
             return Err(UnplacedError::at(
                 at,
@@ -227,7 +230,8 @@ fn open<'n, 't>(
     at: usize,
     is_list: bool,
 ) -> Result<&'n mut TreeTable<'t>, UnplacedError> {
-    let (is_new, name_at) = (parent.place(&name).is_none(), name.at);
+    let is_new = parent.place(&name).is_none();
+    let name_at = name.at;
     let mut node = parent.child(name, TableForm::Implicit)?;
     if is_list {
         if is_new {

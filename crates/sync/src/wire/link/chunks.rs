@@ -24,14 +24,16 @@ impl Link {
         piece: &EventChunk,
         out: &mut Vec<LinkAction>,
     ) -> Result<(), String> {
-        (self.head, self.held_since) = (piece.head, None);
+        self.head = piece.head;
+        self.held_since = None;
         if let Some(streams) = self.streams_of_run(piece) {
             return self.hear_run(now, piece, &streams, out);
         }
-        let (request, mut events) = (self.request, piece.events());
+        let request = self.request;
+        let mut events = piece.events();
         // An event may make the follower give the connection up.
         while let Some((position, json)) = events.next().filter(|_| self.request == request) {
-            self.hear_event(now, (piece.lineage, position), json.into(), out)?;
+            self.hear_event(now, piece.lineage, position, json.into(), out)?;
         }
         Ok(())
     }
@@ -64,7 +66,7 @@ impl Link {
     ) -> Result<(), String> {
         let Some(((first, json), lines, (last, last_json))) = piece.split() else { return Ok(()) };
         let epoch = self.entry(piece.lineage, last, last_json.into())?.epoch;
-        self.hear_event(now, (piece.lineage, first), json.into(), out)?;
+        self.hear_event(now, piece.lineage, first, json.into(), out)?;
         if self.follower.position() != first || self.follower.node().is_none() {
             return Ok(());
         }
@@ -91,7 +93,7 @@ impl Link {
             self.deliver(LinkAction::Lines { epoch, last: end, lines }, first, false, out);
         }
         self.follower.pass_over(last.previous());
-        self.hear_event(now, (piece.lineage, last), last_json.into(), out)
+        self.hear_event(now, piece.lineage, last, last_json.into(), out)
     }
 
     /// Takes in the events of an unfinished piece if they have waited long enough.

@@ -100,7 +100,8 @@ impl SliceStreams {
     pub(super) fn ask(&mut self, cursor: Position) -> (String, Option<String>) {
         // The past of entering streams is kept, so that it arrives also on a line that often breaks.
         self.waiting.retain(|entry| entry.position <= cursor);
-        (self.heard, self.proof) = (SliceSum::default(), SliceProof::Missing);
+        self.heard = SliceSum::default();
+        self.proof = SliceProof::Missing;
         if !core::mem::take(&mut self.must_list) {
             return (format!("&sum={}", self.total()), None);
         }
@@ -200,7 +201,8 @@ impl FilteredLog {
     fn insert(&mut self, past: Vec<Entry>) -> Option<LogSplice> {
         let first = past.first()?.position;
         let kept = self.positions.partition_point(|one| *one < first);
-        let (mut known, mut events) = (self.take_from(kept).into_iter().peekable(), Vec::new());
+        let mut known = self.take_from(kept).into_iter().peekable();
+        let mut events = Vec::new();
         for entry in past.into_iter().map(Some).chain([None]) {
             let before = entry.as_ref().map(|entry| entry.position);
             while let Some((at, position, stream)) =

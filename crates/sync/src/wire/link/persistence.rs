@@ -49,11 +49,13 @@ impl Link {
         texts: &[String],
     ) -> Option<Vec<LinkAction>> {
         let cursor = cursor_in(head)?;
-        let (mut changes, mut last) = (Vec::new(), Position::START);
+        let mut changes = Vec::new();
+        let mut last = Position::START;
         for text in texts {
             for line in text.lines() {
                 let (position, json) = line.split_once(' ')?;
-                let (mut position, mut json) = (Position::new(position.parse().ok()?), json.into());
+                let mut position = Position::new(position.parse().ok()?);
+                let mut json = json.into();
                 if position <= last || cursor.position < position {
                     return None;
                 }
@@ -61,7 +63,8 @@ impl Link {
                 let epoch = cursor.history.terms().iter().rfind(|term| term.first <= last)?.epoch;
                 if let Some(part) = &mut self.part {
                     let event = event_from(json, part.slice.is_some())?;
-                    (position, json) = (part.push(position, &event.subject), event.data);
+                    position = part.push(position, &event.subject);
+                    json = event.data;
                 }
                 changes.push(LinkAction::Link(LinkOutput::Apply { epoch, position, json }));
             }

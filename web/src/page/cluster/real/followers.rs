@@ -41,7 +41,8 @@ pub(super) fn Followers(status: Memo<StatusReport>, is_whole: bool) -> impl Into
         .into_any()
     };
     let rows = move || {
-        let (login, is_alone) = (store.login.get(), status.with(|status| status.store.is_none()));
+        let login = store.login.get();
+        let is_alone = status.with(|status| status.store.is_none());
         let most = if is_whole { usize::MAX } else { FEW };
         report.with(|it| {
             it.followers.iter().take(most).map(|it| row(it, &login, is_alone)).collect_view()

@@ -15,7 +15,8 @@ pub(super) fn LastHour(
     status: Memo<StatusReport>,
     history: RwSignal<HistoryReport>,
 ) -> impl IntoView {
-    let (store, zone) = (expect_context::<Store>(), Zone::of_page());
+    let store = expect_context::<Store>();
+    let zone = Zone::of_page();
     let hour = Memo::new(move |_| history.with(HourPlots::new).unwrap_or_default());
     let here = Signal::derive(move || {
         let past =

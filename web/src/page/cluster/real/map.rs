@@ -26,7 +26,8 @@ const DOTS: u64 = 28;
 /// The map, with a button for each standby that an operator may hand over to.
 #[component]
 pub(super) fn NodeMap(status: Memo<StatusReport>) -> impl IntoView {
-    let (store, zone) = (expect_context::<Store>(), Zone::of_page());
+    let store = expect_context::<Store>();
+    let zone = Zone::of_page();
     let heir = RwSignal::new(None::<String>);
     let cards = move || {
         status.with(|status| {
@@ -34,7 +35,7 @@ pub(super) fn NodeMap(status: Memo<StatusReport>) -> impl IntoView {
             // The others come by name, so only the first one has to be moved to its place.
             let place = nodes.iter().filter(|node| node.node <= nodes[0].node).count();
             nodes[..place].rotate_left(place.min(1));
-            nodes.into_iter().map(|node| card(node, status, (store, zone), heir)).collect_view()
+            nodes.into_iter().map(|node| card(node, status, store, zone, heir)).collect_view()
         })
     };
     view! {
@@ -151,7 +152,8 @@ fn figures(node: &NodeStatus, status: &StatusReport) -> AnyView {
 fn card(
     node: &NodeStatus,
     status: &StatusReport,
-    (store, zone): (Store, Zone),
+    store: Store,
+    zone: Zone,
     heir: RwSignal<Option<String>>,
 ) -> AnyView {
     let (tone, does, class) = state(node, status);
@@ -215,7 +217,8 @@ fn initials(name: &str) -> String {
 #[component]
 fn HandOver(heir: RwSignal<Option<String>>) -> impl IntoView {
     let store = expect_context::<Store>();
-    let (problem, is_busy) = (RwSignal::new(String::new()), RwSignal::new(false));
+    let problem = RwSignal::new(String::new());
+    let is_busy = RwSignal::new(false);
     let name = move || heir.get().unwrap_or_default();
     let close = move || {
         heir.try_set(None);

@@ -21,7 +21,8 @@ const MANY: usize = 200;
 /// The uptime of 30 days, beside other parts or as a page of its own.
 #[component]
 pub(super) fn UptimePart(history: RwSignal<HistoryReport>, is_whole: bool) -> impl IntoView {
-    let (store, zone) = (expect_context::<Store>(), Zone::of_page());
+    let store = expect_context::<Store>();
+    let zone = Zone::of_page();
     let all = move || {
         let report = history.get();
         let month = Uptime::of_month(&report);

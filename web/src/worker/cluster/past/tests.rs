@@ -36,7 +36,8 @@ const KILLED: &str =
 fn the_past_is_as_it_was_when_the_client_had_an_event() {
     let (past, simulation) = looked_at(KILLED, 400, 50);
     let leaders: Vec<_> = past.terms().iter().map(|term| term.leader).collect();
-    let (first, last) = (leaders[1].expect("somebody"), leaders[3].expect("somebody"));
+    let first = leaders[1].expect("somebody");
+    let last = leaders[3].expect("somebody");
     assert_eq!(leaders, [None, Some(first), None, Some(last)]);
     assert_ne!(first, last);
 

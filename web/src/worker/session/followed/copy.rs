@@ -65,14 +65,17 @@ impl LogCopy {
     }
 
     fn discard(&mut self) {
-        (self.kept, self.parcel, self.is_outdated) = ((0, None), None, true);
+        self.kept = (0, None);
+        self.parcel = None;
+        self.is_outdated = true;
     }
 }
 
 impl Session {
     /// Returns the reason why the tab lacks the log, if it does.
     pub(in crate::worker::session) fn absence(&self) -> Option<Absence> {
-        let (remote, server) = (self.mode.remote()?, self.mode.server()?);
+        let remote = self.mode.remote()?;
+        let server = self.mode.server()?;
         let engine = self.futures.root();
         let loaded = engine.building().map_or(engine.head().get(), |built| built.done);
         Some(match server.copy.stage {
@@ -92,9 +95,11 @@ impl Session {
         rewound: Option<Position>,
         now: Timestamp,
     ) {
-        let (absence, is_building) = (self.absence(), self.is_building());
+        let absence = self.absence();
+        let is_building = self.is_building();
         let Some(server) = self.mode.server_mut() else { return };
-        let (copy, opening) = (&mut server.copy, server.opening);
+        let copy = &mut server.copy;
+        let opening = server.opening;
         if rewound.is_some_and(|to| to.get() < copy.kept.0) {
             copy.discard();
         }
@@ -206,7 +211,8 @@ impl Session {
         if !cursor.is_some_and(|cursor| client.go_on_from(&cursor, engine.head())) {
             return server.copy.discard();
         }
-        (server.copy.kept.0, self.keeping) = (engine.head().get(), Keeping::Kept);
+        server.copy.kept.0 = engine.head().get();
+        self.keeping = Keeping::Kept;
         self.budget.begin(&engine);
         self.futures = ForkSet::new(engine);
         // The views are built in slices, so the page is answered meanwhile.
@@ -217,7 +223,8 @@ impl Session {
         let (Some(server), Source::Server { url }) = (self.mode.server_mut(), &self.source) else {
             return;
         };
-        let (engine, (count, since)) = (self.futures.root(), server.copy.kept);
+        let engine = self.futures.root();
+        let (count, since) = server.copy.kept;
         let new = engine.head().get().saturating_sub(count);
         let is_due = 0 < new
             && count / KEPT_ANEW.0 <= new
@@ -234,10 +241,12 @@ impl Session {
         let proof = vec![(engine.head(), Digest::default())];
         let about = Capsule { name: url.clone(), definitions: cursor, proof, ..Capsule::default() };
         let events = Some(engine.store(Position::START));
-        let (name, is_renewal) = (url.clone(), 0 < count);
+        let name = url.clone();
+        let is_renewal = 0 < count;
         server.copy.parcel =
             Some(SessionParts { name, about: about.to_bytes(), events, is_renewal });
-        (server.copy.kept, self.keeping) = ((engine.head().get(), Some(now)), Keeping::Writing);
+        server.copy.kept = (engine.head().get(), Some(now));
+        self.keeping = Keeping::Writing;
     }
 
     /// Returns the name of a kept log that the browser has to delete.

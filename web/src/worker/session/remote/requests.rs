@@ -35,7 +35,8 @@ impl Session {
         request: Request,
     ) -> Option<Request> {
         let Some(remote) = self.mode.remote_mut() else { return Some(request) };
-        let (end, at) = (remote.end(), remote.past.as_ref().map(|past| past.position));
+        let end = remote.end();
+        let at = remote.past.as_ref().map(|past| past.position);
         // JSON has no exact numbers of 64 bits.
         let within = |position: u64| position.min(end.get());
         let question = match &request {
@@ -47,7 +48,8 @@ impl Session {
             Request::Why(query) => Question::Why(query.clone()),
             Request::History(query) => Question::History(query.clone()),
             Request::Diff(query) => {
-                let (from, to) = (query.from.map(within), within(query.to));
+                let from = query.from.map(within);
+                let to = within(query.to);
                 Question::Diff(DiffQuery { from, to, ..query.clone() })
             }
             Request::Definitions => Question::Definitions,
@@ -90,13 +92,15 @@ impl Session {
     /// Handles a request for which the node has no question of its own.
     fn answer_here(&mut self, id: u32, request: Request) -> Option<Request> {
         let Some(remote) = self.mode.remote_mut() else { return Some(request) };
-        let (end, origin) = (remote.end(), remote.origin());
+        let end = remote.end();
+        let origin = remote.origin();
         match request {
             Request::Seek { position } => {
                 self.move_remotely(position.min(end.get()), Some((id, Reply::Done)));
             }
             Request::Follow => {
-                (remote.past, remote.wanted) = (None, None);
+                remote.past = None;
+                remote.wanted = None;
                 self.reply(id, Reply::Done);
             }
             Request::Step { forward } => {
@@ -109,7 +113,7 @@ impl Session {
                 let (first, times) = &remote.times;
                 let time = |at: u64| *times.get(usize::try_from(at.checked_sub(*first)?).ok()?)?;
                 let gap = |at: u64| if at <= 1 { Some(0) } else { Some(time(at)? - time(at - 1)?) };
-                let events = self.playback.advance(elapsed_ms, (origin, pace), gap);
+                let events = self.playback.advance(elapsed_ms, origin, pace, gap);
                 let last = limit.map_or(end.get(), |limit| limit.min(end.get()).max(origin));
                 self.step_remotely(id, Some((origin + events).min(last)));
             }
@@ -202,7 +206,8 @@ impl Session {
 
     pub(super) fn use_finding(
         &mut self,
-        (question, at): (Question, Option<u64>),
+        question: Question,
+        at: Option<u64>,
         asker: InquiryPurpose,
         found: Result<Finding, String>,
     ) {

@@ -69,7 +69,8 @@ impl Balancer {
         let failing = self.members.iter().filter(|member| self.fails_too_often(member));
         let failing: Vec<ServerId> = failing.map(Member::server).collect();
         for member in &mut self.members {
-            (member.answers, member.failures) = (0, 0);
+            member.answers = 0;
+            member.failures = 0;
             let since = member.ejected_until.map_or(begun, |until| until.max(begun));
             let forgiven = (ended.millis_since(since) / interval_ms).max(0);
             let forgiven = u32::try_from(forgiven).unwrap_or(u32::MAX);
@@ -82,7 +83,8 @@ impl Balancer {
 
     fn fails_too_often(&self, member: &Member) -> bool {
         let Ejection { failure_percent, least_answers, .. } = self.config.ejection;
-        let (answers, failures) = (u64::from(member.answers), u64::from(member.failures));
+        let answers = u64::from(member.answers);
+        let failures = u64::from(member.failures);
         0 < failure_percent
             && u64::from(least_answers.max(1)) <= answers
             && u64::from(failure_percent) * answers <= 100 * failures
@@ -97,7 +99,8 @@ impl Balancer {
 
     /// Ejects `server`, unless too many targets are ejected or no other one serves.
     pub(super) fn eject(&mut self, now: Timestamp, server: ServerId) {
-        let (config, ejection) = (self.config, self.config.ejection);
+        let config = self.config;
+        let ejection = self.config.ejection;
         let is_out = |member: &Member| member.ejected_until.is_some_and(|until| now < until);
         let out = self.members.iter().filter(|member| is_out(member)).count();
         let most = (self.members.len() * usize::from(ejection.most_percent) / 100).max(1);

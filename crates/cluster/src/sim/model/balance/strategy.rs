@@ -57,7 +57,8 @@ impl Strategy {
             (Self::LeastLoaded, _) => {
                 let indices = 0..candidates.len();
                 indices.min_by(|a, b| {
-                    let (a, b) = (&*candidates[*a], &*candidates[*b]);
+                    let a = &*candidates[*a];
+                    let b = &*candidates[*b];
                     // Compares (in flight + 1) / share by cross-multiplication.
                     let load = |one: &Member, other: &Member| {
                         u64::from(one.in_flight + 1) * u64::from(share(other))

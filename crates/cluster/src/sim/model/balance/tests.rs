@@ -315,7 +315,8 @@ proptest! {
         let mut rng = Rng::new(seed);
         let config = BalancerConfig { strategy, slow_start_ms: 5_000, ..BalancerConfig::default() };
         let new = || Balancer::new(config, targets(&[1, 2, 3, 1], 4));
-        let (mut balancer, mut twin) = (new(), new());
+        let mut balancer = new();
+        let mut twin = new();
         let mut twin_rng = rng.clone();
         let mut now = 0;
         for _ in 0..300 {

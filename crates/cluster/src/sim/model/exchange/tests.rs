@@ -42,7 +42,8 @@ fn hear(site: &mut Site, now: i64, from: u8, messages: Vec<SiteMessage>) -> Vec<
 
 #[test]
 fn what_was_lost_on_the_way_is_sent_again_when_the_other_tells_what_it_has() {
-    let (mut one, mut two) = (site(1, vec![]), site(2, vec![]));
+    let mut one = site(1, vec![]);
+    let mut two = site(2, vec![]);
     step(&mut one, 0, write("a", "lost"));
     step(&mut one, 10, write("a", "lost too"));
 
@@ -75,7 +76,8 @@ fn a_site_that_comes_back_with_less_gives_no_number_that_others_know() {
 
 #[test]
 fn what_is_overruled_is_written_again_by_whoever_wants_it_back() {
-    let (mut one, mut two) = (site(1, vec![]), site(2, vec![]));
+    let mut one = site(1, vec![]);
+    let mut two = site(2, vec![]);
     let first = said(&step(&mut one, 0, write("a", "red")), 2);
     let second = said(&step(&mut two, 10, write("a", "blue")), 1);
     hear(&mut two, 20, 1, first);

@@ -203,7 +203,8 @@ impl Node {
     fn catch_up(&mut self, ctx: &mut StepContext<'_>) {
         let RoleState::Candidate(candidate) = &self.state else { return };
         let Some(source) = &candidate.source else { return };
-        let (after, epoch) = (self.durable.log.head(), candidate.lease.epoch);
+        let after = self.durable.log.head();
+        let epoch = candidate.lease.epoch;
         if after < source.head {
             ctx.send(source.node, PeerMessage::Fetch { epoch, after });
         } else {

@@ -146,7 +146,8 @@ impl Durable {
 
     /// Opens a term of this node at the epoch it has promised.
     pub(super) fn open_term(&mut self, rng: &mut Rng) -> Term {
-        let (lineage, first) = (Lineage::mint(rng), self.log.head().next());
+        let lineage = Lineage::mint(rng);
+        let first = self.log.head().next();
         let term = Term { lineage, epoch: self.promised, first };
         self.history = self.history.followed_by(term);
         term

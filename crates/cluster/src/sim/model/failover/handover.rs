@@ -35,7 +35,8 @@ impl Node {
 
     /// Releases the lease once the heir has everything, or cancels a handover that takes too long.
     pub(super) fn finish_handover(&mut self, ctx: &mut StepContext<'_>) {
-        let (head, committed) = (self.durable.log.head(), self.committed);
+        let head = self.durable.log.head();
+        let committed = self.committed;
         let RoleState::Leader(leader) = &mut self.state else { return };
         let Some(heir) = leader.heir else { return };
         if heir.until <= ctx.now {

@@ -162,7 +162,8 @@ impl Node {
 
     /// Updates the committed position, and answers the clients that wait for it.
     pub(super) fn advance_committed(&mut self, ctx: &mut StepContext<'_>) {
-        let (head, size) = (self.durable.log.head(), self.size());
+        let head = self.durable.log.head();
+        let size = self.size();
         let nodes = self.config.weakness.confirmations(self.config.replication, size);
         let RoleState::Leader(leader) = &self.state else { return };
         let replicated = leader.replicated(head, nodes);

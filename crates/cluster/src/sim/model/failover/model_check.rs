@@ -284,7 +284,8 @@ impl Cluster {
     fn deliver(&self, state: &mut ModelState, message: &ModelMessage) {
         match message {
             ModelMessage::Peer { from, to, message } => {
-                let (from, message) = (*from, message.clone());
+                let from = *from;
+                let message = message.clone();
                 self.step(state, *to, 0, Input::Peer { from, message });
             }
             ModelMessage::Lease { to, reply } => self.step(state, *to, 0, Input::Lease(*reply)),
@@ -307,11 +308,13 @@ impl Cluster {
     fn step(&self, state: &mut ModelState, id: NodeId, wait_ms: i64, input: Input) {
         let index = usize::from(id.get());
         let still = state.nodes[index].1.clone();
-        let (before, now) = (still.committed, still.now.plus_millis(wait_ms));
+        let before = still.committed;
+        let now = still.now.plus_millis(wait_ms);
         let is_command = matches!(input, Input::Client { .. });
         let bus = if is_command { bank::bus() } else { CommandBus::new() };
         let mut node = still.into_node(self.config(id), bus);
-        let (mut out, mut asks) = (Vec::new(), Vec::new());
+        let mut out = Vec::new();
+        let mut asks = Vec::new();
         node.step(now, input, &mut out);
         for output in out {
             match output {
@@ -327,7 +330,7 @@ impl Cluster {
             }
         }
         if let RoleState::Leader(leader) = &node.state {
-            Self::accept(state, (id, leader.lease.epoch), before, &node);
+            Self::accept(state, id, leader.lease.epoch, before, &node);
         }
         let still = NodeSnapshot::of(node, now);
         state.nodes[index] = Arc::new((still.key(), still));
@@ -342,7 +345,7 @@ impl Cluster {
     }
 
     /// Compares what a leader newly counts as committed with what was accepted before.
-    fn accept(state: &mut ModelState, (id, epoch): (NodeId, Epoch), before: Position, node: &Node) {
+    fn accept(state: &mut ModelState, id: NodeId, epoch: Epoch, before: Position, node: &Node) {
         for event in node.durable.log.after(before) {
             if node.committed < event.position {
                 break;
@@ -425,7 +428,8 @@ impl Model for Cluster {
             ModelAction::Restart(id) => {
                 state.restarts += 1;
                 let (_, still) = &*state.nodes[usize::from(id.get())];
-                let (durable, now) = (still.durable(), still.now);
+                let durable = still.durable();
+                let now = still.now;
                 let node = Node::new(self.config(id), durable, CommandBus::new(), now);
                 let still = NodeSnapshot::of(node, now);
                 state.nodes[usize::from(id.get())] = Arc::new((still.key(), still));
@@ -463,7 +467,8 @@ fn found(cluster: Cluster, depth: usize, stops_when: HasDiscoveries) -> BTreeSet
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let search = cluster.checker().threads(threads).target_max_depth(depth).finish_when(stops_when);
     let checker = search.spawn_bfs().join();
-    let (states, unique) = (checker.state_count(), checker.unique_state_count());
+    let states = checker.state_count();
+    let unique = checker.unique_state_count();
     std::println!("{cluster:?}: {states} states, {unique} of them different");
     checker.discoveries().into_keys().collect()
 }

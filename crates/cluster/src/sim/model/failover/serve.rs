@@ -152,7 +152,8 @@ impl Node {
     fn resume(&mut self, client: ClientId, held: &HeldRequest) -> Answer {
         let HeldRequest { session, after, .. } = held;
         let epoch = self.durable.promised;
-        let (history, log) = (self.durable.history.clone(), &self.durable.log);
+        let history = self.durable.history.clone();
+        let log = &self.durable.log;
         let mut position = after.history.parting(after.position, &history).min(log.head());
         let event_id = log.get(position).map(|event| event.id.into());
         if position == after.position && after.event_id.is_some() && after.event_id != event_id {
@@ -251,7 +252,8 @@ impl Node {
         let head = self.durable.log.head();
         let decided = outcome(self, ctx.now);
         // A rejection waits too, because the events that it was decided on may still be lost.
-        let (until, reply) = (self.durable.log.head(), Reply::Decided(decided));
+        let until = self.durable.log.head();
+        let reply = Reply::Decided(decided);
         self.clients.pending_replies.push_back(PendingReply { until, client, ticket, reply });
         if head < until {
             self.send_replicas(ctx);
@@ -276,7 +278,8 @@ impl Node {
             let response = Response::Reply { ticket: first.ticket, reply: first.reply };
             ctx.out.push(Output::Respond { client: first.client, response });
         }
-        let (served, epoch) = (self.served(), self.durable.promised);
+        let served = self.served();
+        let epoch = self.durable.promised;
         for (&client, following) in &mut self.clients.followers {
             while following.sent < served {
                 let entries = self.durable.entries(following.sent, served, self.config.batch);

@@ -140,7 +140,8 @@ impl Node {
     /// Promises a candidate to accept nothing from before `epoch`.
     pub(super) fn promise(&mut self, ctx: &mut StepContext<'_>, from: NodeId, epoch: Epoch) {
         if self.accepts(ctx, from, epoch) {
-            let (history, head) = (self.durable.history.clone(), self.durable.log.head());
+            let history = self.durable.history.clone();
+            let head = self.durable.log.head();
             ctx.send(from, PeerMessage::Fenced { epoch, history, head });
         }
     }

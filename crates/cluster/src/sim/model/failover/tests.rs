@@ -29,7 +29,8 @@ fn history<const N: usize>(terms: [(u64, u64); N]) -> History {
 
 /// Creates an event whose id tells its position and epoch.
 fn entry(position: u64, epoch: u64) -> Entry {
-    let (position, epoch) = (Position::new(position), Epoch::new(epoch));
+    let position = Position::new(position);
+    let epoch = Epoch::new(epoch);
     let event = NewEvent {
         id: alloc::format!("{position} {epoch}"),
         source: "/test".into(),
@@ -74,7 +75,8 @@ fn lease(node: &mut Node, millis: i64, epoch: u64) -> Vec<Output> {
 }
 
 fn fenced<const N: usize>(epoch: u64, terms: [(u64, u64); N], head: u64) -> PeerMessage {
-    let (epoch, head) = (Epoch::new(epoch), Position::new(head));
+    let epoch = Epoch::new(epoch);
+    let head = Position::new(head);
     PeerMessage::Fenced { epoch, history: history(terms), head }
 }
 
@@ -173,7 +175,8 @@ fn a_candidate_catches_up_with_the_latest_term_and_not_with_the_longest_log() {
 
     hear(&mut candidate, 20, B, fenced(3, [(1, 1), (2, 2)], 2));
     assert_eq!(ids(&candidate), ["#1 e1"], "the rest is not in the log of the latest term");
-    let (epoch, after) = (Epoch::new(3), Position::new(1));
+    let epoch = Epoch::new(3);
+    let after = Position::new(1);
     let entries = vec![entry(2, 2)];
     hear(&mut candidate, 30, B, PeerMessage::Fetched { epoch, after, entries });
 
@@ -288,7 +291,8 @@ fn a_restarted_node_listens_for_a_leader_before_it_asks_for_the_lease() {
 /// Returns the responses to a client that asks after `silent` did not answer it.
 fn resume(node: &mut Node, millis: i64, silent: Option<NodeId>) -> Vec<Response> {
     let needs_all = false;
-    let (session, after) = (Session(1), Cursor::default());
+    let session = Session(1);
+    let after = Cursor::default();
     let request = Request::Resume { session, after, silent, needs_all };
     told(&step(node, millis, Input::Client { client: ClientId(0), request }))
 }
@@ -351,7 +355,8 @@ fn retaining() -> Node {
 
 /// Creates a snapshot at an event of the first term, in a log with this history.
 fn snapshot(position: u64, history: &History) -> Snapshot {
-    let (event_id, position) = (entry(position, 1).event.id.clone(), Position::new(position));
+    let event_id = entry(position, 1).event.id.clone();
+    let position = Position::new(position);
     let history = history.until(position);
     let at = Cursor { history, position, event_id: Some(event_id), base: position };
     Snapshot { at, digest: Digest::default(), bytes: [].into() }
@@ -363,12 +368,14 @@ fn keep(node: &mut Node, snapshot: Snapshot) -> Vec<Output> {
 
 /// Returns the answer to a client that has events of the first term after `base` up to `position`,
 /// and the positions of the events that it is sent.
-fn ask(node: &mut Node, (base, position): (u64, u64), needs_all: bool) -> (String, Vec<u64>) {
+fn ask(node: &mut Node, base: u64, position: u64, needs_all: bool) -> (String, Vec<u64>) {
     let event_id = (position > 0).then(|| entry(position, 1).event.id.clone());
-    let (base, position) = (Position::new(base), Position::new(position));
+    let base = Position::new(base);
+    let position = Position::new(position);
     let after = Cursor { history: history([(1, 1)]).until(position), position, event_id, base };
     let request = Request::Resume { session: Session(1), after, silent: None, needs_all };
-    let (mut answered, mut sent) = (String::new(), vec![]);
+    let mut answered = String::new();
+    let mut sent = vec![];
     for response in told(&step(node, 30, Input::Client { client: ClientId(0), request })) {
         match response {
             Response::Answer { answer, .. } => {
@@ -393,27 +400,27 @@ fn ask(node: &mut Node, (base, position): (u64, u64), needs_all: bool) -> (Strin
 #[test]
 fn a_client_that_lacks_more_than_is_retained_gets_the_snapshot() {
     let mut leader = retaining();
-    assert_eq!(ask(&mut leader, (0, 0), false), ("continue".into(), (1..=10).collect()));
+    assert_eq!(ask(&mut leader, 0, 0, false), ("continue".into(), (1..=10).collect()));
     let history = leader.durable().history().clone();
     keep(&mut leader, snapshot(8, &history));
 
-    assert_eq!(ask(&mut leader, (0, 0), false), ("from #8 after #0".into(), vec![]));
-    assert_eq!(ask(&mut leader, (0, 4), false), ("from #8 after #4".into(), vec![]));
-    assert_eq!(ask(&mut leader, (0, 5), false), ("continue".into(), (6..=10).collect()));
-    assert_eq!(ask(&mut leader, (8, 8), false), ("continue".into(), vec![9, 10]));
-    assert_eq!(ask(&mut leader, (0, 4), true), ("continue".into(), (5..=10).collect()));
+    assert_eq!(ask(&mut leader, 0, 0, false), ("from #8 after #0".into(), vec![]));
+    assert_eq!(ask(&mut leader, 0, 4, false), ("from #8 after #4".into(), vec![]));
+    assert_eq!(ask(&mut leader, 0, 5, false), ("continue".into(), (6..=10).collect()));
+    assert_eq!(ask(&mut leader, 8, 8, false), ("continue".into(), vec![9, 10]));
+    assert_eq!(ask(&mut leader, 0, 4, true), ("continue".into(), (5..=10).collect()));
 }
 
 #[test]
 fn a_client_that_cannot_rewind_to_where_the_logs_part_starts_over() {
     let mut leader = retaining();
     // The client has 11 and 12 of a log that parts from this one at 10.
-    assert_eq!(ask(&mut leader, (9, 12), false), ("rewind to #10".into(), vec![]));
-    assert_eq!(ask(&mut leader, (11, 12), false), ("rewind to #0".into(), (1..=10).collect()));
+    assert_eq!(ask(&mut leader, 9, 12, false), ("rewind to #10".into(), vec![]));
+    assert_eq!(ask(&mut leader, 11, 12, false), ("rewind to #0".into(), (1..=10).collect()));
 
     let history = leader.durable().history().clone();
     keep(&mut leader, snapshot(8, &history));
-    assert_eq!(ask(&mut leader, (11, 12), false), ("from #8 after #0".into(), vec![]));
+    assert_eq!(ask(&mut leader, 11, 12, false), ("from #8 after #0".into(), vec![]));
 }
 
 #[test]
@@ -422,7 +429,7 @@ fn the_latest_snapshot_of_its_log_is_the_one_that_counts() {
     let history = leader.durable().history().clone();
     keep(&mut leader, snapshot(8, &history));
     keep(&mut leader, snapshot(6, &history));
-    assert_eq!(ask(&mut leader, (0, 0), false).0, "from #8 after #0");
+    assert_eq!(ask(&mut leader, 0, 0, false).0, "from #8 after #0");
 
     let other = self::history([(7, 1)]);
     let beyond = snapshot(11, &history);
@@ -433,7 +440,7 @@ fn the_latest_snapshot_of_its_log_is_the_one_that_counts() {
         let told = Note::SnapshotOfOtherLog(Position::new(position));
         assert!(out.iter().any(|output| matches!(output, Output::Note(note) if *note == told)));
     }
-    assert_eq!(ask(&mut leader, (0, 0), false).0, "from #8 after #0");
+    assert_eq!(ask(&mut leader, 0, 0, false).0, "from #8 after #0");
 }
 
 #[test]

@@ -50,7 +50,8 @@ fn paid(position: u64, amount: i64, id: &str) -> Response {
         time: None,
         data: format!(r#"{{"amount":{amount}}}"#),
     };
-    let (position, epoch) = (Position::new(position), Epoch::new(1));
+    let position = Position::new(position);
+    let epoch = Epoch::new(1);
     let entries = vec![Entry { position, epoch, event: Arc::new(event) }];
     Response::Events { session: Session(1), epoch, entries }
 }

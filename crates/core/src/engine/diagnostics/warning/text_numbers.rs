@@ -64,7 +64,8 @@ fn concern(column: &str, usage: ColumnUse, texts: &[String]) -> Option<WarningKi
         }
         ColumnUse::OrderedWithNumber => texts.iter().find(|text| !is_amount(text)),
     };
-    let (column, example) = (column.to_string(), example?.chars().take(60).collect());
+    let column = column.to_string();
+    let example = example?.chars().take(60).collect();
     Some(if usage == ColumnUse::OrderedWithNumber {
         WarningKind::TextBesideNumber { column, example }
     } else {

@@ -66,7 +66,8 @@ impl Comparison {
         };
         let value = plain(&row[self.column]);
         let all: Vec<Value> = self.constants.iter().map(plain).collect();
-        let (first, last) = (&all[0], &all[all.len() - 1]);
+        let first = &all[0];
+        let last = &all[all.len() - 1];
         let known = !value.is_null();
         match self.operator {
             "IN" => known && all.contains(&value),
@@ -207,7 +208,8 @@ proptest! {
         (limit, has_indexes) in (0_usize..6, any::<bool>()),
     ) {
         let indexes = if has_indexes { indexes() } else { Vec::new() };
-        let (mut engine, mut steps) = (engine(indexes.clone()), steps.iter());
+        let mut engine = engine(indexes.clone());
+        let mut steps = steps.iter();
         for step in steps.by_ref().take(30) {
             take(&mut engine, step, &indexes);
         }

@@ -48,7 +48,8 @@ impl TableColumns {
             return Err(compiler.error("columns", problem));
         }
         let key_names = key_names(key);
-        let (mut names, mut key) = (Vec::<String>::new(), Vec::new());
+        let mut names = Vec::<String>::new();
+        let mut key = Vec::new();
         for (index, name) in key_names.iter().enumerate() {
             if key_names[..index].contains(name) {
                 let name = definition.key[index].clone();

@@ -42,7 +42,8 @@ fn numbers(zone: &TimeZone) -> String {
 
 #[test]
 fn the_data_is_that_of_the_pinned_release() {
-    let (mut text, mut first_names) = (String::new(), BTreeMap::new());
+    let mut text = String::new();
+    let mut first_names = BTreeMap::new();
     for (name, zone) in all() {
         let numbers = numbers(&zone);
         let first = *first_names.entry(numbers.clone()).or_insert(name);

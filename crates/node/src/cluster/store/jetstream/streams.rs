@@ -30,7 +30,8 @@ impl JetStream {
         &self,
         may_create: bool,
     ) -> Result<(Vec<String>, bool), LogError> {
-        let (name, bytes) = (&self.address.name, self.address.max_bytes);
+        let name = &self.address.name;
+        let bytes = self.address.max_bytes;
         let log = json!({
             "name": name, "subjects": [format!("{name}.log")], "max_msgs_per_subject": -1,
             "discard": "new", "allow_direct": true, "deny_delete": true, "deny_purge": true,
@@ -75,7 +76,8 @@ impl JetStream {
 
     /// Finds out whether the node may publish on a subject, with a message that no stream takes.
     async fn try_subject(&self, subject: &str) -> Result<(), LogError> {
-        let (name, mut headers) = (&self.address.name, HeaderMap::new());
+        let name = &self.address.name;
+        let mut headers = HeaderMap::new();
         headers.insert("Nats-Expected-Stream", format!("not_{name}"));
         self.request(format!("{name}.{subject}"), headers, Bytes::new()).await.map(drop)
     }

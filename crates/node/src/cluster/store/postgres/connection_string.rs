@@ -129,7 +129,9 @@ impl ConnectionParameters {
     /// Returns the servers. Without a name, it is the socket of this machine.
     pub(super) fn hosts(&self) -> Result<Vec<PostgresHost>, LogError> {
         let list = |name| self.get(name).map_or(Vec::new(), |all| all.split(',').collect());
-        let (names, addresses, ports) = (list("host"), list("hostaddr"), list("port"));
+        let names = list("host");
+        let addresses = list("hostaddr");
+        let ports = list("port");
         let count = names.len().max(addresses.len()).max(1);
         let fits = |length| length == 0 || length == count;
         if !(fits(names.len()) && fits(addresses.len()) && (fits(ports.len()) || ports.len() == 1))
@@ -193,7 +195,8 @@ impl ConnectionParameters {
         }
         let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
         let (hosts, database) = rest.split_once('/').unwrap_or((rest, ""));
-        let (mut names, mut ports) = (Vec::new(), Vec::new());
+        let mut names = Vec::new();
+        let mut ports = Vec::new();
         for host in hosts.split(',') {
             let with_port = host.rsplit_once(':').filter(|_| !host.ends_with(']'));
             let (name, port) = with_port.unwrap_or((host, ""));
@@ -209,7 +212,8 @@ impl ConnectionParameters {
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
             let pair = if pair == "ssl=true" { "sslmode=require" } else { pair };
             let (name, value) = pair.split_once('=').ok_or_else(no_pair)?;
-            let (name, value) = (known(&decoded(name)?)?, decoded(value)?);
+            let name = known(&decoded(name)?)?;
+            let value = decoded(value)?;
             // The first release adds up repeated ones.
             let is_list = ["host", "hostaddr", "port"].contains(&name);
             let all = given.get(name).filter(|_| is_list).map(|all| format!("{all},{value}"));
@@ -276,7 +280,8 @@ fn no_pair() -> LogError {
 
 /// Takes the text up to an end that has no backslash before it. Returns it, and true if it had one.
 fn take_until(rest: &mut &str, is_end: impl Fn(char) -> bool) -> (String, bool) {
-    let (mut characters, mut text) = (rest.chars(), String::new());
+    let mut characters = rest.chars();
+    let mut text = String::new();
     let has_end = loop {
         match characters.next() {
             Some('\\') => text.extend(characters.next()),

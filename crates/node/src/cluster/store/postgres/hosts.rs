@@ -89,9 +89,10 @@ fn candidates(
 ) -> Result<Vec<CandidateHost>, LogError> {
     let parameters = ConnectionParameters::read(&address.settings.log, |name| env::var(name).ok())?;
     let candidate = |host| {
-        let (login, schema) =
-            (HostLogin::new(address, &parameters, host)?, parameters.get("schema"));
-        let (schema, writes) = (schema.map(String::from), address.writes());
+        let login = HostLogin::new(address, &parameters, host)?;
+        let schema = parameters.get("schema");
+        let schema = schema.map(String::from);
+        let writes = address.writes();
         Ok(CandidateHost { login, schema, writes, hear: Arc::clone(hear) })
     };
     parameters.hosts()?.iter().map(candidate).collect()
@@ -119,7 +120,8 @@ async fn answers<T>(
     mut asked: FuturesUnordered<impl Future<Output = Result<T, LogError>>>,
 ) -> Result<Vec<T>, LogError> {
     let deadline = Instant::now() + CONNECT_TIMEOUT;
-    let (mut found, mut reasons) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut reasons = Vec::new();
     loop {
         let next = if found.is_empty() {
             asked.next().await
@@ -155,7 +157,8 @@ async fn wait_for_promotion(others: &[CandidateHost], own: PostgresTimeline) {
 impl CandidateHost {
     async fn open(&self) -> Result<PrimaryConnection, LogError> {
         let (client, mut connection) = self.login.connect().await?;
-        let (mut tasks, hear) = (JoinSet::new(), Arc::clone(&self.hear));
+        let mut tasks = JoinSet::new();
+        let hear = Arc::clone(&self.hear);
         let end = tasks.spawn(async move {
             while let Some(Ok(message)) = poll_fn(|context| connection.poll_message(context)).await
             {
@@ -187,7 +190,8 @@ impl CandidateHost {
             Err(error) if error.as_db_error().is_some() => None,
             Err(error) => return Err(unavailable(error)),
         };
-        let (schema, writes) = (schema?, self.writes);
+        let schema = schema?;
+        let writes = self.writes;
         Ok((PostgresStore { client, schema, writes, timeline, has_other_hosts: false, tasks }, end))
     }
 }

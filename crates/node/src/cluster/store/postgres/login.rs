@@ -64,7 +64,8 @@ impl HostLogin {
         let has_sni = parameters.choice("sslsni", &["0", "1"])? != Some("0");
         let mut ways = Vec::new();
         for mut tls in address.tls(&encryption)? {
-            (tls.alpn_protocols, tls.enable_sni) = (vec![b"postgresql".into()], has_sni);
+            tls.alpn_protocols = vec![b"postgresql".into()];
+            tls.enable_sni = has_sni;
             ways.extend(modes.iter().map(|mode| (*mode, tls.clone())));
         }
         Ok(Self { config: config(parameters, host)?, ways, tls_options: address.tls_options })
@@ -128,7 +129,8 @@ fn encryption(
     parameters: &ConnectionParameters,
     host: &PostgresHost,
 ) -> Result<(&'static [SslMode], TlsRequirements), LogError> {
-    let (mode, roots) = (parameters.choice("sslmode", &MODES)?, parameters.get("sslrootcert"));
+    let mode = parameters.choice("sslmode", &MODES)?;
+    let roots = parameters.get("sslrootcert");
     let certificate = match (parameters.get("sslcert"), parameters.get("sslkey")) {
         (None, None) => None,
         (Some(certificate), Some(key)) => Some([certificate, key].map(PathBuf::from)),

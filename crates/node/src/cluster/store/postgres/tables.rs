@@ -118,7 +118,8 @@ impl StoreSchema {
             found.map_err(unavailable)
         };
         let (permissions, mut found) = try_join(permissions, self.tables(client, writes)).await?;
-        let (user, schema): (&str, _) = (get(&permissions, 0)?, &self.quoted);
+        let user: &str = get(&permissions, 0)?;
+        let schema = &self.quoted;
         if !get::<bool>(&permissions, 2)? {
             return Err(unsuitable(format!(
                 "a right is missing: GRANT USAGE ON SCHEMA {schema} TO {user}"
@@ -134,8 +135,7 @@ impl StoreSchema {
                 )));
             }
             if may_create {
-                self.create(client, &missing, (get(&permissions, 1)?, get(&permissions, 4)?))
-                    .await?;
+                self.create(client, &missing, get(&permissions, 1)?, get(&permissions, 4)?).await?;
                 found = self.tables(client, writes).await?;
             }
         }
@@ -148,7 +148,7 @@ impl StoreSchema {
         }
         for (table, row) in TABLES.iter().zip(&found) {
             if let Some(row) = row {
-                table.check(row, (schema, user), &mut caveats)?;
+                table.check(row, schema, user, &mut caveats)?;
             }
         }
         Ok((caveats, found.iter().all(Option::is_some)))
@@ -166,7 +166,8 @@ impl StoreSchema {
         writes: bool,
     ) -> Result<Option<Row>, LogError> {
         let permissions = if writes { table.permissions } else { "SELECT" };
-        let (schema, name) = (&self.name, &table.name);
+        let schema = &self.name;
+        let name = &table.name;
         let found = client
             .query_typed_opt(
                 TABLE,
@@ -181,14 +182,16 @@ impl StoreSchema {
         &self,
         client: &Client,
         tables: &[&StoreTable],
-        (has_schema, others): (bool, &str),
+        has_schema: bool,
+        others: &str,
     ) -> Result<(), LogError> {
         let schema = &self.quoted;
         // The lock keeps nodes that start together from creating the tables twice.
         let mut statements = vec!["SELECT pg_advisory_xact_lock(hashtext('everview'))".to_owned()];
         statements.extend((!has_schema).then(|| format!("CREATE SCHEMA IF NOT EXISTS {schema}")));
         for StoreTable { name, columns, .. } in tables {
-            let (key, rest) = (columns[0], columns[1..].join(" NOT NULL, "));
+            let key = columns[0];
+            let rest = columns[1..].join(" NOT NULL, ");
             statements.push(format!(
                 "CREATE TABLE IF NOT EXISTS {schema}.{name} ({key} PRIMARY KEY, {rest} NOT NULL);
                 REVOKE ALL ON {schema}.{name} FROM {others}"
@@ -212,10 +215,12 @@ impl StoreTable {
     fn check(
         &self,
         row: &Row,
-        (schema, user): (&str, &str),
+        schema: &str,
+        user: &str,
         caveats: &mut Vec<String>,
     ) -> Result<(), LogError> {
-        let (name, columns) = (format!("{schema}.{}", self.name), self.columns.join(", "));
+        let name = format!("{schema}.{}", self.name);
+        let columns = self.columns.join(", ");
         // Without the key, two nodes could both add the next entry.
         if !get::<&str>(row, 0)?.starts_with(&format!("{columns},")) || !get::<bool>(row, 1)? {
             return Err(unsuitable(format!(

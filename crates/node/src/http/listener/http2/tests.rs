@@ -63,7 +63,8 @@ async fn a_connection_without_a_whole_request_ends() {
     let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
     let half_headers = [&preface[..], b"\0\0\x09\x01\x04\0\0\0\x01\x82"].concat();
     for sent in [&b""[..], preface, &half_headers] {
-        let ((mut stream, serving), start) = (listen(&places(0)), Instant::now());
+        let (mut stream, serving) = listen(&places(0));
+        let start = Instant::now();
         stream.write_all(sent).await.unwrap();
 
         timeout(TIMEOUT, serving).await.unwrap().unwrap();
@@ -87,7 +88,8 @@ async fn a_connection_ends_when_it_is_idle_but_not_while_it_is_followed() {
 #[tokio::test]
 async fn an_answer_ends_if_its_client_takes_nothing_and_a_slow_one_goes_on() {
     let client = Client::connect(listen(&places(9)).0).await;
-    let (unread, mut slow) = (client.get("/large").await, client.get("/large").await);
+    let unread = client.get("/large").await;
+    let mut slow = client.get("/large").await;
 
     let mut bytes = 0;
     while let Some(frame) = slow.frame().await {
@@ -103,7 +105,8 @@ async fn an_answer_ends_if_its_client_takes_nothing_and_a_slow_one_goes_on() {
 async fn further_requests_wait_but_not_the_first_of_a_connection() {
     let requests = places(1);
     let busy = Client::connect(listen(&requests).0).await;
-    let (_first, second) = (busy.get("/endless").await, busy.get("/endless").await);
+    let _first = busy.get("/endless").await;
+    let second = busy.get("/endless").await;
     assert!(timeout(IDLE, busy.get("/short")).await.is_err());
 
     let other = Client::connect(listen(&requests).0).await;

@@ -39,7 +39,8 @@ fn list_event(update: &ListUpdate) -> String {
 
 /// Returns the event `changes` for rows by their keys.
 pub(super) fn changes(KeyedChanges { batch, columns, is_reset, stale }: &KeyedChanges) -> Bytes {
-    let (position, digest) = (batch.as_of.position.get(), batch.as_of.digest);
+    let position = batch.as_of.position.get();
+    let digest = batch.as_of.digest;
     let mut out = format!(
         "event: changes\nid: {position}\ndata: {{\"position\":{position},\"digest\":\"{digest}\","
     );

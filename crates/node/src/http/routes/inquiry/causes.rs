@@ -109,7 +109,8 @@ impl InquiryTarget {
         task: impl FnOnce(&mut Engine, &[u64]) -> Option<T> + Send + 'static,
     ) -> Result<Option<T>, Problem> {
         let Some(OwnStreams { names, definitions, until }) = streams else { return Ok(None) };
-        let (mut records, mut bytes) = (Vec::<Record>::new(), 0);
+        let mut records = Vec::<Record>::new();
+        let mut bytes = 0;
         for name in names {
             let mut after = Position::START;
             while after < until {

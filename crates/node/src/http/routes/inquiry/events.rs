@@ -87,9 +87,11 @@ impl NodeEvents<'_> {
                 Finding::Later(self.later(from.min(head), milliseconds)?)
             }
             Question::Export { from, to } => {
-                let (from, to) = (from.max(1), to.min(head));
+                let from = from.max(1);
+                let to = to.min(head);
                 let log = self.log(from, to)?;
-                let (mut part, read) = (export(log, from, to), log.head().get());
+                let mut part = export(log, from, to);
+                let read = log.head().get();
                 part.next = part.next.or((from <= read && read < to).then(|| read + 1));
                 Finding::Export(part)
             }
@@ -180,7 +182,8 @@ impl NodeEvents<'_> {
             return Ok(later(log, Position::new(from), milliseconds));
         }
         let Some(begin) = self.time(from.max(1))? else { return Ok(None) };
-        let (mut near, mut far) = (from, if milliseconds < 0 { 0 } else { self.head() });
+        let mut near = from;
+        let mut far = if milliseconds < 0 { 0 } else { self.head() };
         while 1 < near.abs_diff(far) {
             let middle = near.midpoint(far);
             let is_there = self.time(middle)?.map(|time| time - begin).is_some_and(|passed| {

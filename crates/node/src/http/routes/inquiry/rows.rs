@@ -19,7 +19,8 @@ const COMPARED: u64 = 100_000;
 impl InquiryTarget {
     pub(super) async fn page(&self, mut query: ViewQuery) -> Result<Option<ViewPage>, Problem> {
         query.count = query.count.min(MOST_ASKED.try_into().unwrap_or(u32::MAX));
-        let (asked, rows) = (query.clone(), grid::rows(&query));
+        let asked = query.clone();
+        let rows = grid::rows(&query);
         let selection = self.run(move |engine| {
             grid::selection(engine.view(&asked.view).filter(|it| it.failure().is_none())?, &asked)
         });
@@ -58,7 +59,8 @@ impl InquiryTarget {
     }
 
     pub(super) async fn diff(&self, query: DiffQuery) -> Result<Option<DiffPage>, Problem> {
-        let (from, to) = (query.from.unwrap_or(query.to), query.to);
+        let from = query.from.unwrap_or(query.to);
+        let to = query.to;
         let far = move || {
             unanswerable(format!(
                 "the node compares only nearby positions, and events {from} and {to} are too far apart"

@@ -95,7 +95,8 @@ impl SliceStream {
 
     /// Returns the body of the response, which begins with a text.
     pub(super) fn body(self, first: String) -> Body {
-        let (node, history) = (Arc::clone(&self.node), self.history.clone());
+        let node = Arc::clone(&self.node);
+        let history = self.history.clone();
         let patience = self.pause * 3 / 2;
         let pieces =
             stream::unfold(self, |mut sending| async { Some((sending.next().await?, sending)) });
@@ -163,7 +164,8 @@ impl SliceStream {
             self.heartbeat = Instant::now() + spread(self.pause);
             let mut notes = PulseNotes::default();
             notes.is_closed = self.following.is_closed();
-            (notes.sent, notes.sum) = (Some(self.position), Some(self.sum.with(self.sent)));
+            notes.sent = Some(self.position);
+            notes.sum = Some(self.sum.with(self.sent));
             let beat = heartbeat(&self.node, FollowerKind::Slice, IsLimited(true), notes);
             text.push_str(&String::from_utf8_lossy(&beat));
         } else if self.unsent.is_empty() && self.lacks_end && self.takes_chunks {
@@ -174,7 +176,8 @@ impl SliceStream {
 
     /// Ends the connection, and lets the follower say what it has on the next one.
     fn compare(&mut self, text: &mut String) {
-        (*text, self.is_ended) = (COMPARE.into(), true);
+        *text = COMPARE.into();
+        self.is_ended = true;
     }
 
     /// Waits for the next change, which is empty if only a heartbeat is due. Returns none if the node
@@ -201,7 +204,8 @@ impl SliceStream {
         claim: Option<SliceSum>,
     ) -> Result<bool, LogError> {
         let SliceChange { position, left, missing, sum } = change;
-        let (mut unknown, mut before) = (Vec::new(), sum);
+        let mut unknown = Vec::new();
+        let mut before = sum;
         for MissingEvents { stream, had, positions } in missing {
             match positions {
                 Some(all) => {
@@ -224,13 +228,16 @@ impl SliceStream {
         {
             self.heartbeat = Instant::now();
         }
-        (self.position, self.sum) = (position, sum);
+        self.position = position;
+        self.sum = sum;
         Ok(claim.is_none_or(|claim| claim == before))
     }
 
     /// Writes the next events: from memory as long as it has them, or else from the log.
     async fn write_events(&mut self, text: &mut String) -> Result<(), LogError> {
-        let (node, mut bytes, mut last) = (Arc::clone(&self.node), 0, None);
+        let node = Arc::clone(&self.node);
+        let mut bytes = 0;
+        let mut last = None;
         // A few events take fewer bytes with their distances.
         let is_behind = self.takes_chunks && self.unsent.len() > CHUNK_EVENTS;
         let mut chunk = is_behind.then(|| PieceWriter::new(node.feed.head()));
@@ -239,13 +246,13 @@ impl SliceStream {
             && let Some(json) = node.feed.json_at(*position, stream)
         {
             bytes += json.len();
-            self.write(&String::from_utf8_lossy(&json), (&mut chunk, &mut last), text);
+            self.write(&String::from_utf8_lossy(&json), &mut chunk, &mut last, text);
         }
         if bytes == 0 {
             let wanted: Vec<_> = self.unsent.iter().rev().take(CHUNK_EVENTS).cloned().collect();
             for record in self.pager.at(&wanted).await? {
                 let json = for_followers(record.position, &record.json);
-                self.write(&json, (&mut chunk, &mut last), text);
+                self.write(&json, &mut chunk, &mut last, text);
             }
         }
         text.extend(chunk.map(PieceWriter::finish));
@@ -261,7 +268,8 @@ impl SliceStream {
     fn write(
         &mut self,
         json: &str,
-        (chunk, last): (&mut Option<PieceWriter>, &mut Option<(Lineage, Position)>),
+        chunk: &mut Option<PieceWriter>,
+        last: &mut Option<(Lineage, Position)>,
         text: &mut String,
     ) {
         if let Some((position, _)) = self.unsent.pop() {

@@ -102,7 +102,8 @@ fn damage_far_from_the_end_is_found_when_it_is_read() {
     drafts.chunks(2_000).for_each(|group| log.append(group, &[]).unwrap());
     drop(log);
     let mut bytes = fs::read(file(folder.path())).unwrap();
-    let (from, to) = (br#""id":"cart-70""#, br#""id":"cart-71""#);
+    let from = br#""id":"cart-70""#;
+    let to = br#""id":"cart-71""#;
     let at = bytes.windows(from.len()).position(|window| window == from).unwrap();
     bytes[at..at + to.len()].copy_from_slice(to);
     fs::write(file(folder.path()), bytes).unwrap();
@@ -120,7 +121,8 @@ fn an_unfinished_write_is_reported_and_finished_ones_stay() {
     let (folder, log) = filled(30);
     let [main, latest] =
         ["log.sqlite", "log.sqlite-wal"].map(|name| fs::read(folder.path().join("log").join(name)));
-    let (main, latest) = (main.unwrap(), latest.unwrap());
+    let main = main.unwrap();
+    let latest = latest.unwrap();
     drop(log);
     let mut heads = Vec::new();
     for torn in [0, 1, 4_000, 5_000, 9_000] {

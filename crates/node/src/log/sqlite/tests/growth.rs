@@ -30,7 +30,9 @@ fn lag(log: &mut SqliteLog) -> u64 {
 
 #[test]
 fn streams_and_ids_are_found_wherever_their_entries_are_and_few_stay_in_memory() {
-    let (folder, mut rng, mut versions) = (tempfile::tempdir().unwrap(), Rng::new(5), [0; 900]);
+    let folder = tempfile::tempdir().unwrap();
+    let mut rng = Rng::new(5);
+    let mut versions = [0; 900];
     for _ in 0..3 {
         let mut log = open(folder.path());
         log.indexer.fewest = 8;
@@ -38,7 +40,8 @@ fn streams_and_ids_are_found_wherever_their_entries_are_and_few_stay_in_memory()
             append_group(&mut log, &mut versions, rng.between(1, 130), &mut rng);
             for _ in 0..20 {
                 let number = usize::try_from(rng.below(900)).unwrap();
-                let (stream, version) = (format!("s{number}"), versions[number]);
+                let stream = format!("s{number}");
+                let version = versions[number];
                 assert_eq!(log.version(&stream).unwrap(), version);
                 let asked = rng.between(1, version + 1);
                 let found = log.find("/shop", &format!("{stream}-{asked}")).unwrap();
@@ -57,7 +60,9 @@ fn streams_and_ids_are_found_wherever_their_entries_are_and_few_stay_in_memory()
 
 #[test]
 fn frequent_restarts_do_not_make_a_start_longer_and_longer() {
-    let (folder, mut rng, mut versions) = (tempfile::tempdir().unwrap(), Rng::new(6), [0; 900]);
+    let folder = tempfile::tempdir().unwrap();
+    let mut rng = Rng::new(6);
+    let mut versions = [0; 900];
     for _ in 0..12 {
         let mut log = open(folder.path());
         log.indexer.fewest = MAX_PERIOD;

@@ -141,7 +141,8 @@ impl ModelledLog {
 #[test]
 fn a_log_equals_its_model() {
     for seed in 0..4 {
-        let (mut rng, mut modelled) = (Rng::new(seed), ModelledLog::new());
+        let mut rng = Rng::new(seed);
+        let mut modelled = ModelledLog::new();
         for _ in 0..60 {
             match rng.below(12) {
                 0 => modelled.reopen(),

@@ -169,7 +169,8 @@ impl WholeIndex {
         if closed != self.closed {
             self.unsettled_readers.extend(self.reader_rows.keys());
             self.unsettled.extend(0..self.streams.len());
-            (followers, self.closed) = (self.followers.keys().copied().collect(), closed);
+            followers = self.followers.keys().copied().collect();
+            self.closed = closed;
         }
         for number in take(&mut self.unsettled) {
             self.settle_stream(number);

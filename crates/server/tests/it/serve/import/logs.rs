@@ -12,7 +12,8 @@ fn a_backup_and_a_folder_move_with_positions_keys_definitions_and_cursors() {
     let answers = fill(&site.start("data"));
     let node = site.start("data");
     add(&node, "o-4", "3");
-    let (events, views) = (node.text("/events"), node.get("/views/orders?after=4").1);
+    let events = node.text("/events");
+    let views = node.get("/views/orders?after=4").1;
     let cursor = node.follow("/events").filter(|(name, ..)| name == "message").nth(3).unwrap().1;
     site.run("backup backup --data data");
     // A node that has only run changes nothing.

@@ -83,7 +83,8 @@ fn a_row_of_another_stream_counts_although_its_key_is_the_erased_name() {
         on.SignedUp.set.agrees = "TRUE"
         on.OptedOut.set.agrees = "FALSE"
     "#;
-    let (shop, user) = (Shop::start("", views), json!({ "user": "u-1" }));
+    let shop = Shop::start("", views);
+    let user = json!({ "user": "u-1" });
     append(&shop, &[("form-1", "SignedUp", user.clone()), ("u-1", "OptedOut", user)]);
 
     let named = views_named_by(&shop, "POST /erasures", &["u-1"]);
@@ -108,7 +109,8 @@ fn a_limited_admin_learns_nothing_of_the_views() {
 
 #[test]
 fn the_effects_are_the_differences_between_the_rows_before_and_after() {
-    let (shop, mut rng) = (Shop::start("", VIEWS), Rng::new(3));
+    let shop = Shop::start("", VIEWS);
+    let mut rng = Rng::new(3);
     let people: Vec<String> = (0..12).map(|number| format!("p-{number}")).collect();
     let events = people.iter().cycle().take(48).map(|person| match rng.below(3) {
         0 => (&**person, "Subscribed", json!({ "plan": "pro" })),

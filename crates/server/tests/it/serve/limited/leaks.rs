@@ -167,8 +167,8 @@ struct Answer {
 }
 
 fn ask(shop: &Shop, key: &str, (line, headers, body): &Request) -> Answer {
-    let (mut stream, mut text) =
-        (BufReader::new(shop.begin(key, line, headers, body)), String::new());
+    let mut stream = BufReader::new(shop.begin(key, line, headers, body));
+    let mut text = String::new();
     while !text.ends_with("\r\n\r\n") {
         assert_ne!(stream.read_line(&mut text).unwrap(), 0, "{line}: {text}");
     }

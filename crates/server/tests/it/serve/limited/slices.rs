@@ -78,7 +78,8 @@ fn start() -> Shop {
 
 #[test]
 fn no_command_of_a_user_follows_their_removal_although_both_are_sent_at_once() {
-    let (shop, ann) = (start(), user("ann"));
+    let shop = start();
+    let ann = user("ann");
     for round in 0..20 {
         shop.add(&[&format!("join-{round} Joined north ann")]);
         let add = || shop.begin(&ann, "POST /commands/AddItem?stream=o-1", "", ITEM);
@@ -272,7 +273,8 @@ fn an_error_in_a_row_from_before_the_snapshot_closes_only_its_stream() {
 
 #[test]
 fn a_user_sends_commands_to_own_and_new_streams_with_keys_of_their_own() {
-    let (shop, [ann, bob]) = (start(), ["ann", "bob"].map(user));
+    let shop = start();
+    let [ann, bob] = ["ann", "bob"].map(user);
     let place = |by: &str, stream, key| {
         shop.command(by, &format!("PlaceOrder?stream={stream}"), key, PLACE)
     };
@@ -318,7 +320,8 @@ fn a_user_sends_commands_to_own_and_new_streams_with_keys_of_their_own() {
 
 #[test]
 fn the_address_of_one_stream_ends_when_it_leaves_the_slice() {
-    let (shop, ann) = (start(), user("ann"));
+    let shop = start();
+    let ann = user("ann");
     assert_eq!(
         ["o-1", "o-2"].map(|it| shop.status(&ann, &format!("GET /streams/{it}/events"))),
         [200, 403]
@@ -333,10 +336,12 @@ fn the_address_of_one_stream_ends_when_it_leaves_the_slice() {
 
 #[test]
 fn a_user_reads_the_rows_of_their_groups_with_the_rights_of_the_head() {
-    let (shop, ann) = (start(), user("ann"));
+    let shop = start();
+    let ann = user("ann");
     shop.add(&["n3 OrderPlaced o-3 north", "q Joined o'brien ann", "q4 OrderPlaced o-4 o'brien"]);
     let (_, page) = shop.json(&ann, "GET /views/orders?limit=2", "", "");
-    let (before, next) = (&page["position"], page["next"].as_str().unwrap());
+    let before = &page["position"];
+    let next = page["next"].as_str().unwrap();
     assert_eq!(shop.orders(&ann, &format!("?cursor={next}")), ["o-4"]);
     assert_eq!(page["digest"], "0".repeat(32));
     assert!(next.contains(&"0".repeat(32)));

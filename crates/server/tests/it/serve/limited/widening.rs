@@ -36,7 +36,8 @@ fn erase(shop: &Shop, stream: &str) -> (u16, String) {
 
 #[test]
 fn a_removal_is_erased_only_when_another_stream_has_it_too() {
-    let (shop, right) = (Shop::start("", VIEWS), json!({ "user": "bob", "project": "p" }));
+    let shop = Shop::start("", VIEWS);
+    let right = json!({ "user": "bob", "project": "p" });
     append(&shop, "grant", "Added", &right);
     append(&shop, "removal", "Removed", &right);
 
@@ -67,7 +68,8 @@ fn a_second_group_and_a_quarantined_removal_are_not_erased() {
 
 #[test]
 fn a_right_that_would_come_back_counts_also_while_it_is_closed() {
-    let (shop, right) = (Shop::start("", VIEWS), json!({ "user": "bob", "project": "p" }));
+    let shop = Shop::start("", VIEWS);
+    let right = json!({ "user": "bob", "project": "p" });
     append(&shop, "grant", "Added", &right);
     append(&shop, "removal", "Removed", &right);
     append(&shop, "p", "Added", &json!({}));

@@ -13,7 +13,8 @@ const DOCS: &str = include_str!("../../../../../../docs/logins.md");
 fn check_provider(name: &str, usual: &Value, cases: &[(Value, &str)]) {
     let section = DOCS.split_once(&format!("### {name}\n")).unwrap().1;
     let mut rules: toml::Table = section.split("```").nth(1).unwrap()[4..].parse().unwrap();
-    let (issuer, tokens) = (Issuer::start("http"), rules["tokens"].as_table_mut().unwrap());
+    let issuer = Issuer::start("http");
+    let tokens = rules["tokens"].as_table_mut().unwrap();
     let is_rsa = tokens["algorithm"].as_str() == Some("RS256");
     let signer = if is_rsa { Signer::with_rsa("a") } else { Signer::new("a") };
     let named = tokens["issuer"].as_str().unwrap().strip_prefix("https://").unwrap();
@@ -113,7 +114,8 @@ fn entra_names_users_by_another_claim() {
 
 #[test]
 fn firebase_publishes_a_map_of_certificates() {
-    let (issuer, signer) = (Issuer::start("http"), Signer::with_rsa("a"));
+    let issuer = Issuer::start("http");
+    let signer = Signer::with_rsa("a");
     let certificate = rcgen::CertificateParams::default().self_signed(&signer.pair).unwrap();
     issuer.serve("/x509", &json!({ "a": certificate.pem() }));
     let rules = issuer.rules(&format!("keys = '{}/x509'", issuer.url)).replace("ES256", "RS256");
@@ -122,7 +124,8 @@ fn firebase_publishes_a_map_of_certificates() {
 
 /// Starts a node whose usual rules are changed, and returns it with a function that makes tokens.
 fn node_with(change: impl FnOnce(String) -> String) -> (Node, impl Fn(Value) -> String) {
-    let (issuer, signer) = (Issuer::start("http"), Signer::new("a"));
+    let issuer = Issuer::start("http");
+    let signer = Signer::new("a");
     issuer.publish(&[&signer]);
     let node = Node::trusting(&issuer, &change(issuer.rules("")));
     (node, move |claims| issuer.token(&signer, &claims))

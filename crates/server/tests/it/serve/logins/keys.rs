@@ -9,7 +9,8 @@ use super::{DISCOVERY, Issuer, Node, Signer, until};
 
 #[test]
 fn a_new_key_holds_at_once_and_unknown_ones_are_fetched_at_a_bounded_rate() {
-    let (issuer, [old, new, foreign]) = (Issuer::start("http"), ["a", "b", "c"].map(Signer::new));
+    let issuer = Issuer::start("http");
+    let [old, new, foreign] = ["a", "b", "c"].map(Signer::new);
     let [by_old, by_new, by_foreign] =
         [&old, &new, &foreign].map(|it| issuer.token(it, &json!({})));
     issuer.publish(&[&old]);
@@ -34,7 +35,8 @@ fn a_new_key_holds_at_once_and_unknown_ones_are_fetched_at_a_bounded_rate() {
 
 #[test]
 fn a_withdrawn_key_ends_its_streams_unasked_and_is_audited() {
-    let (issuer, [old, kept]) = (Issuer::start("http"), ["a", "b"].map(Signer::new));
+    let issuer = Issuer::start("http");
+    let [old, kept] = ["a", "b"].map(Signer::new);
     let [by_old, by_kept] = [&old, &kept].map(|it| issuer.token(it, &json!({})));
     issuer.publish(&[&old, &kept]);
     let node = Node::trusting(&issuer, &issuer.rules("renew = 1"));
@@ -49,7 +51,8 @@ fn a_withdrawn_key_ends_its_streams_unasked_and_is_audited() {
 
 #[test]
 fn tokens_wait_for_an_issuer_that_is_away_and_fetched_keys_stay() {
-    let (issuer, [known, new]) = (Issuer::start("http"), ["a", "b"].map(Signer::new));
+    let issuer = Issuer::start("http");
+    let [known, new] = ["a", "b"].map(Signer::new);
     let [by_known, by_new] = [&known, &new].map(|it| issuer.token(it, &json!({})));
     let node = Node::trusting(&issuer, &issuer.rules(""));
     let (status, problem) = node.get_as(&by_known, "/views");
@@ -73,7 +76,8 @@ fn tokens_wait_for_an_issuer_that_is_away_and_fetched_keys_stay() {
 
 #[test]
 fn a_silent_issuer_holds_up_only_tokens_with_unknown_keys_and_not_for_long() {
-    let (issuer, [known, new]) = (Issuer::start("http"), ["a", "b"].map(Signer::new));
+    let issuer = Issuer::start("http");
+    let [known, new] = ["a", "b"].map(Signer::new);
     let [by_known, by_new] = [&known, &new].map(|it| issuer.token(it, &json!({})));
     issuer.publish(&[&known]);
     let node = Node::trusting(&issuer, &issuer.rules(""));
@@ -119,7 +123,8 @@ fn keys_come_only_from_a_trusted_issuer_with_the_right_name_and_size() {
 
 #[test]
 fn a_token_or_a_key_needs_no_kid() {
-    let (issuer, [other, mut signer]) = (Issuer::start("http"), ["a", "b"].map(Signer::new));
+    let issuer = Issuer::start("http");
+    let [other, mut signer] = ["a", "b"].map(Signer::new);
     let named = issuer.token(&signer, &json!({}));
     issuer.publish(&[&other, &signer]);
     signer.header.kid = None;

@@ -97,7 +97,8 @@ fn no_command_is_carried_out_after_the_event_that_removes_its_row() {
     node.record(&[("Opened", "last", "")]);
 
     super::until("all rows are gone", || node.get("/views/tasks").1["rows"] == json!([]));
-    let (mut last, mut expired) = (BTreeMap::new(), 0);
+    let mut last = BTreeMap::new();
+    let mut expired = 0;
     for event in events(&node) {
         let before = last.insert(event["subject"].to_string(), event["type"].clone());
         if event["type"] == "Expired" {

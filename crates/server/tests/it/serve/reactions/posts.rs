@@ -68,7 +68,8 @@ fn a_receiver_that_hangs_delays_only_the_later_posts_of_its_keys() {
         let _ = released.lock().unwrap().recv();
         "200 OK".into()
     });
-    let (quick, mut node) = (Receiver::accepting(), Node::without_definitions());
+    let quick = Receiver::accepting();
+    let mut node = Node::without_definitions();
     node.restart_with(|server| {
         let server = server.webhook_timeout(Duration::from_mins(5));
         server.allow_webhook(&slow.host).allow_webhook(&quick.host)
@@ -92,7 +93,8 @@ fn a_receiver_that_hangs_delays_only_the_later_posts_of_its_keys() {
 
 #[test]
 fn reactions_that_cannot_be_carried_out_are_refused_with_their_place() {
-    let (receiver, mut node) = (Receiver::accepting(), Node::start());
+    let receiver = Receiver::accepting();
+    let mut node = Node::start();
     let hint = format!("--allow-webhook {}", receiver.host);
     for (reaction, told) in [
         ("view = 'task'\ncommand = 'A'", "reactions.r.view: no view `task`; there are: tasks"),
@@ -124,7 +126,8 @@ fn reactions_that_cannot_be_carried_out_are_refused_with_their_place() {
 
 #[test]
 fn only_operators_are_told_the_addresses_of_reactions() {
-    let (receiver, mut node) = (Receiver::accepting(), Node::without_definitions());
+    let receiver = Receiver::accepting();
+    let mut node = Node::without_definitions();
     let folder = node.folder.path().to_owned();
     std::fs::write(folder.join("access.toml"), "").unwrap();
     let keys = ["writer", "operator"].map(|role| everview(&folder, &["key", role, "--role", role]));

@@ -132,7 +132,8 @@ impl Follower {
             asking = asking.header(name, value);
         }
         let asking = asking.header("authorization", format!("Bearer {}", self.token));
-        let (asking, line) = (asking.body(body.unwrap_or_default()).unwrap(), self.line.0.clone());
+        let asking = asking.body(body.unwrap_or_default()).unwrap();
+        let line = self.line.0.clone();
         thread::spawn(move || {
             let agent: Agent = Agent::config_builder().http_status_as_error(false).build().into();
             let tell = |heard| line.send((request, heard)).is_ok();
@@ -140,7 +141,8 @@ impl Follower {
                 let headers = answer.headers().iter();
                 let lines = headers.map(|(name, it)| format!("{name}: {}", it.to_str().unwrap()));
                 tell(Heard::Head(answer.status().as_u16(), lines.collect::<Vec<_>>().join("\n")));
-                let (mut body, mut bytes) = (answer.into_body().into_reader(), vec![0; 1 << 16]);
+                let mut body = answer.into_body().into_reader();
+                let mut bytes = vec![0; 1 << 16];
                 while let Ok(count @ 1..) = body.read(&mut bytes)
                     && tell(Heard::Bytes(bytes[..count].to_vec()))
                 {}
