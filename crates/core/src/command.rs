@@ -384,7 +384,8 @@ impl CommandBus {
         log: &mut dyn EventStore,
         epoch: Epoch,
         now: Timestamp,
-        (command, metadata): (&Command, &[(String, String)]),
+        command: &Command,
+        metadata: &[(String, String)],
     ) -> Result<Outcome, DispatchError> {
         Dispatcher { log, epoch, now, metadata, receipts: None }.follow(&self.deciders, command)
     }

@@ -12,7 +12,8 @@
 //! let mut bus = CommandBus::new();
 //! bus.register(Orders)?;
 //!
-//! let (mut log, now) = (Log::new(), Timestamp::from_millis(0));
+//! let mut log = Log::new();
+//! let now = Timestamp::from_millis(0);
 //! let place = OrderCommand::PlaceOrder { customer: "Ada Okafor".into(), region: "north".into() };
 //! let place = Command::new("order-1", &place).with_key("8c1f");
 //! let outcome = bus.dispatch(&mut log, Epoch::new(1), now, &place)?;

@@ -7,7 +7,8 @@
 /// ```
 /// use everview_core::Rng;
 ///
-/// let (mut a, mut b) = (Rng::new(42), Rng::new(42));
+/// let mut a = Rng::new(42);
+/// let mut b = Rng::new(42);
 /// assert_eq!(a.below(100), b.below(100));
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq)]

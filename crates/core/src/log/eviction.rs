@@ -71,7 +71,7 @@ impl Log {
         self.sequenced.iter_mut().for_each(|(index, ..)| *index -= count);
         self.parts.retain(|part| count <= part.first);
         self.base = cut;
-        self.len = self.len - count;
+        self.len -= count;
         self.is_window = true;
         self.earlier = None;
         self.time_blocks = TimeBlocks::default();

@@ -135,11 +135,11 @@ impl OrderStream {
             OrderCommand::PlaceOrder { customer: customer.clone(), region: region.clone() };
         let event = OrderEvent::OrderPlaced { customer, region };
         let number = self.orders;
-        self.generated((time, number), order, (command, event), Some(order.next))
+        self.generated(time, number, order, command, event, Some(order.next))
     }
 
-    fn step(&mut self, place: (i64, u64), mut order: OpenOrder) -> Generated {
-        let (asked, next) = match order.next {
+    fn step(&mut self, time: i64, number: u64, mut order: OpenOrder) -> Generated {
+        let (command, event, next) = match order.next {
             OrderStep::Add { more } => {
                 let (article, price) = ARTICLES[self.articles.draw(&mut self.rng)];
                 let sku = String::from(article);
@@ -148,7 +148,7 @@ impl OrderStream {
                 order.total_cents += quantity * price_cents;
                 let command = OrderCommand::AddItem { sku: sku.clone(), quantity, price_cents };
                 let event = OrderEvent::ItemAdded { sku, quantity, price_cents };
-                ((command, event), Some(self.after_item(more)))
+                (command, event, Some(self.after_item(more)))
             }
             OrderStep::Pay => {
                 let method = String::from(pick(&mut self.rng, &METHODS));
@@ -157,20 +157,20 @@ impl OrderStream {
                 let event = OrderEvent::OrderPaid { method, amount_cents };
                 let next =
                     if self.rng.chance(30_000) { OrderStep::Cancel } else { OrderStep::Ship };
-                ((command, event), Some(next))
+                (command, event, Some(next))
             }
             OrderStep::Ship => {
                 let carrier = String::from(pick(&mut self.rng, &CARRIERS));
                 let command = OrderCommand::ShipOrder { carrier: carrier.clone() };
-                ((command, OrderEvent::OrderShipped { carrier }), None)
+                (command, OrderEvent::OrderShipped { carrier }, None)
             }
             OrderStep::Cancel => {
                 let reason = String::from(pick(&mut self.rng, &REASONS));
                 let command = OrderCommand::CancelOrder { reason: reason.clone() };
-                ((command, OrderEvent::OrderCancelled { reason }), None)
+                (command, OrderEvent::OrderCancelled { reason }, None)
             }
         };
-        self.generated(place, order, asked, next)
+        self.generated(time, number, order, command, event, next)
     }
 
     fn after_item(&mut self, more: u64) -> OrderStep {
@@ -184,9 +184,11 @@ impl OrderStream {
     /// Returns one command, and schedules the next step of its order.
     fn generated(
         &mut self,
-        (time, number): (i64, u64),
+        time: i64,
+        number: u64,
         order: OpenOrder,
-        (command, event): (OrderCommand, OrderEvent),
+        command: OrderCommand,
+        event: OrderEvent,
         next: Option<OrderStep>,
     ) -> Generated {
         if let Some(next) = next {
@@ -234,8 +236,8 @@ impl Iterator for OrderStream {
     fn next(&mut self) -> Option<Generated> {
         let is_due = |&(time, _): &(i64, u64)| time < self.next_order;
         if self.open.first_key_value().is_some_and(|(place, _)| is_due(place)) {
-            let (place, order) = self.open.pop_first()?;
-            return Some(self.step(place, order));
+            let ((time, number), order) = self.open.pop_first()?;
+            return Some(self.step(time, number, order));
         }
         Some(self.place())
     }

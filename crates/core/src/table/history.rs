@@ -144,7 +144,7 @@ impl UndoHistory {
                     break;
                 }
                 others = others | 1 << bit;
-                count = count + 1;
+                count += 1;
             }
             let cells;
             (cells, rest) = rest.split_at(count);

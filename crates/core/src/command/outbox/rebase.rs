@@ -116,8 +116,13 @@ impl Outbox {
         let epoch = engine.log().epoch();
         UserStore::decide(engine, self.user(), |store| {
             let mut store = RecordingStore::new(store);
-            let command = (&pending.decided, self.identity.as_slice());
-            pending.prediction = bus.decide_again(&mut store, epoch, pending.now, command);
+            pending.prediction = bus.decide_again(
+                &mut store,
+                epoch,
+                pending.now,
+                &pending.decided,
+                self.identity.as_slice(),
+            );
             *grounds = pending.prediction.as_ref().ok().and_then(|it| store.finish(stream, it));
         });
     }

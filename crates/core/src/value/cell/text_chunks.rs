@@ -30,7 +30,11 @@ pub(super) struct ChunkedTexts {
 }
 
 /// The size of [`ChunkedTexts`] at some time, to go back to it.
-pub(super) type ChunksMark = (usize, usize);
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ChunksMark {
+    pieces: usize,
+    outlines: usize,
+}
 
 impl ChunkedTexts {
     /// Returns the code of a text, and the bytes that were added for it.
@@ -55,12 +59,12 @@ impl ChunkedTexts {
     }
 
     pub(super) fn mark(&self) -> ChunksMark {
-        (self.pieces.len(), self.outlines.len())
+        ChunksMark { pieces: self.pieces.len(), outlines: self.outlines.len() }
     }
 
-    pub(super) fn truncate(&mut self, (pieces, outlines): ChunksMark) {
-        self.pieces.truncate(pieces);
-        self.outlines.truncate(outlines);
+    pub(super) fn truncate(&mut self, mark: ChunksMark) {
+        self.pieces.truncate(mark.pieces);
+        self.outlines.truncate(mark.outlines);
     }
 
     /// Lets copies share the current texts.
@@ -96,7 +100,7 @@ fn outline(text: &str, of_chunk: &mut dyn FnMut(&str) -> Option<usize>) -> Optio
     let mut cuts = 1;
     while codes.len() > 4 * SMALLEST {
         codes = cut(&codes, of_chunk)?;
-        cuts = cuts + 1;
+        cuts += 1;
     }
     codes.insert(0, char::from(cuts));
     Some(codes)

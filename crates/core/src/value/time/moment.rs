@@ -121,7 +121,8 @@ pub(crate) fn is_same(a: &str, b: &str) -> bool {
 /// Returns the range of texts that name the same moment as `text`: the first of them, and the first
 /// text after them.
 pub(crate) fn edges(text: &str) -> Option<(String, String)> {
-    let (text, key) = (text.as_bytes(), key(text.as_bytes()));
+    let text = text.as_bytes();
+    let key = key(text);
     if key.is_none() && of_date(text).is_none() {
         return None;
     }
