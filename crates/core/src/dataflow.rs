@@ -106,9 +106,16 @@ enum ResultPlan {
 /// The state of a query that depends on the rows of its sources, taken when no change is under way.
 #[derive(Debug, Clone)]
 pub(crate) struct QueryState {
-    branches: Vec<(Vec<JoinState>, Option<GroupState>)>,
+    branches: Vec<BranchState>,
     result: ResultState,
     errors: Rc<RowErrors>,
+}
+
+/// The part of a [`SelectBranch`] that depends on the rows.
+#[derive(Debug, Clone)]
+struct BranchState {
+    joins: Vec<JoinState>,
+    group: Option<GroupState>,
 }
 
 /// The rows that could not be computed, by stage and key.
@@ -369,12 +376,11 @@ impl Dataflow {
 
 impl QueryState {
     pub(crate) fn share(&mut self, other: &Self) {
-        for ((joins, group), (other_joins, other)) in self.branches.iter_mut().zip(&other.branches)
-        {
-            for (join, other) in joins.iter_mut().zip(other_joins) {
+        for (branch, other) in self.branches.iter_mut().zip(&other.branches) {
+            for (join, other) in branch.joins.iter_mut().zip(&other.joins) {
                 join.share(other);
             }
-            if let (Some(group), Some(other)) = (group, other) {
+            if let (Some(group), Some(other)) = (&mut branch.group, &other.group) {
                 group.share(other);
             }
         }
@@ -388,19 +394,19 @@ impl SelectBranch {
         self.places[input].checked_sub(1).map_or(&[], |join| self.joins[join].mark())
     }
 
-    fn checkpoint(&self) -> (Vec<JoinState>, Option<GroupState>) {
+    fn checkpoint(&self) -> BranchState {
         let group = match &self.plan {
             ResultPlan::Group(group) => Some(group.checkpoint()),
             ResultPlan::Each(_) | ResultPlan::Unnest(_) => None,
         };
-        (self.joins.iter().map(JoinOperator::checkpoint).collect(), group)
+        BranchState { joins: self.joins.iter().map(JoinOperator::checkpoint).collect(), group }
     }
 
-    fn restore(&mut self, (joins, group): &(Vec<JoinState>, Option<GroupState>)) {
-        for (join, kept) in self.joins.iter_mut().zip(joins) {
+    fn restore(&mut self, state: &BranchState) {
+        for (join, kept) in self.joins.iter_mut().zip(&state.joins) {
             join.restore(kept);
         }
-        if let (ResultPlan::Group(group), Some(kept)) = (&mut self.plan, group) {
+        if let (ResultPlan::Group(group), Some(kept)) = (&mut self.plan, &state.group) {
             group.restore(kept);
         }
     }

@@ -342,7 +342,7 @@ impl AggregateStates {
     /// removes it.
     pub(super) fn add(&mut self, group: Slot, sign: i64, key: &[Cell], dictionary: &Dictionary) {
         for (collector, held) in self.collectors.iter_mut().zip(&mut self.held.collected) {
-            collector.add(held, (group, sign), key, dictionary);
+            collector.add(held, group, sign, key, dictionary);
         }
         self.held.sums.add(group, sign, &self.parts.sums);
         if !self.parts.cells.is_empty() {

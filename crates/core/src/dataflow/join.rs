@@ -157,7 +157,8 @@ impl JoinOperator {
                 if let Some(all) = right_partners {
                     let count = &mut all.get_mut(partner.slot as usize)[0];
                     let had = *count;
-                    *count = had + u32::from(verdicts.1.counts()) - u32::from(verdicts.0.counts());
+                    *count = had + u32::from(verdicts.after.counts())
+                        - u32::from(verdicts.before.counts());
                     if had == 0 && *count > 0 {
                         pairing.tell_right_alone(left, PairHalf { after: None, ..partner }, out);
                     }
@@ -168,7 +169,7 @@ impl JoinOperator {
                 } else {
                     pairing.tell(half, partner, verdicts, out);
                 }
-                count += u32::from(verdicts.1.counts());
+                count += u32::from(verdicts.after.counts());
             }
             if let Some(partners) = partners {
                 partners.get_mut(change.slot as usize)[0] = count;
@@ -206,7 +207,7 @@ impl JoinOperator {
                 let partner = right.standing(meeting.partner);
                 let verdicts = pairing.judge(new, partner, context);
                 pairing.tell(new, partner, verdicts, out);
-                count += u32::from(verdicts.1.counts());
+                count += u32::from(verdicts.after.counts());
             }
             if count == 0 && partners.is_some() {
                 pairing.tell_alone(new, right, out);
@@ -259,8 +260,8 @@ impl JoinOperator {
                     let partner = left.standing(meeting.partner);
                     *pairs = pairs.wrapping_add_signed(half.growth());
                     let verdicts = pairing.judge(partner, half, context);
-                    let was = verdicts.0.counts();
-                    let is = verdicts.1.counts();
+                    let was = verdicts.before.counts();
+                    let is = verdicts.after.counts();
                     found += u32::from(is);
                     let mut count =
                         partners.as_mut().map(|all| &mut all.get_mut(partner.slot as usize)[0]);

@@ -93,7 +93,7 @@ impl Engine {
             let table = source.table;
             let cells = |slot: &Slot| [table.key(*slot), table.row(*slot).unwrap_or_default()];
             selection.check_size(rows.slots.iter().map(cells), dictionary)?;
-            let next = compiled.cursor(&rows, (as_of.position, as_of.digest), source, dictionary);
+            let next = compiled.cursor(&rows, as_of.position, as_of.digest, source, dictionary);
             Ok::<_, ReadError>((rows, next, after.map(|cursor| cursor.since(as_of.digest))))
         })?;
         let keys = keys(views, view, &rows.slots);
@@ -203,9 +203,9 @@ impl Engine {
                 nesting: &nesting,
                 order: order.as_deref(),
             };
-            let bound = bind_aggregates(aggregates, shape, dictionary)?;
-            let nested = nested(&bound.0.nesting);
-            let made = aggregate(bound, source.table, &found.slots, dictionary)?;
+            let (query, names) = bind_aggregates(aggregates, shape, dictionary)?;
+            let nested = nested(&query.nesting);
+            let made = aggregate(query, names, source.table, &found.slots, dictionary)?;
             let mut errors = found.errors;
             errors.extend(made.errors);
             Ok(Found {

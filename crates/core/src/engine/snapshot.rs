@@ -467,7 +467,8 @@ impl Engine {
     pub(super) fn check_restored(&self, restored: &[usize]) -> Result<(), RestoreError> {
         for (index, view) in self.views.all.iter().enumerate() {
             if !matches!(view.fold, FoldStrategy::Query { .. }) && !restored.contains(&index) {
-                let (view, expected) = (view.name.clone(), view.table.columns.join(", "));
+                let expected = view.table.columns.join(", ");
+                let view = view.name.clone();
                 return Err(RestoreError::OtherViews { view, expected, found: "none".into() });
             }
         }

@@ -56,7 +56,8 @@ pub(crate) fn bind_aggregates(
 /// Computes bound aggregates over rows of a table. The results are those of a derived view over these
 /// rows.
 pub(crate) fn aggregate(
-    (mut query, columns): (Dataflow, Vec<String>),
+    mut query: Dataflow,
+    columns: Vec<String>,
     table: &Table,
     slots: &[Slot],
     dictionary: &mut Dictionary,

@@ -170,7 +170,8 @@ impl CompiledQuery {
     pub(crate) fn cursor(
         &self,
         rows: &FoundRows,
-        at: (Position, Digest),
+        position: Position,
+        digest: Digest,
         source: &mut ReadSource<'_>,
         dictionary: &Dictionary,
     ) -> Option<String> {
@@ -179,7 +180,7 @@ impl CompiledQuery {
         let last = *rows.slots.last()?;
         let cells = self.sorted_cells(source, last)?;
         let end = PageEnd { cells, key: table.key(last), following: Some(following) };
-        Some(self.cursor_at(end, at, source, dictionary))
+        Some(self.cursor_at(end, position, digest, source, dictionary))
     }
 
     /// Returns true if a row meets the condition.

@@ -107,7 +107,8 @@ impl Collector {
     pub(super) fn add(
         &mut self,
         held: &mut CollectorState,
-        (group, sign): (Slot, i64),
+        group: Slot,
+        sign: i64,
         key: &[Cell],
         dictionary: &Dictionary,
     ) {
@@ -115,7 +116,7 @@ impl Collector {
         match self.aggregate {
             Aggregation::List(list) => {
                 let bag = &mut held.bag;
-                self.entries.add(list, bag, (group, sign), [&self.cells, key], dictionary);
+                self.entries.add(list, bag, group, sign, [&self.cells, key], dictionary);
             }
             Aggregation::Percentile(at) => held.add_ranked(at, group, cell, sign, dictionary),
             _ => held.add_squared(group, cell, sign, dictionary),

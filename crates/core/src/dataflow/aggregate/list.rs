@@ -29,7 +29,8 @@ impl ListEntries {
         &mut self,
         list: ListAggregate,
         bag: &mut Multiset,
-        (group, sign): (Slot, i64),
+        group: Slot,
+        sign: i64,
         [cells, key]: [&[Cell]; 2],
         dictionary: &Dictionary,
     ) {

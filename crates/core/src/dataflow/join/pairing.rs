@@ -69,6 +69,13 @@ impl PairVerdict {
     }
 }
 
+/// Whether two rows match, before and after a change.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct PairTransition {
+    pub(super) before: PairVerdict,
+    pub(super) after: PairVerdict,
+}
+
 impl PairMatcher {
     pub(super) fn new(residual: Option<Expr<Operand>>, is_last: bool, stage: u16) -> Self {
         let numbers = (!is_last).then(HashMap::default);
@@ -85,7 +92,7 @@ impl PairMatcher {
         left: PairHalf<'_>,
         right: PairHalf<'_>,
         context: &mut QueryContext<'_>,
-    ) -> (PairVerdict, PairVerdict) {
+    ) -> PairTransition {
         context.work += 1;
         let was = self.holds(left.before, right.before, context);
         let is = self.holds(left.after, right.after, context);
@@ -98,7 +105,10 @@ impl PairMatcher {
                 &[left.after, right.after],
             );
         }
-        (was.unwrap_or(PairVerdict::Unknown), is.unwrap_or(PairVerdict::Unknown))
+        PairTransition {
+            before: was.unwrap_or(PairVerdict::Unknown),
+            after: is.unwrap_or(PairVerdict::Unknown),
+        }
     }
 
     fn holds(
@@ -122,15 +132,15 @@ impl PairMatcher {
         &mut self,
         left: PairHalf<'_>,
         right: PairHalf<'_>,
-        (was, is): (PairVerdict, PairVerdict),
+        transition: PairTransition,
         out: &mut DeltaBatch,
     ) {
         let rows = |verdict, left, right| match (verdict, left, right) {
             (PairVerdict::Pair, Some(left), Some(right)) => Some([left, right]),
             _ => None,
         };
-        let before = rows(was, left.before, right.before);
-        let after = rows(is, left.after, right.after);
+        let before = rows(transition.before, left.before, right.before);
+        let after = rows(transition.after, left.after, right.after);
         if before.is_some() || after.is_some() {
             let slot = self.number(left.slot, right.slot);
             out.push(slot, [left.key, right.key], before, after);

@@ -25,7 +25,7 @@ impl Engine {
         let present = self.views.with_source(view, |source, dictionary| {
             let compiled = CompiledQuery::new(selection, source, dictionary)?;
             compiled.decode_cursor(selection)?;
-            let cached = compiled.cached_reference((position, reference), source, dictionary);
+            let cached = compiled.cached_reference(position, reference, source, dictionary);
             // A reference notices each change of the row's columns, but not each of its hidden cells.
             if cached.is_none() && (is_at_position || !compiled.has_hidden_order()) {
                 return Ok(compiled.find_reference(reference, source, dictionary));

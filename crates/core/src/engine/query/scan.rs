@@ -114,11 +114,16 @@ impl Engine {
             if !compiled.scan(state, source.table, after.as_ref(), rows.max(1), dictionary) {
                 return Ok(ScanStep::Partly);
             }
-            let place = (as_of.position, as_of.digest);
             Ok(ScanStep::Found(Box::new(Found {
                 as_of: *as_of,
                 columns,
-                next: compiled.cursor_after(state, place, source, dictionary),
+                next: compiled.cursor_after(
+                    state,
+                    as_of.position,
+                    as_of.digest,
+                    source,
+                    dictionary,
+                ),
                 keys: take(&mut state.keys),
                 rows: take(&mut state.rows),
                 matching: compiled.matching(state),

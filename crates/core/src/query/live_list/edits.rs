@@ -76,7 +76,10 @@ impl DeliveredRows {
     ) -> Option<Vec<SlotEdit>> {
         let Self { slots: mut before, outdated, carried, .. } = core::mem::take(self);
         if let Some(carried) = carried {
-            let slot = |row: Option<(Key, Row)>| same_row(&row?, table, dictionary);
+            let slot = |row: Option<(Key, Row)>| {
+                let (key, row) = row?;
+                same_row(&key, &row, table, dictionary)
+            };
             before = carried.into_iter().map(|row| slot(row).unwrap_or(GONE)).collect();
         } else if !outdated.is_empty() {
             before.iter_mut().filter(|slot| outdated.contains(slot)).for_each(|slot| *slot = GONE);
@@ -88,7 +91,7 @@ impl DeliveredRows {
 }
 
 /// Returns the slot of a row that the table has with the same key and values.
-fn same_row((key, row): &(Key, Row), table: &Table, dictionary: &Dictionary) -> Option<Slot> {
+fn same_row(key: &Key, row: &Row, table: &Table, dictionary: &Dictionary) -> Option<Slot> {
     let slot = table.find_values(key, dictionary)?;
     let cells = table.row(slot).filter(|cells| cells.len() == row.len())?;
     let mut pairs = cells.iter().zip(&**row);

@@ -61,7 +61,8 @@ impl CompiledQuery {
     pub(super) fn cursor_at(
         &self,
         PageEnd { cells, key, following }: PageEnd<'_>,
-        (position, digest): (Position, Digest),
+        position: Position,
+        digest: Digest,
         source: &mut ReadSource<'_>,
         dictionary: &Dictionary,
     ) -> String {
@@ -86,12 +87,16 @@ impl CompiledQuery {
     /// Returns the values of the row that a reference meant at a position, if the cache has that row.
     pub(crate) fn cached_reference(
         &self,
-        wanted: (Position, RowReference),
+        position: Position,
+        reference: RowReference,
         source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Option<RowValues> {
-        let row =
-            source.references.0.iter().rfind(|row| (row.position, row.reference) == wanted)?;
+        let row = source
+            .references
+            .0
+            .iter()
+            .rfind(|row| row.position == position && row.reference == reference)?;
         self.matching_values(&row.cells, &row.key, source, dictionary)
     }
 

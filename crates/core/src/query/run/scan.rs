@@ -172,14 +172,15 @@ impl CompiledQuery {
     pub(crate) fn cursor_after(
         &self,
         scan: &ScanState,
-        at: (Position, Digest),
+        position: Position,
+        digest: Digest,
         source: &mut ReadSource<'_>,
         dictionary: &Dictionary,
     ) -> Option<String> {
         let table = source.table;
         let slot = scan.last.and(scan.best.iter_after(self.range.end.checked_sub(1)?).next())?;
         let end = PageEnd { cells: scan.frozen.row(slot)?, key: table.key(slot), following: None };
-        Some(self.cursor_at(end, at, source, dictionary))
+        Some(self.cursor_at(end, position, digest, source, dictionary))
     }
 
     /// Returns true if the query has a condition.

@@ -472,7 +472,8 @@ fn cut(parser: &mut Parser<'_>) -> Result<(Option<u64>, u64), SqlError> {
             limit = Some(whole(parser)?);
         }
         if parser.take_symbol(",") {
-            (skipped, limit) = (limit.unwrap_or(0), Some(whole(parser)?));
+            skipped = limit.unwrap_or(0);
+            limit = Some(whole(parser)?);
         }
     }
     if !is_skipped_first && parser.take_word("OFFSET") {
