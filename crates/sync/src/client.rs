@@ -94,8 +94,10 @@ pub struct Client {
     older_types: OlderTypes,
     /// The owner of the key or token, as the nodes have last told it.
     identity: Identity,
-    /// The number of times that the log was loaded anew, and the earliest time of the next one.
-    reloads: (u32, i64),
+    /// The number of times that the log was loaded anew.
+    reloads: u32,
+    /// The earliest time at which a slice may be loaded anew.
+    next_slice_reload: i64,
     exchanges: Vec<PendingRequest>,
     /// The number of the last request.
     requests: u64,
@@ -129,7 +131,8 @@ impl Client {
             filter: None,
             older_types: OlderTypes::default(),
             identity: Identity::default(),
-            reloads: (0, now),
+            reloads: 0,
+            next_slice_reload: now,
             exchanges: Vec::new(),
             requests: 0,
             line: Timeouts::new(seed),
@@ -299,7 +302,7 @@ impl Client {
     /// Returns the number of times that it has loaded the events anew, because they or their rows
     /// differed from the server's.
     pub const fn reloads(&self) -> u32 {
-        self.reloads.0
+        self.reloads
     }
 
     /// Returns the address of the node that is followed, or was followed last.

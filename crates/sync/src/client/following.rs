@@ -9,9 +9,12 @@ use super::pending_request::{ANSWER_MS, PendingRequest, RequestFailure, RequestP
 use super::{Client, ClientOutput, Phase, STALE_MS, Signal};
 use crate::wire::{ACCEPT_PIECES, Link, LinkInput, Mirror, Request, SliceProof};
 
-/// The time over which the followers of a lost node spread their next requests, in milliseconds: so
-/// much for each of them, at most so much, and so much if the node has not said how many they are.
-const SPREAD_MS: (u64, u64, u64) = (2, 3_000, 100);
+/// The followers of a lost node spread their next requests over a time that grows with their number.
+const SPREAD_PER_FOLLOWER_MS: u64 = 2;
+const MAX_SPREAD_MS: u64 = 3_000;
+
+/// The spread if the node has not reported the number of its followers.
+const DEFAULT_SPREAD_MS: u64 = 100;
 
 /// The pause that a node without its log asks for, with the most jitter, in milliseconds.
 const OUTAGE_PAUSE_MS: i64 = 1_250;
@@ -72,10 +75,11 @@ impl Client {
 
     /// Removes all events, and asks for them again.
     pub(super) fn reload(&mut self) {
-        self.reloads.0 += 1;
+        self.reloads += 1;
         self.renewal.is_under_way = false;
         self.abort(&is_events);
-        (self.feed.next, self.opening.goal) = (None, Some(self.position()));
+        self.feed.next = None;
+        self.opening.goal = Some(self.position());
         self.older_types.requested = self.needed_older_types();
         let link = self.new_link();
         if let Some(mirror) = &mut self.mirror {
@@ -208,8 +212,9 @@ impl Client {
                 input = LinkInput::Closed { request: request.number };
                 continue;
             }
-            let (each, most, unknown) = SPREAD_MS;
-            let spread = self.feed.followers.map_or(unknown, |all| all.min(most / each) * each);
+            let spread = self.feed.followers.map_or(DEFAULT_SPREAD_MS, |all| {
+                all.min(MAX_SPREAD_MS / SPREAD_PER_FOLLOWER_MS) * SPREAD_PER_FOLLOWER_MS
+            });
             let pause = if was_followed { self.line.jitter_ms(spread.cast_signed()) } else { 0 };
             self.feed.next = Some((request, self.now + pause));
             return;

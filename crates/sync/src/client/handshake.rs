@@ -1,6 +1,6 @@
 //! From an address to the first event: what is there, which nodes it has, and their definitions.
 
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -8,15 +8,18 @@ use everview_core::Position;
 use everview_core::json::Json;
 
 use super::pending_request::{ANSWER_MS, RequestFailure, RequestPurpose, text_at};
+use super::url::UrlError;
 use super::{AnswerHead, Client, ClientError, ClientOutput, Phase, Signal, url};
 use crate::wire::{Decoder, Frame};
 
 /// A client that is not ready gives up after so many setbacks, and so many milliseconds without
 /// another event.
-const GIVE_UP: (usize, i64) = (3, 15_000);
+const GIVE_UP_FAILURES: usize = 3;
+const GIVE_UP_MS: i64 = 15_000;
 
 /// The longest pause before a node is asked again, and before another server is.
-const MAX_PAUSE_MS: (i64, i64) = (1_000, 10_000);
+const MAX_NODE_BACKOFF_MS: i64 = 1_000;
+const MAX_OTHER_BACKOFF_MS: i64 = 10_000;
 
 /// The time for which a program waits for the first message of what may be a node of the first
 /// release, which has no header of its own. A later message is still recognised.
@@ -78,15 +81,15 @@ impl Client {
             for (index, given) in self.target.addresses.iter().enumerate() {
                 let (node, filter) = url::split(given, is_events)?;
                 if index > 0 && filter != self.filter {
-                    return Err("expected the same filter in all addresses, found several".into());
+                    return Err(UrlError::DifferentFilters);
                 }
                 self.filter = filter;
                 add(&mut self.nodes, &node);
             }
-            self.nodes.first().map(drop).ok_or_else(|| "expected an address, found none".into())
+            self.nodes.first().map(drop).ok_or(UrlError::Missing)
         };
-        if let Err(message) = read() {
-            self.fail(ClientError::new("argument-invalid", message));
+        if let Err(error) = read() {
+            self.fail(ClientError::new("argument-invalid", error.to_string()));
         }
     }
 
@@ -246,7 +249,7 @@ impl Client {
         }
         self.signal(Signal::Loss);
         let is_other = self.phase == Phase::Listening;
-        let longest = if is_other { MAX_PAUSE_MS.1 } else { MAX_PAUSE_MS.0 };
+        let longest = if is_other { MAX_OTHER_BACKOFF_MS } else { MAX_NODE_BACKOFF_MS };
         let pause = self.line.pause_ms(failures, longest) + self.line.jitter_ms(retry_ms / 4);
         self.opening.allowed = self.now + retry_ms;
         self.opening.due = self.now + retry_ms.max(self.opening.retry_ms) + pause;
@@ -260,8 +263,8 @@ impl Client {
         opening.failures += 1;
         let retry_ms = failure.retry_ms.unwrap_or_default();
         let is_hopeless = if opening.is_found || failure.retry_ms.is_some() {
-            let is_late = self.now + retry_ms - opening.progress >= GIVE_UP.1;
-            is_late && (opening.failures >= GIVE_UP.0 || retry_ms >= GIVE_UP.1)
+            let is_late = self.now + retry_ms - opening.progress >= GIVE_UP_MS;
+            is_late && (opening.failures >= GIVE_UP_FAILURES || retry_ms >= GIVE_UP_MS)
         } else {
             true
         };

@@ -23,7 +23,8 @@ pub(super) const ANSWER_MS: i64 = 1_000;
 const MAX_RETRY_S: u32 = 3_600;
 
 /// The largest snapshot, and the largest other answer but events, in MiB.
-const MAX_MIB: (usize, usize) = (512, 32);
+const MAX_SNAPSHOT_MIB: usize = 512;
+const MAX_RESPONSE_MIB: usize = 32;
 
 /// The reason for a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -219,7 +220,11 @@ impl Client {
         let has_lasted = self.now - self.exchanges[at].begun > 2 * self.patience_ms(at);
         let exchange = &mut self.exchanges[at];
         let gap = self.now - core::mem::replace(&mut exchange.alive, self.now);
-        let most = if exchange.purpose == RequestPurpose::Snapshot { MAX_MIB.0 } else { MAX_MIB.1 };
+        let most = if exchange.purpose == RequestPurpose::Snapshot {
+            MAX_SNAPSHOT_MIB
+        } else {
+            MAX_RESPONSE_MIB
+        };
         match exchange.purpose {
             RequestPurpose::Source if exchange.is_stream => self.hear_messages(bytes),
             RequestPurpose::Events(request) if exchange.is_stream => {
@@ -334,7 +339,7 @@ impl Client {
             RequestPurpose::Command(ticket) => self.hear_decision(ticket, node, json, failure),
             RequestPurpose::Batch => self.hear_batch(node, json, failure),
             RequestPurpose::Source => self.lose_opening(failure),
-            RequestPurpose::Snapshot => self.hear_snapshot(Err(failure.error.message)),
+            RequestPurpose::Snapshot => self.hear_snapshot(Err(failure.error)),
             RequestPurpose::SliceCheck => self.slice_check.receive(json),
             RequestPurpose::Cluster if self.mirror.is_some() && is_read => {
                 self.hear_nodes(node, json)

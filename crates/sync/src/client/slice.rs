@@ -8,7 +8,8 @@ use crate::wire::{Link, NO_TAG, SLICE_HEADER, SliceProof, USER_HEADER};
 
 /// The shortest pause between two reloads of a slice, in milliseconds, and how often it doubles. A
 /// difference may have a lasting cause.
-const RELOAD_PAUSE: (i64, u32) = (250, 10);
+const RELOAD_BACKOFF_MS: i64 = 250;
+const MAX_RELOAD_DOUBLINGS: u32 = 10;
 
 /// The owner of a key or token, as a node knows them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -57,9 +58,9 @@ impl Client {
         let proof = self.link().and_then(Link::proof);
         let is_wrong =
             proof == Some(SliceProof::Different) || proof.is_some() != self.needs_slice();
-        if is_wrong && self.is_due(self.reloads.1) {
-            let (pause, most) = RELOAD_PAUSE;
-            self.reloads.1 = self.now + (pause << self.reloads.0.min(most));
+        if is_wrong && self.is_due(self.next_slice_reload) {
+            self.next_slice_reload =
+                self.now + (RELOAD_BACKOFF_MS << self.reloads.min(MAX_RELOAD_DOUBLINGS));
             self.reload();
         }
     }

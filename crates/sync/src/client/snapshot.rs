@@ -11,7 +11,7 @@ use everview_cluster::Lineage;
 use everview_core::{Digest, Engine, Position, RestoreError};
 
 use super::pending_request::RequestPurpose;
-use super::{AnswerHead, Client, Phase};
+use super::{AnswerHead, Client, ClientError, Phase};
 use crate::wire::{Link, Mirror, bits, cursor};
 
 /// The number of reloads after which a slice is loaded by its events. Then a stream that enters or
@@ -87,7 +87,7 @@ impl Client {
             self.snapshot.refuse("`keep` needs them".into());
         } else if self.filter.is_some() {
             self.snapshot.refuse("only a part of the log is followed".into());
-        } else if self.needs_slice() && MAX_RELOADS < self.reloads.0 {
+        } else if self.needs_slice() && MAX_RELOADS < self.reloads {
             self.snapshot.refuse("streams often enter or leave the slice".into());
         } else {
             self.snapshot.stage = SnapshotStage::Wanted;
@@ -116,11 +116,11 @@ impl Client {
     }
 
     /// Handles the end of the request: the bytes of a snapshot, or why there is none.
-    pub(super) fn hear_snapshot(&mut self, answer: Result<Vec<u8>, String>) {
+    pub(super) fn hear_snapshot(&mut self, answer: Result<Vec<u8>, ClientError>) {
         self.opening.note_progress(self.now);
         match answer {
             Ok(bytes) => self.snapshot.stage = SnapshotStage::Arrived(bytes),
-            Err(reason) => self.snapshot.refuse(reason),
+            Err(error) => self.snapshot.refuse(error.message),
         }
     }
 

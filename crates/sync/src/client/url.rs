@@ -4,11 +4,24 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+/// The reason why the URLs that a program gave cannot be followed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum UrlError {
+    #[error("expected an address, found none")]
+    Missing,
+    #[error("expected an address such as http://localhost:4300, found {0}")]
+    NotHttp(String),
+    #[error("expected `stream` or `type` as a filter, found `{0}`")]
+    UnknownFilter(String),
+    #[error("expected the same filter in all addresses, found several")]
+    DifferentFilters,
+}
+
 /// Returns the address of a node, and the path of its events if the address filters them. That path
 /// ends in `?` or `&`. `is_events` says that the address is known to be that of events.
-pub(super) fn split(address: &str, is_events: bool) -> Result<(String, Option<String>), String> {
+pub(super) fn split(address: &str, is_events: bool) -> Result<(String, Option<String>), UrlError> {
     if !address.starts_with("http://") && !address.starts_with("https://") {
-        return Err(format!("expected an address such as http://localhost:4300, found {address}"));
+        return Err(UrlError::NotHttp(address.into()));
     }
     let address = address.split('#').next().unwrap_or_default();
     let (path, query) = address.split_once('?').unwrap_or((address, ""));
@@ -19,7 +32,7 @@ pub(super) fn split(address: &str, is_events: bool) -> Result<(String, Option<St
             ("stream" | "type", _) => filter.extend([pair, "&"]),
             // These select nothing.
             ("after", "" | "0") | ("heartbeat" | "", _) => {}
-            _ => return Err(format!("expected `stream` or `type` as a filter, found `{pair}`")),
+            _ => return Err(UrlError::UnknownFilter(pair.into())),
         }
     }
     let before = path.strip_suffix("/events");

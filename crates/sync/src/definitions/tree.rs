@@ -125,16 +125,13 @@ impl UnplacedError {
     }
 }
 
-/// Reads an object that JavaScript turned into JSON. The error has no place, because no user sees
-/// that text.
+/// Reads an object that JavaScript turned into JSON.
 #[cfg(feature = "javascript")]
 pub(crate) fn from_json<T>(
     text: &str,
     read: impl FnOnce(&TreeNode<'_>) -> Result<T, UnplacedError>,
-) -> Result<T, String> {
-    json::read(text).and_then(|node| read(&node)).map_err(|wrong| match wrong {
-        UnplacedError::Shape { problem, .. } | UnplacedError::Meaning { problem, .. } => problem,
-    })
+) -> Result<T, UnplacedError> {
+    json::read(text).and_then(|node| read(&node))
 }
 
 /// Reads a text as JSON if the first character that is not blank is `{`, otherwise as TOML.

@@ -16,7 +16,12 @@ pub(super) fn read<T>(
     json: &str,
     read: impl FnOnce(&TreeNode<'_>) -> Result<T, UnplacedError>,
 ) -> Result<T, ArgumentError> {
-    tree::from_json(json, read).map_err(|problem| ArgumentError { problem })
+    // The error has no place, because no user sees the JSON text.
+    tree::from_json(json, read).map_err(|error| match error {
+        UnplacedError::Shape { problem, .. } | UnplacedError::Meaning { problem, .. } => {
+            ArgumentError { problem }
+        }
+    })
 }
 
 impl Query {

@@ -7,22 +7,22 @@ mod chunks;
 mod filtered_log;
 mod open_transaction;
 mod persistence;
+mod receive;
 mod snapshot;
 
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use everview_cluster::{
-    Answer, Cursor, Detection, Entry, Follower, FollowerConfig, FollowerInput, FollowerOutput,
-    Health, Heartbeat, History, Lineage, NodeId, Phi, Role, Session, Timing,
+    Cursor, Detection, Entry, Follower, FollowerConfig, FollowerInput, FollowerOutput, Health,
+    History, NodeId, Phi, Session, Timing,
 };
 use everview_core::json::Json;
 use everview_core::{Epoch, NewEvent, Position, Timestamp};
 
-use super::decode::NodeMessage;
-use super::{Decoder, Frame, NodeHeartbeat, PulseNotes, Resume, transaction};
+use super::{Decoder, NodeHeartbeat, Resume, transaction};
 pub(crate) use filtered_log::SliceProof;
 use filtered_log::{FilteredLog, SliceStreams};
 pub(super) use filtered_log::{LogSplice, SplicedEvent};
@@ -315,197 +315,8 @@ impl Link {
         out
     }
 
-    fn read(&mut self, now: Timestamp, request: u64, bytes: &[u8], out: &mut Vec<LinkAction>) {
-        // A large event may take long, but its bytes show that the node is alive.
-        self.follower.keep_until(now.plus_millis(SUSPICION_MS));
-        let mut messages = Vec::new();
-        let fed = self.decoder.hear(bytes, &mut |heard| messages.push(heard));
-        let mut problem = fed.err().map(|error| error.to_string());
-        messages.extend(
-            problem.as_ref().and_then(|_| self.decoder.take_part()).map(NodeMessage::Piece),
-        );
-        for heard in messages {
-            // An earlier frame may have made the follower choose another node.
-            if self.request != request {
-                return;
-            }
-            if let Err(error) = self.hear(now, heard, out) {
-                problem = Some(error);
-                break;
-            }
-        }
-        if problem.is_some() {
-            // Later events of the piece would leave a gap, which a filter does not notice.
-            self.decoder.take_part();
-            self.problem = problem;
-            self.step_follower(now, FollowerInput::Closed { session: Session(request) }, out);
-        } else {
-            self.hear_overdue(now, out);
-            self.step_follower(now, FollowerInput::Tick, out);
-        }
-    }
-
-    fn hear(
-        &mut self,
-        now: Timestamp,
-        heard: NodeMessage,
-        out: &mut Vec<LinkAction>,
-    ) -> Result<(), String> {
-        let session = Session(self.request);
-        let answer = match heard {
-            NodeMessage::Frame(Frame::Continue { epoch, history, mut event_id }, _) => {
-                // The event at the cursor may have left the slice, so the node does not name it.
-                if self.slice().is_some() {
-                    event_id = self.follower.cursor().event_id;
-                }
-                self.confirm_snapshot(&history);
-                self.history = history.clone();
-                Answer::Continue { epoch, history, event_id }
-            }
-            NodeMessage::Frame(Frame::Rewind { epoch, history, position }, _) => {
-                self.history = history.clone();
-                Answer::RewindTo { epoch, history, position }
-            }
-            NodeMessage::Frame(Frame::Event { lineage, position, json }, _) => {
-                return self.hear_event(now, lineage, position, json, out);
-            }
-            NodeMessage::Piece(piece) => return self.hear_chunk(now, &piece, out),
-            NodeMessage::Frame(Frame::Heartbeat(pulse), notes) => {
-                // With a filter, a node that is written to may never have sent all up to its latest head.
-                let heads = [self.head, pulse.head];
-                self.hear_heartbeat(now, pulse, notes, out);
-                for head in heads {
-                    self.release_at(head, out);
-                }
-                return Ok(());
-            }
-            NodeMessage::Left(_) | NodeMessage::Begin if self.followed_slice().is_none() => {
-                return Ok(());
-            }
-            NodeMessage::Left(streams) => {
-                self.hear_left(&streams);
-                return Ok(());
-            }
-            NodeMessage::Begin => {
-                self.hold_all();
-                return Ok(());
-            }
-            NodeMessage::End => {
-                if self.follower.node().is_some()
-                    && !self.slice().is_some_and(SliceStreams::is_waiting)
-                {
-                    self.release(out);
-                }
-                return Ok(());
-            }
-            NodeMessage::Compare => {
-                if let Some(slice) = self.followed_slice() {
-                    slice.must_list = true;
-                    let mut outputs = Vec::new();
-                    self.follower.ask_again(now, &mut outputs);
-                    self.carry_out(outputs, out);
-                }
-                return Ok(());
-            }
-        };
-        self.step_follower(now, FollowerInput::Answer { session, answer }, out);
-        Ok(())
-    }
-
-    fn hear_event(
-        &mut self,
-        now: Timestamp,
-        lineage: Lineage,
-        position: Position,
-        json: String,
-        out: &mut Vec<LinkAction>,
-    ) -> Result<(), String> {
-        let entry = self.entry(lineage, position, json)?;
-        let cursor = self.follower.position();
-        let entry = match self.followed_slice() {
-            Some(slice) => slice.hear(entry, cursor),
-            None => Some(entry),
-        };
-        if let Some(entry) = entry {
-            self.pass_on(now, entry, out);
-            self.release_at(self.head, out);
-        }
-        Ok(())
-    }
-
     fn slice(&self) -> Option<&SliceStreams> {
         self.part.as_ref()?.slice.as_ref()
-    }
-
-    fn followed_slice(&mut self) -> Option<&mut SliceStreams> {
-        self.follower.node()?;
-        self.part.as_mut()?.slice.as_mut()
-    }
-
-    fn entry(&self, lineage: Lineage, position: Position, json: String) -> Result<Entry, String> {
-        let term = self.history.terms().iter().rfind(|term| term.lineage == lineage);
-        let epoch = term
-            .map(|term| term.epoch)
-            .ok_or_else(|| format!("expected event {position} in a known term, found {lineage}"))?;
-        let event = event_from(json, self.slice().is_some()).ok_or_else(|| {
-            format!("expected a CloudEvent as event {position}, found no JSON with an id")
-        })?;
-        Ok(Entry { position, epoch, event: Arc::new(event) })
-    }
-
-    /// Gives the follower an event after its cursor.
-    fn pass_on(&mut self, now: Timestamp, entry: Entry, out: &mut Vec<LinkAction>) {
-        if let Some(part) = &mut self.part {
-            part.quiet = None;
-            self.follower.pass_over(entry.position.previous());
-        }
-        let session = Session(self.request);
-        let epoch = self.history.epoch();
-        self.step_follower(now, FollowerInput::Event { session, epoch, entry }, out);
-    }
-
-    fn hear_heartbeat(
-        &mut self,
-        now: Timestamp,
-        pulse: NodeHeartbeat,
-        notes: PulseNotes,
-        out: &mut Vec<LinkAction>,
-    ) {
-        if let Some(part) = &mut self.part
-            && notes.sent.is_none()
-            && part.slice.is_none()
-        {
-            part.presumed = part.quiet.replace(pulse.head).unwrap_or(part.presumed);
-        }
-        let heartbeat = Heartbeat {
-            node: self.follower.node().unwrap_or_default(),
-            // A standby has the same log as its leader, so it can be followed too.
-            role: Role::Leader,
-            epoch: pulse.epoch,
-            lineage: pulse.lineage,
-            // With a filter, the events up to the head need not come.
-            head: if self.part.is_some() { Position::START } else { pulse.head },
-        };
-        self.head = pulse.head;
-        self.pulse = Some(pulse);
-        self.problem = None;
-        let session = Session(self.request);
-        self.step_follower(now, FollowerInput::Heartbeat { session, heartbeat }, out);
-        let is_followed = self.follower.node().is_some();
-        let (Some(part), Some(sent), true) = (&mut self.part, notes.sent, is_followed) else {
-            return;
-        };
-        if part.slice.is_some() {
-            let proven = notes.sum.and_then(|sum| part.prove(sum, self.follower.position()));
-            let Some((splice, later)) = proven else { return };
-            self.release(out);
-            out.extend(splice.map(LinkAction::Splice));
-            for entry in later {
-                self.pass_on(now, entry, out);
-            }
-            self.release(out);
-        }
-        self.follower.pass_over(sent);
     }
 
     fn step_follower(&mut self, now: Timestamp, input: FollowerInput, out: &mut Vec<LinkAction>) {

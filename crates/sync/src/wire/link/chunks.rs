@@ -1,13 +1,14 @@
 //! Takes in the pieces that a link gets while it is behind.
 
 use alloc::borrow::Cow;
-use alloc::string::String;
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use everview_cluster::{FollowerInput, Session};
 use everview_core::json::Json;
 use everview_core::{Position, Timestamp};
 
+use super::receive::EventError;
 use super::{Link, LinkAction};
 use crate::wire::StreamFinder;
 use crate::wire::chunk::EventChunk;
@@ -23,7 +24,7 @@ impl Link {
         now: Timestamp,
         piece: &EventChunk,
         out: &mut Vec<LinkAction>,
-    ) -> Result<(), String> {
+    ) -> Result<(), EventError> {
         self.head = piece.head;
         self.held_since = None;
         if let Some(streams) = self.streams_of_run(piece) {
@@ -63,7 +64,7 @@ impl Link {
         piece: &EventChunk,
         streams: &[Cow<'_, str>],
         out: &mut Vec<LinkAction>,
-    ) -> Result<(), String> {
+    ) -> Result<(), EventError> {
         let Some(((first, json), lines, (last, last_json))) = piece.split() else { return Ok(()) };
         let epoch = self.entry(piece.lineage, last, last_json.into())?.epoch;
         self.hear_event(now, piece.lineage, first, json.into(), out)?;
@@ -109,8 +110,8 @@ impl Link {
         let (Some(piece), session) = (self.decoder.take_part(), Session(self.request)) else {
             return;
         };
-        if let Err(problem) = self.hear_chunk(now, &piece, out) {
-            self.problem = Some(problem);
+        if let Err(error) = self.hear_chunk(now, &piece, out) {
+            self.problem = Some(error.to_string());
             self.step_follower(now, FollowerInput::Closed { session }, out);
         }
     }

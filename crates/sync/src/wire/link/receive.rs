@@ -1,0 +1,222 @@
+//! Turns the messages of a node into inputs of the follower.
+
+use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use everview_cluster::{Answer, Entry, FollowerInput, Heartbeat, Lineage, Role, Session};
+use everview_core::{Position, Timestamp};
+
+use super::filtered_log::SliceStreams;
+use super::{Link, LinkAction, SUSPICION_MS, event_from};
+use crate::wire::decode::NodeMessage;
+use crate::wire::{Frame, NodeHeartbeat, PulseNotes};
+
+/// A received event cannot be part of the log. The link closes the connection.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum EventError {
+    #[error("expected event {position} in a known term, found {lineage}")]
+    UnknownTerm { position: Position, lineage: Lineage },
+    #[error("expected a CloudEvent as event {position}, found no JSON with an id")]
+    NotCloudEvent { position: Position },
+}
+
+impl Link {
+    pub(super) fn read(
+        &mut self,
+        now: Timestamp,
+        request: u64,
+        bytes: &[u8],
+        out: &mut Vec<LinkAction>,
+    ) {
+        // A large event may take long, but its bytes show that the node is alive.
+        self.follower.keep_until(now.plus_millis(SUSPICION_MS));
+        let mut messages = Vec::new();
+        let fed = self.decoder.hear(bytes, &mut |heard| messages.push(heard));
+        let mut problem = fed.err().map(|error| error.to_string());
+        messages.extend(
+            problem.as_ref().and_then(|_| self.decoder.take_part()).map(NodeMessage::Piece),
+        );
+        for heard in messages {
+            // An earlier frame may have made the follower choose another node.
+            if self.request != request {
+                return;
+            }
+            if let Err(error) = self.hear(now, heard, out) {
+                problem = Some(error.to_string());
+                break;
+            }
+        }
+        if problem.is_some() {
+            // Later events of the piece would leave a gap, which a filter does not notice.
+            self.decoder.take_part();
+            self.problem = problem;
+            self.step_follower(now, FollowerInput::Closed { session: Session(request) }, out);
+        } else {
+            self.hear_overdue(now, out);
+            self.step_follower(now, FollowerInput::Tick, out);
+        }
+    }
+
+    fn hear(
+        &mut self,
+        now: Timestamp,
+        heard: NodeMessage,
+        out: &mut Vec<LinkAction>,
+    ) -> Result<(), EventError> {
+        let session = Session(self.request);
+        let answer = match heard {
+            NodeMessage::Frame(Frame::Continue { epoch, history, mut event_id }, _) => {
+                // The event at the cursor may have left the slice, so the node does not name it.
+                if self.slice().is_some() {
+                    event_id = self.follower.cursor().event_id;
+                }
+                self.confirm_snapshot(&history);
+                self.history = history.clone();
+                Answer::Continue { epoch, history, event_id }
+            }
+            NodeMessage::Frame(Frame::Rewind { epoch, history, position }, _) => {
+                self.history = history.clone();
+                Answer::RewindTo { epoch, history, position }
+            }
+            NodeMessage::Frame(Frame::Event { lineage, position, json }, _) => {
+                return self.hear_event(now, lineage, position, json, out);
+            }
+            NodeMessage::Piece(piece) => return self.hear_chunk(now, &piece, out),
+            NodeMessage::Frame(Frame::Heartbeat(pulse), notes) => {
+                // With a filter, a node that is written to may never have sent all up to its latest head.
+                let heads = [self.head, pulse.head];
+                self.hear_heartbeat(now, pulse, notes, out);
+                for head in heads {
+                    self.release_at(head, out);
+                }
+                return Ok(());
+            }
+            NodeMessage::Left(_) | NodeMessage::Begin if self.followed_slice().is_none() => {
+                return Ok(());
+            }
+            NodeMessage::Left(streams) => {
+                self.hear_left(&streams);
+                return Ok(());
+            }
+            NodeMessage::Begin => {
+                self.hold_all();
+                return Ok(());
+            }
+            NodeMessage::End => {
+                if self.follower.node().is_some()
+                    && !self.slice().is_some_and(SliceStreams::is_waiting)
+                {
+                    self.release(out);
+                }
+                return Ok(());
+            }
+            NodeMessage::Compare => {
+                if let Some(slice) = self.followed_slice() {
+                    slice.must_list = true;
+                    let mut outputs = Vec::new();
+                    self.follower.ask_again(now, &mut outputs);
+                    self.carry_out(outputs, out);
+                }
+                return Ok(());
+            }
+        };
+        self.step_follower(now, FollowerInput::Answer { session, answer }, out);
+        Ok(())
+    }
+
+    pub(super) fn hear_event(
+        &mut self,
+        now: Timestamp,
+        lineage: Lineage,
+        position: Position,
+        json: String,
+        out: &mut Vec<LinkAction>,
+    ) -> Result<(), EventError> {
+        let entry = self.entry(lineage, position, json)?;
+        let cursor = self.follower.position();
+        let entry = match self.followed_slice() {
+            Some(slice) => slice.hear(entry, cursor),
+            None => Some(entry),
+        };
+        if let Some(entry) = entry {
+            self.pass_on(now, entry, out);
+            self.release_at(self.head, out);
+        }
+        Ok(())
+    }
+
+    fn followed_slice(&mut self) -> Option<&mut SliceStreams> {
+        self.follower.node()?;
+        self.part.as_mut()?.slice.as_mut()
+    }
+
+    pub(super) fn entry(
+        &self,
+        lineage: Lineage,
+        position: Position,
+        json: String,
+    ) -> Result<Entry, EventError> {
+        let term = self.history.terms().iter().rfind(|term| term.lineage == lineage);
+        let epoch =
+            term.map(|term| term.epoch).ok_or(EventError::UnknownTerm { position, lineage })?;
+        let event = event_from(json, self.slice().is_some())
+            .ok_or(EventError::NotCloudEvent { position })?;
+        Ok(Entry { position, epoch, event: Arc::new(event) })
+    }
+
+    /// Gives the follower an event after its cursor.
+    fn pass_on(&mut self, now: Timestamp, entry: Entry, out: &mut Vec<LinkAction>) {
+        if let Some(part) = &mut self.part {
+            part.quiet = None;
+            self.follower.pass_over(entry.position.previous());
+        }
+        let session = Session(self.request);
+        let epoch = self.history.epoch();
+        self.step_follower(now, FollowerInput::Event { session, epoch, entry }, out);
+    }
+
+    fn hear_heartbeat(
+        &mut self,
+        now: Timestamp,
+        pulse: NodeHeartbeat,
+        notes: PulseNotes,
+        out: &mut Vec<LinkAction>,
+    ) {
+        if let Some(part) = &mut self.part
+            && notes.sent.is_none()
+            && part.slice.is_none()
+        {
+            part.presumed = part.quiet.replace(pulse.head).unwrap_or(part.presumed);
+        }
+        let heartbeat = Heartbeat {
+            node: self.follower.node().unwrap_or_default(),
+            // A standby has the same log as its leader, so it can be followed too.
+            role: Role::Leader,
+            epoch: pulse.epoch,
+            lineage: pulse.lineage,
+            // With a filter, the events up to the head need not come.
+            head: if self.part.is_some() { Position::START } else { pulse.head },
+        };
+        self.head = pulse.head;
+        self.pulse = Some(pulse);
+        self.problem = None;
+        let session = Session(self.request);
+        self.step_follower(now, FollowerInput::Heartbeat { session, heartbeat }, out);
+        let is_followed = self.follower.node().is_some();
+        let (Some(part), Some(sent), true) = (&mut self.part, notes.sent, is_followed) else {
+            return;
+        };
+        if part.slice.is_some() {
+            let proven = notes.sum.and_then(|sum| part.prove(sum, self.follower.position()));
+            let Some((splice, later)) = proven else { return };
+            self.release(out);
+            out.extend(splice.map(LinkAction::Splice));
+            for entry in later {
+                self.pass_on(now, entry, out);
+            }
+            self.release(out);
+        }
+        self.follower.pass_over(sent);
+    }
+}
