@@ -39,12 +39,13 @@ pub(crate) fn fold(view: &View, events: &[Happened]) -> State {
     let mut state = State::default();
     for (index, event) in events.iter().enumerate() {
         let earlier = events[..=index].iter().filter(|other| other.subject == event.subject);
-        let counts = (whole(index) + 1, whole(earlier.count()));
-        let keys = keys(view, event, counts);
+        let position = whole(index) + 1;
+        let version = whole(earlier.count());
+        let keys = keys(view, event, position, version);
         let folded = if keys.iter().any(|key| state.aside.contains(key)) {
             Err(Refused)
         } else {
-            fold_event(view, &state.rows, event, counts)
+            fold_event(view, &state.rows, event, position, version)
         };
         if let Ok(rows) = folded {
             state.rows = rows;
@@ -57,7 +58,7 @@ pub(crate) fn fold(view: &View, events: &[Happened]) -> State {
 }
 
 /// Returns the keys of the rows that an event changes, as far as they can be computed.
-fn keys(view: &View, event: &Happened, (position, version): (i64, i64)) -> Vec<Vec<V>> {
+fn keys(view: &View, event: &Happened, position: i64, version: i64) -> Vec<Vec<V>> {
     if !view.on.iter().any(|(types, _)| types.contains(&"*") || types.contains(&event.event_type)) {
         return Vec::new();
     }
@@ -74,7 +75,13 @@ fn keys(view: &View, event: &Happened, (position, version): (i64, i64)) -> Vec<V
     items.into_iter().filter_map(key).collect()
 }
 
-fn fold_event(view: &View, before: &Table, event: &Happened, counts: (i64, i64)) -> Outcome<Table> {
+fn fold_event(
+    view: &View,
+    before: &Table,
+    event: &Happened,
+    position: i64,
+    version: i64,
+) -> Outcome<Table> {
     let every = view.on.iter().filter(|(types, _)| types.contains(&"*"));
     let own = view.on.iter().filter(|(types, _)| types.contains(&event.event_type));
     let clauses: Vec<_> = every.chain(own).flat_map(|(_, clauses)| clauses).collect();
@@ -89,7 +96,6 @@ fn fold_event(view: &View, before: &Table, event: &Happened, counts: (i64, i64))
         Err(_) => return Err(Refused),
     };
     for item in items {
-        let (position, version) = counts;
         let outside = Sight { event, position, version, item, row: &[], previous: None };
         let key: Vec<V> =
             view.key.iter().map(|part| outside.value(part)).collect::<Outcome<_>>()?;

@@ -159,7 +159,8 @@ fn field_choice(
     let options = fields
         .iter()
         .map(|field| {
-            let (field, value) = (field.clone(), field.clone());
+            let value = field.clone();
+            let field = field.clone();
             let is_chosen = {
                 let field = field.clone();
                 move || mapping.with(|mapping| (part.of)(mapping).as_ref() == Some(&field))

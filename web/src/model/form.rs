@@ -106,13 +106,14 @@ impl SchemaField {
     }
 
     /// Returns the JSON of an entered text, or none if the field is left out.
-    fn value(&self, said: &str) -> Result<Option<String>, String> {
+    fn value(&self, said: &str) -> Result<Option<String>, InvalidInput> {
         let said = said.trim();
         let label = self.label();
+        let invalid = |problem| InvalidInput { field: Some(self.name.clone()), problem };
         let refused = |expected: &str| {
             let found =
                 if said.is_empty() { "nothing".to_owned() } else { format!("“{said}”") };
-            format!("The {label} must be {expected}, found {found}.")
+            invalid(format!("The {label} must be {expected}, found {found}."))
         };
         let json = match &self.kind {
             _ if said.is_empty() && !self.is_required => return Ok(None),
@@ -131,9 +132,11 @@ impl SchemaField {
                 Ok(number) if number.is_finite() => number.to_string(),
                 _ => return Err(refused("a number")),
             },
-            InputKind::Choice(_) if said.is_empty() => return Err(format!("Choose the {label}.")),
+            InputKind::Choice(_) if said.is_empty() => {
+                return Err(invalid(format!("Choose the {label}.")));
+            }
             _ => Json::parse(said)
-                .map_err(|error| format!("This is not JSON: {error}."))?
+                .map_err(|error| invalid(format!("This is not JSON: {error}.")))?
                 .text()
                 .to_owned(),
         };
@@ -152,8 +155,7 @@ pub(crate) fn data(
 ) -> Result<String, InvalidInput> {
     let mut members = Vec::new();
     for field in fields {
-        let invalid = |problem| InvalidInput { field: Some(field.name.clone()), problem };
-        let Some(value) = field.value(&said(field)).map_err(invalid)? else { continue };
+        let Some(value) = field.value(&said(field))? else { continue };
         if field.name.is_empty() && fields.len() == 1 {
             return Ok(value);
         }

@@ -84,7 +84,7 @@ fn Simulated(section: ClusterSection) -> impl IntoView {
     }
     view! {
         <div class="sections" role="group" aria-label="Parts of the cluster">
-            {TABS.into_iter().chain([(ClusterSection::Study, "Compare designs")]).map(|part| tab(part, chosen, store)).collect_view()}
+            {TABS.into_iter().chain([(ClusterSection::Study, "Compare designs")]).map(|(section, word)| tab(section, word, chosen, store)).collect_view()}
         </div>
         <ModelNote />
         {if chosen == ClusterSection::Study { view! { <StudyPart /> }.into_any() } else { view! { <Parts section=chosen /> }.into_any() }}
@@ -113,7 +113,8 @@ const TABS: [(ClusterSection, &str); 3] = [
 ];
 
 fn tab(
-    (section, word): (ClusterSection, &'static str),
+    section: ClusterSection,
+    word: &'static str,
     current: ClusterSection,
     store: Store,
 ) -> impl IntoView {

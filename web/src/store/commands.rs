@@ -117,15 +117,24 @@ impl CommandKind {
     }
 }
 
+/// The reason why the form does not make a command, as the user reads it.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CommandDraftError {
+    #[error("Name the order.")]
+    NoOrder,
+    #[error("The {field} must be a whole number, found “{text}”.")]
+    NotANumber { field: &'static str, text: String },
+}
+
 impl CommandDraft {
     /// Returns the command of the form.
     ///
     /// # Errors
     ///
-    /// Returns a message if the order has no name, or a field is not a number.
-    pub(crate) fn command(&self) -> Result<OrderCommand, String> {
+    /// Returns an error if the order has no name, or a field is not a number.
+    pub(crate) fn command(&self) -> Result<OrderCommand, CommandDraftError> {
         if self.order.trim().is_empty() {
-            return Err("Name the order.".into());
+            return Err(CommandDraftError::NoOrder);
         }
         let text = |text: &String| text.trim().to_owned();
         Ok(match self.kind {
@@ -146,8 +155,8 @@ impl CommandDraft {
 }
 
 /// Reads a whole number from a field.
-fn number(text: &str, field: &str) -> Result<i64, String> {
-    text.trim().parse().map_err(|_| format!("The {field} must be a whole number, found “{text}”."))
+fn number(text: &str, field: &'static str) -> Result<i64, CommandDraftError> {
+    text.trim().parse().map_err(|_| CommandDraftError::NotANumber { field, text: text.to_owned() })
 }
 
 /// Returns a new idempotency key: the time, and a random number in case another page makes a key at

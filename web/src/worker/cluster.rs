@@ -9,8 +9,8 @@ mod seen;
 mod sla;
 mod world;
 
-use everview_cluster::sim::{Script, Simulation, Step, Work};
-use everview_cluster::{FollowerOutput, Ticket};
+use everview_cluster::sim::{Script, ScriptProblem, Simulation, Step, Work};
+use everview_cluster::{FollowerOutput, NodeId, Region, Ticket};
 use everview_core::command::Command;
 use everview_core::{Definitions, Engine, Outcome, Position, Timestamp};
 use everview_protocol::session::{CommandOutcome, CommandResult, DigestCheck, StepState};
@@ -68,6 +68,25 @@ pub(super) enum LogUpdate {
     Events,
     /// Events after this position were removed, and others may have been added.
     Rewind(Position),
+}
+
+/// The reason why a step of the user cannot be run. The simulation is unchanged.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum StepError {
+    #[error(transparent)]
+    Syntax(#[from] ScriptProblem),
+    #[error("expected regions with a log each, found one log")]
+    NoRegions,
+    #[error("expected a region that runs, found none")]
+    NoRunningRegion,
+    #[error("expected regions with a log each, found one log: it takes `pay`")]
+    EditInOneLog,
+    #[error("expected one log, found one per region: they take `edit`")]
+    PaymentInRegions,
+    #[error("expected {node} to run and {field} to take it, found `{value}`")]
+    EditRefused { node: NodeId, field: String, value: String },
+    #[error("expected {node} to run and to know of {number} of {region}")]
+    UnknownChange { node: NodeId, region: Region, number: u64 },
 }
 
 /// A command that is not decided yet.
@@ -295,9 +314,9 @@ impl Cluster {
     /// # Errors
     ///
     /// Returns what is wrong with the step.
-    pub(super) fn inject(&mut self, text: &str) -> Result<(), String> {
+    pub(super) fn inject(&mut self, text: &str) -> Result<(), StepError> {
         let now = Timestamp::from_millis(self.world.passed_ms());
-        let step = Step::parse(now, text).map_err(|problem| problem.to_string())?;
+        let step = Step::parse(now, text)?;
         if let Some(problem) = self.world.refusal(&step) {
             return Err(problem);
         }

@@ -346,7 +346,8 @@ impl Session {
     /// Returns the bytes that the log takes if that is too much.
     fn follow_log(
         &mut self,
-        (base, position): (Position, Position),
+        base: Position,
+        position: Position,
         news: LogUpdate,
     ) -> Result<(), u64> {
         let engine = self.futures.root_mut();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use everview_cluster::availability::{AvailabilityError, Objective};
+use everview_cluster::availability::{Availability, AvailabilityError, Objective};
 use everview_cluster::study::{
     self, Configuration, Measuring, Recovery, Study, StudyConfig, Summary,
 };
@@ -40,9 +40,8 @@ impl StudyRun {
     /// # Errors
     ///
     /// Returns what is wrong with the objective.
-    pub(super) fn new(query: StudyQuery) -> Result<Self, String> {
-        let availability =
-            query.objective.parse().map_err(|error: AvailabilityError| error.to_string())?;
+    pub(super) fn new(query: StudyQuery) -> Result<Self, AvailabilityError> {
+        let availability = query.objective.parse::<Availability>()?;
         let query = StudyQuery {
             years: query.years.clamp(1, YEARS),
             machine_days: query.machine_days.max(1),

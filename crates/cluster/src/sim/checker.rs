@@ -198,7 +198,8 @@ impl InvariantChecker {
         &mut self,
         node: NodeId,
         copy: LogCopy<'_>,
-        (before, now): (Position, Position),
+        before: Position,
+        now: Position,
         coverage: &mut Coverage,
     ) -> Result<(), Violation> {
         for number in before.get() + 1..=now.get() {
@@ -349,11 +350,12 @@ impl InvariantChecker {
         if to < base {
             return Err(Violation::BeforeSnapshot { client, base, found: to });
         }
-        let (gone, ends) = (gone.len(), gone.first().zip(gone.last()));
+        let removed = gone.len();
+        let ends = gone.first().zip(gone.last());
         let is_far = ends.is_some_and(|(first, last)| first.epoch < last.epoch);
         coverage.reach(Sometimes::ClientRewound);
         coverage.reach_if(is_far, Sometimes::ClientRewoundFar);
-        followed.entries.truncate(followed.entries.len() - gone);
+        followed.entries.truncate(followed.entries.len() - removed);
         Ok(())
     }
 

@@ -278,12 +278,13 @@ impl Simulation {
 
     fn release(&mut self, id: NodeId, released: ReleasedOutputs) -> Result<(), Violation> {
         let machine = &mut self.machines[usize::from(id.get())];
-        let known = (machine.committed, released.committed.min(machine.seen.head()));
-        if known.0 < known.1 {
+        let before = machine.committed;
+        let committed = released.committed.min(machine.seen.head());
+        if before < committed {
             let copy = LogCopy { log: machine.durable().log(), seen: &machine.seen };
-            self.checker.commits(id, copy, known, &mut self.coverage)?;
-            machine.committed = known.1;
-            self.check_held(id, known.1)?;
+            self.checker.commits(id, copy, before, committed, &mut self.coverage)?;
+            machine.committed = committed;
+            self.check_held(id, committed)?;
             self.plan_snapshot(id);
         }
         released.outputs.into_iter().try_for_each(|output| self.send_output(id, output))

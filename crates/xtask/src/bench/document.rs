@@ -61,7 +61,8 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     let text = project::read(FILE)?;
     let (before, rest) = text.split_once(BEGIN).context("the begin marker is missing")?;
     let (written, after) = rest.split_once(END).context("the end marker is missing")?;
-    let (how, how_visited) = (how(size)?, how(Size { events: 20_000, ..size })?);
+    let how_visited = how(Size { events: 20_000, ..size })?;
+    let how = how(size)?;
     let how_decided = self::how(Size { events: 10_000, ..size })?;
     let how_queued = self::how(Size { events: 2_000, ..size })?;
     let how_changed =

@@ -9,11 +9,18 @@ use super::gate::Gate;
 use super::step::Skipped;
 use crate::{packages, project, shell};
 
+/// A program for static analysis, from conda-forge.
+#[derive(Clone, Copy)]
+struct Analyzer {
+    program: &'static str,
+    version: &'static str,
+}
+
 /// The programs and their versions, defined only here.
-const CARGO_DENY: (&str, &str) = ("cargo-deny", "0.19.0");
-const CARGO_AUDIT: (&str, &str) = ("cargo-audit", "0.22.1");
-const AST_GREP: (&str, &str) = ("ast-grep", "0.41.0");
-const ACTIONLINT: (&str, &str) = ("actionlint", "1.7.12");
+const CARGO_DENY: Analyzer = Analyzer { program: "cargo-deny", version: "0.19.0" };
+const CARGO_AUDIT: Analyzer = Analyzer { program: "cargo-audit", version: "0.22.1" };
+const AST_GREP: Analyzer = Analyzer { program: "ast-grep", version: "0.41.0" };
+const ACTIONLINT: Analyzer = Analyzer { program: "actionlint", version: "1.7.12" };
 
 /// A snapshot of the `RustSec` advisory database.
 const ADVISORIES: &str = "../shared/data/rustsec-advisory-db.tar.xz";
@@ -84,7 +91,7 @@ pub(super) fn workflows(_: &mut Gate) -> Result<()> {
     shell::run(&mut shell::command(&program))
 }
 
-fn find((program, version): (&str, &str)) -> Result<String> {
+fn find(Analyzer { program, version }: Analyzer) -> Result<String> {
     match packages::from_conda(program, version)? {
         Some(path) => Ok(path.display().to_string()),
         None => bail!(Skipped(format!("install {program} {version}, or micromamba to fetch it"))),

@@ -68,7 +68,8 @@ pub(super) fn trunk(_: &mut Gate) -> Result<()> {
 pub(super) fn install(_: &mut Gate) -> Result<()> {
     let readme = project::read("README.md")?;
     let arguments = install_arguments(&readme).context("README.md installs from no git address")?;
-    let (root, address) = (project::empty_target("installed")?, project::root().display());
+    let root = project::empty_target("installed")?;
+    let address = project::root().display();
     // Cargo takes what it has built from a git address for current, even after another commit.
     let own =
         ["core", "cluster", "protocol", "server"].map(|it| format!("--package=everview-{it}"));

@@ -302,7 +302,8 @@ fn columns(slot: Slot, tile: &TileSpec, columns: &[(i64, Figure)], shown: &Shown
     let chosen = starts.iter().position(|start| Some(*start) == slot.pointed.get());
     let index = chosen.unwrap_or(starts.len().saturating_sub(1));
     let Some((start, figure)) = columns.get(index) else { return ().into_any() };
-    let (start, look) = (*start, slot.look(tile, *start));
+    let start = *start;
+    let look = slot.look(tile, start);
     let bar = |(start, figure): &(i64, Figure)| Bar {
         key: start.to_string(),
         time_ms: Some(start + look.ahead),

@@ -43,7 +43,10 @@ pub(super) fn RealCluster(section: ClusterSection) -> impl IntoView {
     let has_regions = Memo::new(move |_| status.with(|status| status.region.is_some()));
     let tabs = move || {
         let conflicts = has_regions.get().then_some((ClusterSection::Conflicts, "Conflicts"));
-        TABS.into_iter().chain(conflicts).map(|one| tab(one, chosen, store)).collect_view()
+        TABS.into_iter()
+            .chain(conflicts)
+            .map(|(section, word)| tab(section, word, chosen, store))
+            .collect_view()
     };
     let closed = move |what: &'static str| {
         move || {

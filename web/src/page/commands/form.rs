@@ -98,7 +98,7 @@ pub(crate) fn CommandForm(
                 problem.set(None);
                 store.dispatch(command.type_name(), command.data());
             }
-            Err(reason) => problem.set(Some(reason)),
+            Err(error) => problem.set(Some(error.to_string())),
         }
     };
     let inputs = move || fields(kind.get()).iter().map(|field| input(field, store)).collect_view();

@@ -8,10 +8,10 @@ use everview_protocol::session::{
     ConflictState, ConflictsState, LinkState, RegionRow, RegionState, RegionsState,
 };
 
-use super::Cluster;
 use super::reader::RegionsSeen;
 use super::seen::{condition, milliseconds};
 use super::world::World;
+use super::{Cluster, StepError};
 
 /// Three regions with two writes a second, to few rows.
 const BESIDE: &str = "seed 42\nplaces 1.1 2.2 3.3\nedits every 500 ms in 6 rows until 1800 s\n";
@@ -36,14 +36,12 @@ impl Cluster {
     /// # Errors
     ///
     /// Returns an error if the region does not run, or does not know the value.
-    pub(crate) fn restore(&mut self, region: u8, number: u64) -> Result<(), String> {
+    pub(crate) fn restore(&mut self, region: u8, number: u64) -> Result<(), StepError> {
         let reader = match &self.world {
             World::PerRegion(_, reader) => reader.at(),
-            World::OneLog(_) => {
-                return Err("expected regions with a log each, found one log".into());
-            }
+            World::OneLog(_) => return Err(StepError::NoRegions),
         };
-        let node = reader.ok_or("expected a region that runs, found none")?;
+        let node = reader.ok_or(StepError::NoRunningRegion)?;
         self.inject(&format!("restore {node} {number} of {region}"))
     }
 

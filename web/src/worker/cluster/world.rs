@@ -4,6 +4,7 @@ use everview_cluster::sim::regions::{Regions, deed};
 use everview_cluster::sim::{Action, MachineState, Script, Simulation, Step, Violation};
 use everview_core::Timestamp;
 
+use super::StepError;
 use super::reader::RegionReader;
 
 pub(super) enum World {
@@ -59,27 +60,30 @@ impl World {
     }
 
     /// Returns why a step of the user is impossible here, if it is.
-    pub(super) fn refusal(&self, step: &Step) -> Option<String> {
+    pub(super) fn refusal(&self, step: &Step) -> Option<StepError> {
         match (self, &step.action) {
             (Self::OneLog(_), Action::Edit { .. } | Action::Restore { .. }) => {
-                Some("expected regions with a log each, found one log: it takes `pay`".into())
+                Some(StepError::EditInOneLog)
             }
-            (Self::PerRegion(..), Action::Pay { .. }) => {
-                Some("expected one log, found one per region: they take `edit`".into())
-            }
+            (Self::PerRegion(..), Action::Pay { .. }) => Some(StepError::PaymentInRegions),
             (Self::PerRegion(regions, _), Action::Edit { node, field, value, .. }) => {
                 let status = regions.status();
                 let is_up =
                     status.iter().any(|one| one.id == *node && one.state == MachineState::Up);
                 let is_taken = is_up && deed(field, value).is_some();
-                (!is_taken).then(|| {
-                    format!("expected {node} to run and {field} to take it, found `{value}`")
+                (!is_taken).then(|| StepError::EditRefused {
+                    node: *node,
+                    field: field.clone(),
+                    value: value.clone(),
                 })
             }
             (Self::PerRegion(regions, _), Action::Restore { node, region, number }) => {
                 let is_known = regions.stamp(*node, *region, *number).is_some();
-                (!is_known)
-                    .then(|| format!("expected {node} to run and to know of {number} of {region}"))
+                (!is_known).then_some(StepError::UnknownChange {
+                    node: *node,
+                    region: *region,
+                    number: *number,
+                })
             }
             _ => None,
         }

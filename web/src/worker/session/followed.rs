@@ -91,7 +91,8 @@ impl Session {
         &mut self,
         url: &str,
         definitions: String,
-        (commands, opening): (&str, u32),
+        commands: &str,
+        opening: u32,
         head: Option<(String, LogHead)>,
         now: Timestamp,
     ) -> Result<(), FollowError> {
@@ -164,7 +165,8 @@ impl Session {
         let mut rewound = None;
         while client.has_news() && client.phase() != Phase::Closed {
             let engine = self.futures.root_mut();
-            let before = (engine.log().base(), engine.position());
+            let base = engine.log().base();
+            let position = engine.position();
             let stopped = match client.apply(engine) {
                 Ok(mirrored) => {
                     rewound = rewound.into_iter().chain(mirrored.rewound).min();
@@ -172,9 +174,9 @@ impl Session {
                     let news = mirrored.rewound.map_or(LogUpdate::Events, LogUpdate::Rewind);
                     // Streams enter and leave before the playhead, which has stayed at its event.
                     let has_moved = mirrored.rewound.is_some() && client.identity().has_slice;
-                    let before = if has_moved { (before.0, engine.position()) } else { before };
+                    let position = if has_moved { engine.position() } else { position };
                     self.hand_back(client, now);
-                    let kept = self.follow_log(before, news);
+                    let kept = self.follow_log(base, position, news);
                     if kept.is_err() && self.mode.remote().is_some() {
                         self.overflow(client);
                         break;
@@ -284,7 +286,9 @@ impl FollowedServer {
     fn note_health(
         &mut self,
         node: Option<&str>,
-        (condition, heard, problem): (Condition, Timestamp, Option<String>),
+        condition: Condition,
+        heard: Timestamp,
+        problem: Option<String>,
         now: Timestamp,
         date: Timestamp,
     ) {
@@ -313,7 +317,8 @@ impl FollowedServer {
         state.check = None;
         state.node.clone_from(&remote.head.node);
         self.position = remote.end().get();
-        self.note_health(Some(remote.node()), remote.health(now), now, date);
+        let (condition, heard, problem) = remote.health(now);
+        self.note_health(Some(remote.node()), condition, heard, problem, now, date);
     }
 
     fn note_state(&mut self, client: &Client, now: Timestamp, date: Timestamp) {
@@ -323,7 +328,7 @@ impl FollowedServer {
             Status::Reconnecting => Condition::Reconnecting,
             Status::Closed => Condition::Stopped,
         };
-        self.note_health(client.node(), (condition, client.heard(), client.problem()), now, date);
+        self.note_health(client.node(), condition, client.heard(), client.problem(), now, date);
         let state = &mut self.state;
         state.is_complete |= client.phase() == Phase::Following;
         state.progress = client.progress().map(|it| (it.loaded.get(), it.total.get()));

@@ -195,7 +195,8 @@ impl Session {
         &mut self,
         number: u64,
         found: Result<Finding, InquiryError>,
-        (now, took_ms): (Timestamp, i64),
+        now: Timestamp,
+        took_ms: i64,
     ) {
         let Some(remote) = self.mode.remote_mut() else { return };
         if remote.polling.take_if(|(polled, _)| *polled == number).is_some() {
@@ -213,7 +214,7 @@ impl Session {
             if at.is_none() && matches!(asker, InquiryPurpose::Page(..)) {
                 remote.slowest_ms = remote.slowest_ms.max(took_ms);
             }
-            self.use_finding(question, at, asker, found.map_err(|error| error.to_string()));
+            self.use_finding(question, at, asker, found);
         }
     }
 

@@ -86,10 +86,11 @@ impl Session {
         let Some(cluster) = self.mode.cluster_mut() else { return };
         cluster.advance(milliseconds);
         let engine = self.futures.root_mut();
-        let before = (engine.log().base(), engine.position());
+        let base = engine.log().base();
+        let position = engine.position();
         let news = cluster.feed(engine);
         // A simulation does not run long enough to fill the memory.
-        let _ = self.follow_log(before, news);
+        let _ = self.follow_log(base, position, news);
         let Some(cluster) = self.mode.cluster_mut() else { return };
         cluster.compare(self.futures.root());
         let decided = cluster.decided();
@@ -133,7 +134,7 @@ impl Session {
             }
         };
         self.tell_regions();
-        done.map_or_else(Reply::Invalid, |()| Reply::Done)
+        done.map_or_else(|error| Reply::Invalid(error.to_string()), |()| Reply::Done)
     }
 
     /// Returns the simulated cluster as it was when its client had an event as the last one.
@@ -165,7 +166,7 @@ impl Session {
             return Reply::Impossible("a file has no cluster".into());
         };
         if let Err(problem) = cluster.inject(text) {
-            return Reply::Invalid(problem);
+            return Reply::Invalid(problem.to_string());
         }
         self.outbox.push(WorkerMessage::Update(Update::Cluster(Box::new(cluster.state()))));
         Reply::Done
@@ -174,7 +175,7 @@ impl Session {
     pub(super) fn begin_study(&mut self, query: StudyQuery) -> Reply {
         match StudyRun::new(query) {
             Ok(study) => self.study = Some(study),
-            Err(problem) => return Reply::Impossible(problem),
+            Err(problem) => return Reply::Impossible(problem.to_string()),
         }
         Reply::Done
     }

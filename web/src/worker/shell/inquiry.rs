@@ -23,8 +23,9 @@ pub(super) fn send(shell: &Rc<Shell>) {
         spawn_local(async move {
             let begun = now();
             let found = inquire(&node, &question, at).await;
-            let times = (now(), now().millis_since(begun));
-            with(&shell, |session| session.hear_finding(number, found, times));
+            let ended = now();
+            let took_ms = ended.millis_since(begun);
+            with(&shell, |session| session.hear_finding(number, found, ended, took_ms));
             send(&shell);
             flush(&shell);
         });

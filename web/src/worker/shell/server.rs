@@ -125,9 +125,10 @@ async fn open(
         Err(_) if head.is_some() => Default::default(),
         Err(refused) => return fail(&shell, url, &refused),
     };
-    let facts = (&*commands, connection.opening);
+    let opening = connection.opening;
     let head = head.map(|head| (node, head));
-    let followed = shell.session.borrow_mut().follow_server(url, definitions, facts, head, now());
+    let followed =
+        shell.session.borrow_mut().follow_server(url, definitions, &commands, opening, head, now());
     let mut connections = shell.connections.borrow_mut();
     connections.retain(|other| !Rc::ptr_eq(other, &connection));
     if let Err(error) = followed {

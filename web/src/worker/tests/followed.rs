@@ -84,7 +84,7 @@ impl Page {
                 ClientOutput::Fetch(fetch) => self.requests.push(fetch),
                 ClientOutput::Opened { definitions, commands } => {
                     self.session
-                        .follow_server(URL, definitions, (&commands, 1), None, at(now))
+                        .follow_server(URL, definitions, &commands, 1, None, at(now))
                         .unwrap();
                 }
                 output => self.session.hear_output(output),
@@ -186,7 +186,7 @@ fn who_looks_at_the_past_of_a_server_stays_there() {
 #[test]
 fn definitions_that_are_not_understood_leave_what_is_open() {
     let mut session = simulated(1);
-    let error = session.follow_server(URL, "views = 1".into(), ("", 1), None, at(0)).unwrap_err();
+    let error = session.follow_server(URL, "views = 1".into(), "", 1, None, at(0)).unwrap_err();
     assert!(error.to_string().starts_with("its definitions are not understood: "), "{error}");
     assert_eq!(session.state().source, Source::Simulation { seed: 1 });
 }

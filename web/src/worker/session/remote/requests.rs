@@ -5,7 +5,7 @@ use everview_protocol::session::{
     Absence, DiffQuery, EventPage, Noticed, Onsets, Pace, Reply, Request, Update, WorkerMessage,
 };
 
-use super::{InquiryPurpose, RemoteLog, Session};
+use super::{InquiryError, InquiryPurpose, RemoteLog, Session};
 use crate::worker::density::density_by;
 use crate::worker::list::EventList;
 
@@ -209,21 +209,23 @@ impl Session {
         question: Question,
         at: Option<u64>,
         asker: InquiryPurpose,
-        found: Result<Finding, String>,
+        found: Result<Finding, InquiryError>,
     ) {
         let Some(remote) = self.mode.remote_mut() else { return };
         match (asker, found) {
             (InquiryPurpose::Page(id, request), Ok(found)) => {
-                self.reply_with(id, request, &question, found)
+                self.reply_with(id, request, &question, found);
             }
-            (InquiryPurpose::Page(id, _), Err(reason)) => self.reply(id, Reply::Impossible(reason)),
+            (InquiryPurpose::Page(id, _), Err(error)) => {
+                self.reply(id, Reply::Impossible(error.to_string()));
+            }
             (InquiryPurpose::Move(then), found) => {
                 match found {
                     _ if remote.wanted != at => {}
                     Ok(Finding::Playhead(playhead)) => remote.past = Some(playhead),
                     other => {
                         remote.wanted = remote.past.as_ref().map(|past| past.position);
-                        let reason = other.err().unwrap_or_default();
+                        let reason = other.err().map(|error| error.to_string()).unwrap_or_default();
                         let text = format!("The node cannot go there: {reason}.");
                         self.outbox.push(WorkerMessage::Update(Update::Notice(text)));
                     }
