@@ -82,7 +82,7 @@ pub(crate) fn App() -> impl IntoView {
         >
             <button type="button" class="skip" on:click=|_| focus("main")>"Skip to the page"</button>
             <SimulationFrame />
-            <Header session=store.session connection=store.connection() address=store.address is_stranded=store.origin().is_stranded calls>
+            <Header session=store.session connection=store.connection() route=store.route is_stranded=store.origin().is_stranded calls>
                 <SharePanel />
                 <LoginMenu />
             </Header>
@@ -131,10 +131,10 @@ pub(crate) fn App() -> impl IntoView {
 #[component]
 fn CurrentPage() -> impl IntoView {
     let store = expect_context::<Store>();
-    let page = Memo::new(move |_| store.address.with(|address| address.page.clone()));
+    let page = Memo::new(move |_| store.route.with(|route| route.page.clone()));
     // The node answers for a board, and the simulation's first page says what Everview is, while the engine starts.
     // It does not read `page`: Leptos would not redraw for a memo that only the check of another one has updated.
-    let is_open = Memo::new(move |_| match store.address.with(|address| address.page.clone()) {
+    let is_open = Memo::new(move |_| match store.route.with(|route| route.page.clone()) {
         Page::Overview => store.source().is_some() || store.is_simulation(),
         Page::Board(_) => store.source().is_some(),
         _ => store.session.with(Option::is_some),
@@ -188,7 +188,7 @@ fn CurrentPage() -> impl IntoView {
 #[component]
 fn Beside() -> impl IntoView {
     let store = expect_context::<Store>();
-    let has_event = Memo::new(move |_| store.address.with(|address| address.event.is_some()));
+    let has_event = Memo::new(move |_| store.route.with(|route| route.event.is_some()));
     view! {
         <When is_true=has_event otherwise=|| view! { <RowDrawer /> <FigureDrawer /> }>
             <EventDrawer />
@@ -200,7 +200,7 @@ fn Beside() -> impl IntoView {
 #[component]
 fn EventDrawer() -> impl IntoView {
     let store = expect_context::<Store>();
-    let wanted = Memo::new(move |_| store.address.with(|address| address.event));
+    let wanted = Memo::new(move |_| store.route.with(|route| route.event));
     let generation = Memo::new(move |_| {
         store.session.with(|session| session.as_ref().map(|session| session.generation))
     });
@@ -220,16 +220,16 @@ fn EventDrawer() -> impl IntoView {
         }
     });
     let calls = DrawerCalls {
-        close: Callback::new(move |()| store.address.update(|address| address.event = None)),
+        close: Callback::new(move |()| store.route.update(|route| route.event = None)),
         seek: Callback::new(move |position| store.jump(position)),
         open: Callback::new(move |position| {
-            store.address.update(|address| address.event = Some(position));
+            store.route.update(|route| route.event = Some(position));
         }),
         what_if: Callback::new(move |what| store.what_if(what)),
     };
     let link = Signal::derive(move || {
         let stream = event.with(|event| event.as_ref().map(|event| event.row.stream.clone()));
-        store.address.with(|address| address.on_stream(&stream.unwrap_or_default()).to_string())
+        store.route.with(|route| route.on_stream(&stream.unwrap_or_default()).to_string())
     });
     let head = Signal::derive(move || store.head());
     part(move || {

@@ -60,16 +60,16 @@ impl Backend {
         Ok(backend)
     }
 
-    /// Sends a request, with a file if it needs one, and calls `answer` with its reply.
+    /// Sends a request, with a file if it needs one, and calls `on_reply` with its reply.
     pub(crate) fn ask(
         &self,
         request: Request,
         file: Option<&File>,
-        answer: impl FnOnce(Reply) + 'static,
+        on_reply: impl FnOnce(Reply) + 'static,
     ) {
         let id = self.asked.get() + 1;
         self.asked.set(id);
-        self.waiting.borrow_mut().insert(id, Box::new(answer));
+        self.waiting.borrow_mut().insert(id, Box::new(on_reply));
         if let Ok(bytes) = postcard::to_allocvec(&Asked { id, request }) {
             let message = Uint8Array::from(&*bytes);
             self.post(
@@ -78,8 +78,8 @@ impl Backend {
         }
     }
 
-    pub(crate) fn ask_tiles(&self, question: &TileQuestion, answer: ResponseHandler) {
-        self.waiting_tiles.borrow_mut().push_back(answer);
+    pub(crate) fn ask_tiles(&self, question: &TileQuestion, on_reply: ResponseHandler) {
+        self.waiting_tiles.borrow_mut().push_back(on_reply);
         self.post(serde_wasm_bindgen::to_value(question).unwrap_or_default());
     }
 
@@ -91,12 +91,12 @@ impl Backend {
         }
     }
 
-    fn hear(&self, told: WorkerMessage, react: &dyn Fn(Update)) {
-        match told {
+    fn receive(&self, incoming: WorkerMessage, react: &dyn Fn(Update)) {
+        match incoming {
             WorkerMessage::Reply { id, reply } => {
-                let answer = self.waiting.borrow_mut().remove(&id);
-                if let Some(answer) = answer {
-                    answer(reply);
+                let on_reply = self.waiting.borrow_mut().remove(&id);
+                if let Some(on_reply) = on_reply {
+                    on_reply(reply);
                 }
             }
             WorkerMessage::Update(Update::Ready) => {
@@ -123,18 +123,18 @@ fn watch_page(backend: Weak<Backend>) -> PageWatch {
 }
 
 fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
-    let hearer = Rc::downgrade(backend);
+    let receiver = Rc::downgrade(backend);
     let reaction = Rc::clone(&react);
     let message = EventListener::new(&backend.worker, "message", move |event| {
         let data = event.unchecked_ref::<MessageEvent>().data();
-        let Some(backend) = hearer.upgrade() else { return };
+        let Some(backend) = receiver.upgrade() else { return };
         if let Some(bytes) = data.dyn_ref::<Uint8Array>() {
             return postcard::from_bytes(&bytes.to_vec())
-                .map_or((), |it| backend.hear(it, &*reaction));
+                .map_or((), |it| backend.receive(it, &*reaction));
         }
-        let Some(answer) = backend.waiting_tiles.borrow_mut().pop_front() else { return };
+        let Some(on_reply) = backend.waiting_tiles.borrow_mut().pop_front() else { return };
         let found = serde_wasm_bindgen::from_value(data);
-        answer(found.unwrap_or_else(|error| TileAnswer::Problem(error.to_string())));
+        on_reply(found.unwrap_or_else(|error| TileAnswer::Problem(error.to_string())));
     });
     let error = EventListener::new(&backend.worker, "error", move |event| {
         let message = event.dyn_ref::<ErrorEvent>().map(ErrorEvent::message).unwrap_or_default();

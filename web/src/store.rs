@@ -54,7 +54,7 @@ pub(crate) struct Store {
     backend: StoredValue<Option<Rc<Backend>>, LocalStorage>,
     seeks: StoredValue<PendingSeeks>,
     /// The page, its source and its settings, as the address bar names them.
-    pub(crate) address: RwSignal<Route>,
+    pub(crate) route: RwSignal<Route>,
     /// The open log, once the worker has sent it.
     pub(crate) session: RwSignal<Option<SessionState>>,
     /// The user, as the node that is followed knows them.
@@ -192,15 +192,15 @@ struct PendingSeeks {
 impl Store {
     /// Starts the worker, and opens the source that the address names.
     pub(crate) fn start() -> Self {
-        let address = Route::from(navigation::hash().as_str());
+        let route = Route::from(navigation::hash().as_str());
         let store = Self {
             backend: StoredValue::new_local(None),
             seeks: StoredValue::new(PendingSeeks {
                 queue: SeekQueue::default(),
-                wanted: Some(address.clone()),
+                wanted: Some(route.clone()),
                 is_jump: false,
             }),
-            address: RwSignal::new(address),
+            route: RwSignal::new(route),
             session: RwSignal::new(None),
             login: RwSignal::default(),
             status: status::Status::default(),
@@ -218,13 +218,13 @@ impl Store {
             draft: RwSignal::new(CommandDraft::default()),
             editing: StoredValue::default(),
         };
-        match Backend::start(move |update| store.hear(update)) {
+        match Backend::start(move |update| store.receive_update(update)) {
             Ok(backend) => store.backend.set_value(Some(backend)),
             Err(error) => store.crash.set(Some(format!("the browser starts no worker: {error:?}"))),
         }
         store.restore_budget();
         store.open_first();
-        store.keep_address();
+        store.sync_route();
         store.keep_login();
         store.keep_health();
         store.keep_boards();
@@ -242,10 +242,10 @@ impl Store {
         self.ask(request, |_| {});
     }
 
-    /// Sends a request, and calls `answer` with its reply.
-    pub(crate) fn ask(self, request: Request, answer: impl FnOnce(Reply) + 'static) {
+    /// Sends a request, and calls `on_reply` with its reply.
+    pub(crate) fn ask(self, request: Request, on_reply: impl FnOnce(Reply) + 'static) {
         if let Some(backend) = self.backend.get_value() {
-            backend.ask(request, None, answer);
+            backend.ask(request, None, on_reply);
         }
     }
 
@@ -256,7 +256,7 @@ impl Store {
 
     /// Sends the request that `want` returns, unless the previous one is under way. In that case,
     /// calls `want` again after its reply.
-    pub(crate) fn ask_in_turn<W, A>(self, turn: StoredValue<SerialRequests>, want: W)
+    pub(crate) fn ask_serially<W, A>(self, turn: StoredValue<SerialRequests>, want: W)
     where
         W: Fn() -> (Request, A) + 'static,
         A: FnOnce(Reply) + 'static,
@@ -265,11 +265,11 @@ impl Store {
             return turn.set_value(SerialRequests::AskAgain);
         }
         turn.set_value(SerialRequests::Asked);
-        let (request, answer) = want();
+        let (request, on_reply) = want();
         self.ask(request, move |reply| {
-            answer(reply);
+            on_reply(reply);
             if turn.try_update_value(std::mem::take) == Some(SerialRequests::AskAgain) {
-                self.ask_in_turn(turn, want);
+                self.ask_serially(turn, want);
             }
         });
     }
@@ -324,7 +324,7 @@ impl Store {
     pub(crate) fn is_simulation(self) -> bool {
         let open = self.session.with(|open| open.as_ref().map(|open| open.source.is_simulated()));
         open.unwrap_or_else(|| {
-            !self.origin().is_stranded.get() && self.address.with(origin::link).is_simulated()
+            !self.origin().is_stranded.get() && self.route.with(origin::link).is_simulated()
         })
     }
 
@@ -341,8 +341,8 @@ impl Store {
     }
 
     /// Shows the steps after a way to begin.
-    pub(crate) fn begin_tour(self, door: EntryPoint) {
-        self.travel().tour.set(Some((door, 0)));
+    pub(crate) fn begin_tour(self, entry_point: EntryPoint) {
+        self.travel().tour.set(Some((entry_point, 0)));
     }
 
     /// Begins to compare designs.
@@ -383,7 +383,7 @@ impl Store {
     }
 
     fn open_first(self) {
-        match self.address.with_untracked(origin::link) {
+        match self.route.with_untracked(origin::link) {
             SourceLink::File(name) => self.reopen(name),
             SourceLink::Capsule(text) => self.open_capsule(&text),
             SourceLink::Url(url) => self.open_url(&url),
@@ -391,20 +391,20 @@ impl Store {
             SourceLink::Scenario(text) => self.play_scenario(text),
             SourceLink::Simulation(seed) => self.simulate(seed),
             SourceLink::Played(seed, steps) => {
-                self.replay(seed, &steps, self.address.with_untracked(|address| address.at));
+                self.replay(seed, &steps, self.route.with_untracked(|route| route.at));
             }
         }
     }
 
-    fn hear(self, update: Update) {
+    fn receive_update(self, update: Update) {
         match update {
             Update::Ready => {}
-            Update::Session(session) => self.hear_session(session),
+            Update::Session(session) => self.receive_session(session),
             Update::Search(search) => self.search.set(search),
             Update::Regions(regions) => self.simulated().regions.set(Some(regions)),
             Update::Study(study) => self.simulated().study.set(Some(study)),
-            Update::Cluster(cluster) => self.hear_cluster(*cluster),
-            Update::Connection(connection) => self.hear_connection(*connection),
+            Update::Cluster(cluster) => self.receive_cluster(*cluster),
+            Update::Connection(connection) => self.receive_connection(*connection),
             Update::Opening(opening) => self.opening.set(opening),
             Update::Mapping(question) => self.mapping.set(Some(question)),
             Update::OpeningFailed { name, reason, is_shown: true } => {
@@ -412,14 +412,14 @@ impl Store {
                     format!("{name} was not read to its end: {reason}. What had come is open.");
                 self.notice.set(Some(text));
             }
-            Update::OpeningFailed { name, reason, .. } => self.hear_failure(&name, &reason),
+            Update::OpeningFailed { name, reason, .. } => self.receive_failure(&name, &reason),
             Update::Notice(text) => self.notice.set(Some(text)),
-            Update::Capsule(capsule) => self.hear_capsule(capsule),
+            Update::Capsule(capsule) => self.receive_capsule(capsule),
             Update::Crashed { message } => self.crash.set(Some(message)),
         }
     }
 
-    fn hear_cluster(self, cluster: ClusterState) {
+    fn receive_cluster(self, cluster: ClusterState) {
         // A link to a simulation has what was done to it, so it leads to the same failovers.
         let seed = self.session.with_untracked(|open| match open.as_ref()?.source {
             Source::Simulation { seed } => Some(seed),
@@ -429,15 +429,15 @@ impl Store {
         if let Some(seed) = seed.filter(|_| !done.is_empty()) {
             let steps = done.iter().rev().map(|one| (one.step.at_ms, one.step.text.clone()));
             let played = Some(SourceLink::Played(seed, steps.collect()));
-            let address = self.address.get_untracked();
-            if address.source != played {
-                self.address.set(Route { source: played, ..address });
+            let route = self.route.get_untracked();
+            if route.source != played {
+                self.route.set(Route { source: played, ..route });
             }
         }
         self.simulated().cluster.set(Some(cluster));
     }
 
-    fn hear_connection(self, connection: ConnectionState) {
+    fn receive_connection(self, connection: ConnectionState) {
         let is_complete = connection.is_complete;
         let was_complete = self
             .connection()
@@ -450,15 +450,16 @@ impl Store {
         }
     }
 
-    fn hear_session(self, session: SessionState) {
+    fn receive_session(self, session: SessionState) {
         let before = self.session.with_untracked(|before| {
             before.as_ref().map(|before| (before.generation, before.source.clone()))
         });
         let is_first = before.is_none();
         let is_another = match before {
             Some((_, source)) => source != session.source,
-            None => !SourceLink::of(&session.source)
-                .is_within(&self.address.with_untracked(origin::link)),
+            None => {
+                !SourceLink::of(&session.source).is_within(&self.route.with_untracked(origin::link))
+            }
         };
         let source = session.source.clone();
         let fork = session.fork;

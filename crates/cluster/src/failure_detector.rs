@@ -35,7 +35,7 @@ pub enum Verdict {
 
 #[derive(Debug, Clone)]
 struct Peer {
-    arrivals: HeartbeatIntervals,
+    intervals: HeartbeatIntervals,
     since: Timestamp,
     heard: Option<Timestamp>,
     deadline: Timestamp,
@@ -46,7 +46,7 @@ impl Detector {
     /// Watches `peers` from `now` on. Each of them has [`Timing::suspicion_ms`] to be heard.
     pub fn new(timing: Timing, peers: impl IntoIterator<Item = NodeId>, now: Timestamp) -> Self {
         let peer = Peer {
-            arrivals: HeartbeatIntervals::new(&timing),
+            intervals: HeartbeatIntervals::new(&timing),
             since: now,
             heard: None,
             deadline: now.plus_millis(timing.suspicion_ms),
@@ -61,11 +61,11 @@ impl Detector {
         let was_down = core::mem::replace(&mut peer.is_down, false);
         // The length of an outage tells nothing about how late a heartbeat can be.
         if let Some(heard) = peer.heard.filter(|_| !was_down) {
-            peer.arrivals.note(&self.timing, now.micros() - heard.micros());
+            peer.intervals.note(&self.timing, now.micros() - heard.micros());
         }
         peer.heard = Some(now);
         peer.since = now;
-        peer.deadline = now.plus_millis(peer.arrivals.patience_ms(&self.timing));
+        peer.deadline = now.plus_millis(peer.intervals.patience_ms(&self.timing));
         was_down.then_some(Verdict::Up(id))
     }
 
@@ -101,7 +101,7 @@ impl Detector {
     /// ([`Detection::Deadline`]) or the peer is not watched.
     pub fn phi_milli(&self, id: NodeId, now: Timestamp) -> Option<u32> {
         let peer = self.peers.get(&id)?;
-        peer.arrivals.phi_milli(&self.timing, now.micros() - peer.since.micros())
+        peer.intervals.phi_milli(&self.timing, now.micros() - peer.since.micros())
     }
 
     /// Returns the next time at which [`Detector::tick`] can report something.

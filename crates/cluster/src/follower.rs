@@ -185,7 +185,7 @@ pub struct Follower {
     /// The time at which a leader was last heard.
     heard: Timestamp,
     /// The intervals at which the followed node was heard.
-    arrivals: HeartbeatIntervals,
+    intervals: HeartbeatIntervals,
     /// The position at which the last heartbeat found the follower behind. If the next one finds it
     /// there too, events were lost.
     behind_at: Option<Position>,
@@ -239,7 +239,7 @@ impl Follower {
             start: Cursor::default(),
             epoch: Epoch::default(),
             heard: now,
-            arrivals: HeartbeatIntervals::default(),
+            intervals: HeartbeatIntervals::default(),
             behind_at: None,
         }
     }
@@ -306,7 +306,7 @@ impl Follower {
     /// is on.
     pub fn phi_milli(&self, now: Timestamp) -> Option<u32> {
         self.node()?;
-        self.arrivals.phi_milli(&self.config.timing, now.micros() - self.heard.micros())
+        self.intervals.phi_milli(&self.config.timing, now.micros() - self.heard.micros())
     }
 
     /// Returns whether it is up to date.
@@ -353,15 +353,15 @@ impl Follower {
         let mut ctx = FollowerContext { now, out };
         match input {
             FollowerInput::Answer { session, answer } if session == self.session => {
-                self.hear_answer(&mut ctx, answer);
+                self.receive_answer(&mut ctx, answer);
             }
             FollowerInput::Event { session, epoch, entry } if session == self.session => {
-                self.hear_event(&mut ctx, epoch, entry);
+                self.receive_event(&mut ctx, epoch, entry);
             }
             FollowerInput::Heartbeat { session, heartbeat } if session == self.session => {
-                self.hear_heartbeat(&mut ctx, heartbeat);
+                self.receive_heartbeat(&mut ctx, heartbeat);
             }
-            FollowerInput::Restored(restored) => self.hear_restored(&mut ctx, restored),
+            FollowerInput::Restored(restored) => self.receive_restored(&mut ctx, restored),
             // While the views are restored, no connection is needed.
             FollowerInput::Closed { session }
                 if session == self.session && !self.is_restoring() =>
@@ -412,7 +412,7 @@ impl Follower {
         ctx.out.push(FollowerOutput::Connect { node, session, after, silent, needs_all });
     }
 
-    fn hear_answer(&mut self, ctx: &mut FollowerContext<'_>, answer: Answer) {
+    fn receive_answer(&mut self, ctx: &mut FollowerContext<'_>, answer: Answer) {
         let Link::Asking { node, .. } = self.link else { return };
         let had = self.position;
         // `from` is where the node continues. Up to `vouched`, it has the follower's log.
@@ -424,7 +424,7 @@ impl Follower {
             Answer::RewindTo { epoch, history, position } => (epoch, history, position, position),
             Answer::StartFrom { epoch, history, shared, snapshot } => {
                 let offer = SnapshotOffer { epoch, history, shared, snapshot: *snapshot };
-                return self.hear_offer(ctx, node, offer);
+                return self.receive_offer(ctx, node, offer);
             }
             Answer::Continue { epoch, history, event_id } => {
                 let is_mine = self.event_id.is_none() || self.event_id == event_id;
@@ -446,7 +446,7 @@ impl Follower {
         self.epoch = epoch;
         self.history = history;
         self.heard = ctx.now;
-        self.arrivals = HeartbeatIntervals::new(&self.config.timing);
+        self.intervals = HeartbeatIntervals::new(&self.config.timing);
         self.failures = 0;
         self.needs_all = self.config.needs_all;
         self.silent = None;
@@ -471,14 +471,14 @@ impl Follower {
         }
     }
 
-    fn hear_event(&mut self, ctx: &mut FollowerContext<'_>, epoch: Epoch, entry: Entry) {
+    fn receive_event(&mut self, ctx: &mut FollowerContext<'_>, epoch: Epoch, entry: Entry) {
         if !matches!(self.link, Link::Following { .. }) {
             return;
         }
         if epoch < self.epoch {
             return self.give_up(ctx, GiveUpReason::Node);
         }
-        self.hear_leader(ctx.now);
+        self.record_leader_contact(ctx.now);
         if self.position.next() < entry.position && !self.config.weakness.accepts_gap() {
             self.give_up(ctx, GiveUpReason::Connection);
         } else if self.position < entry.position || self.config.weakness.accepts_repeated_event() {
@@ -488,7 +488,7 @@ impl Follower {
         }
     }
 
-    fn hear_heartbeat(&mut self, ctx: &mut FollowerContext<'_>, heartbeat: Heartbeat) {
+    fn receive_heartbeat(&mut self, ctx: &mut FollowerContext<'_>, heartbeat: Heartbeat) {
         match &mut self.link {
             Link::Following { .. } => {}
             Link::Waiting { .. } | Link::Restoring { .. } => return,
@@ -506,7 +506,7 @@ impl Follower {
         if heartbeat.role != Role::Leader || heartbeat.epoch < self.epoch {
             return self.give_up(ctx, GiveUpReason::Node);
         }
-        self.hear_leader(ctx.now);
+        self.record_leader_contact(ctx.now);
         let is_behind = self.position < heartbeat.head;
         let is_stuck = is_behind && self.behind_at == Some(self.position);
         self.behind_at = is_behind.then_some(self.position);
@@ -515,8 +515,8 @@ impl Follower {
         }
     }
 
-    fn hear_leader(&mut self, now: Timestamp) {
-        self.arrivals.note(&self.config.timing, now.micros() - self.heard.micros());
+    fn record_leader_contact(&mut self, now: Timestamp) {
+        self.intervals.note(&self.config.timing, now.micros() - self.heard.micros());
         self.heard = now;
         let patient_until = self.patient_until();
         if let Link::Following { until, .. } = &mut self.link {
@@ -526,7 +526,7 @@ impl Follower {
 
     /// Returns the time from which the leader has been quiet for too long.
     fn patient_until(&self) -> Timestamp {
-        self.heard.plus_millis(self.arrivals.patience_ms(&self.config.timing))
+        self.heard.plus_millis(self.intervals.patience_ms(&self.config.timing))
     }
 
     fn rewind(&mut self, ctx: &mut FollowerContext<'_>, position: Position) {

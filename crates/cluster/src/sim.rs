@@ -146,14 +146,14 @@ impl<F: FnMut(Timestamp) -> Option<(Timestamp, Command)>> Workload for F {
 pub struct Simulation {
     config: SimConfig,
     now: Timestamp,
-    agenda: EventQueue,
+    event_queue: EventQueue,
     machines: Vec<Machine>,
     register: MemoryRegister,
     network: Network,
     disk_rng: Rng,
     clients: Vec<SimClient>,
     hosts: Vec<Host>,
-    front: Option<SimBalancer>,
+    load_balancer: Option<SimBalancer>,
     /// The number of commands that the workload has sent.
     arrived: usize,
     workload: Box<dyn Workload>,
@@ -183,7 +183,7 @@ enum SimEvent {
     Synced(NodeId, u64),
     Snapshot(NodeId),
     Restored(ClientId, Snapshot),
-    Remedy(FaultEnd),
+    FaultEnd(FaultEnd),
     Delivery {
         from: Endpoint,
         to: Endpoint,
@@ -239,11 +239,11 @@ impl Simulation {
             (0..=u8::MAX).map(ServerId::new).zip(&config.servers).map(host).collect();
         assert_eq!(hosts.len(), config.servers.len(), "there are at most 256 servers");
         let servers: Vec<_> = hosts.iter().map(|host| host.id).collect();
-        let front = (!hosts.is_empty()).then(|| SimBalancer::new(config.balance, &servers));
+        let load_balancer = (!hosts.is_empty()).then(|| SimBalancer::new(config.balance, &servers));
         let followers = config.clients + hosts.len();
         let mut simulation = Self {
             now: config.start,
-            agenda: EventQueue::default(),
+            event_queue: EventQueue::default(),
             register: MemoryRegister::default(),
             network: Network::new(
                 config.network,
@@ -255,7 +255,7 @@ impl Simulation {
             disk_rng: rng.fork(),
             clients,
             hosts,
-            front,
+            load_balancer,
             arrived: 0,
             workload: Box::new(workload),
             new_bus: Box::new(new_bus),
@@ -284,7 +284,7 @@ impl Simulation {
         for id in self.server_ids() {
             self.plan(self.now, SimEvent::StartServer(id));
         }
-        if self.front.is_some() {
+        if self.load_balancer.is_some() {
             self.plan(self.now, SimEvent::Probe);
         }
         self.plan_arrival();
@@ -297,10 +297,10 @@ impl Simulation {
     /// Returns the first broken promise, now and on every later call. The simulation stops there.
     pub fn advance(&mut self, to: Timestamp) -> Result<(), Violation> {
         while self.violation.is_none()
-            && let Some((at, happening)) = self.next_happening(to)
+            && let Some((at, sim_event)) = self.next_sim_event(to)
         {
             self.now = self.now.max(at);
-            let happened = self.happen(happening);
+            let happened = self.happen(sim_event);
             self.violation = happened.err();
         }
         if let Some(violation) = &self.violation {
@@ -310,11 +310,11 @@ impl Simulation {
         Ok(())
     }
 
-    fn next_happening(&mut self, to: Timestamp) -> Option<(Timestamp, SimEvent)> {
+    fn next_sim_event(&mut self, to: Timestamp) -> Option<(Timestamp, SimEvent)> {
         if self.config.skips_idle {
-            self.leap(to);
+            self.skip_idle_time(to);
         }
-        self.agenda.take(to)
+        self.event_queue.take(to)
     }
 
     /// Returns the current time.
@@ -416,8 +416,8 @@ impl Simulation {
         &mut self.machines[usize::from(id.get())]
     }
 
-    fn plan(&mut self, at: Timestamp, happening: SimEvent) {
-        self.agenda.add(at, happening);
+    fn plan(&mut self, at: Timestamp, sim_event: SimEvent) {
+        self.event_queue.add(at, sim_event);
     }
 
     fn plan_arrival(&mut self) {

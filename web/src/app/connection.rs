@@ -29,7 +29,7 @@ pub(super) fn ConnectionBar() -> impl IntoView {
             };
             let is_said = store.is_log_silent()
                 || store.status.contact.with(|it| matches!(it, LastContact::Lost { .. }));
-            if is_said && store.address.with(has_sentence) {
+            if is_said && store.route.with(has_sentence) {
                 return None;
             }
             // The node ends its followers then, but is not to blame.
@@ -99,8 +99,7 @@ fn AbsentLog() -> impl IntoView {
         Some(Absence::Loading { percent }) => Some(percent),
         _ => None,
     };
-    let settings =
-        Signal::derive(move || store.address.with(|it| it.on(Page::Settings).to_string()));
+    let settings = Signal::derive(move || store.route.with(|it| it.on(Page::Settings).to_string()));
     let lasting = Memo::new(move |_| absence.get().filter(|_| percent().is_none()));
     let said = move || {
         let words = match lasting.get()? {

@@ -28,7 +28,7 @@ pub(super) fn WhatIfBar() -> impl IntoView {
                     <button type="button" class="button button-strong" on:click=move |_| store.compare_fork_set()>
                         "Compare"
                     </button>
-                    <button type="button" class="button" on:click=move |_| store.look_at(None)>
+                    <button type="button" class="button" on:click=move |_| store.show_fork(None)>
                         "Keep it and return to the log"
                     </button>
                     <button type="button" class="button" on:click=move |_| store.discard_future(number)>
@@ -57,7 +57,7 @@ pub(super) fn FuturePanel() -> impl IntoView {
         let forks = forks.get();
         let current = current.get();
         let entry = view! {
-            <button type="button" class="link" aria-current=(current.is_none()).then_some("true") on:click=move |_| store.look_at(None)>
+            <button type="button" class="link" aria-current=(current.is_none()).then_some("true") on:click=move |_| store.show_fork(None)>
                 "the log itself"
             </button>
         };
@@ -99,7 +99,7 @@ fn branches(
         view! {
             <li>
                 <span class="marker-row">
-                    <button type="button" class="link" aria-current=is_current on:click=move |_| store.look_at(Some(number))>
+                    <button type="button" class="link" aria-current=is_current on:click=move |_| store.show_fork(Some(number))>
                         {name}
                     </button>
                     <span class="marker-words">

@@ -67,9 +67,7 @@ fn act(store: Store, zone: Zone, is_help_open: RwSignal<bool>, action: ShortcutA
         ShortcutAction::Fit => store.look(ViewportChange::Fit),
         ShortcutAction::PanBack => store.look(ViewportChange::Pan(-PANNED)),
         ShortcutAction::PanForward => store.look(ViewportChange::Pan(PANNED)),
-        ShortcutAction::NextAxis => {
-            store.address.update(|address| address.axis = address.axis.next())
-        }
+        ShortcutAction::NextAxis => store.route.update(|route| route.axis = route.axis.next()),
         ShortcutAction::NextZone => zone.turn(),
         ShortcutAction::ToggleLoop => store.toggle_loop(),
         ShortcutAction::MarkA => store.mark(Mark::A),

@@ -22,11 +22,11 @@ pub(super) fn MarkerPanel() -> impl IntoView {
     let store = expect_context::<Store>();
     let panel = NodeRef::<html::Details>::new();
     close_elsewhere(panel);
-    let bookmarks = Memo::new(move |_| store.address.with(|address| address.bookmarks.clone()));
+    let bookmarks = Memo::new(move |_| store.route.with(|route| route.bookmarks.clone()));
     let positions = Memo::new(move |_| {
         bookmarks.with(|all| all.iter().map(|known| known.position).collect::<Vec<_>>())
     });
-    let count = Memo::new(move |_| store.address.with(|address| address.breakpoints.len()));
+    let count = Memo::new(move |_| store.route.with(|route| route.breakpoints.len()));
     let label = move || {
         let breakpoints = counted(count.get() as u64, "breakpoint");
         format!("Markers: {}, {breakpoints}", counted(bookmarks.with(Vec::len) as u64, "bookmark"))
@@ -69,12 +69,12 @@ pub(super) fn MarkerPanel() -> impl IntoView {
                     <button type="button" class="button" title="Next marker (])" on:click=move |_| store.to_marker(true)>"marker ▶"</button>
                 </div>
                 <h2>"Playing stops at"</h2>
-                <WishBox wish=store.travel().stops_aside words="refused events" />
+                <PreferenceCheckbox preference=store.travel().stops_aside words="refused events" />
                 <When is_true=move || store.is_simulation()>
-                    <WishBox wish=store.travel().stops_at_faults words="faults and lost leaders" />
+                    <PreferenceCheckbox preference=store.travel().stops_at_faults words="faults and lost leaders" />
                 </When>
                 <When is_true=move || store.is_regional()>
-                    <WishBox wish=store.travel().stops_at_conflicts words="conflicts between regions" />
+                    <PreferenceCheckbox preference=store.travel().stops_at_conflicts words="conflicts between regions" />
                 </When>
                 <ul class="marker-list">{part(breakpoints)}</ul>
                 <When is_true=move || count.get() == 0>
@@ -94,7 +94,7 @@ fn MarkButton(mark: Mark) -> impl IntoView {
         Mark::B => ("B", "Set mark B at the playhead, or remove it from there (Shift + a)"),
     };
     let at = move || {
-        let at = store.address.with(|address| address.marks.get(mark));
+        let at = store.route.with(|route| route.marks.get(mark));
         at.map(|at| format!(" {}", position(at)))
     };
     view! {
@@ -107,13 +107,13 @@ fn MarkButton(mark: Mark) -> impl IntoView {
 
 /// A checkbox for something at which playing may stop.
 #[component]
-fn WishBox(wish: Preference, words: &'static str) -> impl IntoView {
+fn PreferenceCheckbox(preference: Preference, words: &'static str) -> impl IntoView {
     view! {
         <label class="row">
             <input
                 type="checkbox"
-                prop:checked=wish.is_on()
-                on:change:target=move |event| wish.set(event.target().checked())
+                prop:checked=preference.is_on()
+                on:change:target=move |event| preference.set(event.target().checked())
             />
             {words}
         </label>
@@ -135,8 +135,8 @@ fn BookmarkRow(
         })
     };
     let rename = move |name: String| {
-        store.address.update(|address| {
-            if let Some(known) = address.bookmarks.iter_mut().find(|known| known.position == at) {
+        store.route.update(|route| {
+            if let Some(known) = route.bookmarks.iter_mut().find(|known| known.position == at) {
                 known.name = name;
             }
         });
@@ -157,7 +157,7 @@ fn BookmarkRow(
                 type="button"
                 class="icon"
                 aria-label=format!("Remove the bookmark at {}", position(at))
-                on:click=move |_| store.address.update(|address| address.toggle_bookmark(at))
+                on:click=move |_| store.route.update(|route| route.toggle_bookmark(at))
             >
                 {Icon::Close.draw()}
             </button>
@@ -182,7 +182,7 @@ fn breakpoint(
         None => format!("stops {}", counted(scan.hits.len() as u64, "time")),
     };
     let remove = move |_| {
-        store.address.update(|address| address.breakpoints.retain(|known| *known != removed));
+        store.route.update(|route| route.breakpoints.retain(|known| *known != removed));
     };
     view! {
         <li class="marker-row">

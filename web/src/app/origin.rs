@@ -32,8 +32,8 @@ pub(super) fn SimulationFrame() -> impl IntoView {
 }
 
 fn way_back(store: Store, class: &'static str) -> Option<AnyView> {
-    let (name, address) = store.origin().way_back()?;
-    Some(view! { <a class=class href=address>{format!("Back to {name}")}</a> }.into_any())
+    let (name, route) = store.origin().way_back()?;
+    Some(view! { <a class=class href=route>{format!("Back to {name}")}</a> }.into_any())
 }
 
 fn choose(store: Store) -> impl IntoView {
@@ -48,7 +48,7 @@ fn choose(store: Store) -> impl IntoView {
 #[component]
 pub(super) fn NothingOpen() -> impl IntoView {
     let store = expect_context::<Store>();
-    let wanted = Memo::new(move |_| store.address.with(|address| address.source.clone()));
+    let wanted = Memo::new(move |_| store.route.with(|route| route.source.clone()));
     let waiting = move || {
         let words = move || {
             if store.opening.with(|it| it.as_ref().is_some_and(|it| it.waiting.is_some())) {
@@ -94,7 +94,7 @@ pub(super) fn NothingOpen() -> impl IntoView {
 pub(super) fn PresentNote() -> impl IntoView {
     let store = expect_context::<Store>();
     let is_apart = move || {
-        let is_cluster = store.address.with(|address| match address.page {
+        let is_cluster = store.route.with(|route| match route.page {
             // Real nodes, and the faults of simulated ones, say it themselves.
             Page::Cluster(section) => section != ClusterSection::Study && store.is_simulation(),
             Page::Chaos => store.is_server(),

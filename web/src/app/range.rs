@@ -15,7 +15,7 @@ pub(super) fn Range(
     on_done: Callback<()>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let range = Memo::new(move |_| store.address.with(|address| address.marks.range()));
+    let range = Memo::new(move |_| store.route.with(|route| route.marks.range()));
     let loops = store.travel().loops;
     let words = move || {
         let (from, to) = range.get().unwrap_or_default();

@@ -24,9 +24,9 @@ type RowName = (String, String);
 pub(super) fn RowDrawer() -> impl IntoView {
     let store = expect_context::<Store>();
     let zone = Zone::of_page();
-    let pane = Memo::new(move |_| store.address.with(|address| address.pane));
+    let pane = Memo::new(move |_| store.route.with(|route| route.pane));
     let row = Memo::new(move |_| {
-        store.address.with(|address| match (&address.page, &address.selected) {
+        store.route.with(|route| match (&route.page, &route.selected) {
             (Page::View(view), Some(selected)) => Some((view.clone(), selected.key.clone())),
             _ => None,
         })
@@ -39,7 +39,7 @@ pub(super) fn RowDrawer() -> impl IntoView {
                 type="button"
                 class="tab"
                 aria-pressed=Signal::derive(move || (pane.get() == Some(this)).to_string())
-                on:click=move |_| store.address.update(|address| address.pane = Some(this))
+                on:click=move |_| store.route.update(|route| route.pane = Some(this))
             >
                 {word}
             </button>
@@ -91,7 +91,7 @@ fn WhyPane(row: Memo<Option<RowName>>) -> impl IntoView {
     let store = expect_context::<Store>();
     let known = RwSignal::new(None::<Result<WhyPage, String>>);
     let column = Memo::new(move |_| {
-        store.address.with(|address| address.selected.as_ref().and_then(|row| row.column.clone()))
+        store.route.with(|route| route.selected.as_ref().and_then(|row| row.column.clone()))
     });
     let moment = moment(store);
     react(move || {

@@ -46,12 +46,12 @@ pub(super) fn Time() -> impl IntoView {
     let zone = Zone::of_page();
     let lines = TimeBarLayers {
         line: line.into(),
-        axis: Signal::derive(move || store.address.with(|address| address.axis)),
+        axis: Signal::derive(move || store.route.with(|route| route.axis)),
         density: density(store, line),
         whole: density(store, whole),
         moments: store.travel().moments.into(),
         markers: markers.into(),
-        range: Signal::derive(move || store.address.with(|address| address.marks.range())),
+        range: Signal::derive(move || store.route.with(|route| route.marks.range())),
         faults: faults.into(),
         terms: terms.into(),
         pointed,
@@ -67,7 +67,7 @@ pub(super) fn Time() -> impl IntoView {
         toggle_playing: Callback::new(move |()| store.toggle_playing()),
         look: Callback::new(move |look| store.look(look)),
         zoom: Callback::new(move |times| store.zoom(times)),
-        follow_axis: Callback::new(move |kind| store.address.update(|address| address.axis = kind)),
+        follow_axis: Callback::new(move |kind| store.route.update(|route| route.axis = kind)),
         mark_range: Callback::new(move |range| {
             store.mark_range(range);
             unfold_later(MARKERS);
@@ -77,7 +77,7 @@ pub(super) fn Time() -> impl IntoView {
         <TimeBar
             session=store.session
             playhead=store.playhead
-            whereabouts=Memo::new(move |_| whereabouts(store, terms, zone))
+            playhead_label=Memo::new(move |_| playhead_label(store, terms, zone))
             is_playing=store.is_playing
             pace=store.travel().pace
             lines
@@ -105,7 +105,7 @@ fn preview(store: Store, pointed: RwSignal<Option<u64>>) -> Signal<Option<String
     };
     react(move || {
         if pointed.get().is_some() {
-            store.ask_in_turn(turn, want);
+            store.ask_serially(turn, want);
         }
     });
     Signal::derive(move || {
@@ -122,7 +122,7 @@ fn preview(store: Store, pointed: RwSignal<Option<u64>>) -> Signal<Option<String
 }
 
 /// Returns what the playhead stands at: an event, the present, or something that is wrong there.
-fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> PlayheadLabel {
+fn playhead_label(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> PlayheadLabel {
     if store.session.with(Option::is_none) {
         return PlayheadLabel::default();
     }
@@ -181,7 +181,7 @@ fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Playhea
         let unknown = if at == store.base() { "Before the first event" } else { "The past" };
         (None, event().unwrap_or_else(|| unknown.to_owned()))
     };
-    let is_gap = store.address.with(|address| address.axis == AxisKind::Gap);
+    let is_gap = store.route.with(|route| route.axis == AxisKind::Gap);
     let (time, since) = store.session.with(|open| {
         let open = open.as_ref();
         (open.and_then(|open| open.time_ms), open.and_then(|open| open.gap_ms).map(gap))
@@ -225,9 +225,9 @@ fn density(store: Store, line: Memo<TimeScale>) -> Signal<Density> {
     };
     react(move || {
         let _ = coarse.get();
-        store.ask_in_turn(turn, want);
+        store.ask_serially(turn, want);
     });
-    let is_gap = Memo::new(move |_| store.address.with(|address| address.axis == AxisKind::Gap));
+    let is_gap = Memo::new(move |_| store.route.with(|route| route.axis == AxisKind::Gap));
     Signal::derive(move || {
         known.with(|known| if is_gap.get() { known.gaps() } else { known.clone() })
     })

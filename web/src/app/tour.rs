@@ -13,19 +13,18 @@ use crate::store::Store;
 pub(super) fn Tour() -> impl IntoView {
     let store = expect_context::<Store>();
     // Whoever does what a step says goes on by that.
-    let is_view =
-        Memo::new(move |_| store.address.with(|address| matches!(address.page, Page::View(_))));
+    let is_view = Memo::new(move |_| store.route.with(|route| matches!(route.page, Page::View(_))));
     react(move || {
         if is_view.get() && store.travel().tour.get_untracked() == Some((EntryPoint::Events, 0)) {
             store.travel().tour.set(Some((EntryPoint::Events, 1)));
         }
     });
     let step = move || {
-        store.travel().tour.get().and_then(|(door, at)| {
-            let steps = door.steps();
+        store.travel().tour.get().and_then(|(entry_point, at)| {
+            let steps = entry_point.steps();
             let words = *steps.get(at)?;
             let is_last = at + 1 == steps.len();
-            let next = move |_| store.travel().tour.set((!is_last).then_some((door, at + 1)));
+            let next = move |_| store.travel().tour.set((!is_last).then_some((entry_point, at + 1)));
             Some(view! {
                 <div class="tour" role="status">
                     <span class="tour-number">{format!("{} of {}", at + 1, steps.len())}</span>

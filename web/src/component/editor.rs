@@ -120,7 +120,7 @@ pub(crate) fn CodeEditor(
         });
     });
     let listeners = StoredValue::new_local(Vec::<EventListener>::new());
-    let hear = move |event: &web_sys::Event| match &*event.type_() {
+    let on_event = move |event: &web_sys::Event| match &*event.type_() {
         "input" => on_write.run(event_target_value(event)),
         "compared" => counts.set(element().and_then(|it| it.counts()).unwrap_or_default()),
         "change" if !is_eager => {}
@@ -129,7 +129,7 @@ pub(crate) fn CodeEditor(
     react(move || {
         let Some(frame) = frame.get() else { return };
         let names = ["input", "change", "submit", "compared"];
-        listeners.set_value(names.map(|name| EventListener::new(&frame, name, hear)).into());
+        listeners.set_value(names.map(|name| EventListener::new(&frame, name, on_event)).into());
     });
     // Marks refer to the text, so they come last.
     let shown = [

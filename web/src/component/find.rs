@@ -37,7 +37,7 @@ const PAGES: [(&str, &str, Page); 14] = [
 struct SearchHit {
     words: String,
     kind: &'static str,
-    address: Route,
+    route: Route,
 }
 
 /// The search, as a dialog.
@@ -64,14 +64,14 @@ pub(crate) fn FindDialog(is_open: RwSignal<bool>) -> impl IntoView {
         event.prevent_default();
         if let Some(hit) = hits.with_untracked(|hits| hits.first().cloned()) {
             is_open.set(false);
-            store.go(&hit.address);
+            store.go(&hit.route);
         }
     };
     let row = move |hit: SearchHit| {
-        let address = hit.address;
+        let route = hit.route;
         view! {
             <li>
-                <a class="hit" href=address.to_string() on:click=move |_| is_open.set(false)>
+                <a class="hit" href=route.to_string() on:click=move |_| is_open.set(false)>
                     <span>{hit.words}</span>
                     <span class="hit-kind">{hit.kind}</span>
                 </a>
@@ -113,8 +113,8 @@ pub(crate) fn FindDialog(is_open: RwSignal<bool>) -> impl IntoView {
 /// Returns the places that fit a text, the likeliest first.
 fn hits(store: Store, text: &str) -> Vec<SearchHit> {
     let wanted = text.trim().to_lowercase();
-    let here = store.address.get();
-    let hit = |words: String, kind, address| SearchHit { words, kind, address };
+    let here = store.route.get();
+    let hit = |words: String, kind, route| SearchHit { words, kind, route };
     let fits = |text: &str| text.to_lowercase().contains(&wanted);
     let digits: String = wanted.chars().filter(char::is_ascii_digit).collect();
     let is_number = !digits.is_empty()
@@ -122,8 +122,8 @@ fn hits(store: Store, text: &str) -> Vec<SearchHit> {
     let number =
         digits.parse::<u64>().ok().filter(|at| is_number && (1..=store.head()).contains(at));
     let event = number.map(|at| {
-        let address = Route { at: Some(at), event: Some(at), ..here.on(Page::Streams) };
-        hit(format!("Event {}", position(at)), "moment", address)
+        let route = Route { at: Some(at), event: Some(at), ..here.on(Page::Streams) };
+        hit(format!("Event {}", position(at)), "moment", route)
     });
     let views = store.session.with(|session| {
         let views = session.iter().flat_map(|open| &open.views);
@@ -131,8 +131,8 @@ fn hits(store: Store, text: &str) -> Vec<SearchHit> {
         names.take(MAX_VIEWS).collect::<Vec<_>>()
     });
     let views = views.into_iter().map(|name| {
-        let address = here.on(Page::View(name.clone()));
-        hit(name, "view", address)
+        let route = here.on(Page::View(name.clone()));
+        hit(name, "view", route)
     });
     let pages = PAGES.into_iter().filter(|(name, others, _)| fits(name) || fits(others));
     let pages = pages.filter(|(.., page)| match page {
@@ -148,9 +148,9 @@ fn hits(store: Store, text: &str) -> Vec<SearchHit> {
     });
     let pages = pages.map(|(name, _, page)| hit(name.to_owned(), "page", here.on(page)));
     let in_events = (!wanted.is_empty()).then(|| {
-        let mut address = here.on(Page::Streams);
-        text.trim().clone_into(&mut address.filter.text);
-        hit(format!("Events with “{}”", text.trim()), "search", address)
+        let mut route = here.on(Page::Streams);
+        text.trim().clone_into(&mut route.filter.text);
+        hit(format!("Events with “{}”", text.trim()), "search", route)
     });
     let mut named: Vec<SearchHit> = views.chain(pages).collect();
     // A whole name comes first, so that `events` leads to that page and not to a view of them.

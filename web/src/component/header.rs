@@ -30,7 +30,7 @@ pub(crate) fn Header(
     connection: RwSignal<Option<ConnectionState>>,
     /// The current address.
     #[prop(into)]
-    address: Signal<Route>,
+    route: Signal<Route>,
     /// True if no source could be opened.
     is_stranded: RwSignal<bool>,
     calls: HeaderCalls,
@@ -48,7 +48,7 @@ pub(crate) fn Header(
     };
     let theme = Theme::load();
     let link = move |page: Page| {
-        Signal::derive(move || address.with(|address| address.on(page.clone()).to_string()))
+        Signal::derive(move || route.with(|route| route.on(page.clone()).to_string()))
     };
     view! {
         <header class="header">
@@ -68,7 +68,7 @@ pub(crate) fn Header(
                 <span class="source-name">{Signal::derive(source)}</span>
                 {Icon::Down.draw()}
             </button>
-            <Pages address />
+            <Pages route />
             <span class="header-space"></span>
             <HealthMark />
             <button
@@ -109,7 +109,7 @@ pub(crate) fn Header(
 /// Links to the pages, which keep the rest of the address. A narrow screen shows them as a list
 /// under the name of the current one.
 #[component]
-fn Pages(address: Signal<Route>) -> impl IntoView {
+fn Pages(route: Signal<Route>) -> impl IntoView {
     let is_open = RwSignal::new(false);
     let store = expect_context::<crate::store::Store>();
     // The name stays while the node does not respond.
@@ -121,11 +121,11 @@ fn Pages(address: Signal<Route>) -> impl IntoView {
         Page::Cluster(_) if store.is_server() && !is_cluster.get() => "Server",
         page => area(page),
     };
-    let current = Memo::new(move |_| address.with(|address| area(&address.page)));
+    let current = Memo::new(move |_| route.with(|route| area(&route.page)));
     let link = move |page: Page| {
         let page = StoredValue::new(page);
         let word = Signal::derive(move || page.with_value(area));
-        let href = move || address.with(|address| address.on(page.get_value()).to_string());
+        let href = move || route.with(|route| route.on(page.get_value()).to_string());
         view! {
             <a
                 class="pages-link"

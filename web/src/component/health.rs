@@ -32,8 +32,7 @@ pub(crate) fn HealthMark() -> impl IntoView {
         let clauses = store.status.health.with(Health::sentence);
         clauses.iter().map(|clause| clause.text() + ".").collect::<Vec<_>>().join(" ")
     };
-    let href =
-        move || store.address.with(|it| it.on(Page::Cluster(ClusterSection::Map)).to_string());
+    let href = move || store.route.with(|it| it.on(Page::Cluster(ClusterSection::Map)).to_string());
     view! {
         <When is_true=move || store.is_server()>
             <a class="button button-quiet" id="health-mark" href=Signal::derive(href) title=Signal::derive(title) aria-label=Signal::derive(word)>
@@ -98,15 +97,15 @@ fn fact(clause: &HealthClause, store: Store) -> AnyView {
 
 fn linked(words: AnyView, subject: Option<HealthSubject>, store: Store) -> AnyView {
     let Some(subject) = subject else { return words };
-    let link = store.address.with(|address| match subject {
-        HealthSubject::Nodes => address.on(Page::Cluster(ClusterSection::Map)),
-        HealthSubject::Followers => address.on(Page::Cluster(ClusterSection::Followers)),
-        HealthSubject::Reactions => address.on(Page::Application),
-        HealthSubject::Failovers => address.on(Page::Cluster(ClusterSection::Failovers)),
-        HealthSubject::Conflicts => address.on(Page::Cluster(ClusterSection::Conflicts)),
-        HealthSubject::Views => address.on(Page::Views),
-        HealthSubject::Refused(Some(position)) => address.on_repair(position),
-        HealthSubject::Refused(None) => address.on(Page::Definitions),
+    let link = store.route.with(|route| match subject {
+        HealthSubject::Nodes => route.on(Page::Cluster(ClusterSection::Map)),
+        HealthSubject::Followers => route.on(Page::Cluster(ClusterSection::Followers)),
+        HealthSubject::Reactions => route.on(Page::Application),
+        HealthSubject::Failovers => route.on(Page::Cluster(ClusterSection::Failovers)),
+        HealthSubject::Conflicts => route.on(Page::Cluster(ClusterSection::Conflicts)),
+        HealthSubject::Views => route.on(Page::Views),
+        HealthSubject::Refused(Some(position)) => route.on_repair(position),
+        HealthSubject::Refused(None) => route.on(Page::Definitions),
     });
     view! { <a href=link.to_string()>{words}</a> }.into_any()
 }

@@ -24,21 +24,25 @@ pub(crate) fn Leaders(
     #[prop(into)]
     line: Signal<TimeScale>,
     /// Called when the user drags the lane.
-    on_look: Callback<ViewportChange>,
+    on_viewport_change: Callback<ViewportChange>,
 ) -> impl IntoView {
     let known = Memo::new(move |_| terms.get());
     let all = move || {
         let bands = known.with(|terms| bands(terms));
         (!bands.is_empty()).then(|| {
             let bands = bands.into_iter().map(|(term, end)| band(&term, end, line)).collect_view();
-            lane("leader-lane", bands.into_any(), on_look)
+            lane("leader-lane", bands.into_any(), on_viewport_change)
         })
     };
     part(all)
 }
 
 /// A lane that can be dragged to show an earlier or later part.
-fn lane(id: &'static str, content: AnyView, on_look: Callback<ViewportChange>) -> impl IntoView {
+fn lane(
+    id: &'static str,
+    content: AnyView,
+    on_viewport_change: Callback<ViewportChange>,
+) -> impl IntoView {
     let area = NodeRef::<html::Div>::new();
     let held = StoredValue::new(None::<f64>);
     let begin = move |event: PointerEvent| {
@@ -51,7 +55,7 @@ fn lane(id: &'static str, content: AnyView, on_look: Callback<ViewportChange>) -
     };
     let follow = move |event: PointerEvent| {
         if let (Some(from), Some(to)) = (held.get_value(), share_at(area, &event)) {
-            on_look.run(ViewportChange::Pan(from - to));
+            on_viewport_change.run(ViewportChange::Pan(from - to));
             held.set_value(Some(to));
         }
     };
@@ -113,13 +117,13 @@ pub(crate) fn Faults(
     #[prop(into)]
     on_seek: Callback<u64>,
     /// Called when the user drags the lane.
-    on_look: Callback<ViewportChange>,
+    on_viewport_change: Callback<ViewportChange>,
 ) -> impl IntoView {
     let marks = move || {
         let faults = faults.get();
         (!faults.is_empty()).then(|| {
             let marks = faults.into_iter().map(|fault| mark(&fault, line, on_seek)).collect_view();
-            lane("fault-lane", marks.into_any(), on_look)
+            lane("fault-lane", marks.into_any(), on_viewport_change)
         })
     };
     part(marks)
@@ -156,7 +160,7 @@ pub(crate) fn Versions(
     #[prop(into)]
     line: Signal<TimeScale>,
     /// Called when the user drags the lane.
-    on_look: Callback<ViewportChange>,
+    on_viewport_change: Callback<ViewportChange>,
 ) -> impl IntoView {
     let releases = expect_context::<Store>().editing().releases;
     part(move || {
@@ -182,7 +186,7 @@ pub(crate) fn Versions(
         Some(lane(
             "version-lane",
             versions.into_iter().map(band).collect_view().into_any(),
-            on_look,
+            on_viewport_change,
         ))
     })
 }

@@ -19,7 +19,7 @@ pub(crate) fn Minimap(
     #[prop(into)]
     density: Signal<Density>,
     /// Called to show another part of the log.
-    on_look: Callback<ViewportChange>,
+    on_viewport_change: Callback<ViewportChange>,
 ) -> impl IntoView {
     let area = NodeRef::<html::Div>::new();
     let whole = Signal::derive(move || line.with(TimeScale::whole));
@@ -38,7 +38,7 @@ pub(crate) fn Minimap(
     let follow = move |event: &PointerEvent| {
         let (Some(share), Some(grip)) = (share_at(area, event), grip.get_value()) else { return };
         let (from, length) = extent.get_untracked();
-        on_look.run(ViewportChange::Pan((share - grip - from) / length));
+        on_viewport_change.run(ViewportChange::Pan((share - grip - from) / length));
     };
     let begin = move |event: PointerEvent| {
         let Some(share) = share_at(area, &event) else { return };
@@ -52,7 +52,7 @@ pub(crate) fn Minimap(
     let press = move |event: KeyboardEvent| {
         if let Some(look) = looked(&event.key()) {
             event.prevent_default();
-            on_look.run(look);
+            on_viewport_change.run(look);
         }
     };
     view! {

@@ -20,8 +20,10 @@ pub(crate) fn Progress(
     on_cancel: Callback<()>,
 ) -> impl IntoView {
     // Each value is a memo of its own: an element that is drawn ten times a second loses the focus.
-    let of = move |tell: fn(&OpeningState) -> String| {
-        Memo::new(move |_| opening.with(|opening| opening.as_ref().map(tell).unwrap_or_default()))
+    let of = move |text_of: fn(&OpeningState) -> String| {
+        Memo::new(move |_| {
+            opening.with(|opening| opening.as_ref().map(text_of).unwrap_or_default())
+        })
     };
     let is_shown = Memo::new(move |_| opening.with(|it| it.as_ref().is_some_and(|it| it.is_shown)));
     let can_show = Memo::new(move |_| opening.with(|it| it.as_ref().is_some_and(|it| it.can_show)));

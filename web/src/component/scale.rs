@@ -82,19 +82,19 @@ pub(crate) fn Whole(
     #[prop(into)]
     density: Signal<Density>,
     /// Called to show another part of the log.
-    on_look: Callback<ViewportChange>,
+    on_viewport_change: Callback<ViewportChange>,
 ) -> impl IntoView {
     let is_part = Memo::new(move |_| !line.with(TimeScale::is_whole));
     view! {
         <When is_true=is_part>
             <div class="time-whole">
-                <Minimap line density on_look />
+                <Minimap line density on_viewport_change />
                 <button
                     type="button"
                     class="icon"
                     aria-label="Show all of the log"
                     title="Show all of the log (0, or a double click on the line)"
-                    on:click=move |_| on_look.run(ViewportChange::Fit)
+                    on:click=move |_| on_viewport_change.run(ViewportChange::Fit)
                 >
                     {Icon::Close.draw()}
                 </button>

@@ -102,7 +102,7 @@ pub(crate) fn TimeBar(
     #[prop(into)] playhead: Signal<u64>,
     /// The event or moment of the playhead.
     #[prop(into)]
-    whereabouts: Signal<PlayheadLabel>,
+    playhead_label: Signal<PlayheadLabel>,
     /// True while the log plays.
     #[prop(into)]
     is_playing: Signal<bool>,
@@ -118,8 +118,8 @@ pub(crate) fn TimeBar(
     let follows = Memo::new(move |_| {
         session.with(|open| open.as_ref().map(|open| (open.is_following, open.source.goes_on())))
     });
-    let tone = Memo::new(move |_| whereabouts.with(|place| place.tone));
-    let is_live = Memo::new(move |_| whereabouts.with(|place| place.is_live));
+    let tone = Memo::new(move |_| playhead_label.with(|place| place.tone));
+    let is_live = Memo::new(move |_| playhead_label.with(|place| place.is_live));
     view! {
         <footer class="time-bar" aria-label="Time">
             <div class="time-moves">
@@ -139,19 +139,19 @@ pub(crate) fn TimeBar(
             </div>
             <div class="time-middle">
                 // Above the line, so that the line stays under the pointer when this appears.
-                <Whole line density=whole on_look=calls.look />
+                <Whole line density=whole on_viewport_change=calls.look />
                 <LogLine session playhead head is_live lines calls />
             </div>
             <div class="time-place">
                 <p
                     class="time-where"
-                    title=Signal::derive(move || whereabouts.with(|place| place.exact.clone()))
+                    title=Signal::derive(move || playhead_label.with(|place| place.exact.clone()))
                     class:time-where-quiet=move || tone.get().is_none() id="time-where">
                     <span class="badge">
                         {part(move || tone.get().map(|tone| view! { <span class=tone.class()>{tone.sign()}</span> }))}
-                        <span>{Signal::derive(move || whereabouts.with(|place| place.words.clone()))}</span>
+                        <span>{Signal::derive(move || playhead_label.with(|place| place.words.clone()))}</span>
                     </span>
-                    <small>{Signal::derive(move || whereabouts.with(|place| place.more.clone()))}</small>
+                    <small>{Signal::derive(move || playhead_label.with(|place| place.more.clone()))}</small>
                 </p>
                 {children()}
                 <Scale axis line on_axis=calls.follow_axis on_zoom=calls.zoom />
@@ -250,9 +250,9 @@ fn LogLine(
             on:pointerleave=move |_| pointed.set(None)
         >
             <Track playhead head line density markers range words on_seek=calls.seek on_range=calls.mark_range />
-            <Leaders terms line on_look=calls.look />
-            <Faults faults line on_seek=calls.seek on_look=calls.look />
-            <Versions line on_look=calls.look />
+            <Leaders terms line on_viewport_change=calls.look />
+            <Faults faults line on_seek=calls.seek on_viewport_change=calls.look />
+            <Versions line on_viewport_change=calls.look />
             <Ticks moments line />
             <span
                 class="moment"

@@ -47,7 +47,7 @@ pub(crate) fn Why(
     let store = expect_context::<Store>();
     let choose = move |column| {
         store
-            .address
+            .route
             .update(|it| it.selected = it.selected.take().map(|row| SelectedRow { column, ..row }));
     };
     // Below, a value without a unit is no quantity.
@@ -136,7 +136,7 @@ pub(crate) fn Why(
         </div>
         <div class="drawer-foot">
             {latest.map(|at| view! {
-                <button type="button" class="button" on:click=move |_| store.address.update(|address| address.event = Some(at))>
+                <button type="button" class="button" on:click=move |_| store.route.update(|route| route.event = Some(at))>
                     "What if it had not happened?"
                 </button>
             })}
@@ -293,7 +293,7 @@ fn cause_part(
             <button type="button" class="link part-time" title="Go to this moment" on:click=move |_| { store.is_playing.set(false); store.jump(at); }>
                 {time}
             </button>
-            <button type="button" class="link part-what" title=format!("Show the event: {}", cause.event_type) on:click=move |_| store.address.update(|address| address.event = Some(at))>
+            <button type="button" class="link part-what" title=format!("Show the event: {}", cause.event_type) on:click=move |_| store.route.update(|route| route.event = Some(at))>
                 {what.clone()}
             </button>
             <span>{share.map(|share| view! { <span class="length" style:--share=share></span> })}</span>
@@ -383,7 +383,7 @@ fn source(row: &SourceRow) -> impl IntoView + use<> {
     let store = expect_context::<Store>();
     let SourceRow { view, key, column } = row.clone();
     let href = Signal::derive(move || {
-        store.address.with(|it| it.on_cell(&view, &key, column.as_deref()).to_string())
+        store.route.with(|it| it.on_cell(&view, &key, column.as_deref()).to_string())
     });
     let name = if row.key.is_empty() { &row.view } else { &row.key };
     view! { <a href=href title=format!("{} in {}", row.key, row.view)>{Zone::of_page().readable(name)}</a> " " }

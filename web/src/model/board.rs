@@ -238,11 +238,11 @@ pub(crate) fn keywords(sql: &str) -> Vec<(String, bool)> {
             _ if is_letter(first) => rest.find(|sign| !is_letter(sign)),
             _ => Some(first.len_utf8()),
         };
-        let (piece, after) = rest.split_at(end.unwrap_or(rest.len()));
-        let is_keyword = KEYWORDS.split(' ').any(|word| word.eq_ignore_ascii_case(piece));
+        let (token, after) = rest.split_at(end.unwrap_or(rest.len()));
+        let is_keyword = KEYWORDS.split(' ').any(|word| word.eq_ignore_ascii_case(token));
         match chunks.last_mut() {
-            Some((last, false)) if !is_keyword => last.push_str(piece),
-            _ => chunks.push((piece.to_owned(), is_keyword)),
+            Some((last, false)) if !is_keyword => last.push_str(token),
+            _ => chunks.push((token.to_owned(), is_keyword)),
         }
         rest = after;
     }

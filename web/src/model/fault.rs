@@ -10,7 +10,7 @@ pub(crate) enum FaultArguments {
     Node,
     Server,
     /// The node that shall lead.
-    Heir,
+    Successor,
     /// Several nodes.
     Group,
     /// The two ends of a link.
@@ -57,7 +57,7 @@ pub(crate) struct FaultKind {
 impl FaultKind {
     /// Returns true if it can happen to regions with a log each, which have no leader or servers.
     pub(crate) fn is_of_regions(&self) -> bool {
-        !matches!(self.needs, FaultArguments::Heir | FaultArguments::Server)
+        !matches!(self.needs, FaultArguments::Successor | FaultArguments::Server)
     }
 }
 
@@ -95,7 +95,7 @@ pub(crate) fn kinds() -> [FaultKind; 26] {
         once(
             "hand-over",
             "the leader hands over to it, as before maintenance",
-            FaultArguments::Heir,
+            FaultArguments::Successor,
         ),
         kind(
             "drain",
@@ -162,7 +162,7 @@ impl FaultDraft {
         };
         let mut words = vec![kind.name.to_owned()];
         match kind.needs {
-            FaultArguments::Node | FaultArguments::Heir | FaultArguments::Server => {
+            FaultArguments::Node | FaultArguments::Successor | FaultArguments::Server => {
                 words.push(self.target.clone())
             }
             FaultArguments::Link => words.extend([self.target.clone(), self.other.clone()]),

@@ -13,7 +13,7 @@ mod tests;
 const BEHIND: (u64, u64) = (2_000, 1_000);
 
 /// The most problems that a sentence names.
-const NAMED: usize = 2;
+const MAX_NAMED_PROBLEMS: usize = 2;
 
 /// The last news of the node that the page follows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -21,9 +21,9 @@ pub(crate) enum LastContact {
     /// It has not answered yet.
     #[default]
     Asking,
-    Told(Box<StatusReport>),
+    Reported(Box<StatusReport>),
     /// It answers without a status, as an earlier release does.
-    Untold,
+    Unreported,
     /// It does not answer, and did so last some milliseconds ago.
     Lost {
         host: String,
@@ -111,9 +111,11 @@ impl Health {
             Self::only(HealthClause::new(Severity::Unknown, "Health is ", "unknown", after))
         };
         match contact {
-            LastContact::Told(report) if !report.nodes.is_empty() => Self::of_report(report),
+            LastContact::Reported(report) if !report.nodes.is_empty() => Self::of_report(report),
             LastContact::Asking => unknown(" until the server answers"),
-            LastContact::Told(_) | LastContact::Untold => unknown(": the server does not tell it"),
+            LastContact::Reported(_) | LastContact::Unreported => {
+                unknown(": the server does not tell it")
+            }
             LastContact::Lost { host, ms, is_offline } => {
                 let lost = if *is_offline {
                     HealthClause::new(Severity::Outage, "This browser is ", "offline", "")
@@ -183,7 +185,11 @@ impl Health {
 
     /// Returns the state and the first problems, and says how many more there are.
     pub(crate) fn sentence(&self) -> Vec<HealthClause> {
-        let named = if self.problems.len() <= NAMED { NAMED } else { NAMED - 1 };
+        let named = if self.problems.len() <= MAX_NAMED_PROBLEMS {
+            MAX_NAMED_PROBLEMS
+        } else {
+            MAX_NAMED_PROBLEMS - 1
+        };
         let mut all: Vec<_> =
             self.state.iter().chain(self.problems.iter().take(named)).cloned().collect();
         if let Some(more) = self.problems.len().checked_sub(named).filter(|more| 0 < *more) {

@@ -17,7 +17,7 @@ const MINUTE_MS: u64 = 60_000;
 const SPANS: [(u64, u64); 3] = [(10, 2), (30, 5), (60, 10)];
 
 /// The most bars.
-const BARS: u64 = 60;
+const MAX_BARS: u64 = 60;
 
 /// The powers of ten that the plot of lag spans, from a millisecond.
 const LAG_DECADES: f64 = 4.8;
@@ -71,8 +71,8 @@ impl HourPlots {
         let mut hour = Self { from_ms, to_ms, ..Self::default() };
         let ticks = (from_ms.div_ceil(step)..=to_ms / step).map(|tick| tick * step);
         hour.ticks = ticks.map(|at| (hour.x(at), at)).collect();
-        hour.writes = hour.bars(samples, (span * MINUTE_MS / BARS).max(Sample::MS));
-        hour.answers = hour.answer_lines(samples);
+        hour.writes = hour.bars(samples, (span * MINUTE_MS / MAX_BARS).max(Sample::MS));
+        hour.answers = hour.latency_lines(samples);
         hour.lag = hour.lag_lines(samples);
         let mut end = from_ms;
         for sample in samples.iter().filter(|sample| 0 < sample.counted_ms) {
@@ -125,7 +125,7 @@ impl HourPlots {
         Plot { lines: vec![Stroke { path, ..Stroke::default() }], levels }
     }
 
-    fn answer_lines(&self, samples: &[Sample]) -> Plot {
+    fn latency_lines(&self, samples: &[Sample]) -> Plot {
         let (level, top) =
             scale(samples.iter().filter_map(|it| Some(float(it.answer_us?.1) / 1e3)));
         let line = |name: &str, pick: fn((u64, u64)) -> u64| {

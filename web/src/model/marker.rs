@@ -53,16 +53,16 @@ impl MarkerKind {
 
 /// Returns all markers, in order.
 pub(crate) fn markers<'a>(
-    address: &Route,
+    route: &Route,
     hits: impl Iterator<Item = (MarkerKind, &'a [u64])>,
     faults: impl Iterator<Item = u64>,
 ) -> Vec<Marker> {
     let at = |kind| move |position| Marker { position, kind };
     let mut all: Vec<Marker> =
         hits.flat_map(|(kind, hits)| hits.iter().copied().map(at(kind))).collect();
-    all.extend(address.bookmarks.iter().map(|known| known.position).map(at(MarkerKind::Bookmark)));
-    all.extend(address.marks.get(Mark::A).map(at(MarkerKind::A)));
-    all.extend(address.marks.get(Mark::B).map(at(MarkerKind::B)));
+    all.extend(route.bookmarks.iter().map(|known| known.position).map(at(MarkerKind::Bookmark)));
+    all.extend(route.marks.get(Mark::A).map(at(MarkerKind::A)));
+    all.extend(route.marks.get(Mark::B).map(at(MarkerKind::B)));
     all.extend(faults.map(at(MarkerKind::Fault)));
     all.sort_unstable();
     all.dedup();

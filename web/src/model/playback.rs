@@ -26,10 +26,10 @@ const SHORTENED: i64 = 500;
 
 /// The longest time that is played at once, in milliseconds, so that a tab that was in the
 /// background does not jump.
-const LONGEST: u32 = 250;
+const MAX_ELAPSED_MS: u32 = 250;
 
 /// The most events that are played at once, even if more happened at the same time.
-const MOST: u64 = 10_000;
+const MAX_EVENTS: u64 = 10_000;
 
 /// Returns the next faster or slower pace.
 pub(crate) fn other_pace(pace: Pace, is_faster: bool) -> Pace {
@@ -77,7 +77,7 @@ impl Playback {
         if self.last != Some((at, pace)) {
             self.due = 0;
         }
-        let elapsed = u64::from(elapsed_ms.min(LONGEST));
+        let elapsed = u64::from(elapsed_ms.min(MAX_ELAPSED_MS));
         let events = match pace {
             Pace::Count(number) => {
                 self.due += elapsed * u64::from(number);
@@ -100,7 +100,7 @@ impl Playback {
     fn happen(&mut self, time: u64, at: u64, gap: impl Fn(u64) -> i64) -> u64 {
         self.due += time;
         let mut events = 0;
-        while events < MOST {
+        while events < MAX_EVENTS {
             let wait = u64::try_from(gap(at + events + 1)).unwrap_or(0) * 100;
             if self.due < wait {
                 break;

@@ -300,15 +300,15 @@ impl Route {
     /// Returns the address of another page of the same session.
     pub(crate) fn on(&self, page: Page) -> Self {
         let is_other = self.page != page;
-        let mut address = Self { page, event: None, pane: None, ..self.clone() };
+        let mut route = Self { page, event: None, pane: None, ..self.clone() };
         if is_other {
-            address.sort = None;
-            address.rows = String::new();
-            address.selected = None;
-            address.edited = None;
-            address.refused = None;
+            route.sort = None;
+            route.rows = String::new();
+            route.selected = None;
+            route.edited = None;
+            route.refused = None;
         }
-        address
+        route
     }
 
     /// Returns the address that explains a cell of a view, in the same session.

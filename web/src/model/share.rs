@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 mod tests;
 
 /// The longest link that other programs pass on whole.
-const MOST: usize = 6_000;
+const MAX_LINK_LENGTH: usize = 6_000;
 
 /// The letters of base64 for addresses.
 const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -16,7 +16,7 @@ pub(crate) fn link(base: &str, capsule: &[u8]) -> Option<String> {
     let mut link = base.split('#').next().unwrap_or_default().to_owned();
     // Writing to a String cannot fail.
     let _ = write!(link, "#/?src=capsule:{}", text_from_bytes(capsule));
-    (link.len() <= MOST).then_some(link)
+    (link.len() <= MAX_LINK_LENGTH).then_some(link)
 }
 
 /// Encodes bytes for an address.

@@ -11,7 +11,7 @@ use super::line::TimeScale;
 mod tests;
 
 /// The most ticks on a line.
-const MOST: i64 = 9;
+const MAX_TICKS: i64 = 9;
 
 /// The least distance between two ticks, in percent of the line, so that their texts do not overlap.
 const APART: f64 = 7.0;
@@ -122,11 +122,12 @@ fn in_order(moments: &[Moment], line: &TimeScale) -> Vec<(u64, i64)> {
 /// Returns the shortest step with which a line does not have too many ticks.
 fn step(from: i64, to: i64) -> TickStep {
     let length = to.saturating_sub(from);
-    let short = STEPS_MS.into_iter().find(|step| length / step <= MOST);
+    let short = STEPS_MS.into_iter().find(|step| length / step <= MAX_TICKS);
     let month_ms = 30 * DAY_MS;
     let months = || {
-        let fits =
-            |months: &usize| length / month_ms / i64::try_from(*months).unwrap_or(i64::MAX) <= MOST;
+        let fits = |months: &usize| {
+            length / month_ms / i64::try_from(*months).unwrap_or(i64::MAX) <= MAX_TICKS
+        };
         STEPS_MONTHS.into_iter().find(fits).unwrap_or(STEPS_MONTHS[9])
     };
     short.map_or_else(|| TickStep::Months(months()), TickStep::Ms)
@@ -199,7 +200,7 @@ fn positions(line: &TimeScale) -> Vec<Tick> {
     let length = to.saturating_sub(from);
     // 1, 2, 10, 20, 100 and so on.
     let mut step = 1_u64;
-    while length / step > MOST.unsigned_abs() {
+    while length / step > MAX_TICKS.unsigned_abs() {
         step *= if step.to_string().starts_with('2') { 5 } else { 2 };
     }
     (from / step + 1..=to / step)

@@ -1,14 +1,14 @@
 //! The visible rows of a long list.
 //!
 //! A browser limits the height of an element to about 16.7 million pixels, or 599,000 rows of 28
-//! pixels. So the scrolled content is never higher than [`TALLEST`], and in longer lists a pixel of
+//! pixels. So the scrolled content is never higher than [`MAX_SCROLL_PIXELS`], and in longer lists a pixel of
 //! the scroll bar stands for several pixels. Rows are always shown whole, from the first.
 
 #[cfg(test)]
 mod tests;
 
 /// The most pixels that the scroll bar travels.
-const TALLEST: f64 = 8_000_000.0;
+const MAX_SCROLL_PIXELS: f64 = 8_000_000.0;
 
 /// The visible part of a list.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -29,12 +29,12 @@ impl VisibleRange {
 
     /// Returns the distance that the scroll bar travels, in pixels.
     pub(crate) fn travel(self) -> f64 {
-        (number(self.last_first()) * self.row_px).min(TALLEST)
+        (number(self.last_first()) * self.row_px).min(MAX_SCROLL_PIXELS)
     }
 
     /// Returns true if a pixel of the scroll bar stands for more than a pixel of the list.
     pub(crate) fn is_scaled(self) -> bool {
-        TALLEST < number(self.last_first()) * self.row_px
+        MAX_SCROLL_PIXELS < number(self.last_first()) * self.row_px
     }
 
     /// Returns the row at the top for a position of the scroll bar.

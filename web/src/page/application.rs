@@ -13,7 +13,7 @@ use reactions::Reactions;
 use view_as::{UserForm, ViewAs};
 
 /// The time between two requests for a report, in milliseconds.
-const PAUSE_MS: u32 = 2_000;
+const POLL_INTERVAL_MS: u32 = 2_000;
 
 #[component]
 pub(crate) fn ApplicationPage() -> impl IntoView {

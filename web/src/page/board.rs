@@ -82,7 +82,7 @@ impl BoardState {
             outline,
             boards,
             board,
-            choice: Memo::new(move |_| store.address.with(|address| address.board.clone())),
+            choice: Memo::new(move |_| store.route.with(|route| route.board.clone())),
             contents: RwSignal::default(),
             draft,
             menu: RwSignal::new(None),

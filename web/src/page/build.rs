@@ -169,10 +169,10 @@ pub(crate) fn BuildPage() -> impl IntoView {
             return store.add_to_draft(building.name(), building.text.get_untracked());
         }
         building.is_kept.set_value(true);
-        let view = store.address.get_untracked().on(Page::View(building.name()));
+        let view = store.route.get_untracked().on(Page::View(building.name()));
         store.go(&Route { sort: building.sort(), ..view });
     };
-    let cancel = move |_| store.go(&store.address.get_untracked().on(Page::Views));
+    let cancel = move |_| store.go(&store.route.get_untracked().on(Page::Views));
     view! {
         <div class="page page-fills build">
             <div class="build-head">
@@ -281,7 +281,7 @@ fn Result(building: ViewBuilder, shown: Signal<String>) -> impl IntoView {
     };
     react(move || {
         let _ = (at.get(), shown.get(), sort.get());
-        store.ask_in_turn(turn, want);
+        store.ask_serially(turn, want);
     });
     let rows = move || {
         known.with(|page| page.as_ref().map(|page| table(page, building.draft.get().as_ref())))

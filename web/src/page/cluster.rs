@@ -69,8 +69,7 @@ fn Simulated(section: ClusterSection) -> impl IntoView {
     // A part that had a tab of its own is folded away below the one that it belongs to.
     let fold = |part: ClusterSection, word: &'static str, content: fn() -> AnyView| {
         let target = Page::Cluster(if part == section { chosen } else { part });
-        let href =
-            Signal::derive(move || store.address.with(|it| it.on(target.clone()).to_string()));
+        let href = Signal::derive(move || store.route.with(|it| it.on(target.clone()).to_string()));
         let link = view! { <a class="fold" id=part.path() href=href aria-expanded=(part == section).to_string()>{Icon::Down.draw()}{word}</a> };
         (link, (part == section).then(content))
     };
@@ -118,7 +117,7 @@ fn tab(
     current: ClusterSection,
     store: Store,
 ) -> impl IntoView {
-    let link = move || store.address.with(|address| address.on(Page::Cluster(section)).to_string());
+    let link = move || store.route.with(|route| route.on(Page::Cluster(section)).to_string());
     let is_current = (section == current).then_some("true");
     view! { <a class="section" href=Signal::derive(link) aria-current=is_current>{word}</a> }
 }

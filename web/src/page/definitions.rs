@@ -65,12 +65,12 @@ fn caption(title: String, note: String, actions: AnyView) -> AnyView {
 
 fn head(drafting: DraftEditor) -> AnyView {
     let store = drafting.store();
-    let views = move || store.address.with(|address| address.on(Page::Views).to_string());
+    let views = move || store.route.with(|route| route.on(Page::Views).to_string());
     let edited = Memo::new(move |_| {
         let refusing = || Some(drafting.refused.get()?.view);
-        store.address.with(|address| {
-            address.edited.clone().or_else(|| address.refused.and_then(|_| refusing()))
-        })
+        store
+            .route
+            .with(|route| route.edited.clone().or_else(|| route.refused.and_then(|_| refusing())))
     });
     let title = move || {
         edited
@@ -151,7 +151,7 @@ fn text(drafting: DraftEditor) -> AnyView {
             </button>
         }
     };
-    let builder = move || store.address.with(|address| address.on(Page::Build).to_string());
+    let builder = move || store.route.with(|route| route.on(Page::Build).to_string());
     let on_write = Callback::new(move |text| drafting.write(text));
     let on_done = Callback::new(move |()| {
         if drafting.is_server {

@@ -19,7 +19,7 @@ use crate::page::streams::Refused;
 use crate::reactive::{When, part};
 use crate::store::Store;
 use crate::zone::Zone;
-use entry_points::Doors;
+use entry_points::EntryPoints;
 use running::Running;
 
 #[component]
@@ -36,7 +36,7 @@ pub(crate) fn OverviewPage() -> impl IntoView {
 #[component]
 fn Welcome() -> impl IntoView {
     let store = expect_context::<Store>();
-    let board = move || store.address.with(|it| it.on(Page::Board(String::new())).to_string());
+    let board = move || store.route.with(|it| it.on(Page::Board(String::new())).to_string());
     let heading = move || {
         let source = store.session.with(|open| open.as_ref().map(|open| open.source.clone()));
         let is_live = store.is_following();
@@ -55,7 +55,7 @@ fn Welcome() -> impl IntoView {
     };
     view! {
         <div class="page overview">
-            <Doors />
+            <EntryPoints />
             {part(heading)}
             <Running />
         </div>

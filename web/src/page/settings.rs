@@ -13,7 +13,7 @@ use crate::store::Store;
 use crate::zone::Zone;
 
 /// The time between two measurements of the memory.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const MEASURE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The bytes of a megabyte, as it is displayed.
 const MEGABYTE: u64 = 1_000_000;
@@ -100,7 +100,7 @@ fn MemorySection() -> impl IntoView {
         });
     };
     look();
-    if let Ok(handle) = set_interval_with_handle(look, LOOK_AGAIN) {
+    if let Ok(handle) = set_interval_with_handle(look, MEASURE_INTERVAL) {
         on_cleanup(move || handle.clear());
     }
     let budget =

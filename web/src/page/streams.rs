@@ -26,7 +26,7 @@ pub(crate) fn StreamsPage() -> impl IntoView {
     let shown = RwSignal::new((0_u64, 0_u64));
     let reveal = RwSignal::new(None::<u64>);
     let version = store.version();
-    let filter = Memo::new(move |_| store.address.with(|address| address.filter.clone()));
+    let filter = Memo::new(move |_| store.route.with(|route| route.filter.clone()));
 
     let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
@@ -41,7 +41,7 @@ pub(crate) fn StreamsPage() -> impl IntoView {
     };
     react(move || {
         let _ = (shown.get(), version.get(), count.get(), filter.get());
-        store.ask_in_turn(turn, want);
+        store.ask_serially(turn, want);
     });
     // The list follows new events only if its last row is visible.
     let is_tailing = Memo::new(move |_| store.is_following() && store.goes_on());
@@ -70,10 +70,10 @@ pub(crate) fn StreamsPage() -> impl IntoView {
             page.rows.get(index).map(|event| event.position)
         });
         if event.is_some() {
-            store.address.update(|address| address.event = event);
+            store.route.update(|route| route.event = event);
         }
     };
-    let commands = move || store.address.with(|address| address.on(Page::Commands).to_string());
+    let commands = move || store.route.with(|route| route.on(Page::Commands).to_string());
     view! {
         <div class="page page-fills streams">
             <div class="page-head">
@@ -88,7 +88,7 @@ pub(crate) fn StreamsPage() -> impl IntoView {
             <Filters />
             <div
                 class="grid-frame grid-events"
-                class:grid-gaps=move || store.address.with(|address| address.axis == AxisKind::Gap)
+                class:grid-gaps=move || store.route.with(|route| route.axis == AxisKind::Gap)
             >
                 <When is_true=move || count.get() == 0>
                     <Empty />

@@ -67,8 +67,8 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
     let widths = RwSignal::new(Vec::<usize>::new());
     let shown = RwSignal::new((0_u64, 0_u64));
     let version = store.version();
-    let sort = Memo::new(move |_| store.address.with(|address| address.sort.clone()));
-    let filter = Memo::new(move |_| store.address.with(|address| address.rows.clone()));
+    let sort = Memo::new(move |_| store.route.with(|route| route.sort.clone()));
+    let filter = Memo::new(move |_| store.route.with(|route| route.rows.clone()));
     let playhead = Memo::new(move |_| {
         store.session.with(|session| session.as_ref().map(|session| session.position))
     });
@@ -96,7 +96,7 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
     };
     react(move || {
         let _ = (shown.get(), version.get(), playhead.get(), sort.get(), filter.get());
-        store.ask_in_turn(turn, want);
+        store.ask_serially(turn, want);
     });
 
     let chart = drawn(store, Signal::derive(move || name.get_value()), sort.into());
@@ -132,7 +132,7 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
             page.as_ref().and_then(|page| page.columns.get(place)).map(|column| column.name.clone())
         });
         if let Some(column) = column {
-            store.address.update(|address| address.sort = next_sort(address.sort.take(), column));
+            store.route.update(|route| route.sort = next_sort(route.sort.take(), column));
         }
     };
     let visible = Memo::new(move |_| {
@@ -145,11 +145,11 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
         })
     });
     let cursor = cursor(store, visible.into());
-    let is_diff = Memo::new(move |_| store.address.with(|address| address.is_diff));
+    let is_diff = Memo::new(move |_| store.route.with(|route| route.is_diff));
     let form = Memo::new(move |_| {
         let has_chart =
             chart.with(|chart| chart.as_ref().is_some_and(|chart| 1 < chart.bars.len()));
-        has_chart.then(|| store.address.with(|address| address.form))
+        has_chart.then(|| store.route.with(|route| route.form))
     });
     view! {
         <div class="page page-fills view">
@@ -189,7 +189,7 @@ fn Tools(
     has_changes: Signal<bool>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let text = move || store.address.with(|address| address.rows.clone());
+    let text = move || store.route.with(|route| route.rows.clone());
     let words = move || known.with(|page| page.as_ref().map(shown_words));
     view! {
         <div class="filters">
@@ -202,7 +202,7 @@ fn Tools(
                 prop:value=Signal::derive(text)
                 on:input:target=move |event| {
                     let text = event.target().value();
-                    store.address.update(|address| address.rows = text);
+                    store.route.update(|route| route.rows = text);
                 }
             />
             <span class="search" role="status">{Signal::derive(words)}</span>

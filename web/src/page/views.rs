@@ -13,8 +13,8 @@ use crate::store::Store;
 #[component]
 pub(crate) fn ViewsPage() -> impl IntoView {
     let store = expect_context::<Store>();
-    let editor = move || store.address.with(|address| address.on(Page::Definitions).to_string());
-    let builder = move || store.address.with(|address| address.on(Page::Build).to_string());
+    let editor = move || store.route.with(|route| route.on(Page::Definitions).to_string());
+    let builder = move || store.route.with(|route| route.on(Page::Build).to_string());
     let rows = move || {
         store.session.with(|session| {
             session.as_ref().map(|session| {
@@ -56,13 +56,13 @@ pub(crate) fn ViewsPage() -> impl IntoView {
 
 fn row(known: &ViewSummary, at: u64, store: Store) -> impl IntoView + use<> {
     let page = Page::View(known.name.clone());
-    let href = move || store.address.with(|address| address.on(page.clone()).to_string());
+    let href = move || store.route.with(|route| route.on(page.clone()).to_string());
     let (tone, word) = match known.troubles {
         0 => (Tone::Ok, "current".to_owned()),
         troubles => (Tone::Warn, format!("{} refused", grouped(troubles))),
     };
     let state = view! { <Badge tone=Signal::stored(tone) word=Signal::stored(word) /> };
-    let repair = store.address.with_untracked(|address| address.on_draft(&known.name).to_string());
+    let repair = store.route.with_untracked(|route| route.on_draft(&known.name).to_string());
     let state = if tone == Tone::Ok {
         state.into_any()
     } else {

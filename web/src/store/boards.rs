@@ -25,7 +25,7 @@ const POLL: Duration = Duration::from_secs(4);
 const COLLECTING: Duration = Duration::from_millis(600);
 
 /// The most saves in a row that may find a newer version.
-const ATTEMPTS: usize = 5;
+const MAX_ATTEMPTS: usize = 5;
 
 /// The boards of the open source.
 #[derive(Clone, Copy, Default)]
@@ -102,7 +102,7 @@ impl Store {
         });
         let is_shown = Memo::new(move |_| {
             self.is_server()
-                && self.address.with(|it| matches!(it.page, Page::Overview | Page::Board(_)))
+                && self.route.with(|it| matches!(it.page, Page::Overview | Page::Board(_)))
         });
         react(move || {
             let poll = move || spawn_local(self.read_saved_boards());
@@ -219,7 +219,7 @@ impl Store {
         let is_open = || source == self.boards().source.get_value();
         let own = || all.get_untracked().unwrap_or_default();
         let mut attempts = 0;
-        while attempts < ATTEMPTS {
+        while attempts < MAX_ATTEMPTS {
             sleep(COLLECTING).await;
             let base = saved.get_untracked();
             if !is_open() || own() == base.boards {

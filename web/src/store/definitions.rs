@@ -80,7 +80,7 @@ impl Store {
                 if line_of_view(&draft.text, &view).is_none() {
                     self.keep_draft(Some(DraftText { text: editable(text), ..draft }));
                 }
-                self.go(&self.address.get_untracked().on_draft(&view));
+                self.go(&self.route.get_untracked().on_draft(&view));
             });
         });
     }

@@ -61,7 +61,7 @@ impl Store {
     /// Goes to the next or previous change of the open view, or of its selected row.
     pub(crate) fn find_change(self, is_forward: bool) {
         let (page, selected) =
-            self.address.with_untracked(|address| (address.page.clone(), address.selected.clone()));
+            self.route.with_untracked(|route| (route.page.clone(), route.selected.clone()));
         let Page::View(view) = page else {
             return self.say("Open a view: n goes to the next change of it.".into());
         };

@@ -23,12 +23,12 @@ impl Store {
             Reply::Impossible(reason) => {
                 self.notice.set(Some(format!("There is no such future: {reason}.")));
             }
-            _ => self.address.update(|address| address.event = None),
+            _ => self.route.update(|route| route.event = None),
         });
     }
 
     /// Shows a fork, or the log itself.
-    pub(crate) fn look_at(self, fork: Option<u64>) {
+    pub(crate) fn show_fork(self, fork: Option<u64>) {
         self.is_playing.set(false);
         self.send(Request::LookAt { fork });
     }
@@ -44,14 +44,14 @@ impl Store {
         let first = self.session.with_untracked(|session| {
             session.as_ref().and_then(|open| open.views.first()).map(|view| view.name.clone())
         });
-        self.address.update(|address| {
-            if !matches!(address.page, Page::View(_))
+        self.route.update(|route| {
+            if !matches!(route.page, Page::View(_))
                 && let Some(name) = first
             {
-                *address = address.on(Page::View(name));
+                *route = route.on(Page::View(name));
             }
-            address.marks = Marks::default();
-            address.is_diff = true;
+            route.marks = Marks::default();
+            route.is_diff = true;
         });
     }
 }

@@ -15,7 +15,7 @@ impl Store {
     /// Returns the axis of the whole log.
     pub(crate) fn axis(self) -> Axis {
         let ends = (self.base(), self.head());
-        match self.address.with(|address| address.axis) {
+        match self.route.with(|route| route.axis) {
             AxisKind::Clock => self.travel().moments.with(|moments| Axis::of_times(moments, ends)),
             AxisKind::Position | AxisKind::Gap => Axis::even(ends),
         }
@@ -41,12 +41,12 @@ impl Store {
 
     fn show(self, shown: Option<LogRange>) {
         self.travel().shown.set(shown);
-        self.address.update(|address| address.zoom = shown.map(LogRange::rounded));
+        self.route.update(|route| route.zoom = shown.map(LogRange::rounded));
     }
 
     /// Shows the part that a newly opened address names.
     pub(super) fn keep_zoom(self) {
-        let zoom = Memo::new(move |_| self.address.with(|address| address.zoom));
+        let zoom = Memo::new(move |_| self.route.with(|route| route.zoom));
         react(move || {
             let zoom = zoom.get();
             if self.travel().shown.get_untracked().map(LogRange::rounded) != zoom {
@@ -77,7 +77,7 @@ impl Store {
         };
         react(move || {
             let _ = coarse.get();
-            self.ask_in_turn(turn, want);
+            self.ask_serially(turn, want);
         });
     }
 

@@ -37,17 +37,17 @@ impl Store {
     /// Sets a bookmark at the playhead, or removes it from there.
     pub(crate) fn toggle_bookmark(self) {
         let at = self.playhead.get_untracked();
-        self.address.update(|address| address.toggle_bookmark(at));
+        self.route.update(|route| route.toggle_bookmark(at));
         let is_set = self
-            .address
-            .with_untracked(|address| address.bookmarks.iter().any(|known| known.position == at));
+            .route
+            .with_untracked(|route| route.bookmarks.iter().any(|known| known.position == at));
         let words = if is_set { "Bookmark set at" } else { "Bookmark removed from" };
         self.say(format!("{words} {}.", position(at)));
     }
 
     /// Opens the form for a breakpoint, with a condition that holds for the selected cell.
     pub(crate) fn begin_breakpoint(self) {
-        if !self.address.with_untracked(|address| matches!(address.page, Page::View(_))) {
+        if !self.route.with_untracked(|route| matches!(route.page, Page::View(_))) {
             return self.say("Open a view: a breakpoint is a condition over its rows.".into());
         }
         if let Some(condition) = self.travel().cell_condition.get_untracked() {
@@ -59,9 +59,9 @@ impl Store {
 
     pub(crate) fn add_breakpoint(self, breakpoint: Breakpoint) {
         self.say(format!("Playing stops where this becomes true: {}.", words(&breakpoint)));
-        self.address.update(|address| {
-            if !address.breakpoints.contains(&breakpoint) {
-                address.breakpoints.push(breakpoint);
+        self.route.update(|route| {
+            if !route.breakpoints.contains(&breakpoint) {
+                route.breakpoints.push(breakpoint);
             }
         });
     }
@@ -73,7 +73,7 @@ impl Store {
         self.travel().watched.with(|watched| {
             let hits = watched.iter().map(|known| (known.stop.kind(), &*known.scan.hits));
             let faults = faults.iter().map(|(at, _)| *at);
-            self.address.with(|address| markers(address, hits, faults))
+            self.route.with(|route| markers(route, hits, faults))
         })
     }
 
@@ -150,8 +150,7 @@ impl Store {
                 session.as_ref().map(|open| ((open.generation, open.rewinds), open.head))
             })
         });
-        let breakpoints =
-            Memo::new(move |_| self.address.with(|address| address.breakpoints.clone()));
+        let breakpoints = Memo::new(move |_| self.route.with(|route| route.breakpoints.clone()));
         react(move || {
             let Some((epoch, _)) = version.get() else { return };
             let before = self.travel().watched.get_untracked();

@@ -22,18 +22,18 @@ pub(super) fn hash() -> String {
 impl Store {
     /// Changes the filter of the list of events.
     pub(crate) fn filter(self, change: impl FnOnce(&mut everview_protocol::session::Filter)) {
-        self.address.update(|address| change(&mut address.filter));
-        self.send(Request::Filter(self.address.with_untracked(|address| address.filter.clone())));
+        self.route.update(|route| change(&mut route.filter));
+        self.send(Request::Filter(self.route.with_untracked(|route| route.filter.clone())));
     }
 
     /// Keeps the address bar and the store's address the same.
-    pub(super) fn keep_address(self) {
+    pub(super) fn sync_route(self) {
         // The address bar's text when it was last read or written.
         let known = StoredValue::new(hash());
-        on_window("hashchange", move |_| self.read_address(known));
+        on_window("hashchange", move |_| self.read_route(known));
         let is_due = StoredValue::new(false);
         Effect::new(move |_| {
-            self.address.track();
+            self.route.track();
             if is_due.get_value() {
                 return;
             }
@@ -41,25 +41,25 @@ impl Store {
             set_timeout(
                 move || {
                     is_due.set_value(false);
-                    self.write_address(known);
+                    self.write_route(known);
                 },
                 LAG,
             );
         });
     }
 
-    fn read_address(self, known: StoredValue<String>) {
+    fn read_route(self, known: StoredValue<String>) {
         let hash = hash();
         self.visit(&Route::from(hash.as_str()));
         known.set_value(hash);
     }
 
-    fn write_address(self, known: StoredValue<String>) {
+    fn write_route(self, known: StoredValue<String>) {
         if known.with_value(|known| *known != hash()) {
             // The user followed a link, and the browser has not reported it yet. The link wins.
-            return self.read_address(known);
+            return self.read_route(known);
         }
-        let text = self.address.with_untracked(ToString::to_string);
+        let text = self.route.with_untracked(ToString::to_string);
         if text != hash() {
             let is_jump = self.seeks.try_update_value(|seeks| std::mem::take(&mut seeks.is_jump));
             let history = window().history();
@@ -77,14 +77,14 @@ impl Store {
     }
 
     /// Goes to another place. The browser's Back returns to this one.
-    pub(crate) fn go(self, address: &Route) {
+    pub(crate) fn go(self, route: &Route) {
         self.note_jump();
-        self.visit(address);
+        self.visit(route);
     }
 
     /// Opens an address that the user followed or typed.
-    fn visit(self, address: &Route) {
-        let before = self.address.get_untracked();
+    fn visit(self, route: &Route) {
+        let before = self.route.get_untracked();
         // A link without a source stays in the open one, so that a reload does too. On a server's own
         // page it means that server, never the simulation.
         let kept = match before.source.clone() {
@@ -93,37 +93,37 @@ impl Store {
             }
             open => open,
         };
-        let address = &Route { source: address.source.clone().or(kept), ..address.clone() };
-        if address.source.as_ref().is_some_and(SourceLink::is_simulated) {
+        let route = &Route { source: route.source.clone().or(kept), ..route.clone() };
+        if route.source.as_ref().is_some_and(SourceLink::is_simulated) {
             self.note_way_back();
         }
         // Also if it is the same, since the address bar may lack the source.
-        self.address.set(address.clone());
-        let is_open = match (&address.source, &before.source) {
+        self.route.set(route.clone());
+        let is_open = match (&route.source, &before.source) {
             (Some(wanted), Some(open)) => wanted.is_within(open),
             (wanted, _) => wanted.is_none(),
         };
         if !is_open {
-            self.seeks.update_value(|seeks| seeks.wanted = Some(address.clone()));
-            match &address.source {
+            self.seeks.update_value(|seeks| seeks.wanted = Some(route.clone()));
+            match &route.source {
                 Some(SourceLink::Url(url)) => self.open_url(url),
                 Some(SourceLink::Server(url)) => self.connect(url),
                 Some(SourceLink::Capsule(text)) => self.open_capsule(text),
                 Some(SourceLink::File(name)) => self.reopen(name.clone()),
                 Some(SourceLink::Simulation(seed)) => self.simulate(*seed),
-                Some(SourceLink::Played(seed, steps)) => self.replay(*seed, steps, address.at),
+                Some(SourceLink::Played(seed, steps)) => self.replay(*seed, steps, route.at),
                 Some(SourceLink::Scenario(text)) => self.play_scenario(text.clone()),
                 None => {}
             }
             return;
         }
-        if address.filter != before.filter {
-            self.send(Request::Filter(address.filter.clone()));
+        if route.filter != before.filter {
+            self.send(Request::Filter(route.filter.clone()));
         }
-        if address.fork != before.fork {
-            self.look_at(address.fork);
+        if route.fork != before.fork {
+            self.show_fork(route.fork);
         }
-        match address.at {
+        match route.at {
             Some(at) if before.at != Some(at) => self.seek(at),
             None if before.at.is_some() => self.follow(),
             _ => {}
@@ -137,16 +137,16 @@ impl Store {
 
     /// Writes the fork that is shown to the address.
     pub(super) fn note_fork(self, fork: Option<u64>) {
-        if self.address.with_untracked(|address| address.fork != fork) {
-            self.address.update(|address| address.fork = fork);
+        if self.route.with_untracked(|route| route.fork != fork) {
+            self.route.update(|route| route.fork = fork);
         }
     }
 
     /// Writes the position of the playhead to the address.
     pub(super) fn note_playhead(self, position: u64, is_following: bool) {
         let at = (!is_following).then_some(position);
-        if self.address.with_untracked(|address| address.at != at) {
-            self.address.update(|address| address.at = at);
+        if self.route.with_untracked(|route| route.at != at) {
+            self.route.update(|route| route.at = at);
         }
     }
 }

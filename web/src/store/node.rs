@@ -96,9 +96,9 @@ impl Store {
         body: Option<&str>,
     ) -> Result<NodeResponse, NodeError> {
         let node = untrack(|| self.node());
-        let address = format!("{}{path}", node.ok_or(NodeError::Unreachable)?);
-        let answer = fetch(method, &address, headers, body, signal).await;
-        answer.map_err(|_| NodeError::Unreachable)?.accepted()
+        let url = format!("{}{path}", node.ok_or(NodeError::Unreachable)?);
+        let result = fetch(method, &url, headers, body, signal).await;
+        result.map_err(|_| NodeError::Unreachable)?.accepted()
     }
 
     /// Posts to a route whose effect the reports show, and tells the user only of a failure.
@@ -137,16 +137,16 @@ impl Store {
         react(move || {
             let Some((url, _)) = followed.get() else { return self.login.set(Login::Unknown) };
             spawn_local(async move {
-                let Ok(answer) = fetch("GET", &format!("{url}/cluster"), &[], None, None).await
+                let Ok(result) = fetch("GET", &format!("{url}/cluster"), &[], None, None).await
                 else {
                     return;
                 };
-                let name = answer.header(USER_HEADER);
+                let name = result.header(USER_HEADER);
                 let name = name.and_then(|name| js_sys::decode_uri_component(&name).ok());
-                let has_slice = answer.header(SLICE_HEADER).is_some();
-                let login = match name.zip(answer.header(ROLE_HEADER)) {
+                let has_slice = result.header(SLICE_HEADER).is_some();
+                let login = match name.zip(result.header(ROLE_HEADER)) {
                     Some((name, role)) => Login::As { name: name.into(), role, has_slice },
-                    None if answer.response.ok() => Login::NotNeeded,
+                    None if result.response.ok() => Login::NotNeeded,
                     None => Login::Unknown,
                 };
                 if followed.get_untracked().is_some_and(|(now, _)| now == url) {
@@ -163,14 +163,14 @@ pub(crate) fn json(value: &impl Serialize) -> String {
 }
 
 /// Posts nothing to an address that is no node's, and returns the text of the answer.
-pub(crate) async fn post(address: &str) -> Result<String, NodeError> {
-    let answer = fetch("POST", address, &[], None, None).await;
-    Ok(answer.map_err(|_| NodeError::Unreachable)?.accepted()?.text)
+pub(crate) async fn post(url: &str) -> Result<String, NodeError> {
+    let result = fetch("POST", url, &[], None, None).await;
+    Ok(result.map_err(|_| NodeError::Unreachable)?.accepted()?.text)
 }
 
 async fn fetch(
     method: &str,
-    address: &str,
+    url: &str,
     headers: &[(&str, &str)],
     body: Option<&str>,
     signal: Option<&web_sys::AbortSignal>,
@@ -185,7 +185,7 @@ async fn fetch(
     if let Some(body) = body {
         init.set_body(&body.into());
     }
-    let response = JsFuture::from(window().fetch_with_str_and_init(address, &init)).await?;
+    let response = JsFuture::from(window().fetch_with_str_and_init(url, &init)).await?;
     let response: Response = response.unchecked_into();
     let text = JsFuture::from(response.text()?).await?.as_string().unwrap_or_default();
     Ok(NodeResponse { response, text })

@@ -33,7 +33,7 @@ impl Store {
         if self.session.with(Option::is_some) {
             return followed.or_else(|| self.server());
         }
-        match self.address.with(|it| it.at.is_none().then(|| super::origin::link(it)))? {
+        match self.route.with(|it| it.at.is_none().then(|| super::origin::link(it)))? {
             SourceLink::Server(url) if is_own(&url) && !self.origin().is_stranded.get() => {
                 Some(url)
             }
@@ -57,17 +57,17 @@ impl Store {
         match node.zip(self.server()).filter(|(node, server)| node != server) {
             Some((node, server)) if is_own(&server) => self.link_at(&node),
             moved => {
-                let mut address = self.address.get_untracked();
-                address.source = moved.map(|(node, _)| SourceLink::Server(node)).or(address.source);
+                let mut route = self.route.get_untracked();
+                route.source = moved.map(|(node, _)| SourceLink::Server(node)).or(route.source);
                 let page = location().href().unwrap_or_default();
-                format!("{}{address}", page.split('#').next().unwrap_or_default())
+                format!("{}{route}", page.split('#').next().unwrap_or_default())
             }
         }
     }
 
     /// Returns a link to this place on the page that a node serves.
     pub(crate) fn link_at(self, node: &str) -> String {
-        format!("{node}/{}", Route { source: None, ..self.address.get_untracked() })
+        format!("{node}/{}", Route { source: None, ..self.route.get_untracked() })
     }
 
     /// Remembers the nodes of a connection. Leads a key for some views to these, since it opens nothing else.
@@ -79,13 +79,13 @@ impl Store {
             // If the browser stores nothing, a reload waits for the page's own node.
             drop(LocalStorage::set(key(&server), now.nodes.join("\n")));
         }
-        let is_at_start = self.address.with_untracked(|address| address.page == Page::Overview);
+        let is_at_start = self.route.with_untracked(|route| route.page == Page::Overview);
         if now.absence == Some(Absence::Closed) && absence != now.absence && is_at_start {
             let only = self.session.with_untracked(|open| match &open.as_ref()?.views[..] {
                 [only] => Some(Page::View(only.name.clone())),
                 _ => None,
             });
-            self.address.update(|address| address.page = only.unwrap_or(Page::Views));
+            self.route.update(|route| route.page = only.unwrap_or(Page::Views));
         }
     }
 }

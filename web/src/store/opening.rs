@@ -17,11 +17,11 @@ impl Store {
     pub(crate) fn open_file(self, file: &web_sys::File) {
         self.begin_opening();
         // A link to a file that this browser lacks leads to its place once that file is opened.
-        let is_awaited = |address: &Route| {
+        let is_awaited = |route: &Route| {
             self.session.with_untracked(Option::is_none)
-                && address.source == Some(SourceLink::File(file.name()))
+                && route.source == Some(SourceLink::File(file.name()))
         };
-        let wanted = Some(self.address.get_untracked()).filter(is_awaited);
+        let wanted = Some(self.route.get_untracked()).filter(is_awaited);
         self.seeks.update_value(|seeks| seeks.wanted = wanted);
         if let Some(backend) = self.backend.get_value() {
             backend.ask(Request::OpenFile { name: file.name() }, Some(file), |_| {});
@@ -101,7 +101,7 @@ impl Store {
         self.origin().is_stranded.set(false);
     }
 
-    pub(super) fn hear_failure(self, name: &str, reason: &str) {
+    pub(super) fn receive_failure(self, name: &str, reason: &str) {
         self.give_up(format!("{name} could not be opened: {reason}."));
     }
 
@@ -118,24 +118,24 @@ impl Store {
         self.travel().capsule.set(None);
         self.travel().finding.set(None);
         self.travel().outcome.set(None);
-        self.travel()
-            .tour
-            .update(|tour| *tour = tour.filter(|(door, _)| *door == EntryPoint::Events));
+        self.travel().tour.update(|tour| {
+            *tour = tour.filter(|(entry_point, _)| *entry_point == EntryPoint::Events)
+        });
         self.sent.set(Vec::new());
         self.editing().draft.set(None);
         self.connection().set(None);
         self.simulated().cluster.set(None);
         self.simulated().regions.set(None);
         let wanted = self.seeks.with_value(|seeks| seeks.wanted.clone());
-        self.address.update(|address| {
+        self.route.update(|route| {
             let is_wanted = wanted.is_some();
             let wanted = wanted.unwrap_or_default();
             // If the user went to another page in the meantime, that page stays.
-            let is_there = wanted.page == address.page;
-            let wanted = if is_there { wanted } else { wanted.on(address.page.clone()) };
+            let is_there = wanted.page == route.page;
+            let wanted = if is_there { wanted } else { wanted.on(route.page.clone()) };
             // Without a link, the time bar's axis stays too.
-            let axis = if is_wanted { wanted.axis } else { address.axis };
-            *address = Route { source: Some(SourceLink::of(source)), axis, ..wanted };
+            let axis = if is_wanted { wanted.axis } else { route.axis };
+            *route = Route { source: Some(SourceLink::of(source)), axis, ..wanted };
         });
         if !matches!(source, Source::Server { .. }) {
             self.restore_playhead();
@@ -150,7 +150,7 @@ impl Store {
             self.send(Request::Filter(wanted.filter));
         }
         if wanted.fork.is_some() {
-            self.look_at(wanted.fork);
+            self.show_fork(wanted.fork);
         }
         if let Some(position) = wanted.at {
             self.seek(position);

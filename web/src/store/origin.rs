@@ -40,8 +40,8 @@ impl Origin {
         self.left.get().or_else(|| {
             let url = own_server()?;
             let name = host(&url).to_owned();
-            let address = Route { source: Some(SourceLink::Server(url)), ..Route::default() };
-            Some((name, address.to_string()))
+            let route = Route { source: Some(SourceLink::Server(url)), ..Route::default() };
+            Some((name, route.to_string()))
         })
     }
 }
@@ -53,8 +53,8 @@ pub(super) fn own_server() -> Option<String> {
 
 /// Returns the source of an address. Without one, it is the page's own server. Only a page that has
 /// no server begins with the simulation.
-pub(super) fn link(address: &Route) -> SourceLink {
-    let named = address.source.clone().or_else(|| own_server().map(SourceLink::Server));
+pub(super) fn link(route: &Route) -> SourceLink {
+    let named = route.source.clone().or_else(|| own_server().map(SourceLink::Server));
     named.unwrap_or(SourceLink::Simulation(FIRST_SEED))
 }
 
@@ -69,13 +69,13 @@ impl Store {
         let open =
             self.session.with_untracked(|open| open.as_ref().map(|open| open.source.clone()));
         let Some(source) = open.filter(|source| !source.is_simulated()) else { return };
-        let address = self.address.get_untracked();
+        let route = self.route.get_untracked();
         // A link has changed the address already, and the place was remembered before that.
-        if address.source.as_ref().is_some_and(SourceLink::is_simulated) {
+        if route.source.as_ref().is_some_and(SourceLink::is_simulated) {
             return;
         }
-        let address = Route { source: Some(SourceLink::of(&source)), fork: None, ..address };
-        let left = (name(&source), address.to_string());
+        let route = Route { source: Some(SourceLink::of(&source)), fork: None, ..route };
+        let left = (name(&source), route.to_string());
         // If the browser stores nothing, the way back lasts until a reload.
         drop(SessionStorage::set(LEFT, &left));
         self.origin().left.set(Some(left));
@@ -87,8 +87,8 @@ impl Store {
         self.seeks.update_value(|seeks| seeks.wanted = None);
         match self.session.with_untracked(|open| Some(SourceLink::of(&open.as_ref()?.source))) {
             None => self.origin().is_stranded.set(true),
-            Some(open) if open.is_within(&self.address.with_untracked(link)) => {}
-            Some(open) => self.address.update(|address| address.source = Some(open)),
+            Some(open) if open.is_within(&self.route.with_untracked(link)) => {}
+            Some(open) => self.route.update(|route| route.source = Some(open)),
         }
     }
 }

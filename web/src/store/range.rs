@@ -13,32 +13,32 @@ impl Store {
     /// Marks two positions.
     pub(crate) fn mark_range(self, (from, to): (u64, u64)) {
         self.note_jump();
-        self.address.update(|address| address.marks = Marks { a: Some(from), b: Some(to) });
+        self.route.update(|route| route.marks = Marks { a: Some(from), b: Some(to) });
     }
 
     /// Removes both marks.
     pub(crate) fn unmark(self) {
         self.travel().loops.set(false);
         self.note_jump();
-        self.address.update(|address| address.marks = Marks::default());
+        self.route.update(|route| route.marks = Marks::default());
     }
 
     /// Lists the events between the marks.
     pub(crate) fn list_range(self, range: (u64, u64)) {
         self.note_jump();
         self.filter(|filter| filter.text = with_positions(&filter.text, range));
-        self.address.update(|address| *address = address.on(Page::Streams));
+        self.route.update(|route| *route = route.on(Page::Streams));
     }
 
     /// Returns the events that playing repeats, if it does.
     pub(super) fn looped(self) -> Option<(u64, u64)> {
-        let range = self.address.with_untracked(|address| address.marks.range());
+        let range = self.route.with_untracked(|route| route.marks.range());
         range.filter(|_| self.travel().loops.get_untracked())
     }
 
     /// Starts or stops repeating the events between the marks.
     pub(crate) fn toggle_loop(self) {
-        let range = self.address.with_untracked(|address| address.marks.range());
+        let range = self.route.with_untracked(|route| route.marks.range());
         let Some((from, to)) = range else {
             return self.say(
                 "Set the marks A and B: playing goes from the one to the other again and again."

@@ -10,15 +10,15 @@ use crate::model::share::bytes_from_text;
 impl Store {
     /// Returns the place on the page that a capsule contains.
     pub(crate) fn shared_place(self) -> SharedPlace {
-        self.address.with_untracked(|address| SharedPlace {
-            position: address.at,
-            marks: [address.marks.a, address.marks.b],
-            bookmarks: address
+        self.route.with_untracked(|route| SharedPlace {
+            position: route.at,
+            marks: [route.marks.a, route.marks.b],
+            bookmarks: route
                 .bookmarks
                 .iter()
                 .map(|bookmark| (bookmark.position, bookmark.name.clone()))
                 .collect(),
-            breakpoints: address
+            breakpoints: route
                 .breakpoints
                 .iter()
                 .map(|breakpoint| (breakpoint.view.clone(), breakpoint.condition.clone()))
@@ -31,22 +31,22 @@ impl Store {
         self.begin_opening();
         match bytes_from_text(text) {
             Some(bytes) => self.send(Request::OpenCapsule { bytes }),
-            None => self.hear_failure("the capsule", "its address is not whole"),
+            None => self.receive_failure("the capsule", "its address is not whole"),
         }
     }
 
     /// Shows the place that an opened capsule contains.
-    pub(super) fn hear_capsule(self, capsule: OpenedCapsule) {
+    pub(super) fn receive_capsule(self, capsule: OpenedCapsule) {
         let SharedPlace { position, marks: [a, b], bookmarks, breakpoints } = capsule.place.clone();
         let source = self.session.with_untracked(|session| {
             session.as_ref().map(|session| SourceLink::of(&session.source))
         });
-        self.address.update(|address| {
-            address.source = source;
-            address.marks = Marks { a, b };
-            address.bookmarks =
+        self.route.update(|route| {
+            route.source = source;
+            route.marks = Marks { a, b };
+            route.bookmarks =
                 bookmarks.into_iter().map(|(position, name)| Bookmark { position, name }).collect();
-            address.breakpoints = breakpoints
+            route.breakpoints = breakpoints
                 .into_iter()
                 .map(|(view, condition)| Breakpoint { view, condition })
                 .collect();

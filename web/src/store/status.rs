@@ -19,7 +19,7 @@ use crate::model::route::Page;
 use crate::reactive::react;
 
 /// The time between two requests for the status, in milliseconds.
-const PAUSE_MS: u32 = 700;
+const POLL_INTERVAL_MS: u32 = 700;
 
 /// The time after which a node that has not answered counts as unreachable.
 const TIMEOUT_MS: u32 = 3_000;
@@ -41,23 +41,23 @@ impl Store {
     pub(crate) fn report<T: Default + DeserializeOwned + Send + Sync + 'static>(
         self,
         path: &str,
-        pause_ms: u32,
+        interval_ms: u32,
         is_wanted: Signal<bool>,
     ) -> RwSignal<T> {
         let report = RwSignal::new(T::default());
-        let hear = move |answer: Result<NodeResponse, _>| {
-            if let Ok(found) = answer.and_then(|answer| answer.json()) {
+        let listener = move |result: Result<NodeResponse, _>| {
+            if let Ok(found) = result.and_then(|result| result.json()) {
                 report.set(found);
             }
         };
-        self.poll(path, pause_ms, is_wanted, Rc::new(hear));
+        self.poll(path, interval_ms, is_wanted, Rc::new(listener));
         report
     }
 
     /// Reads the status of the node, while that tells one.
     pub(crate) fn with_status<T>(self, read: impl FnOnce(&StatusReport) -> T) -> Option<T> {
         self.status.contact.with(|contact| match contact {
-            LastContact::Told(report) => Some(read(report)),
+            LastContact::Reported(report) => Some(read(report)),
             _ => None,
         })
     }
@@ -83,7 +83,7 @@ impl Store {
         self.with_status(StatusReport::is_log_silent) == Some(true)
     }
 
-    fn poll(self, path: &str, pause_ms: u32, is_wanted: Signal<bool>, hear: StatusListener) {
+    fn poll(self, path: &str, interval_ms: u32, is_wanted: Signal<bool>, listener: StatusListener) {
         let path = path.to_owned();
         let asked = Memo::new(move |_| {
             self.node().filter(|_| is_wanted.get()).map(|node| (node, self.login.get()))
@@ -94,27 +94,27 @@ impl Store {
             }
             // It is disposed of when the page moves to another node.
             let asking = StoredValue::new(());
-            let hear = Rc::clone(&hear);
-            let tell = move |answer| {
+            let listener = Rc::clone(&listener);
+            let notify = move |result| {
                 if !asking.is_disposed() {
-                    hear(answer);
+                    listener(result);
                 }
             };
             let path = path.clone();
             spawn_local(async move {
                 while !asking.is_disposed() {
-                    let late = tell.clone();
+                    let late = notify.clone();
                     let late = Timeout::new(TIMEOUT_MS, move || late(Err(NodeError::Unreachable)));
-                    let answer = self.get(&path).await;
+                    let result = self.get(&path).await;
                     drop(late);
                     // The audit would note each refusal.
                     let is_closed =
-                        matches!(answer, Err(NodeError::Refused { status: 401 | 403, .. }));
-                    tell(answer);
+                        matches!(result, Err(NodeError::Refused { status: 401 | 403, .. }));
+                    notify(result);
                     if is_closed {
                         return;
                     }
-                    TimeoutFuture::new(pause_ms).await;
+                    TimeoutFuture::new(interval_ms).await;
                 }
             });
         });
@@ -138,8 +138,13 @@ impl Store {
                 has_faults.set(true);
             }
         });
-        let hear = move |answer| contact.set(self.contact_after(answer, answered));
-        self.poll("/status", PAUSE_MS, Signal::derive(move || self.is_server()), Rc::new(hear));
+        let listener = move |result| contact.set(self.contact_after(result, answered));
+        self.poll(
+            "/status",
+            POLL_INTERVAL_MS,
+            Signal::derive(move || self.is_server()),
+            Rc::new(listener),
+        );
         // The views of the past may not have refused an event yet.
         let file = Memo::new(move |before: Option<&(u64, Vec<u64>)>| {
             self.session.with(|open| match (open, before) {
@@ -174,13 +179,13 @@ impl Store {
     )]
     fn contact_after(
         self,
-        answer: Result<NodeResponse, NodeError>,
+        result: Result<NodeResponse, NodeError>,
         answered: StoredValue<Option<f64>>,
     ) -> LastContact {
-        match answer.and_then(|answer| answer.json()) {
+        match result.and_then(|result| result.json()) {
             Ok(report) => {
                 answered.set_value(Some(now_ms()));
-                LastContact::Told(report)
+                LastContact::Reported(report)
             }
             // A proxy answers so for a node that is gone.
             Err(NodeError::Unreachable | NodeError::Refused { status: 502 | 504, .. }) => {
@@ -189,7 +194,7 @@ impl Store {
                 let host = host(&url).trim_end_matches('/').into();
                 LastContact::Lost { host, ms, is_offline: !window().navigator().on_line() }
             }
-            Err(_) => LastContact::Untold,
+            Err(_) => LastContact::Unreported,
         }
     }
 }

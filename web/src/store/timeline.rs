@@ -63,14 +63,14 @@ impl Store {
     pub(crate) fn mark(self, mark: Mark) {
         let position = self.playhead.get_untracked();
         self.note_jump();
-        self.address.update(|address| address.marks.toggle(mark, position));
+        self.route.update(|route| route.marks.toggle(mark, position));
     }
 
     /// Shows what differs between the marks, or the rows again.
     pub(crate) fn toggle_diff(self) {
-        self.address.update(|address| {
-            if matches!(address.page, Page::View(_)) {
-                address.is_diff = !address.is_diff;
+        self.route.update(|route| {
+            if matches!(route.page, Page::View(_)) {
+                route.is_diff = !route.is_diff;
             }
         });
     }
@@ -86,7 +86,7 @@ impl Store {
     /// Moves to the next or previous event that passes the filter.
     pub(crate) fn step(self, forward: bool) {
         // Elsewhere, nobody sees the filter.
-        let is_filtered = self.address.with_untracked(|address| address.page == Page::Streams);
+        let is_filtered = self.route.with_untracked(|route| route.page == Page::Streams);
         self.move_by(if is_filtered {
             Request::Step { forward }
         } else {
@@ -111,22 +111,21 @@ impl Store {
 
     /// Explains the value of the selected cell.
     pub(crate) fn show_why(self) {
-        let is_chosen = self.address.with_untracked(|address| {
-            matches!(address.page, Page::View(_)) && address.selected.is_some()
+        let is_chosen = self.route.with_untracked(|route| {
+            matches!(route.page, Page::View(_)) && route.selected.is_some()
         });
         if !is_chosen {
             return self.say("Choose a cell of a view: w explains its value.".into());
         }
-        self.address
-            .update(|address| (address.pane, address.event) = (Some(DrawerPane::Why), None));
+        self.route.update(|route| (route.pane, route.event) = (Some(DrawerPane::Why), None));
         focus_later("drawer");
     }
 
     /// Closes the drawer of the event or, if there is none, that of the row.
     pub(crate) fn close(self) {
-        self.address.update(|address| {
-            if address.event.take().is_none() {
-                address.pane = None;
+        self.route.update(|route| {
+            if route.event.take().is_none() {
+                route.pane = None;
             }
         });
     }

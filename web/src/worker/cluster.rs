@@ -34,7 +34,7 @@ const HISTORY_STEP: i64 = 1_000;
 const MAX_TICK: i64 = 1_000;
 
 /// The time between two observations of the client, in milliseconds.
-const LOOK: i64 = 50;
+const OBSERVATION_INTERVAL_MS: i64 = 50;
 
 /// The time after the last step of a simulation that is played again, in milliseconds.
 const SETTLED: i64 = 10_000;
@@ -46,7 +46,7 @@ const MAX_WAIT: i64 = 3_600_000;
 const TIMEOUT: i64 = 10_000;
 
 /// The most events that are folded at once after a log was reordered.
-const FOLDED: usize = 5_000;
+const MAX_FOLDED: usize = 5_000;
 
 /// A cluster, its undecided commands, and a fold of its log to compare the client's views with.
 pub(super) struct Cluster {
@@ -117,14 +117,14 @@ impl Cluster {
         for step in steps {
             let until = i64::try_from(step.at_ms).unwrap_or(i64::MAX);
             let wait = until.saturating_sub(cluster.world.passed_ms());
-            cluster.pass(wait.clamp(0, MAX_WAIT), LOOK);
+            cluster.pass(wait.clamp(0, MAX_WAIT), OBSERVATION_INTERVAL_MS);
             // A link may be damaged. What cannot be done is left out.
             let _ = cluster.inject(&step.text);
         }
-        cluster.pass(SETTLED, LOOK);
+        cluster.pass(SETTLED, OBSERVATION_INTERVAL_MS);
         let mut left = MAX_WAIT / SETTLED;
         while at.is_some_and(|at| cluster.committed() < Position::new(at)) && 0 < left {
-            cluster.pass(SETTLED, LOOK);
+            cluster.pass(SETTLED, OBSERVATION_INTERVAL_MS);
             left -= 1;
         }
         cluster
@@ -167,35 +167,35 @@ impl Cluster {
 
     /// Simulates some milliseconds.
     pub(super) fn advance(&mut self, milliseconds: i64) {
-        self.pass(milliseconds.min(MAX_TICK), LOOK);
+        self.pass(milliseconds.min(MAX_TICK), OBSERVATION_INTERVAL_MS);
         if let World::PerRegion(regions, reader) = &mut self.world {
             reader.resolve(regions);
         }
     }
 
-    /// Simulates some milliseconds, and observes the client every `look_every`.
-    fn pass(&mut self, milliseconds: i64, look_every: i64) {
+    /// Simulates some milliseconds, and observes the client every `interval_ms`.
+    fn pass(&mut self, milliseconds: i64, interval_ms: i64) {
         let to = self.world.now().plus_millis(milliseconds);
         while self.violation.is_none() {
-            let look = self.world.now().plus_millis(look_every).min(to);
-            match self.chaos.advance(&mut self.world, look) {
-                Ok(()) => self.look(),
+            let observe = self.world.now().plus_millis(interval_ms).min(to);
+            match self.chaos.advance(&mut self.world, observe) {
+                Ok(()) => self.observe(),
                 Err(violation) => self.violation = Some(violation.to_string()),
             }
-            if to <= look {
+            if to <= observe {
                 break;
             }
         }
     }
 
     /// Records the state of the cluster, and if the page's client is served.
-    fn look(&mut self) {
+    fn observe(&mut self) {
         if let World::PerRegion(regions, reader) = &mut self.world {
-            reader.look(regions);
+            reader.observe(regions);
         }
         let observed = self.observed();
         if let Some(health) = observed.health() {
-            self.observer.look(observed.now(), health);
+            self.observer.observe(observed.now(), health);
         }
         self.past.note(observed);
     }
@@ -254,7 +254,7 @@ impl Cluster {
                     debug_assert_eq!(appended, Ok(event.position));
                 }
             }
-            World::PerRegion(_, reader) => reader.fold(&mut self.witness, FOLDED),
+            World::PerRegion(_, reader) => reader.fold(&mut self.witness, MAX_FOLDED),
         }
         let position = engine.position();
         if self.witness.head() < position {

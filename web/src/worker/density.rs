@@ -3,7 +3,7 @@
 use everview_core::{Log, Position, Timestamp};
 
 /// The most stretches that are measured, since a line has no more pixels.
-const MOST: usize = 4_096;
+const MAX_RANGES: usize = 4_096;
 
 /// Returns the events per second between consecutive edges, on a logarithmic scale from 0.1 to 1.
 /// Stretches without events or times have 0.
@@ -18,7 +18,7 @@ pub(super) fn density_by(time: &dyn Fn(u64) -> Option<i64>, edges: &[u64]) -> Ve
         [from, to] if from < to => rate(time, from, to),
         _ => None,
     };
-    let rates: Vec<Option<f32>> = edges.windows(2).take(MOST).map(rate).collect();
+    let rates: Vec<Option<f32>> = edges.windows(2).take(MAX_RANGES).map(rate).collect();
     let known = || rates.iter().flatten().copied();
     let least = known().fold(f32::MAX, f32::min);
     let most = known().fold(f32::MIN, f32::max);

@@ -23,21 +23,21 @@ impl DiffCache {
     }
 
     /// Returns some rows that differ, or nothing if there is no such view.
-    pub(super) fn page(&mut self, futures: &mut ForkSet, query: &DiffQuery) -> Option<DiffPage> {
+    pub(super) fn page(&mut self, fork_set: &mut ForkSet, query: &DiffQuery) -> Option<DiffPage> {
         // A mark after the head moves with it.
-        let head = futures.engine().head();
+        let head = fork_set.engine().head();
         let within = |at| Position::new(at).min(head);
         let from = query.from.map(within);
         let to = within(query.to);
         let asked = (query.view.clone(), from, to);
         if self.known.as_ref().is_none_or(|(known, _)| *known != asked) {
             let diff = match from {
-                Some(from) => futures.engine_mut().diff(&query.view, from, to).ok()?,
-                None => futures.diff_with_parent(&query.view, to)?.ok()?,
+                Some(from) => fork_set.engine_mut().diff(&query.view, from, to).ok()?,
+                None => fork_set.diff_with_parent(&query.view, to)?.ok()?,
             };
             self.known = Some((asked, diff));
         }
         let (_, diff) = self.known.as_ref()?;
-        diff_page(futures.engine(), diff, query)
+        diff_page(fork_set.engine(), diff, query)
     }
 }

@@ -80,7 +80,7 @@ impl ForkSet {
     }
 
     /// Shows a fork or the log itself. Returns false if there is no such fork.
-    pub(super) fn look_at(&mut self, number: Option<u64>) -> bool {
+    pub(super) fn show_fork(&mut self, number: Option<u64>) -> bool {
         let is_there = number.is_none_or(|number| self.forks.get(number).is_some());
         if is_there {
             self.current = number;
@@ -172,7 +172,7 @@ impl ForkSet {
         let numbers = edits.flat_map(|edit| &edit.events).filter_map(number_of);
         self.made_up = numbers.max().unwrap_or_default();
         self.forks = Forks::of_plans(&mut self.root, plans).unwrap_or_default();
-        self.look_at(self.current.filter(|number| self.forks.get(*number).is_some()));
+        self.show_fork(self.current.filter(|number| self.forks.get(*number).is_some()));
     }
 
     /// Returns all forks, each after its parent.

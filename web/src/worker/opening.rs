@@ -253,16 +253,16 @@ impl FileOpener {
         if let Some(found) = self.total.filter(|total| LIMITS.input_bytes < *total) {
             return Err(OpeningError::TooLong { found });
         }
-        let Some(piece) = self.unpacker.piece()? else {
+        let Some(chunk) = self.unpacker.chunk()? else {
             return if self.is_ended { self.end_of_input() } else { Ok(OpeningStep::Hungry) };
         };
-        self.unpacked += piece.len() as u64;
+        self.unpacked += chunk.len() as u64;
         let credible = self.unpacker.packed_bytes() * SUSPICIOUS_RATIO;
         if credible.max(SUSPICIOUS_BYTES) < self.unpacked {
             return Err(OpeningError::Bomb);
         }
         let Some(reading) = &mut self.reading else {
-            self.start.extend_from_slice(&piece);
+            self.start.extend_from_slice(&chunk);
             if Capsule::is_begun(&self.start) {
                 let is_too_long = LIMITS.input_bytes < self.unpacked;
                 return if is_too_long {
@@ -278,11 +278,11 @@ impl FileOpener {
             };
         };
         if let Some(shown) = shown {
-            shown.read(&mut reading.reader, &piece);
+            shown.read(&mut reading.reader, &chunk);
         } else {
             // Nobody reads the views before they are shown.
             let ActiveRead { engine, reader, .. } = reading;
-            engine.receive(reader, &piece);
+            engine.receive(reader, &chunk);
             engine.fold_ahead();
             // An engine that spills defers nothing, and must not fold all events at the end.
             if engine.position().get() + u64::from(LIMITS.checkpoint_events) < engine.head().get() {

@@ -14,7 +14,7 @@ use super::opening::{LIMITS, OpenedLog};
 use crate::model::format::host;
 
 /// The most bytes of a description.
-const ABOUT_BYTES: u64 = 64 << 20;
+const MAX_ABOUT_BYTES: u64 = 64 << 20;
 
 /// The most bytes of all kept sessions together.
 pub(super) const MAX_KEPT: u64 = 1 << 30;
@@ -89,11 +89,11 @@ impl SessionParts {
         name: &str,
         definitions: &str,
         boards: &str,
-        futures: &mut ForkSet,
+        fork_set: &mut ForkSet,
         is_whole: bool,
     ) -> Self {
-        let forks = futures.plans();
-        let engine = futures.root_mut();
+        let forks = fork_set.plans();
+        let engine = fork_set.root_mut();
         let capsule = Capsule {
             name: name.into(),
             definitions: definitions.into(),
@@ -108,7 +108,7 @@ impl SessionParts {
 
     /// Reads the name and the number of events from a description.
     pub(super) fn title(about: &[u8]) -> Result<(String, u64), CapsuleError> {
-        let capsule = Capsule::from_bytes(about, ABOUT_BYTES)?;
+        let capsule = Capsule::from_bytes(about, MAX_ABOUT_BYTES)?;
         let events = capsule.head().get();
         Ok((capsule.name, events))
     }
@@ -121,7 +121,7 @@ pub(super) fn is_log(name: &str) -> bool {
 
 /// Reads the kept log of a server into an engine. Returns its cursor, unless a part is damaged.
 pub(super) fn log_in(about: &[u8], events: Vec<u8>, engine: &mut Engine) -> Option<String> {
-    let capsule = Capsule::from_bytes(about, ABOUT_BYTES).ok()?;
+    let capsule = Capsule::from_bytes(about, MAX_ABOUT_BYTES).ok()?;
     everview_heap::reserve_for_stored(events.len());
     engine.take_stored(events.into()).ok()?;
     Some(capsule.definitions)
@@ -133,7 +133,7 @@ pub(super) fn log_in(about: &[u8], events: Vec<u8>, engine: &mut Engine) -> Opti
 ///
 /// Returns an error if a part is damaged, or if events are missing.
 pub(super) fn reopen(about: &[u8], events: &[u8]) -> Result<OpenedLog, ReopenError> {
-    let capsule = Capsule::from_bytes(about, ABOUT_BYTES)?;
+    let capsule = Capsule::from_bytes(about, MAX_ABOUT_BYTES)?;
     let mut engine = replay(&capsule, events)?;
     match capsule.check(&mut engine) {
         // The views were just folded from the events. A release may have corrected their answers.
@@ -219,11 +219,11 @@ fn place_of(capsule: &Capsule) -> SharedPlace {
 pub(super) fn capsule(
     source: &Source,
     definitions: &str,
-    futures: &mut ForkSet,
+    fork_set: &mut ForkSet,
     place: SharedPlace,
 ) -> Option<SharedCapsule> {
-    let forks = futures.plans();
-    let engine = futures.root_mut();
+    let forks = fork_set.plans();
+    let engine = fork_set.root_mut();
     // The estimate comes first, since making the bytes could take all the memory.
     let is_few = engine.log().stored_bytes() <= 2 * INSIDE_BYTES;
     let events = is_few.then(|| engine.store(Position::START));

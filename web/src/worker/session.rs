@@ -1,4 +1,4 @@
-//! The open log with its views and its playhead. [`Session::answer`] answers the page's requests.
+//! The open log with its views and its playhead. [`Session::handle`] answers the page's requests.
 
 mod arriving;
 mod boards;
@@ -48,7 +48,7 @@ const TOO_MANY: &str =
 const PAST_STEP_EVENTS: usize = 8_192;
 
 /// The most refused records that are sent to the page.
-const REFUSED: usize = 500;
+const MAX_REFUSED: usize = 500;
 
 /// The open log, and what the page shows of it.
 pub(super) struct Session {
@@ -56,7 +56,7 @@ pub(super) struct Session {
     mode: SessionMode,
     /// The number of inquiries so far, and those that the shell has yet to make.
     inquiries: (u64, Vec<Inquiry>),
-    futures: ForkSet,
+    fork_set: ForkSet,
     /// The text of the definitions.
     definitions: String,
     /// The definitions of the views that are being built.
@@ -79,7 +79,7 @@ pub(super) struct Session {
     has_failed: bool,
     keeping: Keeping,
     /// The part that the browser has yet to keep.
-    unkept: UnsavedPart,
+    unsaved: UnsavedPart,
     /// The state that was sent last, so that only changes are sent.
     told: Option<(SessionState, SearchState)>,
     regions: RegionsPage,
@@ -105,7 +105,7 @@ impl Session {
             source: Source::Simulation { seed: 0 },
             mode: SessionMode::File { was_sorted: false },
             inquiries: (0, Vec::new()),
-            futures: ForkSet::default(),
+            fork_set: ForkSet::default(),
             definitions: String::new(),
             building: None,
             builder: None,
@@ -122,7 +122,7 @@ impl Session {
             budget: MemoryBudget::default(),
             has_failed: false,
             keeping: Keeping::Never,
-            unkept: UnsavedPart::Nothing,
+            unsaved: UnsavedPart::Nothing,
             told: None,
             regions: RegionsPage::default(),
             study: None,
@@ -135,8 +135,8 @@ impl Session {
     pub(super) fn open(&mut self, opened: OpenedLog) {
         self.leave_node();
         self.source = opened.source;
-        self.futures = ForkSet::new(opened.engine);
-        self.futures.restore(opened.forks);
+        self.fork_set = ForkSet::new(opened.engine);
+        self.fork_set.restore(opened.forks);
         self.definitions = opened.definitions;
         self.boards.text = opened.boards;
         self.building = None;
@@ -149,19 +149,19 @@ impl Session {
         self.list = EventList::default();
         self.diff.clear();
         let is_kept = matches!(self.source, Source::File { url: None, .. });
-        (self.keeping, self.unkept) = match is_kept {
+        (self.keeping, self.unsaved) = match is_kept {
             false => (Keeping::Never, UnsavedPart::Nothing),
             true if opened.is_stored => (Keeping::Kept, UnsavedPart::About),
             true => (Keeping::Writing, UnsavedPart::Events),
         };
-        self.budget.begin(self.futures.root());
+        self.budget.begin(self.fork_set.root());
         self.keep_budget();
         self.outbox.push(WorkerMessage::Update(Update::Opening(None)));
     }
 
     /// Reduces the engine to its memory budget, if it can.
     fn keep_budget(&mut self) {
-        if self.budget.fit(self.futures.root_mut()) {
+        if self.budget.fit(self.fork_set.root_mut()) {
             self.previous = None;
         }
     }
@@ -173,31 +173,31 @@ impl Session {
     }
 
     /// Returns the part that the browser has yet to keep.
-    pub(super) fn parcel(&mut self) -> Option<SessionParts> {
+    pub(super) fn take_unsaved(&mut self) -> Option<SessionParts> {
         match self.mode {
             SessionMode::Arriving | SessionMode::Simulation(_) => return None,
-            SessionMode::Server(_) => return self.log_parcel(),
+            SessionMode::Server(_) => return self.take_unsaved_log(),
             SessionMode::File { .. } => {}
         }
-        let unkept = std::mem::replace(&mut self.unkept, UnsavedPart::Nothing);
+        let unsaved = std::mem::replace(&mut self.unsaved, UnsavedPart::Nothing);
         let Source::File { name, .. } = &self.source else { return None };
-        if let Some(error) = self.futures.root().failure() {
+        if let Some(error) = self.fork_set.root().failure() {
             self.keeping = Keeping::Failed { reason: error.to_string() };
             return None;
         }
-        let is_whole = unkept == UnsavedPart::Events;
+        let is_whole = unsaved == UnsavedPart::Events;
         // The size is checked first, since making the bytes could take all the memory.
-        let bytes = if is_whole { self.futures.root().log().stored_bytes() as u64 } else { 0 };
+        let bytes = if is_whole { self.fork_set.root().log().stored_bytes() as u64 } else { 0 };
         if let Err(error) = TooLarge::check(bytes) {
             self.keeping = Keeping::Failed { reason: error.to_string() };
             return None;
         }
-        (unkept != UnsavedPart::Nothing).then(|| {
+        (unsaved != UnsavedPart::Nothing).then(|| {
             SessionParts::of(
                 name,
                 &self.definitions,
                 &self.boards.text,
-                &mut self.futures,
+                &mut self.fork_set,
                 is_whole,
             )
         })
@@ -214,7 +214,7 @@ impl Session {
 
     /// Returns the messages for the page since the last call.
     pub(super) fn drain(&mut self) -> Vec<WorkerMessage> {
-        self.tell_news();
+        self.send_updates();
         std::mem::take(&mut self.outbox)
     }
 
@@ -230,7 +230,7 @@ impl Session {
             if !self.is_regional() {
                 self.regions_shown().advance(milliseconds);
             }
-            self.tell_regions();
+            self.send_regions();
         }
     }
 
@@ -240,7 +240,7 @@ impl Session {
         while self.is_building() && !is_due() {
             self.build();
         }
-        let log = self.futures.engine().log();
+        let log = self.fork_set.engine().log();
         let searches_here = self.mode.remote().is_none();
         if searches_here {
             self.list.work(log, is_due);
@@ -253,9 +253,9 @@ impl Session {
 
     /// Builds the past that a long load has left for later. Returns true if some is left.
     fn build_past(&mut self, is_due: &mut dyn FnMut() -> bool) -> bool {
-        let mut is_built = self.futures.root_mut().build_past(0);
+        let mut is_built = self.fork_set.root_mut().build_past(0);
         while !is_built && !is_due() {
-            is_built = self.futures.root_mut().build_past(PAST_STEP_EVENTS);
+            is_built = self.fork_set.root_mut().build_past(PAST_STEP_EVENTS);
             self.keep_budget();
         }
         !is_built
@@ -263,8 +263,8 @@ impl Session {
 
     /// Keeps the description of the events again after it has changed.
     fn keep_again(&mut self) {
-        if self.keeping == Keeping::Kept && self.unkept == UnsavedPart::Nothing {
-            self.unkept = UnsavedPart::About;
+        if self.keeping == Keeping::Kept && self.unsaved == UnsavedPart::Nothing {
+            self.unsaved = UnsavedPart::About;
         }
     }
 
@@ -279,26 +279,26 @@ impl Session {
     }
 
     fn view(&mut self, query: &ViewQuery) -> Option<ViewPage> {
-        let engine = self.futures.engine_mut();
+        let engine = self.fork_set.engine_mut();
         let definition = definition(engine, &query.view);
         self.grid.page(engine, query, definition)
     }
 
     fn history(&mut self, query: &HistoryQuery) -> Reply {
-        match history(self.futures.engine_mut(), query) {
+        match history(self.fork_set.engine_mut(), query) {
             Some(history) => Reply::History(history),
             None => Reply::Impossible(format!("no view `{}`", query.view)),
         }
     }
 
     fn capsule(&mut self, mut place: SharedPlace) -> Reply {
-        if let Some(view) = self.futures.root().absent_views().first() {
+        if let Some(view) = self.fork_set.root().absent_views().first() {
             return Reply::Impossible(format!(
                 "a capsule cannot hold the Rust code of the view `{view}`"
             ));
         }
         place.breakpoints.extend(super::saved_session::entry_of(&self.boards.text));
-        match capsule(&self.source, &self.definitions, &mut self.futures, place) {
+        match capsule(&self.source, &self.definitions, &mut self.fork_set, place) {
             Some(capsule) => Reply::Capsule(capsule),
             None => Reply::Impossible(TOO_MANY.into()),
         }
@@ -307,7 +307,7 @@ impl Session {
     fn set_budget(&mut self, bytes: u64) -> MemoryState {
         self.budget.set(bytes);
         self.keep_budget();
-        self.budget.state(self.futures.root())
+        self.budget.state(self.fork_set.root())
     }
 
     /// Sends a command to the server or to the simulated cluster, which replies once it is decided.
@@ -320,7 +320,7 @@ impl Session {
             SessionMode::Arriving | SessionMode::File { .. } => {
                 Err("events from a file take no commands")
             }
-            _ if self.futures.current().is_some() => Err("another future takes no commands"),
+            _ if self.fork_set.current().is_some() => Err("another future takes no commands"),
             _ if !self.is_following => Err("the playhead is in the past"),
             SessionMode::Simulation(cluster) => cluster.dispatch(id, command),
         };
@@ -335,7 +335,7 @@ impl Session {
             offset: refused.offset,
             reason: refused.reason.to_string(),
         };
-        self.futures.engine().intake().refusals.iter().take(REFUSED).map(record).collect()
+        self.fork_set.engine().intake().refusals.iter().take(MAX_REFUSED).map(record).collect()
     }
 
     /// Updates the playhead and the list after the log itself has changed. `base` and `position`
@@ -350,7 +350,7 @@ impl Session {
         position: Position,
         news: LogUpdate,
     ) -> Result<(), u64> {
-        let engine = self.futures.root_mut();
+        let engine = self.fork_set.root_mut();
         if news != LogUpdate::Nothing {
             // An engine at its head moves on with new events, but the user may have gone there to
             // look.
@@ -363,8 +363,8 @@ impl Session {
         if let LogUpdate::Rewind(to) = news {
             self.rewinds += 1;
             // A fork has its own events.
-            if self.futures.current().is_none() {
-                self.list.rewind(self.futures.root().log(), base, to);
+            if self.fork_set.current().is_none() {
+                self.list.rewind(self.fork_set.root().log(), base, to);
             }
             self.diff.clear();
         }
@@ -377,7 +377,7 @@ impl Session {
     }
 
     /// Sends the page what has changed since the last call.
-    fn tell_news(&mut self) {
+    fn send_updates(&mut self) {
         if !self.is_open() {
             return;
         }
@@ -388,7 +388,7 @@ impl Session {
         }
         let search = match self.mode.remote() {
             Some(remote) => self.list.state(&remote.end()),
-            None => self.list.state(self.futures.engine().log()),
+            None => self.list.state(self.fork_set.engine().log()),
         };
         let now = (self.state(), search);
         if self.told.as_ref().is_none_or(|told| told.1 != now.1) {
@@ -398,11 +398,11 @@ impl Session {
             self.outbox.push(WorkerMessage::Update(Update::Session(now.0.clone())));
         }
         self.told = Some(now);
-        self.tell_connection();
+        self.send_connection();
     }
 
     pub(super) fn state(&self) -> SessionState {
-        let engine = self.futures.engine();
+        let engine = self.fork_set.engine();
         let log = engine.log();
         let remote = self.mode.remote();
         let Playhead { position, event, latest_ms, epoch, digest, views } =
@@ -420,7 +420,7 @@ impl Session {
             base: log.base().get(),
             head: remote.map_or(log.head(), RemoteLog::end).get(),
             position,
-            is_following: match self.futures.current() {
+            is_following: match self.fork_set.current() {
                 Some(_) => self.is_at_head(),
                 None => is_following,
             },
@@ -442,15 +442,15 @@ impl Session {
             generation: self.generation,
             rewinds: self.rewinds,
             building: self
-                .futures
+                .fork_set
                 .root()
                 .building()
                 .filter(|_| remote.is_none())
                 .map(|Progress { done, total }| BuildingState { done, total }),
             can_go_back: self.previous.is_some() && remote.is_none(),
             keeping: self.keeping.clone(),
-            fork: self.futures.current(),
-            forks: self.futures.states(),
+            fork: self.fork_set.current(),
+            forks: self.fork_set.states(),
         }
     }
 }

@@ -39,7 +39,7 @@ const SLICE: f64 = 20.0;
 const TICK_MS: u32 = 100;
 
 /// The most bytes that a capsule unpacks to.
-const CAPSULE_BYTES: u64 = 64 << 20;
+const MAX_CAPSULE_BYTES: u64 = 64 << 20;
 
 /// The state of the worker.
 pub(super) struct Shell {
@@ -91,13 +91,13 @@ pub(crate) fn start() {
     let reader = Rc::clone(&shell);
     let connected = Rc::clone(&shell);
     port.listen(
-        move |asked, more| hear(&hearer, asked, more),
+        move |asked, more| receive(&hearer, asked, more),
         move |question| reader.session.borrow_mut().tiles(&question, &mut end_of_slice()),
         move |change| server::note_page(&connected, change),
     );
     let clock = Rc::clone(&shell);
     Interval::new(TICK_MS, move || tick(&clock)).forget();
-    port.tell(&WorkerMessage::Update(Update::Ready));
+    port.send(&WorkerMessage::Update(Update::Ready));
     spawn_local(async move {
         // Without a file to spill to, everything stays in memory.
         if let Ok(storage) = spill_file::open().await {
@@ -107,10 +107,10 @@ pub(crate) fn start() {
 }
 
 /// Answers a message of the page.
-fn hear(shell: &Rc<Shell>, Asked { id, request }: Asked, more: RequestAttachments) {
+fn receive(shell: &Rc<Shell>, Asked { id, request }: Asked, more: RequestAttachments) {
     shell.posted.replace(more.file);
     shell.keeps_order.replace(more.keeps_order);
-    with(shell, |session| session.answer(id, request));
+    with(shell, |session| session.handle(id, request));
     do_jobs(shell);
     flush(shell);
     work(shell);
@@ -129,7 +129,7 @@ fn with(shell: &Shell, act: impl FnOnce(&mut Session)) {
 }
 
 fn flush(shell: &Shell) {
-    with(shell, |session| session.drain().iter().for_each(|told| shell.port.tell(told)));
+    with(shell, |session| session.drain().iter().for_each(|told| shell.port.send(told)));
 }
 
 /// Advances the simulated cluster and the connection to a server, and sends the progress of
@@ -141,17 +141,17 @@ fn tick(shell: &Rc<Shell>) {
     with(shell, |session| session.advance(elapsed as i64));
     server::tick(shell);
     do_jobs(shell);
-    tell_progress(shell);
+    send_progress(shell);
     flush(shell);
     work(shell);
 }
 
 /// Sends the progress of the file that is being read.
-fn tell_progress(shell: &Shell) {
+fn send_progress(shell: &Shell) {
     if let Some(OpenTask { opening, .. }) = &*shell.arriving.borrow() {
         let session = shell.session.borrow();
         let state = session.progress(&opening.borrow(), js_sys::Date::now());
-        shell.port.tell(&WorkerMessage::Update(Update::Opening(Some(state))));
+        shell.port.send(&WorkerMessage::Update(Update::Opening(Some(state))));
     }
 }
 
@@ -194,16 +194,16 @@ fn keep(shell: &Rc<Shell>) {
                 let _ = record_store::forget(&name).await;
                 continue;
             }
-            let parcel = shell.session.borrow_mut().parcel();
-            let Some(parcel) = parcel else { break };
-            let keeping = match record_store::keep(&parcel).await {
+            let parts = shell.session.borrow_mut().take_unsaved();
+            let Some(parts) = parts else { break };
+            let keeping = match record_store::keep(&parts).await {
                 Ok(()) => Keeping::Kept,
-                Err(record_store::RecordStoreError::Unknown) if parcel.is_renewal => {
+                Err(record_store::RecordStoreError::Unknown) if parts.is_renewal => {
                     Keeping::Deleted
                 }
                 Err(error) => Keeping::Failed { reason: error.to_string() },
             };
-            with(&shell, |session| session.note_keeping(&parcel.name, keeping));
+            with(&shell, |session| session.note_keeping(&parts.name, keeping));
             flush(&shell);
         }
         shell.is_keeping.replace(false);
@@ -211,12 +211,12 @@ fn keep(shell: &Rc<Shell>) {
 }
 
 /// Replies with the sessions that the browser keeps.
-pub(super) fn tell_kept(shell: &Rc<Shell>, id: u32) {
+pub(super) fn send_saved_sessions(shell: &Rc<Shell>, id: u32) {
     let shell = Rc::clone(shell);
     spawn_local(async move {
         let kept = record_store::list().await;
         let reply = kept.map_or_else(|error| Reply::Impossible(error.to_string()), Reply::Kept);
-        shell.port.tell(&WorkerMessage::Reply { id, reply });
+        shell.port.send(&WorkerMessage::Reply { id, reply });
     });
 }
 
@@ -236,7 +236,7 @@ pub(super) fn forget(shell: &Rc<Shell>, id: u32, name: String) {
             }
             Err(error) => Reply::Impossible(error.to_string()),
         };
-        shell.port.tell(&WorkerMessage::Reply { id, reply });
+        shell.port.send(&WorkerMessage::Reply { id, reply });
     });
 }
 
@@ -249,7 +249,7 @@ pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
     spawn_local(async move {
         let number = begin(&shell);
         let state = OpeningState { name: name.clone(), ..OpeningState::default() };
-        shell.port.tell(&WorkerMessage::Update(Update::Opening(Some(state))));
+        shell.port.send(&WorkerMessage::Update(Update::Opening(Some(state))));
         match record_store::read(&name).await {
             _ if *shell.opening.borrow() != number => {}
             Ok((about, events)) => match saved_session::reopen(&about, &events) {
@@ -268,7 +268,7 @@ pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
     let file = file.to_owned();
     spawn_local(async move {
         let number = begin(&shell);
-        let capsule = match Capsule::from_bytes(&bytes, CAPSULE_BYTES) {
+        let capsule = match Capsule::from_bytes(&bytes, MAX_CAPSULE_BYTES) {
             Ok(mut capsule) => match capsule.events.take() {
                 Some(events) => Ok((capsule, events)),
                 None => match record_store::read(&capsule.name).await {
@@ -286,7 +286,7 @@ pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
         match opened {
             Ok((opened, told)) => {
                 place(&shell, opened);
-                shell.port.tell(&WorkerMessage::Update(Update::Capsule(told)));
+                shell.port.send(&WorkerMessage::Update(Update::Capsule(told)));
             }
             Err(error) => fail(&shell, &file, &error),
         }
@@ -326,7 +326,7 @@ pub(super) fn give_up(shell: &Shell) {
     let given_up = [shell.waiting.take(), shell.arriving.take()];
     given_up.iter().flatten().for_each(|task| task.bytes.cancel());
     end_arriving(shell);
-    shell.port.tell(&WorkerMessage::Update(Update::Opening(None)));
+    shell.port.send(&WorkerMessage::Update(Update::Opening(None)));
 }
 
 /// Cancels the file that is being opened, and returns the number of the next opening.
@@ -380,7 +380,7 @@ pub(super) fn open_url(shell: &Rc<Shell>, url: String) {
         let opening =
             FileOpener::new(name.to_owned(), Some(url.clone()), None, js_sys::Date::now());
         let state = opening.state(js_sys::Date::now(), None);
-        shell.port.tell(&WorkerMessage::Update(Update::Opening(Some(state))));
+        shell.port.send(&WorkerMessage::Update(Update::Opening(Some(state))));
         match ByteStream::of_url(&url).await {
             _ if *shell.opening.borrow() != number => {}
             Ok(bytes) => {
@@ -399,7 +399,7 @@ pub(super) fn confirm(shell: &Rc<Shell>, mapping: &everview_core::Mapping, times
     match confirmed {
         Ok(OpeningStep::Asks(question)) => ask(shell, task, *question),
         Ok(OpeningStep::Unreadable(question, problem)) => {
-            shell.port.tell(&WorkerMessage::Update(Update::Notice(problem)));
+            shell.port.send(&WorkerMessage::Update(Update::Notice(problem)));
             ask(shell, task, *question);
         }
         Ok(_) => spawn_local(read(Rc::clone(shell), task)),
@@ -412,7 +412,7 @@ pub(super) fn show_opening(shell: &Shell) {
     let shown = shell.arriving.borrow().as_ref().and_then(|it| it.opening.borrow_mut().show());
     if let Some(opened) = shown {
         with(shell, |session| session.open_early(opened));
-        tell_progress(shell);
+        send_progress(shell);
     }
 }
 
@@ -443,7 +443,7 @@ async fn read(shell: Rc<Shell>, mut task: OpenTask) {
             }
             Ok(OpeningStep::Unreadable(question, problem)) => {
                 *shell.arriving.borrow_mut() = None;
-                shell.port.tell(&WorkerMessage::Update(Update::Notice(problem)));
+                shell.port.send(&WorkerMessage::Update(Update::Notice(problem)));
                 return ask(&shell, task, *question);
             }
             Ok(OpeningStep::Done) => return finish(&shell, &task.opening),
@@ -457,7 +457,7 @@ async fn read(shell: Rc<Shell>, mut task: OpenTask) {
 
 /// Asks the user how to read a file, which waits for the answer.
 fn ask(shell: &Shell, task: OpenTask, question: MappingQuestion) {
-    shell.port.tell(&WorkerMessage::Update(Update::Mapping(question)));
+    shell.port.send(&WorkerMessage::Update(Update::Mapping(question)));
     *shell.waiting.borrow_mut() = Some(task);
 }
 
@@ -471,7 +471,7 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
     if opening.borrow().is_shown() {
         with(shell, |session| session.finish_arriving(&mut opening.borrow_mut()));
         end_arriving(shell);
-        shell.port.tell(&WorkerMessage::Update(Update::Opening(None)));
+        shell.port.send(&WorkerMessage::Update(Update::Opening(None)));
     } else {
         end_arriving(shell);
         let opened = opening.borrow_mut().finish();
@@ -491,26 +491,26 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
 fn fail_reading(shell: &Rc<Shell>, task: &OpenTask, error: &dyn Error) {
     end_arriving(shell);
     let opening = task.opening.borrow();
-    tell_failure(shell, opening.name(), opening.is_shown(), error);
+    send_failure(shell, opening.name(), opening.is_shown(), error);
     // If the events so far are shown, they stay, and the browser keeps them.
     work(shell);
 }
 
 fn fail(shell: &Shell, name: &str, error: &dyn Error) {
-    tell_failure(shell, name, false, error);
+    send_failure(shell, name, false, error);
 }
 
-fn tell_failure(shell: &Shell, name: &str, is_shown: bool, error: &dyn Error) {
+fn send_failure(shell: &Shell, name: &str, is_shown: bool, error: &dyn Error) {
     let name = name.to_owned();
     let reason = error.to_string();
-    shell.port.tell(&WorkerMessage::Update(Update::Opening(None)));
-    shell.port.tell(&WorkerMessage::Update(Update::OpeningFailed { name, reason, is_shown }));
+    shell.port.send(&WorkerMessage::Update(Update::Opening(None)));
+    shell.port.send(&WorkerMessage::Update(Update::OpeningFailed { name, reason, is_shown }));
 }
 
 /// Reports panics to the page, since they end the worker.
 fn report_panics() {
     std::panic::set_hook(Box::new(|panic| {
         let message = panic.to_string();
-        Port::of_this_worker().tell(&WorkerMessage::Update(Update::Crashed { message }));
+        Port::of_this_worker().send(&WorkerMessage::Update(Update::Crashed { message }));
     }));
 }

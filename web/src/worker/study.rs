@@ -12,7 +12,7 @@ use everview_protocol::session::{DesignState, DesignVerdict, StudyQuery, StudyRo
 const FAILURES: u32 = 50;
 
 /// The most years for each design.
-const YEARS: u32 = 10_000;
+const MAX_YEARS: u32 = 10_000;
 
 /// A study and its progress.
 #[derive(Debug)]
@@ -43,7 +43,7 @@ impl StudyRun {
     pub(super) fn new(query: StudyQuery) -> Result<Self, AvailabilityError> {
         let availability = query.objective.parse::<Availability>()?;
         let query = StudyQuery {
-            years: query.years.clamp(1, YEARS),
+            years: query.years.clamp(1, MAX_YEARS),
             machine_days: query.machine_days.max(1),
             ..query
         };

@@ -55,7 +55,7 @@ fn order_event(number: u32) -> String {
 }
 
 fn reply(session: &mut Session, request: Request) -> Reply {
-    session.answer(7, request);
+    session.handle(7, request);
     let told = session.drain();
     let mut replies = told.into_iter().filter_map(|told| match told {
         WorkerMessage::Reply { id: 7, reply } => Some(reply),
@@ -248,7 +248,7 @@ fn views_answer_until_others_are_built_and_can_be_had_back() {
     let mut session = file(&orders(12_000));
     let columns = |session: &mut Session| page(session, "orders", None, "").columns.len();
     let before = columns(&mut session);
-    session.answer(1, Request::Define { text: COUNTS.into() });
+    session.handle(1, Request::Define { text: COUNTS.into() });
     assert_eq!(told(&mut session), (Some(BuildingState { done: 5_000, total: 12_000 }), false));
     assert_eq!(columns(&mut session), before);
     let text = Reply::Definitions(COUNTS.into());
@@ -266,7 +266,7 @@ fn views_answer_until_others_are_built_and_can_be_had_back() {
 fn views_that_are_being_built_can_be_given_up() {
     let mut session = file(&orders(12_000));
     let before = page(&mut session, "orders", None, "");
-    session.answer(1, Request::Define { text: COUNTS.into() });
+    session.handle(1, Request::Define { text: COUNTS.into() });
     assert_eq!(reply(&mut session, Request::CancelDefine), Reply::Done);
     assert!(!session.work(&mut || false));
     assert_eq!(page(&mut session, "orders", None, ""), before);
@@ -294,7 +294,7 @@ fn a_view_that_divides_by_zero_on_one_event_tells_which_and_goes_on() {
 fn a_search_is_told_with_what_it_found() {
     let mut session = file(&orders(20));
     let filter = Filter { types: vec!["ItemAdded".into()], ..Filter::default() };
-    session.answer(1, Request::Filter(filter));
+    session.handle(1, Request::Filter(filter));
     assert!(!session.work(&mut || false));
     let told = session.drain();
     let search = told.iter().rev().find_map(|told| match told {
@@ -431,7 +431,7 @@ fn dispatch(session: &mut Session, key: &str, command_type: &str, data: &str) ->
         command_type: command_type.into(),
         data: data.into(),
     };
-    session.answer(9, request);
+    session.handle(9, request);
     for _ in 0..200 {
         session.advance(100);
         for told in session.drain() {
@@ -559,7 +559,7 @@ fn what_has_come_of_a_file_is_shown_and_the_rest_is_read_into_it() {
         assert!(opening.show().is_none(), "it is shown once");
         let come = session.state().head;
         assert!(0 < come && come < 2_000);
-        assert_eq!(session.parcel().map(|parcel| parcel.name), None);
+        assert_eq!(session.take_unsaved().map(|parts| parts.name), None);
 
         reply(&mut session, Request::Seek { position: 0 });
         opening.feed(&text.as_bytes()[cut..]);

@@ -75,14 +75,14 @@ impl Unpacker {
     /// # Errors
     ///
     /// Returns an error if the input is damaged or ends too early.
-    pub(super) fn piece(&mut self) -> Result<Option<Vec<u8>>, UnpackError> {
+    pub(super) fn chunk(&mut self) -> Result<Option<Vec<u8>>, UnpackError> {
         let rest = self.packed.get(self.taken..).unwrap_or_default();
         match &mut self.form {
             None => Ok(None),
             Some(CompressionForm::Plain) => {
-                let piece = rest[..rest.len().min(CHUNK)].to_vec();
-                self.taken += piece.len();
-                Ok((!piece.is_empty()).then_some(piece))
+                let chunk = rest[..rest.len().min(CHUNK)].to_vec();
+                self.taken += chunk.len();
+                Ok((!chunk.is_empty()).then_some(chunk))
             }
             Some(CompressionForm::Gzip(decoder)) => {
                 if !rest.is_empty() {
@@ -93,9 +93,9 @@ impl Unpacker {
                 if self.is_ended && self.taken == self.packed.len() {
                     decoder.try_finish()?;
                 }
-                let piece = std::mem::take(decoder.get_mut());
-                let is_over = piece.is_empty() && self.taken == self.packed.len();
-                Ok((!is_over).then_some(piece))
+                let chunk = std::mem::take(decoder.get_mut());
+                let is_over = chunk.is_empty() && self.taken == self.packed.len();
+                Ok((!is_over).then_some(chunk))
             }
         }
     }

@@ -19,14 +19,14 @@ const MAX_MICROS: u32 = 60_000_000;
 impl HeartbeatIntervals {
     /// Begins with two intervals around the configured one, which give a mean and a deviation.
     pub(crate) fn new(timing: &Timing) -> Self {
-        let mut arrivals = Self::default();
+        let mut intervals = Self::default();
         if timing.phi().is_some() {
             let quarter = timing.heartbeat_ms / 4;
             for millis in [timing.heartbeat_ms - quarter, timing.heartbeat_ms + quarter] {
-                arrivals.push(millis.saturating_mul(1_000), usize::MAX);
+                intervals.push(millis.saturating_mul(1_000), usize::MAX);
             }
         }
-        arrivals
+        intervals
     }
 
     /// Records that the node was heard `micros` after the last time.

@@ -142,9 +142,9 @@ fn settings_that_make_no_sense_still_have_the_deadline() {
             detector.phi_milli(A, at(now + 1));
         }
     }
-    let arrivals = HeartbeatIntervals::new(&PHI);
-    assert_eq!(arrivals.phi_milli(&PHI, i64::MAX), Some(23_118));
-    assert_eq!(arrivals.phi_milli(&PHI, i64::MIN), Some(0));
+    let intervals = HeartbeatIntervals::new(&PHI);
+    assert_eq!(intervals.phi_milli(&PHI, i64::MAX), Some(23_118));
+    assert_eq!(intervals.phi_milli(&PHI, i64::MIN), Some(0));
 }
 
 /// Returns the upper tail of the normal distribution from `z` on, by Simpson's rule.

@@ -15,7 +15,7 @@ pub(super) struct SnapshotOffer {
 
 impl Follower {
     /// Restores the views from a node's snapshot, unless there is a reason against it.
-    pub(super) fn hear_offer(
+    pub(super) fn receive_offer(
         &mut self,
         ctx: &mut FollowerContext<'_>,
         node: NodeId,
@@ -56,7 +56,7 @@ impl Follower {
     }
 
     /// Continues after the restored snapshot, or asks for all events if it could not be restored.
-    pub(super) fn hear_restored(
+    pub(super) fn receive_restored(
         &mut self,
         ctx: &mut FollowerContext<'_>,
         restored: Result<(), RestoreError>,

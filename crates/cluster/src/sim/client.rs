@@ -32,7 +32,7 @@ pub(super) struct SimClient {
     /// Whether commands go to the balancer instead of the leader.
     is_balanced: bool,
     /// The time without a reply after which a command is sent again.
-    patience_ms: i64,
+    timeout_ms: i64,
     next_ticket: u64,
     open: BTreeMap<Ticket, PendingCommand>,
     /// The earliest time at which a command must be sent.
@@ -53,7 +53,7 @@ struct PendingCommand {
     sent_to: Option<Endpoint>,
     first_sent_to: Option<Endpoint>,
     since: Timestamp,
-    asker: OutcomeReceiver,
+    receiver: OutcomeReceiver,
 }
 
 /// The receiver of the outcome of a command.
@@ -107,7 +107,7 @@ impl SimClient {
             nodes: config.nodes.clone(),
             seed: config.seed,
             is_balanced,
-            patience_ms: config.timing.suspicion_ms / hops,
+            timeout_ms: config.timing.suspicion_ms / hops,
             follower: Follower::new(config, now),
             next_ticket: 1,
             open: BTreeMap::new(),
@@ -124,7 +124,7 @@ impl SimClient {
         &mut self,
         now: Timestamp,
         mut command: Command,
-        asker: OutcomeReceiver,
+        receiver: OutcomeReceiver,
     ) -> Ticket {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
@@ -135,7 +135,8 @@ impl SimClient {
         self.service.asked += 1;
         let sent_to = None;
         let first_sent_to = None;
-        let open = PendingCommand { command, due: now, sent_to, first_sent_to, since: now, asker };
+        let open =
+            PendingCommand { command, due: now, sent_to, first_sent_to, since: now, receiver };
         self.open.insert(ticket, open);
         ticket
     }
@@ -177,7 +178,7 @@ impl SimClient {
         let reply = self.follower.hear(now, response, &mut outputs);
         out.extend(outputs.into_iter().map(ClientOutput::from));
         if let Some((ticket, reply)) = reply {
-            out.extend(self.hear_reply(now, ticket, reply));
+            out.extend(self.receive_reply(now, ticket, reply));
         }
         self.tick(now, out);
     }
@@ -218,7 +219,7 @@ impl SimClient {
         for (&ticket, open) in &mut self.open {
             let is_elsewhere = self.leader.is_some() && open.sent_to != Some(to);
             if open.due <= now || is_elsewhere {
-                open.due = now.plus_millis(self.patience_ms);
+                open.due = now.plus_millis(self.timeout_ms);
                 open.sent_to = Some(to);
                 open.first_sent_to.get_or_insert(to);
                 let command = open.command.clone();
@@ -228,13 +229,18 @@ impl SimClient {
         }
     }
 
-    fn hear_reply(&mut self, now: Timestamp, ticket: Ticket, reply: Reply) -> Option<ClientOutput> {
+    fn receive_reply(
+        &mut self,
+        now: Timestamp,
+        ticket: Ticket,
+        reply: Reply,
+    ) -> Option<ClientOutput> {
         let open = self.open.get_mut(&ticket)?;
-        open.due = now.plus_millis(self.patience_ms / 5);
+        open.due = now.plus_millis(self.timeout_ms / 5);
         self.due = self.due.min(open.due);
         let elsewhere = match reply {
             Reply::Decided(decided) => {
-                if open.asker == OutcomeReceiver::Person {
+                if open.receiver == OutcomeReceiver::Person {
                     self.decided.insert(ticket, decided.clone());
                 }
                 let since = open.since;

@@ -13,24 +13,24 @@ pub(super) struct EventQueue<H = SimEvent> {
     order: BinaryHeap<Reverse<(Timestamp, u64, usize)>>,
     decided_on: u64,
     /// The happenings. The heap holds only their indices, so that it moves little data.
-    happenings: Vec<Option<H>>,
+    sim_events: Vec<Option<H>>,
     free: Vec<usize>,
 }
 
 impl<H> Default for EventQueue<H> {
     fn default() -> Self {
-        Self { order: BinaryHeap::new(), decided_on: 0, happenings: Vec::new(), free: Vec::new() }
+        Self { order: BinaryHeap::new(), decided_on: 0, sim_events: Vec::new(), free: Vec::new() }
     }
 }
 
 impl<H> EventQueue<H> {
-    pub(super) fn add(&mut self, at: Timestamp, happening: H) {
+    pub(super) fn add(&mut self, at: Timestamp, sim_event: H) {
         self.decided_on += 1;
-        let place = self.free.pop().unwrap_or(self.happenings.len());
-        if place == self.happenings.len() {
-            self.happenings.push(Some(happening));
+        let place = self.free.pop().unwrap_or(self.sim_events.len());
+        if place == self.sim_events.len() {
+            self.sim_events.push(Some(sim_event));
         } else {
-            self.happenings[place] = Some(happening);
+            self.sim_events[place] = Some(sim_event);
         }
         self.order.push(Reverse((at, self.decided_on, place)));
     }
@@ -43,7 +43,7 @@ impl<H> EventQueue<H> {
         }
         let Reverse((at, _, place)) = self.order.pop()?;
         self.free.push(place);
-        Some((at, self.happenings[place].take()?))
+        Some((at, self.sim_events[place].take()?))
     }
 }
 
@@ -53,7 +53,7 @@ impl EventQueue {
         let such = self
             .order
             .iter()
-            .filter(|Reverse((.., place))| self.happenings[*place].as_ref().is_some_and(&is_such));
+            .filter(|Reverse((.., place))| self.sim_events[*place].as_ref().is_some_and(&is_such));
         such.map(|Reverse((at, ..))| *at).min()
     }
 
@@ -62,8 +62,8 @@ impl EventQueue {
         let order = core::mem::take(&mut self.order).into_iter();
         self.order = order
             .map(|Reverse((mut at, number, place))| {
-                if let Some(happening) = &mut self.happenings[place] {
-                    happening.shift(&mut at, millis);
+                if let Some(sim_event) = &mut self.sim_events[place] {
+                    sim_event.shift(&mut at, millis);
                 }
                 Reverse((at, number, place))
             })

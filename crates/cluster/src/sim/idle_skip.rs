@@ -12,13 +12,14 @@ use crate::{Health, Node, NodeId};
 
 impl Simulation {
     /// Skips to just before the next command or fault, at most to `to`, if the cluster is idle.
-    pub(super) fn leap(&mut self, to: Timestamp) {
+    pub(super) fn skip_idle_time(&mut self, to: Timestamp) {
         let timing = self.config.timing;
         let settled_ms = 2 * timing.lease_ms.max(timing.suspicion_ms);
         if self.now.millis_since(self.last_activity) < settled_ms {
             return;
         }
-        let until = self.agenda.next(SimEvent::is_from_outside).map_or(to, |next| next.min(to));
+        let until =
+            self.event_queue.next(SimEvent::is_from_outside).map_or(to, |next| next.min(to));
         let millis = until.millis_since(self.now);
         if settled_ms < millis && self.is_idle() {
             self.shift(millis);
@@ -68,7 +69,7 @@ impl Simulation {
 
     fn shift(&mut self, millis: i64) {
         self.now = self.now.plus_millis(millis);
-        self.agenda.shift(millis);
+        self.event_queue.shift(millis);
         self.register.shift(millis);
         self.network.shift(millis);
         for machine in &mut self.machines {
@@ -89,7 +90,7 @@ impl SimEvent {
     /// Returns true for commands and remedies. They were planned from outside the cluster, so they
     /// keep their time.
     fn is_from_outside(&self) -> bool {
-        matches!(self, Self::Arrival(_) | Self::Remedy(_))
+        matches!(self, Self::Arrival(_) | Self::FaultEnd(_))
     }
 
     /// Moves a happening and the times in it, unless it is from outside.

@@ -87,17 +87,17 @@ impl Simulation {
         let place = fault.target().and_then(endpoint);
         self.trace(place, TraceEvent::Fault(fault));
         self.faults += 1;
-        let remedy = self.apply_fault(fault)?;
-        if let (Some(remedy), Some(millis)) = (remedy, millis) {
-            self.plan(self.now.plus_millis(millis), SimEvent::Remedy(remedy));
+        let fault_end = self.apply_fault(fault)?;
+        if let (Some(fault_end), Some(millis)) = (fault_end, millis) {
+            self.plan(self.now.plus_millis(millis), SimEvent::FaultEnd(fault_end));
         }
         Ok(())
     }
 
     /// Ends a fault, if it has not ended yet.
-    pub(super) fn remedy(&mut self, remedy: FaultEnd) -> Result<(), Violation> {
+    pub(super) fn end_fault(&mut self, fault_end: FaultEnd) -> Result<(), Violation> {
         self.record_activity();
-        match remedy {
+        match fault_end {
             FaultEnd::Fault(fault) if self.is_possible(fault) => {
                 self.trace(fault.target().and_then(endpoint), TraceEvent::Fault(fault));
                 self.apply_fault(fault).map(drop)
@@ -147,7 +147,7 @@ impl Simulation {
     /// Returns true if the end of a link exists. Nodes, clients and the register count as existing.
     fn is_there(&self, end: Target) -> bool {
         match end {
-            Target::Balancer => self.front.is_some(),
+            Target::Balancer => self.load_balancer.is_some(),
             Target::Server(id) => usize::from(id.get()) < self.hosts.len(),
             Target::Leader | Target::Node(_) | Target::Lease | Target::Client(_) => true,
         }
@@ -155,7 +155,7 @@ impl Simulation {
 
     /// Applies a fault, and returns its remedy.
     fn apply_fault(&mut self, fault: Fault) -> Result<Option<FaultEnd>, Violation> {
-        if let Some((which, trouble)) = trouble(fault) {
+        if let Some((which, link_fault)) = link_fault(fault) {
             match fault {
                 Fault::Isolate(Target::Node(id)) => self.failovers.hit(id, self.now),
                 Fault::Partition(group) => {
@@ -163,7 +163,7 @@ impl Simulation {
                 }
                 _ => {}
             }
-            let condition = self.network.begin(which, trouble);
+            let condition = self.network.begin(which, link_fault);
             return Ok(Some(FaultEnd::Condition(condition, fault)));
         }
         match fault.target() {
@@ -363,7 +363,7 @@ impl Simulation {
         let nodes = self.ids().into_iter().map(Target::Node);
         for target in nodes.chain(self.server_ids().into_iter().map(Target::Server)) {
             for fault in Fault::mending(target) {
-                self.remedy(FaultEnd::Fault(fault))?;
+                self.end_fault(FaultEnd::Fault(fault))?;
             }
         }
         for id in self.server_ids() {
@@ -378,7 +378,7 @@ impl Simulation {
 }
 
 /// Returns the links that a fault hits, and its effect on them.
-pub(super) fn trouble(fault: Fault) -> Option<(LinkSelector, LinkFault)> {
+pub(super) fn link_fault(fault: Fault) -> Option<(LinkSelector, LinkFault)> {
     let one_way = |from, to| Some(LinkSelector::OneWay(endpoint(from)?, endpoint(to)?));
     Some(match fault {
         Fault::Isolate(target) => {

@@ -97,28 +97,31 @@ impl Simulation {
         let patience_ms = self.config.timing.suspicion_ms / 2;
         let now = self.now;
         let place = (client, ticket);
-        let Some(front) = &mut self.front else { return };
-        if let Some(forwarded) = front.commands.get_mut(&place) {
+        let Some(load_balancer) = &mut self.load_balancer else { return };
+        if let Some(forwarded) = load_balancer.commands.get_mut(&place) {
             match forwarded.attempt {
                 Some(attempt) if now.millis_since(attempt.since) < patience_ms => return,
-                Some(attempt) => front.balancer.finish(now, attempt.server, Outcome::Failed),
+                Some(attempt) => {
+                    load_balancer.balancer.finish(now, attempt.server, Outcome::Failed)
+                }
                 None => {}
             }
             forwarded.attempt = None;
         }
         let ask = Ask { key: Some(affinity(&command.stream)), ..Ask::default() };
-        match front.balancer.pick(now, ask) {
+        match load_balancer.balancer.pick(now, ask) {
             Ok(server) => {
-                front.sent += 1;
-                let attempt = ForwardAttempt { ticket: Ticket(front.sent), server, since: now };
+                load_balancer.sent += 1;
+                let attempt =
+                    ForwardAttempt { ticket: Ticket(load_balancer.sent), server, since: now };
                 let key = command.idempotency_key.clone();
                 let forwarded = ForwardedCommand { key, first: server, attempt: None };
-                front.commands.entry(place).or_insert(forwarded).attempt = Some(attempt);
+                load_balancer.commands.entry(place).or_insert(forwarded).attempt = Some(attempt);
                 let request = Request::Dispatch { ticket: attempt.ticket, command };
                 self.send(Endpoint::Balancer, Endpoint::Server(server), Packet::Request(request));
             }
             Err(refusal) => {
-                front.shed += 1;
+                load_balancer.shed += 1;
                 self.coverage.reach(Sometimes::Shed);
                 self.trace(Endpoint::Balancer, TraceEvent::Shed(client, ticket, refusal));
                 let response = Response::Reply { ticket, reply: Reply::Busy };
@@ -130,16 +133,16 @@ impl Simulation {
     }
 
     /// Returns a server's reply to the client. A reply from an earlier server is dropped.
-    pub(super) fn hear_server(
+    pub(super) fn receive_server_reply(
         &mut self,
         server: ServerId,
         sent: Ticket,
         reply: Reply,
     ) -> Result<(), Violation> {
         let now = self.now;
-        let Some(front) = &mut self.front else { return Ok(()) };
+        let Some(load_balancer) = &mut self.load_balancer else { return Ok(()) };
         let Some((&place, forwarded)) =
-            front.commands.iter_mut().find(|(_, forwarded)| forwarded.has(sent))
+            load_balancer.commands.iter_mut().find(|(_, forwarded)| forwarded.has(sent))
         else {
             self.coverage.reach(Sometimes::AnswerDropped);
             return Ok(());
@@ -147,9 +150,10 @@ impl Simulation {
         forwarded.attempt = None;
         let is_decided = matches!(reply, Reply::Decided(_));
         let outcome = if is_decided { Outcome::Answered } else { Outcome::Failed };
-        front.balancer.finish(now, server, outcome);
+        load_balancer.balancer.finish(now, server, outcome);
         if is_decided
-            && let Some(ForwardedCommand { key: Some(key), .. }) = front.commands.remove(&place)
+            && let Some(ForwardedCommand { key: Some(key), .. }) =
+                load_balancer.commands.remove(&place)
         {
             if let Reply::Decided(Ok(command::Outcome::Accepted { positions, .. })) = &reply {
                 self.checker.answers(place.1, &key, positions)?;
@@ -167,14 +171,14 @@ impl Simulation {
     /// Sends a health check to every server. A server that has not answered the last one fails.
     pub(super) fn probe_servers(&mut self) {
         let now = self.now;
-        let Some(front) = &mut self.front else { return };
-        for (host, passed) in self.hosts.iter().zip(&mut front.passed) {
+        let Some(load_balancer) = &mut self.load_balancer else { return };
+        for (host, passed) in self.hosts.iter().zip(&mut load_balancer.passed) {
             if !core::mem::replace(passed, false) {
-                front.balancer.probe(now, host.id, Probe::Failed);
+                load_balancer.balancer.probe(now, host.id, Probe::Failed);
             }
         }
-        front.probe += 1;
-        let number = front.probe;
+        load_balancer.probe += 1;
+        let number = load_balancer.probe;
         for id in self.server_ids() {
             self.send(Endpoint::Balancer, Endpoint::Server(id), Packet::Probe(number));
         }
@@ -183,29 +187,33 @@ impl Simulation {
     }
 
     /// Answers a health check, if the server's machine is running.
-    pub(super) fn hear_probe(&mut self, id: ServerId, number: u64) {
+    pub(super) fn receive_probe(&mut self, id: ServerId, number: u64) {
         if matches!(self.host_mut(id).power, HostPower::Up(_)) {
             self.send(Endpoint::Server(id), Endpoint::Balancer, Packet::Probe(number));
         }
     }
 
-    pub(super) fn hear_probe_answer(&mut self, id: ServerId, number: u64) {
+    pub(super) fn receive_probe_response(&mut self, id: ServerId, number: u64) {
         let now = self.now;
-        let Some(front) = self.front.as_mut().filter(|front| front.probe == number) else { return };
-        if let Some(passed) = front.passed.get_mut(usize::from(id.get())) {
+        let Some(load_balancer) =
+            self.load_balancer.as_mut().filter(|load_balancer| load_balancer.probe == number)
+        else {
+            return;
+        };
+        if let Some(passed) = load_balancer.passed.get_mut(usize::from(id.get())) {
             *passed = true;
-            front.balancer.probe(now, id, Probe::Passed);
+            load_balancer.balancer.probe(now, id, Probe::Passed);
         }
         self.trace_standings();
     }
 
     /// Drains a server, or changes its weight.
     pub(super) fn administer_balancer(&mut self, fault: Fault) {
-        let (now, Some(front)) = (self.now, &mut self.front) else { return };
+        let (now, Some(load_balancer)) = (self.now, &mut self.load_balancer) else { return };
         match fault {
-            Fault::Drain(server) => front.balancer.drain(now, server),
-            Fault::Undrain(server) => front.balancer.resume(now, server),
-            Fault::Weigh(server, weight) => front.balancer.set_weight(server, weight),
+            Fault::Drain(server) => load_balancer.balancer.drain(now, server),
+            Fault::Undrain(server) => load_balancer.balancer.resume(now, server),
+            Fault::Weigh(server, weight) => load_balancer.balancer.set_weight(server, weight),
             _ => {}
         }
         self.trace_standings();
@@ -213,9 +221,11 @@ impl Simulation {
 
     /// Adds a line to the trace for every server whose standing has changed.
     fn trace_standings(&mut self) {
-        let Some(front) = &mut self.front else { return };
+        let Some(load_balancer) = &mut self.load_balancer else { return };
         let mut changed = Vec::new();
-        for (status, before) in front.balancer.status(self.now).iter().zip(&mut front.standings) {
+        for (status, before) in
+            load_balancer.balancer.status(self.now).iter().zip(&mut load_balancer.standings)
+        {
             if core::mem::replace(before, status.standing) != status.standing {
                 changed.push((status.target.server, status.standing));
             }

@@ -18,8 +18,8 @@ use crate::{
 };
 
 impl Simulation {
-    pub(super) fn happen(&mut self, happening: SimEvent) -> Result<(), Violation> {
-        match happening {
+    pub(super) fn happen(&mut self, sim_event: SimEvent) -> Result<(), Violation> {
+        match sim_event {
             SimEvent::Start(id) => self.start(id),
             SimEvent::Wake(id) => {
                 let now = self.now;
@@ -58,7 +58,7 @@ impl Simulation {
             SimEvent::Synced(id, number) => self.synced(id, number),
             SimEvent::Snapshot(id) => self.make_snapshot(id),
             SimEvent::Restored(id, snapshot) => self.end_restore(id, snapshot),
-            SimEvent::Remedy(remedy) => self.remedy(remedy),
+            SimEvent::FaultEnd(fault_end) => self.end_fault(fault_end),
             SimEvent::Delivery { from, to, packet } => self.deliver(from, to, packet),
         }
     }
@@ -109,14 +109,14 @@ impl Simulation {
             }
             (Endpoint::Server(id), Endpoint::Balancer, Packet::Response(response)) => {
                 let Response::Reply { ticket, reply } = response else { return Ok(()) };
-                self.hear_server(id, ticket, reply)
+                self.receive_server_reply(id, ticket, reply)
             }
             (Endpoint::Balancer, Endpoint::Server(id), Packet::Probe(number)) => {
-                self.hear_probe(id, number);
+                self.receive_probe(id, number);
                 Ok(())
             }
             (Endpoint::Server(id), Endpoint::Balancer, Packet::Probe(number)) => {
-                self.hear_probe_answer(id, number);
+                self.receive_probe_response(id, number);
                 Ok(())
             }
             (

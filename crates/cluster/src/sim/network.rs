@@ -194,10 +194,10 @@ impl Network {
         network
     }
 
-    pub(super) fn begin(&mut self, which: LinkSelector, trouble: LinkFault) -> ConditionId {
+    pub(super) fn begin(&mut self, which: LinkSelector, link_fault: LinkFault) -> ConditionId {
         self.begun += 1;
         let condition = ConditionId(self.begun);
-        self.conditions.push((condition, which, trouble));
+        self.conditions.push((condition, which, link_fault));
         self.rebuild_links();
         condition
     }
@@ -249,11 +249,11 @@ impl Network {
             LinkState { rng, is_cut: false, slow_ms, loss, duplication, reordering, last }
         };
         let mut links: Vec<_> = (0..count * count).map(link).collect();
-        for (_, which, trouble) in &self.conditions {
+        for (_, which, link_fault) in &self.conditions {
             match which {
                 LinkSelector::OneWay(from, to) => {
                     let index = self.ends.index(*from) * count + self.ends.index(*to);
-                    links[index].apply(*trouble);
+                    links[index].apply(*link_fault);
                 }
                 LinkSelector::Around(group) => {
                     let inside: Vec<_> = group.iter().map(|end| self.ends.index(*end)).collect();
@@ -261,7 +261,7 @@ impl Network {
                     let pairs = inner.clone().flat_map(|a| inner.clone().map(move |b| (a, b)));
                     for (a, b) in pairs {
                         if inside.contains(&a) != inside.contains(&b) {
-                            links[a * count + b].apply(*trouble);
+                            links[a * count + b].apply(*link_fault);
                         }
                     }
                 }
@@ -308,8 +308,8 @@ impl LinkState {
         self.last
     }
 
-    fn apply(&mut self, trouble: LinkFault) {
-        match trouble {
+    fn apply(&mut self, link_fault: LinkFault) {
+        match link_fault {
             LinkFault::Cut => self.is_cut = true,
             LinkFault::Slow(millis) => self.slow_ms = self.slow_ms.saturating_add(millis),
             LinkFault::Lossy(chance) => self.loss = self.loss.max(chance),

@@ -51,13 +51,13 @@ const SYNC_MS: (u64, u64) = (1, 4);
 const PARTED_MS: i64 = 1_000;
 
 /// The most trace lines that are kept until they are read.
-const KEPT: usize = 10_000;
+const MAX_TRACE_LINES: usize = 10_000;
 
 /// Simulated regions with a log each.
 pub struct Regions {
     config: SimConfig,
     now: Timestamp,
-    agenda: EventQueue<RegionHappening>,
+    event_queue: EventQueue<RegionSimEvent>,
     machines: Vec<SiteMachine>,
     network: Network,
     rng: Rng,
@@ -70,11 +70,11 @@ pub struct Regions {
 }
 
 #[derive(Debug)]
-enum RegionHappening {
+enum RegionSimEvent {
     Wake(NodeId),
     Edit,
     Synced(NodeId, u64),
-    Remedy(FaultEnd),
+    FaultEnd(FaultEnd),
     Delivery { from: NodeId, to: NodeId, message: SiteMessage },
 }
 
@@ -145,7 +145,7 @@ impl Regions {
         let places = config.places.iter().map(|place| place.region.get()).collect();
         let mut regions = Self {
             now: config.start,
-            agenda: EventQueue::default(),
+            event_queue: EventQueue::default(),
             network: Network::new(
                 config.network,
                 places,
@@ -177,10 +177,10 @@ impl Regions {
     /// Returns the first broken promise, now and on every later call. The simulation stops there.
     pub fn advance(&mut self, to: Timestamp) -> Result<(), Violation> {
         while self.violation.is_none()
-            && let Some((at, happening)) = self.agenda.take(to)
+            && let Some((at, sim_event)) = self.event_queue.take(to)
         {
             self.now = self.now.max(at);
-            self.happen(happening);
+            self.happen(sim_event);
         }
         if let Some(violation) = &self.violation {
             return Err(violation.clone());
@@ -292,24 +292,24 @@ impl Regions {
         self.trace.drain(..)
     }
 
-    fn happen(&mut self, happening: RegionHappening) {
-        match happening {
-            RegionHappening::Wake(id) => {
+    fn happen(&mut self, sim_event: RegionSimEvent) {
+        match sim_event {
+            RegionSimEvent::Wake(id) => {
                 let now = self.now;
                 if self.machine_mut(id).wake.take_if(|wake| *wake <= now).is_some() {
                     self.step(id, SiteInput::Tick);
                 }
             }
-            RegionHappening::Edit => {
+            RegionSimEvent::Edit => {
                 let regions = self.machines.len();
                 let (place, input) = self.work.edit(regions);
                 self.take_write(self.machines[place].id, input);
                 self.maybe_restore();
                 self.plan_edit();
             }
-            RegionHappening::Synced(id, number) => self.synced(id, number),
-            RegionHappening::Remedy(remedy) => self.remedy(remedy),
-            RegionHappening::Delivery { from, to, message } => {
+            RegionSimEvent::Synced(id, number) => self.synced(id, number),
+            RegionSimEvent::FaultEnd(fault_end) => self.end_fault(fault_end),
+            RegionSimEvent::Delivery { from, to, message } => {
                 let from = self.machines[usize::from(from.get())].region;
                 self.step(to, SiteInput::Message { from, message });
             }
@@ -347,7 +347,7 @@ impl Regions {
     fn plan_edit(&mut self) {
         let start = self.config.start;
         if let Some(passed) = self.work.next() {
-            self.agenda.add(start.plus_millis(passed.millis()), RegionHappening::Edit);
+            self.event_queue.add(start.plus_millis(passed.millis()), RegionSimEvent::Edit);
         }
     }
 
@@ -429,7 +429,7 @@ impl Regions {
                 let (first, again) = self.network.arrivals(self.now, ends.0, ends.1);
                 for at in [first, again].into_iter().flatten() {
                     let message = message.clone();
-                    self.agenda.add(at, RegionHappening::Delivery { from, to, message });
+                    self.event_queue.add(at, RegionSimEvent::Delivery { from, to, message });
                 }
             }
             SiteOutput::Made(change) => {
@@ -457,7 +457,7 @@ impl Regions {
         let number = machine.syncs;
         machine.sync = Some(number);
         let at = Timestamp::from_micros(now.micros().saturating_add_unsigned(micros));
-        self.agenda.add(at, RegionHappening::Synced(id, number));
+        self.event_queue.add(at, RegionSimEvent::Synced(id, number));
     }
 
     fn synced(&mut self, id: NodeId, number: u64) {
@@ -507,12 +507,12 @@ impl Regions {
         let machine = self.machine_mut(id);
         if machine.wake.is_none_or(|wake| at < wake) {
             machine.wake = Some(at);
-            self.agenda.add(at, RegionHappening::Wake(id));
+            self.event_queue.add(at, RegionSimEvent::Wake(id));
         }
     }
 
     fn trace(&mut self, who: impl Into<Option<NodeId>>, event: TraceEvent) {
-        if self.trace.len() == KEPT {
+        if self.trace.len() == MAX_TRACE_LINES {
             self.trace.pop_front();
         }
         let who = who.into().map(Endpoint::Node);

@@ -168,8 +168,8 @@ impl Simulation {
             ServerNote::Conflict { .. } => self.coverage.reach(Sometimes::AppendRefused),
             ServerNote::OtherTerm => self.coverage.reach(Sometimes::AppendOfOtherTerm),
             ServerNote::Known(ticket) => {
-                let is_elsewhere = self.front.as_ref().is_some_and(|front| {
-                    front.first_sent_to(ticket).is_some_and(|first| first != id)
+                let is_elsewhere = self.load_balancer.as_ref().is_some_and(|load_balancer| {
+                    load_balancer.first_sent_to(ticket).is_some_and(|first| first != id)
                 });
                 self.coverage.reach_if(is_elsewhere, Sometimes::DoneOnce);
             }

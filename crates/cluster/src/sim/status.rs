@@ -134,7 +134,7 @@ impl Simulation {
             nodes: self.machines.iter().map(|machine| self.node_status(machine)).collect(),
             servers: self.server_statuses().collect(),
             strategy: self.config.balance.strategy,
-            shed: self.front.as_ref().map_or(0, |front| front.shed),
+            shed: self.load_balancer.as_ref().map_or(0, |load_balancer| load_balancer.shed),
             followers: self.clients.iter().map(|client| self.follower_status(client)).collect(),
             waiting: client.waiting(),
             service: self.service(client.id).unwrap_or_default(),
@@ -143,7 +143,10 @@ impl Simulation {
     }
 
     fn server_statuses(&self) -> impl Iterator<Item = ServerStatus> {
-        let targets = self.front.iter().flat_map(|front| front.balancer.status(self.now));
+        let targets = self
+            .load_balancer
+            .iter()
+            .flat_map(|load_balancer| load_balancer.balancer.status(self.now));
         self.hosts.iter().zip(targets).map(|(host, target)| ServerStatus {
             target,
             place: host.place,

@@ -12,7 +12,7 @@ use crate::clock::Stamp;
 use crate::{ClientId, NodeId, Note, ServerId, ServerNote, SnapshotRefused, Ticket};
 
 /// The most lines that are kept until they are read.
-const KEPT: usize = 10_000;
+const MAX_TRACE_LINES: usize = 10_000;
 
 /// A line of a trace.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -150,7 +150,7 @@ impl Simulation {
     }
 
     pub(super) fn trace(&mut self, who: impl Into<Option<Endpoint>>, event: TraceEvent) {
-        if self.trace.len() == KEPT {
+        if self.trace.len() == MAX_TRACE_LINES {
             self.trace.pop_front();
         }
         self.trace.push_back(TraceLine { at: self.now, who: who.into(), event });

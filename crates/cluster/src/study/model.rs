@@ -53,7 +53,7 @@ impl<'a> YearModel<'a> {
     pub(super) fn run(mut self) -> Year {
         loop {
             let healths: Vec<_> = (0..self.one.regions).map(|region| self.health(region)).collect();
-            self.look(&healths);
+            self.update(&healths);
             let next = self.next().min(self.end);
             self.pass(next, &healths);
             self.now = next;
@@ -96,7 +96,7 @@ impl<'a> YearModel<'a> {
         RegionHealth { replicas, servers, is_sound: is_up(ComponentKind::Release { region }) }
     }
 
-    fn look(&mut self, healths: &[RegionHealth]) {
+    fn update(&mut self, healths: &[RegionHealth]) {
         let rules = RegionRules {
             quorum: self.one.quorum(),
             has_servers: self.one.serving != Serving::Leader,
@@ -105,7 +105,7 @@ impl<'a> YearModel<'a> {
         let load = self.study.load;
         let writes = u128::from(load.writes_per_second) / self.regions.len().max(1) as u128;
         for (region, health) in self.regions.iter_mut().zip(healths) {
-            let happened = region.look(self.now, health, rules);
+            let happened = region.update(self.now, health, rules);
             self.year.failovers.extend(happened.recovered);
             if happened.by_another && self.one.replication == Replication::Asynchronous {
                 let lag = u128::from(micros(load.replication_lag));

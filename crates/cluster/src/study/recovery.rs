@@ -29,7 +29,7 @@ const BEGUN_MS: i64 = 3_000;
 const SETTLE_MS: i64 = 6_000;
 
 /// The time between two commands of a client behind servers.
-const LOOK_MS: i64 = 20;
+const PROBE_INTERVAL_MS: i64 = 20;
 
 impl Recovery {
     /// Measures a number of failures of each kind in the simulator, with its default timing and
@@ -196,16 +196,16 @@ impl ServerTier {
     }
 
     /// Sends a command, and lets a little time pass.
-    fn look(&mut self) -> Result<(), Violation> {
+    fn probe(&mut self) -> Result<(), Violation> {
         self.count += 1;
         let account = format!("account-{}", self.count % 16);
         self.asked.push(self.simulation.submit(bank::pay(account, self.count)));
-        self.simulation.advance(self.simulation.now().plus_millis(LOOK_MS))
+        self.simulation.advance(self.simulation.now().plus_millis(PROBE_INTERVAL_MS))
     }
 
     fn advance(&mut self, to_ms: i64) -> Result<(), Violation> {
         while self.simulation.now() < Timestamp::from_millis(to_ms) {
-            self.look()?;
+            self.probe()?;
         }
         Ok(())
     }
@@ -217,7 +217,7 @@ impl ServerTier {
         let until = from.plus_millis(SETTLE_MS);
         let mut took = None;
         while took.is_none() && self.simulation.now() < until {
-            self.look()?;
+            self.probe()?;
             let status = self.simulation.status();
             let is_sent_to = status.servers.iter().any(|one| {
                 let sent =
@@ -237,7 +237,7 @@ impl ServerTier {
         self.asked.clear();
         let until = self.simulation.now().plus_millis(SETTLE_MS);
         while self.simulation.now() < until {
-            self.look()?;
+            self.probe()?;
             if self.asked.iter().any(|ticket| self.simulation.decided(*ticket).is_some()) {
                 break;
             }

@@ -99,7 +99,7 @@ impl RegionModel {
     }
 
     /// Updates the region with what can be reached at `now`.
-    pub(super) fn look(
+    pub(super) fn update(
         &mut self,
         now: i64,
         health: &RegionHealth,

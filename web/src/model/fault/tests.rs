@@ -6,7 +6,7 @@ use super::*;
 fn every_kind_becomes_a_step_that_scripts_know() {
     for kind in kinds() {
         let target = match kind.needs {
-            FaultArguments::Heir => "B",
+            FaultArguments::Successor => "B",
             FaultArguments::Server => "S1",
             _ => "leader",
         };

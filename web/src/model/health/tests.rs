@@ -17,7 +17,7 @@ fn cluster(change: impl FnOnce(&mut StatusReport)) -> Health {
     let roles = [("B", MemberRole::Standby), ("A", MemberRole::Leader), ("C", MemberRole::Standby)];
     report.nodes = roles.map(|(name, role)| node(name, role)).into();
     change(&mut report);
-    Health::of_server(&LastContact::Told(report.into()))
+    Health::of_server(&LastContact::Reported(report.into()))
 }
 
 fn alone(change: impl FnOnce(&mut StatusReport)) -> Health {
@@ -144,7 +144,9 @@ fn a_page_that_is_cut_off_says_nothing_of_the_nodes() {
 
 #[test]
 fn without_a_status_health_is_unknown() {
-    for contact in [LastContact::Asking, LastContact::Untold, LastContact::Told(Box::default())] {
+    for contact in
+        [LastContact::Asking, LastContact::Unreported, LastContact::Reported(Box::default())]
+    {
         let (level, sentence) = said(&Health::of_server(&contact));
         assert!(
             level == Severity::Unknown && sentence.starts_with("Health is unknown"),

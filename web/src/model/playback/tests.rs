@@ -49,7 +49,7 @@ fn a_tab_that_slept_does_not_jump() {
     let mut playback = Playback::default();
     assert_eq!(playback.advance(60_000, 0, Pace::Count(100), |_| None), 25);
     assert_eq!(playback.advance(60_000, 25, Pace::RealTime(100), |_| Some(10)), 25);
-    assert_eq!(playback.advance(250, 0, Pace::RealTime(100), |_| Some(0)), MOST);
+    assert_eq!(playback.advance(250, 0, Pace::RealTime(100), |_| Some(0)), MAX_EVENTS);
 }
 
 #[test]

@@ -24,7 +24,7 @@ fn some_choice(rng: &mut Rng) -> BoardChoice {
     BoardChoice { range, filters: filters.collect() }
 }
 
-fn some_address(rng: &mut Rng) -> Route {
+fn some_route(rng: &mut Rng) -> Route {
     let page = match rng.below(10) {
         0 => Page::Overview,
         1 => Page::Streams,
@@ -97,26 +97,26 @@ fn some_address(rng: &mut Rng) -> Route {
 fn every_address_is_read_back_from_its_text() {
     let mut rng = Rng::new(7);
     for _ in 0..2_000 {
-        let address = some_address(&mut rng);
-        let text = address.to_string();
-        assert_eq!(Route::from(text.as_str()), address, "{text}");
+        let route = some_route(&mut rng);
+        let text = route.to_string();
+        assert_eq!(Route::from(text.as_str()), route, "{text}");
     }
 }
 
 #[test]
 fn a_link_reads_like_what_it_shows() {
-    let address = Route::from("#/views/orders?at=12345&sort=-total&src=sim:42");
-    assert_eq!(address.to_string(), "#/views/orders?src=sim:42&at=12345&sort=-total");
+    let route = Route::from("#/views/orders?at=12345&sort=-total&src=sim:42");
+    assert_eq!(route.to_string(), "#/views/orders?src=sim:42&at=12345&sort=-total");
 }
 
 #[test]
 fn a_link_to_a_cell_and_what_is_marked_reads_like_it() {
     let text = "#/views/orders?sel=row:order-1&cell=total&tab=why&bookmark=7:start&break=orders:total%20%3E%205";
-    let address = Route::from(text);
-    assert_eq!(address.selected.as_ref().unwrap().column.as_deref(), Some("total"));
-    assert_eq!(address.breakpoints[0].condition, "total > 5");
-    assert_eq!(address.to_string(), text);
-    let other = address.on_cell("revenue", "north", None);
+    let route = Route::from(text);
+    assert_eq!(route.selected.as_ref().unwrap().column.as_deref(), Some("total"));
+    assert_eq!(route.breakpoints[0].condition, "total > 5");
+    assert_eq!(route.to_string(), text);
+    let other = route.on_cell("revenue", "north", None);
     let text =
         "#/views/revenue?sel=row:north&tab=why&bookmark=7:start&break=orders:total%20%3E%205";
     assert_eq!(other.to_string(), text);
@@ -131,11 +131,11 @@ fn a_link_to_a_cell_and_what_is_marked_reads_like_it() {
 
 #[test]
 fn a_bookmark_is_set_in_order_and_removed_by_the_second_press() {
-    let mut address = Route::default();
+    let mut route = Route::default();
     for position in [9, 3, 5, 9] {
-        address.toggle_bookmark(position);
+        route.toggle_bookmark(position);
     }
-    let positions: Vec<u64> = address.bookmarks.iter().map(|known| known.position).collect();
+    let positions: Vec<u64> = route.bookmarks.iter().map(|known| known.position).collect();
     assert_eq!(positions, [3, 5]);
 }
 
@@ -148,9 +148,9 @@ fn unknown_parts_of_an_address_are_ignored() {
 
 #[test]
 fn another_page_keeps_the_session_and_forgets_the_order_of_rows() {
-    let address = Route::from("#/views/orders?src=sim:1&at=5&type=a&event=3&sort=-x&rows=y");
+    let route = Route::from("#/views/orders?src=sim:1&at=5&type=a&event=3&sort=-x&rows=y");
     assert_eq!(
-        address.on(Page::Cluster(ClusterSection::Map)).to_string(),
+        route.on(Page::Cluster(ClusterSection::Map)).to_string(),
         "#/cluster?src=sim:1&at=5&type=a"
     );
 }
@@ -172,6 +172,6 @@ fn a_link_has_no_invalid_range_and_a_bounded_number_of_filters() {
         assert_eq!(Route::from(format!("#/?range={range}").as_str()), Route::default());
     }
     let filters: Vec<_> = (0..100).map(|value| format!("where=a:{value}")).collect();
-    let address = Route::from(format!("#/?{}", filters.join("&")).as_str());
-    assert_eq!(address.board.filters.len(), MAX_FILTERS + 1);
+    let route = Route::from(format!("#/?{}", filters.join("&")).as_str());
+    assert_eq!(route.board.filters.len(), MAX_FILTERS + 1);
 }

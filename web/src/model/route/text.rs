@@ -174,13 +174,13 @@ impl From<&str> for Route {
     fn from(text: &str) -> Self {
         let text = text.trim_start_matches('#').trim_start_matches('/');
         let (path, query) = text.split_once('?').unwrap_or((text, ""));
-        let mut address = Self { page: page_from_path(path), ..Self::default() };
+        let mut route = Self { page: page_from_path(path), ..Self::default() };
         for field in query.split('&') {
             if let Some((name, value)) = field.split_once('=') {
-                address.set(name, decoded(value));
+                route.set(name, decoded(value));
             }
         }
-        address
+        route
     }
 }
 

@@ -5,7 +5,7 @@ use js_sys::encode_uri_component;
 use leptos::prelude::*;
 
 use super::view_as::UserForm;
-use super::{PAUSE_MS, table};
+use super::{POLL_INTERVAL_MS, table};
 use crate::component::badge::Tone;
 use crate::component::health::mark;
 use crate::model::format::grouped;
@@ -26,7 +26,8 @@ pub(super) fn RecentCommands(form: UserForm) -> impl IntoView {
             "/application/commands?search={}{only}",
             encode_uri_component(search.get().trim())
         );
-        let report = store.report::<Option<CommandsReport>>(&path, PAUSE_MS, Signal::stored(true));
+        let report =
+            store.report::<Option<CommandsReport>>(&path, POLL_INTERVAL_MS, Signal::stored(true));
         let report = Memo::new(move |_| report.get());
         let rows = move || {
             report.get().map(|it| it.commands.into_iter().map(|it| row(it, form)).collect_view())
@@ -73,7 +74,7 @@ fn row(command: RecentCommand, form: UserForm) -> AnyView {
         _ => (Tone::Crit, "not confirmed"),
     };
     let stream = command.stream.clone();
-    let href = store.address.with_untracked(|address| address.on_stream(&stream).to_string());
+    let href = store.route.with_untracked(|route| route.on_stream(&stream).to_string());
     let user = match command.user {
         None => "no login".into_any(),
         Some(user) if user.starts_with('$') => user.into_any(),
@@ -83,7 +84,7 @@ fn row(command: RecentCommand, form: UserForm) -> AnyView {
         }
     };
     let event = command.position.map(|position| {
-        let open = move |_| store.address.update(|address| address.event = Some(position));
+        let open = move |_| store.route.update(|route| route.event = Some(position));
         view! { <button type="button" class="link" on:click=open>{format!("event {}", grouped(position))}</button> }
     });
     view! {

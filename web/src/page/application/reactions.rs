@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use serde::{Deserialize, Deserializer};
 use wasm_bindgen::JsValue;
 
-use super::{PAUSE_MS, table};
+use super::{POLL_INTERVAL_MS, table};
 use crate::component::badge::Tone;
 use crate::component::health::mark;
 use crate::model::format::{counted, grouped};
@@ -57,7 +57,7 @@ pub(super) fn Reactions() -> impl IntoView {
     let store = expect_context::<Store>();
     let statuses = Memo::new(move |_| store.with_status(|status| status.reactions.clone()));
     let is_wanted = Signal::derive(move || store.may_operate());
-    let list = store.report::<ReactionList>("/reactions?limit=10", PAUSE_MS, is_wanted);
+    let list = store.report::<ReactionList>("/reactions?limit=10", POLL_INTERVAL_MS, is_wanted);
     let all = move || {
         let Some(mut all) = statuses.get() else { return "The node has not told them.".into_any() };
         all.sort_by_key(|it| !it.is_stopped && it.failed + it.retrying == 0);

@@ -16,14 +16,12 @@ use crate::store::SaveState;
 
 impl BoardState {
     fn show(self, name: &str) {
-        self.store().go(&self
-            .store()
-            .address
-            .with_untracked(|address| address.on(Page::Board(name.into()))));
+        self.store()
+            .go(&self.store().route.with_untracked(|route| route.on(Page::Board(name.into()))));
     }
 
     /// Returns where the board is saved, more about that, and true if it is safe there.
-    fn whereabouts(self) -> (&'static str, String, bool) {
+    fn playhead_label(self) -> (&'static str, String, bool) {
         let boards = self.store().boards();
         let none = String::new();
         let keeping = self.store().session.with(|open| open.as_ref().map(|it| it.keeping.clone()));
@@ -81,9 +79,9 @@ pub(super) fn BoardBar(board_state: BoardState) -> impl IntoView {
             .map(|date| view! { ", as of "<b>{format!("{}, {}", date.long(), date.clock)}</b> });
         Some(view! { <p class="board-past">"All tiles show the past"{moment}</p> })
     };
-    let whereabouts = Memo::new(move |_| board_state.whereabouts());
+    let playhead_label = Memo::new(move |_| board_state.playhead_label());
     let saved = move || {
-        let (words, more, is_safe) = whereabouts.get();
+        let (words, more, is_safe) = playhead_label.get();
         view! { <span title=more>{is_safe.then(|| Icon::Check.draw())}{words}</span> }
     };
     let add = move |_| {
@@ -128,7 +126,7 @@ fn Chooser(board_state: BoardState) -> impl IntoView {
     let link = move |board: &BoardSpec| {
         let page = Page::Board(board.name.clone());
         let is_shown = board.name == name.get();
-        let href = store.address.with(|address| address.on(page).to_string());
+        let href = store.route.with(|route| route.on(page).to_string());
         view! { <a class="hit" href=href aria-current=is_shown.then_some("true") on:click=move |_| { shut(); }>{board.name.clone()}</a> }
     };
     let create = move |tiles: Vec<TileSpec>| {

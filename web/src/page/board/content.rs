@@ -291,9 +291,9 @@ fn lines(
 
 /// Draws SQL with its keywords marked.
 pub(super) fn code(sql: &str) -> AnyView {
-    let piece =
+    let chunk =
         |(text, is_keyword): (String, bool)| view! { <span class:keyword=is_keyword>{text}</span> };
-    view! { <pre class="tile-sql" title=sql.to_owned()>{keywords(sql).into_iter().map(piece).collect_view()}</pre> }.into_any()
+    view! { <pre class="tile-sql" title=sql.to_owned()>{keywords(sql).into_iter().map(chunk).collect_view()}</pre> }.into_any()
 }
 
 fn columns(slot: Slot, tile: &TileSpec, columns: &[(i64, Figure)], shown: &ShownTile) -> AnyView {

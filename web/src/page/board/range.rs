@@ -19,9 +19,9 @@ const ROLLING: [BoardSpan; 3] =
 impl BoardState {
     /// Changes the link, so that the browser's Back undoes the choice.
     fn choose(self, change: impl FnOnce(&mut BoardChoice)) {
-        let mut address = self.store().address.get_untracked();
-        change(&mut address.board);
-        self.store().go(&address);
+        let mut route = self.store().route.get_untracked();
+        change(&mut route.board);
+        self.store().go(&route);
     }
 
     fn choose_range(self, range: Option<RangeChoice>) {

@@ -89,7 +89,7 @@ fn cell(
             return slot.explain(TileFigure::Cell { row: number, column: name.clone() });
         }
         let view = slot.tile.get_untracked().measure.view;
-        store.go(&store.address.with_untracked(|it| it.on_cell(&view, &key, Some(&name))));
+        store.go(&store.route.with_untracked(|it| it.on_cell(&view, &key, Some(&name))));
     };
     view! {
         <td class="number" class:changed=by.is_some()>
@@ -117,9 +117,8 @@ pub(super) fn table(slot: Slot, tile: &TileSpec, table: &TileTable, shown: &Show
     let is_whole_view =
         tile.kind == Kind::Table && shown.choice.filters.is_empty() && shown.reading.time.is_none();
     let page = Page::View(tile.measure.view.clone());
-    let href = move || {
-        slot.board_state.store().address.with(|address| address.on(page.clone()).to_string())
-    };
+    let href =
+        move || slot.board_state.store().route.with(|route| route.on(page.clone()).to_string());
     let note = |text: String| view! { <p class="tile-more">{text}</p> }.into_any();
     let foot = if *total == 0 {
         Some(note(no_rows(shown).into()))

@@ -246,7 +246,7 @@ pub(super) fn TileSlot(
     });
     let open = move || {
         let href =
-            opens.get().map(|view| store.address.with(|it| it.on(Page::View(view)).to_string()));
+            opens.get().map(|view| store.route.with(|it| it.on(Page::View(view)).to_string()));
         href.map(|href| view! { <a class="button button-quiet tile-open" href=href title="Open as a view">"Open"</a> })
     };
     let menu = move || {

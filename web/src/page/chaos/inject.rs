@@ -38,7 +38,7 @@ const QUICK_REGIONS: [(&str, &str); 8] = [
 #[component]
 pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let store = expect_context::<Store>();
-    let lab = expect_context::<ChaosDrafts>();
+    let drafts = expect_context::<ChaosDrafts>();
     let problem = RwSignal::new(None::<String>);
     let inject = move |text: String| {
         problem.set(None);
@@ -60,7 +60,7 @@ pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     };
     let send = move |event: leptos::ev::SubmitEvent| {
         event.prevent_default();
-        inject(lab.fault.with_untracked(FaultDraft::line));
+        inject(drafts.fault.with_untracked(FaultDraft::line));
     };
     let sites = names_of(regions);
     let nodes = Memo::new(move |_| {
@@ -75,18 +75,18 @@ pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
             servers.map(|server| server.name.clone()).collect::<Vec<_>>()
         })
     });
-    let kind = Memo::new(move |_| lab.fault.with(|draft| draft.kind.clone()));
+    let kind = Memo::new(move |_| drafts.fault.with(|draft| draft.kind.clone()));
     let fields = move || {
         kind.track();
         let targets =
             FaultTargets { nodes: nodes.get(), servers: servers.get(), sites: sites.get() };
-        fields(lab, &targets, lab.fault.with_untracked(FaultDraft::kind))
+        fields(drafts, &targets, drafts.fault.with_untracked(FaultDraft::kind))
     };
     let options = move || {
         let is_there = |kind: &FaultKind| !is_regional.get() || kind.is_of_regions();
-        kinds().into_iter().filter(is_there).map(|known| kind_option(&known, lab)).collect_view()
+        kinds().into_iter().filter(is_there).map(|known| kind_option(&known, drafts)).collect_view()
     };
-    let line = move || lab.fault.with(FaultDraft::line);
+    let line = move || drafts.fault.with(FaultDraft::line);
     view! {
         <section class="card inject" aria-label="Inject a fault">
             <h2>"Inject a fault"</h2>
@@ -99,7 +99,7 @@ pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
                             id="fault-kind"
                             on:change:target=move |event| {
                                 let kind = event.target().value();
-                                lab.fault.update(|draft| {
+                                drafts.fault.update(|draft| {
                                     // These values were meant for another kind.
                                     *draft = FaultDraft {
                                         kind,
@@ -125,9 +125,9 @@ pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     }
 }
 
-fn kind_option(kind: &FaultKind, lab: ChaosDrafts) -> impl IntoView + use<> {
+fn kind_option(kind: &FaultKind, drafts: ChaosDrafts) -> impl IntoView + use<> {
     let name = kind.name;
-    let is_chosen = move || lab.fault.with(|draft| draft.kind == name);
+    let is_chosen = move || drafts.fault.with(|draft| draft.kind == name);
     view! { <option value=name prop:selected=is_chosen>{format!("{name}: {}", kind.words)}</option> }
 }
 
@@ -158,26 +158,28 @@ impl FaultTargets {
 }
 
 /// Returns the fields for the arguments of a kind of fault.
-fn fields(lab: ChaosDrafts, targets: &FaultTargets, kind: FaultKind) -> Vec<AnyView> {
+fn fields(drafts: ChaosDrafts, targets: &FaultTargets, kind: FaultKind) -> Vec<AnyView> {
     let mut fields = match kind.needs {
-        FaultArguments::Node => vec![choice(lab, &TARGET, "Target", targets.machines())],
-        FaultArguments::Server => vec![choice(lab, &TARGET, "Target", targets.servers.clone())],
-        FaultArguments::Heir => vec![choice(lab, &TARGET, "Target", targets.with_nodes(&[]))],
+        FaultArguments::Node => vec![choice(drafts, &TARGET, "Target", targets.machines())],
+        FaultArguments::Server => vec![choice(drafts, &TARGET, "Target", targets.servers.clone())],
+        FaultArguments::Successor => {
+            vec![choice(drafts, &TARGET, "Target", targets.with_nodes(&[]))]
+        }
         FaultArguments::Link => {
             vec![
-                choice(lab, &TARGET, "From", targets.everybody()),
-                choice(lab, &OTHER, "To", targets.everybody()),
+                choice(drafts, &TARGET, "From", targets.everybody()),
+                choice(drafts, &OTHER, "To", targets.everybody()),
             ]
         }
-        FaultArguments::Group => vec![input(lab, &TEXT, "Nodes, such as A C", "A")],
-        FaultArguments::Number => vec![input(lab, &TEXT, "Number", "1")],
+        FaultArguments::Group => vec![input(drafts, &TEXT, "Nodes, such as A C", "A")],
+        FaultArguments::Number => vec![input(drafts, &TEXT, "Number", "1")],
         FaultArguments::Nothing => Vec::new(),
     };
     if let Some(amount) = kind.amount {
-        fields.push(input(lab, &AMOUNT, amount.unit, amount.usual));
+        fields.push(input(drafts, &AMOUNT, amount.unit, amount.usual));
     }
     if kind.lasts {
-        fields.push(input(lab, &SECONDS, "For how many seconds", "until it is mended"));
+        fields.push(input(drafts, &SECONDS, "For how many seconds", "until it is mended"));
     }
     fields
 }
@@ -213,19 +215,19 @@ const SECONDS: FaultField = FaultField {
 };
 
 fn choice(
-    lab: ChaosDrafts,
+    drafts: ChaosDrafts,
     field: &'static FaultField,
     label: &'static str,
     names: Vec<String>,
 ) -> AnyView {
     // The target of another kind of fault may be impossible for this one.
-    let is_known = lab.fault.with_untracked(|draft| names.contains((field.get)(draft)));
+    let is_known = drafts.fault.with_untracked(|draft| names.contains((field.get)(draft)));
     if let (false, Some(first)) = (is_known, names.first()) {
-        lab.fault.update(|draft| (field.set)(draft, first.clone()));
+        drafts.fault.update(|draft| (field.set)(draft, first.clone()));
     }
     let option = |name: String| {
         let value = name.clone();
-        let is_chosen = move || lab.fault.with(|draft| *(field.get)(draft) == value);
+        let is_chosen = move || drafts.fault.with(|draft| *(field.get)(draft) == value);
         view! { <option value=name.clone() prop:selected=is_chosen>{name.clone()}</option> }
     };
     view! {
@@ -235,7 +237,7 @@ fn choice(
                 id=field.id
                 on:change:target=move |event| {
                     let value = event.target().value();
-                    lab.fault.update(|draft| (field.set)(draft, value));
+                    drafts.fault.update(|draft| (field.set)(draft, value));
                 }
             >
                 {names.into_iter().map(option).collect_view()}
@@ -246,7 +248,7 @@ fn choice(
 }
 
 fn input(
-    lab: ChaosDrafts,
+    drafts: ChaosDrafts,
     field: &'static FaultField,
     label: &'static str,
     usual: &'static str,
@@ -259,10 +261,10 @@ fn input(
                 type="text"
                 autocomplete="off"
                 placeholder=usual
-                prop:value=Signal::derive(move || lab.fault.with(|draft| (field.get)(draft).clone()))
+                prop:value=Signal::derive(move || drafts.fault.with(|draft| (field.get)(draft).clone()))
                 on:input:target=move |event| {
                     let value = event.target().value();
-                    lab.fault.update(|draft| (field.set)(draft, value));
+                    drafts.fault.update(|draft| (field.set)(draft, value));
                 }
             />
         </div>

@@ -19,19 +19,19 @@ const FAULTS: [(&str, &str); 7] = [
     ("Mend everything", "mend"),
 ];
 
-const PAUSE_MS: u32 = 400;
+const POLL_INTERVAL_MS: u32 = 400;
 
 /// The nodes, a button for each fault, and the failovers that followed.
 #[component]
 pub(super) fn RealFaults() -> impl IntoView {
     let store = expect_context::<Store>();
-    let report = store.report::<ClusterReport>("/cluster", PAUSE_MS, Signal::stored(true));
+    let report = store.report::<ClusterReport>("/cluster", POLL_INTERVAL_MS, Signal::stored(true));
     let said = RwSignal::new(String::new());
     let is_known = Signal::derive(move || report.with(|report| report.faults.is_some()));
     let inject = move |path: &'static str| {
-        let address = format!("{}/{path}", report.get_untracked().faults.unwrap_or_default());
+        let url = format!("{}/{path}", report.get_untracked().faults.unwrap_or_default());
         spawn_local(async move {
-            let done = post(&address).await.ok().map(|step| deed(&step, "The log's leader"));
+            let done = post(&url).await.ok().map(|step| deed(&step, "The log's leader"));
             said.try_set(done.unwrap_or_else(|| "That failed. Does the cluster still run?".into()));
         });
     };

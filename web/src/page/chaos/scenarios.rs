@@ -12,24 +12,24 @@ use crate::store::Store;
 #[component]
 pub(crate) fn Scenarios() -> impl IntoView {
     let store = expect_context::<Store>();
-    let lab = expect_context::<ChaosDrafts>();
+    let drafts = expect_context::<ChaosDrafts>();
     let option = move |(index, text): (usize, &'static str)| {
-        let is_chosen = move || lab.scenario.with(|chosen| chosen == text);
+        let is_chosen = move || drafts.scenario.with(|chosen| chosen == text);
         view! { <option value=index.to_string() prop:selected=is_chosen>{Source::title(text)}</option> }
     };
-    let is_own = move || lab.scenario.with(|chosen| !SCENARIOS.contains(&chosen.as_str()));
+    let is_own = move || drafts.scenario.with(|chosen| !SCENARIOS.contains(&chosen.as_str()));
     let choose = move |value: String| {
         if let Some(text) = value.parse().ok().and_then(|index: usize| SCENARIOS.get(index)) {
-            lab.scenario.set((*text).to_owned());
+            drafts.scenario.set((*text).to_owned());
         }
     };
     let lesson = move || {
-        lab.scenario.with(|text| {
+        drafts.scenario.with(|text| {
             let about = text.lines().skip(1).map_while(|line| line.strip_prefix('#'));
             about.map(str::trim).collect::<Vec<_>>().join(" ")
         })
     };
-    let play = move |_| store.play_scenario(lab.scenario.get_untracked());
+    let play = move |_| store.play_scenario(drafts.scenario.get_untracked());
     view! {
         <section class="card scenarios" aria-label="Scenarios">
             <h2>"Scenarios"</h2>
@@ -55,8 +55,8 @@ pub(crate) fn Scenarios() -> impl IntoView {
                 spellcheck="false"
                 autocomplete="off"
                 wrap="off"
-                prop:value=Signal::derive(move || lab.scenario.get())
-                on:input:target=move |event| lab.scenario.set(event.target().value())
+                prop:value=Signal::derive(move || drafts.scenario.get())
+                on:input:target=move |event| drafts.scenario.set(event.target().value())
             ></textarea>
             <p class="hint">
                 "The same script gives the same history on every machine. While it plays, the address of this page links to it."

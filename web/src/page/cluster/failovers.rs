@@ -26,7 +26,7 @@ pub(crate) fn Failovers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
         })
     });
     let told = Memo::new(move |_| {
-        let wanted = store.address.with(|address| address.incident);
+        let wanted = store.route.with(|route| route.incident);
         all.with(|all| {
             let it = all.iter().find(|(failover, _)| Some(failover.at_ms) == wanted);
             it.or(all.first()).cloned()
@@ -76,7 +76,7 @@ fn row(
     let share = |ms: u64| format!("{:.1}%", float(ms) / float(longest) * 100.0);
     let total = led_after(failover);
     let choose = move |_| {
-        store.address.update(|address| address.incident = Some(at));
+        store.route.update(|route| route.incident = Some(at));
     };
     view! {
         <li>

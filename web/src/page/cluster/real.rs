@@ -105,9 +105,9 @@ pub(crate) fn Members() -> impl IntoView {
 /// Returns the last status that the node has told. It stays while the node does not answer.
 fn last_status(store: Store) -> Memo<StatusReport> {
     Memo::new(move |before: Option<&StatusReport>| match store.status.contact.get() {
-        LastContact::Told(status) => *status,
+        LastContact::Reported(status) => *status,
         LastContact::Asking => StatusReport::default(),
-        LastContact::Untold | LastContact::Lost { .. } => before.cloned().unwrap_or_default(),
+        LastContact::Unreported | LastContact::Lost { .. } => before.cloned().unwrap_or_default(),
     })
 }
 
@@ -117,7 +117,7 @@ fn reads_all(status: Memo<StatusReport>) -> bool {
 
 /// Returns the link to a part of the cluster page.
 fn link(store: Store, section: ClusterSection) -> String {
-    store.address.with(|address| address.on(Page::Cluster(section)).to_string())
+    store.route.with(|route| route.on(Page::Cluster(section)).to_string())
 }
 
 /// Says which moment is shown, unless that is now and the time bar is there too.
@@ -167,7 +167,7 @@ fn Nodes(status: Memo<StatusReport>) -> impl IntoView {
 #[component]
 fn Details(status: Memo<StatusReport>, cluster: RwSignal<ClusterReport>) -> impl IntoView {
     let store = expect_context::<Store>();
-    let audit = move || store.address.with(|address| address.on_stream(AUDIT_STREAM).to_string());
+    let audit = move || store.route.with(|route| route.on_stream(AUDIT_STREAM).to_string());
     let is_alone = Memo::new(move |_| status.with(|it| !it.nodes.is_empty() && it.store.is_none()));
     let log = move || {
         let alone =

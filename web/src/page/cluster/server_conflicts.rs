@@ -11,14 +11,14 @@ use crate::reactive::{When, part};
 use crate::store::Store;
 use crate::zone::Zone;
 
-const PAUSE_MS: u32 = 500;
+const POLL_INTERVAL_MS: u32 = 500;
 
 /// The conflicts of the followed server's region.
 #[component]
 pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
     let store = expect_context::<Store>();
     let zone = Zone::of_page();
-    let latest = store.report::<RegionReport>("/conflicts", PAUSE_MS, has_regions.into());
+    let latest = store.report::<RegionReport>("/conflicts", POLL_INTERVAL_MS, has_regions.into());
     let report = Memo::new(move |_| latest.get());
     let says = move || {
         let RegionReport { region, problem, conflicts, .. } = report.get();

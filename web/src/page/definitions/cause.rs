@@ -15,7 +15,7 @@ use crate::reactive::{part, react};
 use crate::zone::Zone;
 
 /// The most fields of the event that are shown, and the most characters of each.
-const FIELDS: usize = 16;
+const MAX_FIELDS: usize = 16;
 const LENGTH: usize = 80;
 
 pub(super) fn refused_event(drafting: DraftEditor) -> AnyView {
@@ -30,7 +30,7 @@ pub(super) fn refused_event(drafting: DraftEditor) -> AnyView {
     });
     let position = Memo::new(move |_| {
         let listed = || shown.with(|event| Some(event.as_ref()?.position));
-        store.address.with(|address| address.refused).or_else(listed)
+        store.route.with(|route| route.refused).or_else(listed)
     });
     let detail = RwSignal::new(None::<EventDetail>);
     let has_arrived = Memo::new(move |_| position.get().is_some_and(|at| at <= store.head()));
@@ -59,14 +59,14 @@ pub(super) fn refused_event(drafting: DraftEditor) -> AnyView {
         });
         let next = next.map(|next| {
             button(quiet, "Next", move || {
-                store.address.update(|address| address.refused = Some(next));
+                store.route.update(|route| route.refused = Some(next));
             })
         });
         let there = button(quiet, "Go there", move || {
-            let mut address = store.address.get_untracked().on(crate::model::route::Page::Streams);
-            address.at = Some(at);
-            address.event = Some(at);
-            store.go(&address);
+            let mut route = store.route.get_untracked().on(crate::model::route::Page::Streams);
+            route.at = Some(at);
+            route.event = Some(at);
+            store.go(&route);
         });
         let title = if event.is_some() { "The refused event" } else { "The event" };
         let expression =
@@ -116,8 +116,8 @@ fn code(event: &EventDetail, expression: &str) -> Vec<AnyView> {
     parts.push("{".into_any());
     for (at, (name, field)) in data.members().enumerate() {
         let is_read = names_field(expression, &name);
-        is_cut |= FIELDS <= at && !is_read;
-        if at < FIELDS || is_read {
+        is_cut |= MAX_FIELDS <= at && !is_read;
+        if at < MAX_FIELDS || is_read {
             let name = format!("{} {}: ", if at == 0 { "" } else { "," }, quoted(&name));
             parts.extend([name.into_any(), value(field.text(), is_read)]);
         }

@@ -21,7 +21,7 @@ const TYPING_MS: u32 = 350;
 const RETRY_MS: u32 = 1_000;
 
 /// The time between two looks at a node's definitions.
-const LOOK_PAUSE: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The result of the last replay.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -80,7 +80,7 @@ impl DraftEditor {
         let draft = store.editing().draft;
         let replayed = RwSignal::new(None::<ReplayResult>);
         let refused = Memo::new(move |_| {
-            let (asked, view) = store.address.with(|it| (it.refused, it.edited.clone()));
+            let (asked, view) = store.route.with(|it| (it.refused, it.edited.clone()));
             let is_meant = |event: &&RefusedEvent| match asked {
                 Some(position) => event.position == position,
                 None => view.as_ref().is_none_or(|view| *view == event.view),
@@ -221,7 +221,7 @@ impl DraftEditor {
                 Err(error) => ReleaseStep::Failed(error.to_string()),
             };
             if self.step.try_set(step).is_none() {
-                self.look().await;
+                self.poll().await;
             }
         });
     }
@@ -249,25 +249,25 @@ impl DraftEditor {
                 .with(|open| open.as_ref().map(|it| (it.generation, it.building.is_some())))
         });
         react(move || match views.get() {
-            _ if self.is_server => spawn_local(self.look()),
+            _ if self.is_server => spawn_local(self.poll()),
             // Meanwhile the worker tells the text that is being built.
             Some((_, true)) if self.in_use.with_untracked(Option::is_some) => {}
             _ => store.ask(Request::Definitions, move |reply| {
                 if let Reply::Definitions(text) = reply {
-                    self.hear_in_use(InUse { text, version: None });
+                    self.receive_in_use(InUse { text, version: None });
                 }
             }),
         });
         if self.is_server
             && let Ok(timer) =
-                set_interval_with_handle(move || spawn_local(self.look()), LOOK_PAUSE)
+                set_interval_with_handle(move || spawn_local(self.poll()), POLL_INTERVAL)
         {
             on_cleanup(move || timer.clear());
         }
     }
 
     /// Reads the node's definitions and versions, and how far it is with those that were sent.
-    async fn look(self) {
+    async fn poll(self) {
         let Some((store, step)) = self.store.try_get_value().zip(self.step.try_get_untracked())
         else {
             return;
@@ -287,7 +287,7 @@ impl DraftEditor {
         let in_use = match in_use {
             Ok(in_use) => in_use,
             Err(error) if known.is_none() => {
-                return self.hear(ReplayResult::Impossible(error.to_string()));
+                return self.receive_replay(ReplayResult::Impossible(error.to_string()));
             }
             Err(_) => return,
         };
@@ -308,10 +308,10 @@ impl DraftEditor {
                 None => {}
             }
         }
-        self.hear_in_use(in_use);
+        self.receive_in_use(in_use);
     }
 
-    fn hear_in_use(self, in_use: InUse) {
+    fn receive_in_use(self, in_use: InUse) {
         if self.in_use.try_with_untracked(|known| known.as_ref() != Some(&in_use)) != Some(true) {
             return;
         }
@@ -348,7 +348,7 @@ impl DraftEditor {
                 untrack(|| self.replay());
             }
         });
-        let position = Memo::new(move |_| store.address.with(|address| address.refused));
+        let position = Memo::new(move |_| store.route.with(|route| route.refused));
         react(move || {
             if position.get().is_some() && self.refused.with_untracked(Option::is_none) {
                 untrack(|| self.replay());
@@ -372,7 +372,7 @@ impl DraftEditor {
         };
         let number = self.end_replay();
         let text = self.text();
-        let event = store.address.with(|address| address.refused);
+        let event = store.route.with(|route| route.refused);
         let is_latest = move || self.replays.try_with_value(|(latest, _)| *latest) == number;
         let pause =
             if self.replayed.with(Option::is_some) && text != in_use { TYPING_MS } else { 0 };
@@ -385,15 +385,17 @@ impl DraftEditor {
                 self.replays.update_value(|(_, known)| *known = control);
                 match store.dry_run(&text, event, signal.as_ref()).await {
                     _ if !is_latest() => return,
-                    Ok(run) => return self.hear(ReplayResult::Done(run)),
+                    Ok(run) => return self.receive_replay(ReplayResult::Done(run)),
                     Err(NodeError::Refused { status: 422, detail, .. }) => {
-                        return self.hear(ReplayResult::Mistake(mistake_in(&detail)));
+                        return self.receive_replay(ReplayResult::Mistake(mistake_in(&detail)));
                     }
                     Err(NodeError::Refused { code, .. }) if code == "dry-run-busy" => {}
                     Err(error @ NodeError::Unreachable) => {
-                        self.hear(ReplayResult::Impossible(error.to_string()));
+                        self.receive_replay(ReplayResult::Impossible(error.to_string()));
                     }
-                    Err(error) => return self.hear(ReplayResult::Impossible(error.to_string())),
+                    Err(error) => {
+                        return self.receive_replay(ReplayResult::Impossible(error.to_string()));
+                    }
                 }
                 TimeoutFuture::new(RETRY_MS).await;
             }
@@ -403,16 +405,20 @@ impl DraftEditor {
             store.ask(Request::Draft(DraftRequest::DryRun { in_use, text, event }), move |reply| {
                 match reply {
                     _ if !is_latest() => {}
-                    Reply::DryRun(Ok(run)) => self.hear(ReplayResult::Done(*run)),
-                    Reply::DryRun(Err(mistake)) => self.hear(ReplayResult::Mistake(mistake)),
-                    Reply::Impossible(reason) => self.hear(ReplayResult::Impossible(reason)),
+                    Reply::DryRun(Ok(run)) => self.receive_replay(ReplayResult::Done(*run)),
+                    Reply::DryRun(Err(mistake)) => {
+                        self.receive_replay(ReplayResult::Mistake(mistake))
+                    }
+                    Reply::Impossible(reason) => {
+                        self.receive_replay(ReplayResult::Impossible(reason))
+                    }
                     _ => {}
                 }
             });
         });
     }
 
-    fn hear(self, replayed: ReplayResult) {
+    fn receive_replay(self, replayed: ReplayResult) {
         self.replayed.set(Some(replayed));
         self.is_replaying.set(false);
     }
@@ -436,7 +442,7 @@ impl DraftEditor {
         let store = self.store();
         let pointed = StoredValue::new(None::<(Option<u64>, Option<String>)>);
         react(move || {
-            let meant = Some(store.address.with(|it| (it.refused, it.edited.clone())));
+            let meant = Some(store.route.with(|it| (it.refused, it.edited.clone())));
             if self.is_replaying.get() || meant == pointed.get_value() {
                 return;
             }

@@ -21,7 +21,7 @@ const FIRST_ROWS: usize = 4;
 const FIRST_CELLS: usize = 3;
 
 /// The most views between which arrows are drawn.
-const JOINED: usize = 4;
+const MAX_JOINED_VIEWS: usize = 4;
 
 pub(super) fn result(drafting: DraftEditor) -> AnyView {
     let answer = move || {
@@ -161,12 +161,12 @@ fn lines(
     let key = if row.key.is_empty() { "the only row" } else { &row.key };
     let line = |at: usize, column: &str, [before, by, after]: [String; 3]| {
         let name = if at == 0 && !row.is_added {
-            let address = store.address.get_untracked().on_cell(
+            let route = store.route.get_untracked().on_cell(
                 &view.name,
                 &row.key,
                 Some(column).filter(|it| !it.is_empty()),
             );
-            view! { <a href=address.to_string()>{key.to_owned()}</a> }.into_any()
+            view! { <a href=route.to_string()>{key.to_owned()}</a> }.into_any()
         } else {
             view! { <span class:draft-repeated={0 < at}>{key.to_owned()}</span> }.into_any()
         };
@@ -205,7 +205,7 @@ pub(super) fn rebuilt(drafting: DraftEditor) -> AnyView {
         let Some(ReplayResult::Done(run)) = drafting.replayed.get() else { return None };
         let views: Vec<&ViewChange> = run.views.iter().filter(|it| it.change != ViewFate::Same).collect();
         let (first, others) = views.split_first().filter(|_| drafting.has_draft.get())?;
-        let is_joined = views.len() <= JOINED && !others.is_empty()
+        let is_joined = views.len() <= MAX_JOINED_VIEWS && !others.is_empty()
             && others.iter().all(|view| view.reads.contains(&first.name));
         let item = |view: &&ViewChange| {
             view! { <li><b>{spoken(&view.name)}</b><span>{effect_on_view(view)}</span></li> }

@@ -10,7 +10,7 @@ use crate::reactive::part;
 use crate::store::Store;
 
 #[component]
-pub(super) fn Doors() -> impl IntoView {
+pub(super) fn EntryPoints() -> impl IntoView {
     view! {
         <div class="arrive">
             <h1>"Go back to any moment." <br /> "Ask any number why."</h1>
@@ -82,7 +82,7 @@ fn LeaderDoor() -> impl IntoView {
         store.follow();
         store.begin_tour(EntryPoint::Leader);
         store.send(Request::Inject { text: format!("kill {name}") });
-        store.go(&store.address.get_untracked().on(Page::Cluster(ClusterSection::Failovers)));
+        store.go(&store.route.get_untracked().on(Page::Cluster(ClusterSection::Failovers)));
     };
     let node = |class: &'static str, y: u32, name: Option<String>| {
         view! {
@@ -125,7 +125,7 @@ fn DesignsDoor() -> impl IntoView {
     let begin = move |_| {
         store.begin_tour(EntryPoint::Designs);
         store.begin_study();
-        store.go(&store.address.get_untracked().on(Page::Cluster(ClusterSection::Study)));
+        store.go(&store.route.get_untracked().on(Page::Cluster(ClusterSection::Study)));
     };
     view! {
         <section class="door">

@@ -56,11 +56,11 @@ fn Latest() -> impl IntoView {
     };
     react(move || {
         let _ = at.get();
-        store.ask_in_turn(turn, want);
+        store.ask_serially(turn, want);
     });
     let row = move |event: EventRow| {
         let at = event.position;
-        let open = move |_| store.address.update(|address| address.event = Some(at));
+        let open = move |_| store.route.update(|route| route.event = Some(at));
         view! {
             <tr>
                 <td class="faint">{grouped(at)}</td>
@@ -69,7 +69,7 @@ fn Latest() -> impl IntoView {
             </tr>
         }
     };
-    let link = move || store.address.with(|address| address.on(Page::Streams).to_string());
+    let link = move || store.route.with(|route| route.on(Page::Streams).to_string());
     view! {
         <section class="card" aria-label="Events">
             <h2><a href=Signal::derive(link)>"Events arrive"</a></h2>
@@ -86,9 +86,8 @@ fn Keepers() -> impl IntoView {
     let machines = move || cluster.with(|now| now.as_ref().map(machines));
     let title =
         move || if store.is_regional() { "Regions keep them" } else { "Machines keep them" };
-    let link = move || {
-        store.address.with(|address| address.on(Page::Cluster(ClusterSection::Map)).to_string())
-    };
+    let link =
+        move || store.route.with(|route| route.on(Page::Cluster(ClusterSection::Map)).to_string());
     view! {
         <section class="card" aria-label="Cluster">
             <h2><a href=Signal::derive(link)>{Signal::derive(title)}</a></h2>
@@ -196,7 +195,7 @@ fn Sums() -> impl IntoView {
     react(move || {
         let _ = at.get();
         if view.with(Option::is_some) {
-            store.ask_in_turn(turn, want);
+            store.ask_serially(turn, want);
         }
     });
     let rows = move || {
@@ -226,7 +225,7 @@ fn Sums() -> impl IntoView {
     };
     let link = move || {
         let page = view.get().map_or(Page::Views, Page::View);
-        store.address.with(|address| address.on(page).to_string())
+        store.route.with(|route| route.on(page).to_string())
     };
     view! {
         <section class="card" aria-label="Views">

@@ -14,8 +14,8 @@ use crate::store::{SerialRequests, Store};
 #[component]
 pub(crate) fn Filters() -> impl IntoView {
     let store = expect_context::<Store>();
-    let text = move || store.address.with(|address| address.filter.text.clone());
-    let stream = move || store.address.with(|address| address.filter.stream.clone());
+    let text = move || store.route.with(|route| route.filter.text.clone());
+    let stream = move || store.route.with(|route| route.filter.stream.clone());
     let unset_stream = move |_| store.filter(|filter| filter.stream = None);
     let stream_chip = move || {
         stream().map(|name| {
@@ -59,7 +59,7 @@ pub(crate) fn Filters() -> impl IntoView {
 #[component]
 fn Advice() -> impl IntoView {
     let store = expect_context::<Store>();
-    let text = Memo::new(move |_| store.address.with(|address| address.filter.text.clone()));
+    let text = Memo::new(move |_| store.route.with(|route| route.filter.text.clone()));
     // Fields are known only once there are events.
     let has_events = Memo::new(move |_| 0 < store.head());
     let advice = RwSignal::new(None::<String>);
@@ -72,7 +72,7 @@ fn Advice() -> impl IntoView {
     };
     react(move || {
         let _ = (text.get(), has_events.get());
-        store.ask_in_turn(turn, want);
+        store.ask_serially(turn, want);
     });
     let badge =
         |words| view! { <Badge tone=Signal::stored(Tone::Warn) word=Signal::stored(words) /> };
@@ -91,7 +91,7 @@ fn Types() -> impl IntoView {
     let names = Memo::new(move |_| {
         known.with(|known| known.iter().map(|known| known.name.clone()).collect::<Vec<_>>())
     });
-    let chosen = move || store.address.with(|address| address.filter.types.len());
+    let chosen = move || store.route.with(|route| route.filter.types.len());
     let title = move || match chosen() {
         0 => format!("types: all {}", names.with(Vec::len)),
         chosen => format!("types: {chosen} of {}", names.with(Vec::len)),
@@ -134,7 +134,7 @@ fn TypeBox(
         known
             .with(|known| known.iter().find(|known| known.name == counted).map(|known| known.count))
     };
-    let is_chosen = move || store.address.with(|address| address.filter.types.contains(&chosen));
+    let is_chosen = move || store.route.with(|route| route.filter.types.contains(&chosen));
     let change = move |is_wanted: bool| {
         store.filter(|filter| {
             filter.types.retain(|known| *known != changed);

@@ -11,7 +11,7 @@ use crate::store::{SerialRequests, Store};
 use crate::zone::Zone;
 
 /// The most rows that are marked. An event that changes more of them changes about all.
-const ROWS: u32 = 200;
+const MAX_ROWS: u32 = 200;
 
 /// The changed cells of each row, by its key and the column.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -53,7 +53,7 @@ pub(super) fn changes(store: Store, name: StoredValue<String>) -> Memo<ChangedCe
     let want = move || {
         let (_, to) = at.get_untracked();
         let from = Some(to.saturating_sub(1));
-        let query = DiffQuery { view: name.get_value(), from, to, first: 0, count: ROWS };
+        let query = DiffQuery { view: name.get_value(), from, to, first: 0, count: MAX_ROWS };
         let answer = move |reply| {
             let Reply::Diff(Some(page)) = reply else {
                 return drop(known.try_set(ChangedCells::default()));
@@ -73,7 +73,7 @@ pub(super) fn changes(store: Store, name: StoredValue<String>) -> Memo<ChangedCe
     react(move || {
         let (_, at) = at.get();
         if store.base() < at {
-            store.ask_in_turn(turn, want);
+            store.ask_serially(turn, want);
         } else {
             known.set(ChangedCells::default());
         }

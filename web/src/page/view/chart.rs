@@ -16,7 +16,7 @@ use crate::reactive::{When, part, react};
 use crate::store::{SerialRequests, Store};
 
 /// The most groups of a chart above a table.
-const GROUPS: usize = 7;
+const MAX_GROUPS: usize = 7;
 
 /// Returns the chart of a view at the playhead. It draws the chosen column, or the one by which the
 /// rows are sorted.
@@ -29,7 +29,7 @@ pub(in crate::page) fn drawn(
     let version = store.version();
     let column = Memo::new(move |_| {
         let sorted = sort.with(|sort| sort.as_ref().map(|sort| sort.column.clone()));
-        let chosen = store.address.with(|address| address.selected.clone()?.column);
+        let chosen = store.route.with(|route| route.selected.clone()?.column);
         chosen.or(sorted)
     });
     let at = Memo::new(move |_| {
@@ -50,7 +50,7 @@ pub(in crate::page) fn drawn(
     };
     react(move || {
         let _ = (at.get(), column.get(), name.get());
-        store.ask_in_turn(turn, want);
+        store.ask_serially(turn, want);
     });
     known
 }
@@ -72,8 +72,7 @@ pub(in crate::page) fn ChartPane(
         (shown <= last && !store.is_finished()).then_some(last)
     });
     let drawn = Memo::new(move |_| {
-        let selected =
-            store.address.with(|address| address.selected.as_ref().map(|row| row.key.clone()));
+        let selected = store.route.with(|route| route.selected.as_ref().map(|row| row.key.clone()));
         let key = hovered.get().or(selected);
         chart.with(|page| page.as_ref().map(|page| Chart::new(page, end.get(), key.as_deref())))
     });
@@ -91,13 +90,13 @@ pub(in crate::page) fn ChartPane(
         })
     };
     let choose = move |key: Option<String>| {
-        let is_view = store.address.with_untracked(|address| matches!(address.page, Page::View(_)));
+        let is_view = store.route.with_untracked(|route| matches!(route.page, Page::View(_)));
         if let Some(key) = key.filter(|_| is_view) {
             let column = chart.with_untracked(|page| page.as_ref().map(|page| page.column.clone()));
-            store.address.update(|address| {
-                address.selected = Some(SelectedRow { key, column });
-                address.pane = Some(DrawerPane::Why);
-                address.event = None;
+            store.route.update(|route| {
+                route.selected = Some(SelectedRow { key, column });
+                route.pane = Some(DrawerPane::Why);
+                route.event = None;
             });
         }
     };
@@ -114,8 +113,8 @@ pub(in crate::page) fn ChartPane(
             filter: None,
             explain: Box::new(move || choose(Some(bar.key.clone()))),
         };
-        let is_alone = store.address.with(|address| address.form == ViewForm::Chart);
-        let shown = page.bars.len().min(if is_alone { usize::MAX } else { GROUPS });
+        let is_alone = store.route.with(|route| route.form == ViewForm::Chart);
+        let shown = page.bars.len().min(if is_alone { usize::MAX } else { MAX_GROUPS });
         let rest = page.rest + (page.bars.len() - shown) as u64;
         let rest = (0 < rest).then(|| format!("{} more", grouped(rest)));
         Some(view! {

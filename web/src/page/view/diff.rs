@@ -29,7 +29,7 @@ pub(super) fn DiffPane(name: StoredValue<String>) -> impl IntoView {
     let widths = RwSignal::new(Vec::<usize>::new());
     let shown = RwSignal::new((0_u64, 0_u64));
     let history = store.history();
-    let marks = Memo::new(move |_| store.address.with(|address| address.marks));
+    let marks = Memo::new(move |_| store.route.with(|route| route.marks));
     let stands = Memo::new(move |_| {
         store.session.with(|session| session.as_ref().map_or(0, |session| session.position))
     });

@@ -21,7 +21,7 @@ pub(super) fn Finder(name: StoredValue<String>, known: RwSignal<Option<Page>>) -
         }
     });
     react(move || {
-        let selected = store.address.with(|address| address.selected.clone());
+        let selected = store.route.with(|route| route.selected.clone());
         let of_cell = selected.and_then(|selected| {
             known.with(|page| page.as_ref().and_then(|page| of_cell(page, &selected)))
         });

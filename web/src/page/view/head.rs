@@ -30,16 +30,16 @@ pub(super) fn ViewHead(
 ) -> impl IntoView {
     let store = expect_context::<Store>();
     let link = move |page: route::Page| {
-        Signal::derive(move || store.address.with(|address| address.on(page.clone()).to_string()))
+        Signal::derive(move || store.route.with(|route| route.on(page.clone()).to_string()))
     };
     let tab = move |(form, _, word): (ViewForm, &'static str, &'static str)| {
-        let is_it = move || store.address.with(|address| address.form == form);
+        let is_it = move || store.route.with(|route| route.form == form);
         view! {
             <button
                 type="button"
                 class="tab"
                 aria-pressed=Signal::derive(move || is_it().to_string())
-                on:click=move |_| store.address.update(|address| address.form = form)
+                on:click=move |_| store.route.update(|route| route.form = form)
             >
                 {word}
             </button>
@@ -49,8 +49,8 @@ pub(super) fn ViewHead(
         let said = chart.with(|page| page.as_ref().and_then(sentence));
         said.map(|(name, value)| view! { <b>{name}</b>{format!(" {value}")} })
     };
-    let of = move |tell: fn(&Page) -> String| {
-        Signal::derive(move || known.with(|page| page.as_ref().map(tell)))
+    let of = move |text_of: fn(&Page) -> String| {
+        Signal::derive(move || known.with(|page| page.as_ref().map(text_of)))
     };
     let facts = of(|page| {
         format!("{} as of event {}", counted(page.total, "row"), position(page.position))
@@ -68,11 +68,11 @@ pub(super) fn ViewHead(
                 <When is_true=has_chart>
                     <div class="tabs" role="group" aria-label="Show as">{ViewForm::ALL.map(tab).collect_view()}</div>
                 </When>
-                <a class="button button-quiet" href=Signal::derive(move || store.address.with(|address| address.on_draft(&name.get_value()).to_string()))>"Change this view"</a>
+                <a class="button button-quiet" href=Signal::derive(move || store.route.with(|route| route.on_draft(&name.get_value()).to_string()))>"Change this view"</a>
                 <button
                     type="button"
                     class="button button-quiet"
-                    aria-pressed=Signal::derive(move || store.address.with(|address| address.is_diff).to_string())
+                    aria-pressed=Signal::derive(move || store.route.with(|route| route.is_diff).to_string())
                     title="Show what differs between mark A and mark B, or the playhead (d)"
                     on:click=move |_| store.toggle_diff()
                 >
@@ -104,7 +104,7 @@ fn SaveRows(name: StoredValue<String>) -> impl IntoView {
     let take = move |format: RowsFormat| {
         is_copied.set(false);
         let (sort, filter) =
-            store.address.with_untracked(|address| (address.sort.clone(), address.rows.clone()));
+            store.route.with_untracked(|route| (route.sort.clone(), route.rows.clone()));
         let rows = ViewQuery { view: name.get_value(), sort, filter, first: 0, count: u32::MAX };
         store.ask(Request::Rows(RowsQuery { rows, format }), move |reply| {
             if let Reply::Impossible(reason) = &reply {

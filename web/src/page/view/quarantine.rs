@@ -38,10 +38,10 @@ pub(super) fn Quarantine(
             .into_iter()
             .map(|event| {
                 let open =
-                    move |_| store.address.update(|address| address.event = Some(event.position));
+                    move |_| store.route.update(|route| route.event = Some(event.position));
                 let at = event.position;
                 let repair = Signal::derive(move || {
-                    store.address.with(|address| address.on_repair(at).to_string())
+                    store.route.with(|route| route.on_repair(at).to_string())
                 });
                 view! {
                     <li>
@@ -84,7 +84,7 @@ fn reason(event: &QuarantinedEvent, store: Store) -> AnyView {
     let Some(behind) = event.behind else {
         return format!(": {}", event.error).into_any();
     };
-    let open = move |_| store.address.update(|address| address.event = Some(behind));
+    let open = move |_| store.route.update(|route| route.event = Some(behind));
     view! {
         " waits behind event "
         <button type="button" class="link" on:click=open>{position(behind)}</button>

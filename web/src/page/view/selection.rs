@@ -39,20 +39,20 @@ pub(super) fn cursor(store: Store, visible: Signal<VisibleRows>) -> GridCursor {
         let Some(at) = wanted.get() else { return };
         if let Some(selected) = visible.with(|visible| visible.selected(at)) {
             wanted.set(None);
-            store.address.update(|address| address.selected = Some(selected));
+            store.route.update(|route| route.selected = Some(selected));
         }
     });
     let at = Memo::new(move |_| {
-        let chosen = store.address.with(|address| address.selected.clone());
+        let chosen = store.route.with(|route| route.selected.clone());
         wanted.get().or_else(|| visible.with(|visible| visible.place(&chosen?)))
     });
     GridCursor {
         at: at.into(),
         choose: Callback::new(move |at| wanted.set(Some(at))),
         open: Callback::new(move |()| {
-            store.address.update(|address| {
-                address.pane = Some(address.pane.unwrap_or(DrawerPane::Why));
-                address.event = None;
+            store.route.update(|route| {
+                route.pane = Some(route.pane.unwrap_or(DrawerPane::Why));
+                route.event = None;
             });
         }),
     }

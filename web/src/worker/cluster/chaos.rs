@@ -7,10 +7,10 @@ use everview_protocol::session::{ChaosState, FaultState, StepState};
 use super::world::World;
 
 /// The most future steps that are sent to the page.
-const NEXT: usize = 20;
+const MAX_FUTURE_STEPS: usize = 20;
 
 /// The most past steps that are sent to the page.
-const DONE: usize = 200;
+const MAX_PAST_STEPS: usize = 200;
 
 /// The time at the end of a script for all to agree after everything was mended, in milliseconds.
 const PEACE: i64 = 10_000;
@@ -71,7 +71,9 @@ impl Chaos {
 
     /// Records the client's last event for steps that have just begun or ended.
     pub(super) fn note(&mut self, passed_ms: i64, head: Position) {
-        for (step, places) in self.played.steps.iter().zip(&mut self.places).rev().take(DONE) {
+        for (step, places) in
+            self.played.steps.iter().zip(&mut self.places).rev().take(MAX_PAST_STEPS)
+        {
             places.begun.get_or_insert(head);
             let is_over = end(step).is_some_and(|end| end <= passed_ms);
             if is_over {
@@ -82,7 +84,9 @@ impl Chaos {
 
     /// Finds the positions of steps again after the log was reordered by the times of its events.
     pub(super) fn relocate(&mut self, passed_ms: i64, position_at: impl Fn(i64) -> Position) {
-        for (step, places) in self.played.steps.iter().zip(&mut self.places).rev().take(DONE) {
+        for (step, places) in
+            self.played.steps.iter().zip(&mut self.places).rev().take(MAX_PAST_STEPS)
+        {
             places.begun = Some(position_at(step.at.millis()));
             let end = end(step).filter(|end| *end <= passed_ms);
             places.ended = end.map(&position_at);
@@ -113,10 +117,10 @@ impl Chaos {
     /// Returns the state for the page.
     pub(super) fn state(&self) -> ChaosState {
         let about = self.played.about.join("\n");
-        let latest = self.played.steps.iter().zip(&self.places).rev().take(DONE);
+        let latest = self.played.steps.iter().zip(&self.places).rev().take(MAX_PAST_STEPS);
         ChaosState {
             about: (!about.is_empty()).then_some(about),
-            next: self.next.iter().take(NEXT).map(step_state).collect(),
+            next: self.next.iter().take(MAX_FUTURE_STEPS).map(step_state).collect(),
             queued: self.next.len() as u64,
             done: latest.map(|(step, places)| fault_state(step, *places)).collect(),
         }

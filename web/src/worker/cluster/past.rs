@@ -10,13 +10,13 @@ use super::reader::RegionsSeen;
 mod tests;
 
 /// The most moments that are kept.
-const KEPT: usize = 4_096;
+const MAX_MOMENTS: usize = 4_096;
 
 /// The longest time between two kept moments, in milliseconds, even if nothing changes.
-const QUIET: i64 = 1_000;
+const MAX_GAP_MS: i64 = 1_000;
 
 /// The most terms that are kept, since more could not be told apart on a line.
-const TERMS: usize = 200;
+const MAX_TERMS: usize = 200;
 
 /// The recorded past of the cluster.
 #[derive(Debug, Default)]
@@ -106,7 +106,7 @@ impl ClusterPast {
         let last = self.moments.last();
         let is_change = last.is_none_or(|last| observed.differs_from(&last.observed));
         let is_news = last.is_none_or(|last| {
-            last.position != position || QUIET <= now.millis_since(last.observed.now())
+            last.position != position || MAX_GAP_MS <= now.millis_since(last.observed.now())
         });
         if let ObservedCluster::OneLog(status) = &observed {
             self.note_term(status, position);
@@ -133,14 +133,14 @@ impl ClusterPast {
         }
         let since = status.leads_since.unwrap_or(status.now);
         self.terms.push(Term { leader: status.leader, epoch: status.epoch, since, position });
-        let surplus = self.terms.len().saturating_sub(TERMS);
+        let surplus = self.terms.len().saturating_sub(MAX_TERMS);
         self.terms.drain(..surplus);
     }
 
     /// Drops moments if there are too many: half of those at which only time or events had changed
     /// and, if that is not enough, the oldest.
     fn thin(&mut self) {
-        if self.moments.len() <= KEPT {
+        if self.moments.len() <= MAX_MOMENTS {
             return;
         }
         let mut is_kept = false;
@@ -148,8 +148,8 @@ impl ClusterPast {
             is_kept ^= !moment.is_change;
             moment.is_change || is_kept
         });
-        let surplus = self.moments.len().saturating_sub(KEPT / 2);
-        let surplus = if self.moments.len() < KEPT { 0 } else { surplus };
+        let surplus = self.moments.len().saturating_sub(MAX_MOMENTS / 2);
+        let surplus = if self.moments.len() < MAX_MOMENTS { 0 } else { surplus };
         self.moments.drain(..surplus);
     }
 

@@ -60,7 +60,7 @@ impl RegionsSeen {
 
 impl RegionReader {
     /// Checks if the region runs, and chooses another one if it is silent for too long.
-    pub(super) fn look(&mut self, regions: &Regions) {
+    pub(super) fn observe(&mut self, regions: &Regions) {
         let now = regions.now();
         let status = regions.status();
         let mut running = status.iter().filter(|one| one.state == MachineState::Up);

@@ -25,7 +25,7 @@ impl AvailabilityObserver {
     }
 
     /// Records the state of the follower at a moment.
-    pub(super) fn look(&mut self, now: Timestamp, health: Health) {
+    pub(super) fn observe(&mut self, now: Timestamp, health: Health) {
         self.has_begun |= health == Health::Live;
         let seen = match health {
             Health::Live => Seen::Up,

@@ -7,7 +7,7 @@ use everview_core::{Engine, Format, Mapping, RefuseReason, TimeProblem};
 use everview_protocol::session::{InputFormat, MappingQuestion, SampleRecord};
 
 /// The most fields from which the user can choose.
-const FIELDS: usize = 100;
+const MAX_FIELDS: usize = 100;
 
 /// The number of records whose fields are offered.
 const LISTED: usize = 1_000;
@@ -16,7 +16,7 @@ const LISTED: usize = 1_000;
 const SHOWN: usize = 5;
 
 /// The longest text of a field that is shown.
-const LONGEST: usize = 60;
+const MAX_TEXT_LENGTH: usize = 60;
 
 /// Returns true if a record is an event of CloudEvents.
 pub(super) fn is_cloud_events(record: &str) -> bool {
@@ -59,7 +59,7 @@ pub(super) fn unclear_time(read: &Engine) -> Option<String> {
 fn fields(records: &[String]) -> Vec<(Vec<String>, String)> {
     let mut paths: Vec<Vec<String>> = Vec::new();
     let mut add = |path: Vec<String>| {
-        if !paths.contains(&path) && paths.len() < FIELDS {
+        if !paths.contains(&path) && paths.len() < MAX_FIELDS {
             paths.push(path);
         }
     };
@@ -88,7 +88,7 @@ fn value(record: &str, path: &[String]) -> String {
     let found = path.iter().try_fold(json, |json, name| json.get(name));
     let text = found.map(|json| json.as_str().map_or_else(|| json.text().into(), Cow::into_owned));
     let text: String = text.unwrap_or_default();
-    match text.char_indices().nth(LONGEST) {
+    match text.char_indices().nth(MAX_TEXT_LENGTH) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,
     }

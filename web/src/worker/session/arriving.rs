@@ -22,8 +22,8 @@ impl Session {
         opening: &mut FileOpener,
     ) -> Result<OpeningStep, OpeningError> {
         let is_shown = opening.is_shown();
-        let step = opening.step(is_shown.then(|| self.futures.root_mut()))?;
-        let engine = if is_shown { Some(self.futures.root_mut()) } else { opening.engine() };
+        let step = opening.step(is_shown.then(|| self.fork_set.root_mut()))?;
+        let engine = if is_shown { Some(self.fork_set.root_mut()) } else { opening.engine() };
         let Some(engine) = engine else { return Ok(step) };
         let kept = self.budget.keep_now_and_then(engine);
         let events = engine.head().get();
@@ -42,12 +42,12 @@ impl Session {
 
     /// Returns the progress of reading a file. `now` is in milliseconds.
     pub(in crate::worker) fn progress(&self, opening: &FileOpener, now: f64) -> OpeningState {
-        opening.state(now, opening.is_shown().then(|| self.futures.root()))
+        opening.state(now, opening.is_shown().then(|| self.fork_set.root()))
     }
 
     /// Reads the last record of the file that is shown.
     pub(in crate::worker) fn finish_arriving(&mut self, opening: &mut FileOpener) {
-        opening.finish_into(self.futures.root_mut());
+        opening.finish_into(self.fork_set.root_mut());
         self.end_arriving();
     }
 

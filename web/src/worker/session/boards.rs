@@ -23,7 +23,7 @@ impl Session {
         if self.mode.remote().is_some() {
             return TileAnswer::Later;
         }
-        self.boards.reader.answer(self.futures.engine_mut(), question, is_due)
+        self.boards.reader.answer(self.fork_set.engine_mut(), question, is_due)
     }
 
     pub(super) fn board(&mut self, request: BoardRequest) -> Reply {
@@ -41,9 +41,9 @@ impl Session {
     /// Keeps the boards, also if the events are being written right now.
     fn keep_boards(&mut self) {
         use everview_protocol::session::Keeping::{Kept, Writing};
-        if matches!(self.keeping, Kept | Writing) && self.unkept == super::UnsavedPart::Nothing {
+        if matches!(self.keeping, Kept | Writing) && self.unsaved == super::UnsavedPart::Nothing {
             self.keeping = Writing;
-            self.unkept = super::UnsavedPart::About;
+            self.unsaved = super::UnsavedPart::About;
         }
     }
 }

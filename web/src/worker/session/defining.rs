@@ -23,11 +23,11 @@ impl Session {
             Ok(parsed) => parsed,
             Err(error) => return Reply::Invalid(error.to_string()),
         };
-        if self.futures.current().is_some() {
+        if self.fork_set.current().is_some() {
             return Reply::Invalid(ASIDE.into());
         }
-        if let Err(error) = self.futures.root_mut().begin_define(&parsed) {
-            let log = Some(self.futures.root().log());
+        if let Err(error) = self.fork_set.root_mut().begin_define(&parsed) {
+            let log = Some(self.fork_set.root().log());
             return Reply::Invalid(Mistake::of_defining(&text, &error, log).message);
         }
         self.begin_build(text)
@@ -42,7 +42,7 @@ impl Session {
     }
 
     fn outcome(&self) -> Reply {
-        let error = self.futures.root().build_error();
+        let error = self.fork_set.root().build_error();
         error.map_or(Reply::Done, |error| Reply::Invalid(error.to_string()))
     }
 
@@ -50,7 +50,7 @@ impl Session {
     pub(super) fn reply_when_built(&mut self, id: u32, reply: Reply) {
         if reply == Reply::Done && self.building.is_some() {
             self.builder = Some(id);
-            self.tell_news();
+            self.send_updates();
         } else {
             self.reply(id, reply);
         }
@@ -64,17 +64,17 @@ impl Session {
     }
 
     pub(super) fn cancel_define(&mut self) -> Reply {
-        self.futures.root_mut().cancel_define();
+        self.fork_set.root_mut().cancel_define();
         self.building = None;
         self.end_build(Reply::Done);
         Reply::Done
     }
 
     pub(super) fn undo_define(&mut self) -> Reply {
-        if self.futures.current().is_some() {
+        if self.fork_set.current().is_some() {
             return Reply::Impossible(ASIDE.into());
         }
-        let engine = self.futures.root_mut();
+        let engine = self.fork_set.root_mut();
         let Some(text) = self.previous.clone().filter(|_| engine.undo_define()) else {
             return Reply::Impossible("the views were never defined otherwise".into());
         };
@@ -82,19 +82,19 @@ impl Session {
     }
 
     pub(super) fn is_building(&self) -> bool {
-        self.building.is_some() && self.futures.root().failure().is_none()
+        self.building.is_some() && self.fork_set.root().failure().is_none()
     }
 
     /// Folds events into the views that are being built. Once all are folded, these replace the
     /// current views, unless one has outgrown its budget.
     pub(super) fn build(&mut self) {
-        let engine = self.futures.root_mut();
+        let engine = self.fork_set.root_mut();
         engine.build_step(BUILT);
         if engine.building().is_some() {
             return;
         }
         let Some(text) = self.building.take() else { return };
-        if self.futures.root().build_error().is_none() {
+        if self.fork_set.root().build_error().is_none() {
             self.show_built(text);
         }
         self.end_build(self.outcome());
@@ -103,13 +103,13 @@ impl Session {
     fn show_built(&mut self, text: String) {
         self.previous = Some(std::mem::replace(&mut self.definitions, text));
         self.keep_again();
-        self.futures.make_again();
+        self.fork_set.make_again();
         self.keep_budget();
         self.generation += 1;
         self.diff.clear();
         if let Some(cluster) = self.mode.cluster_mut() {
-            cluster.define(self.futures.root().definitions());
-            cluster.compare(self.futures.root());
+            cluster.define(self.fork_set.root().definitions());
+            cluster.compare(self.fork_set.root());
         }
     }
 }

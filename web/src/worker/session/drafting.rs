@@ -26,7 +26,7 @@ pub(super) struct DraftReplay {
 }
 
 impl Session {
-    pub(super) fn answer_draft(&mut self, id: u32, request: DraftRequest) {
+    pub(super) fn handle_draft(&mut self, id: u32, request: DraftRequest) {
         let reply = match request {
             DraftRequest::DryRun { in_use, text, event } => {
                 self.end_dry_run();
@@ -58,7 +58,7 @@ impl Session {
     ) -> Result<(), Box<Reply>> {
         let impossible = |error: &dyn ToString| Box::new(Reply::Impossible(error.to_string()));
         let wrong = |mistake| Box::new(Reply::DryRun(Err(mistake)));
-        let engine = self.futures.root_mut();
+        let engine = self.fork_set.root_mut();
         let draft = check(engine, &text).map_err(wrong)?;
         if self.mode.server().is_some() {
             check_keeps_hidden(in_use, &text)

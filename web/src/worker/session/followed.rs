@@ -31,7 +31,7 @@ const NOTICEABLE: i64 = 1_000;
 const SETTLED: i64 = 1_000;
 
 /// The time for which the end of an interruption is reported, in milliseconds.
-const TOLD: i64 = 20_000;
+const RECOVERY_NOTICE_MS: i64 = 20_000;
 
 /// What the page is told about the connection to a server.
 pub(super) struct FollowedServer {
@@ -81,7 +81,7 @@ pub(in crate::worker) enum FollowError {
 
 impl Session {
     /// Opens the log of a server, given the definitions of its views and its list of commands.
-    /// [`Session::hear_server`] adds the events. With the address of a node and its head, that node
+    /// [`Session::apply_server_updates`] adds the events. With the address of a node and its head, that node
     /// answers until they are there.
     ///
     /// # Errors
@@ -144,8 +144,8 @@ impl Session {
             remote,
         }));
         if self.mode.remote().is_none() {
-            let absent = self.futures.root().absent_views().to_vec();
-            self.tell_lacking(&absent);
+            let absent = self.fork_set.root().absent_views().to_vec();
+            self.report_missing_views(&absent);
         }
         Ok(())
     }
@@ -156,7 +156,7 @@ impl Session {
     }
 
     /// Takes over the news of a client after a step at `now`. `date` is the time since 1970.
-    pub(in crate::worker) fn hear_server(
+    pub(in crate::worker) fn apply_server_updates(
         &mut self,
         client: &mut Client,
         now: Timestamp,
@@ -164,7 +164,7 @@ impl Session {
     ) {
         let mut rewound = None;
         while client.has_news() && client.phase() != Phase::Closed {
-            let engine = self.futures.root_mut();
+            let engine = self.fork_set.root_mut();
             let base = engine.log().base();
             let position = engine.position();
             let stopped = match client.apply(engine) {
@@ -189,7 +189,7 @@ impl Session {
                 client.step(now, ClientInput::Close { problem: stopped.as_deref() });
             }
         }
-        client.compare(self.futures.root());
+        client.compare(self.fork_set.root());
         self.hand_back(client, now);
         self.tend_copy(client, rewound, now);
         self.poll_node(now);
@@ -205,15 +205,16 @@ impl Session {
             server.remote = Some(remote);
         } else {
             server.note_state(client, now, date);
-            server.note_interruption(client, self.futures.root().head(), now);
+            server.note_interruption(client, self.fork_set.root().head(), now);
         }
-        let is_old = |at: Option<Timestamp>| at.is_none_or(|at| TOLD < now.millis_since(at));
+        let is_old =
+            |at: Option<Timestamp>| at.is_none_or(|at| RECOVERY_NOTICE_MS < now.millis_since(at));
         server.state.caught_up.take_if(|_| is_old(server.caught_up));
         server.state.moved_from.take_if(|_| is_old(server.moved));
     }
 
     /// Carries out an output of the client that needs no network.
-    pub(in crate::worker) fn hear_output(&mut self, output: ClientOutput) {
+    pub(in crate::worker) fn receive_output(&mut self, output: ClientOutput) {
         match output {
             // If they cannot be built here, the client notices that the views differ.
             ClientOutput::Redefined(text) => {
@@ -235,13 +236,13 @@ impl Session {
     /// Builds the views of the server's definitions, except those that need its views in Rust.
     fn define_as_server(&mut self, text: String) {
         if let Ok(definitions) = definitions::parse(&text) {
-            self.futures.root_mut().expect_server_views(&definitions);
+            self.fork_set.root_mut().expect_server_views(&definitions);
         }
         self.define(text);
     }
 
     /// Sends the state of the connection to the page if it has changed.
-    pub(super) fn tell_connection(&mut self) {
+    pub(super) fn send_connection(&mut self) {
         let Some(server) = self.mode.server_mut() else { return };
         if server.told.as_ref() != Some(&server.state) {
             self.outbox

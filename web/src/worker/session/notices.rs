@@ -4,7 +4,7 @@ use everview_core::Engine;
 use everview_protocol::definitions::sources;
 use everview_protocol::session::{Keeping, Noticed, Reply};
 
-use super::{REFUSED, Session, SessionMode, UnsavedPart};
+use super::{MAX_REFUSED, Session, SessionMode, UnsavedPart};
 
 /// The reason why the events cannot be reordered.
 const IN_USE: &str =
@@ -15,7 +15,7 @@ const SORTED: &str = "the events were sorted by time. To keep the order of the f
 impl Session {
     /// Sorts a file that was just read, if it needs that. If that fails, the notice about its order stays.
     pub(in crate::worker) fn sort_file(&mut self) {
-        if self.futures.root().log().disorder().is_some() && self.order_by_time() == Reply::Done {
+        if self.fork_set.root().log().disorder().is_some() && self.order_by_time() == Reply::Done {
             self.mode = SessionMode::File { was_sorted: true };
         }
     }
@@ -23,17 +23,17 @@ impl Session {
     /// Puts the events into the order of their times, unless something depends on their current
     /// order.
     pub(super) fn order_by_time(&mut self) -> Reply {
-        let is_free = self.futures.plans().is_empty() && self.building.is_none();
+        let is_free = self.fork_set.plans().is_empty() && self.building.is_none();
         if !matches!(self.mode, SessionMode::File { .. }) || !is_free {
             return Reply::Impossible(IN_USE.into());
         }
-        if let Err(error) = self.futures.root_mut().order_by_time() {
+        if let Err(error) = self.fork_set.root_mut().order_by_time() {
             return Reply::Impossible(error.to_string());
         }
-        self.turn_aside();
+        self.invalidate_caches();
         if self.keeping != Keeping::Never {
             self.keeping = Keeping::Writing;
-            self.unkept = UnsavedPart::Events;
+            self.unsaved = UnsavedPart::Events;
         }
         Reply::Done
     }
@@ -47,12 +47,12 @@ pub(super) fn noticed(engine: &Engine, mode: &SessionMode) -> Noticed {
     let in_streams = engine.log().out_of_order().map(|found| found.to_string());
     let in_log = engine.log().disorder().map(|found| found.to_string());
     Noticed {
-        notices: warnings.chain(notices).chain(misspelt(engine)).take(REFUSED).collect(),
+        notices: warnings.chain(notices).chain(misspelt(engine)).take(MAX_REFUSED).collect(),
         out_of_order: in_log.into_iter().chain(in_streams).reduce(|a, b| format!("{a}; {b}")),
     }
 }
 
 /// Returns a sentence for each name in the views that no event has.
 pub(super) fn misspelt(engine: &Engine) -> Vec<String> {
-    sources::unmatched(engine).iter().take(REFUSED).map(ToString::to_string).collect()
+    sources::unmatched(engine).iter().take(MAX_REFUSED).map(ToString::to_string).collect()
 }

@@ -13,7 +13,7 @@ use everview_protocol::session::{Condition, ConnectionState, Reply, Request, Ses
 use super::Session;
 
 /// The shortest and the longest pause between two questions for the head, in milliseconds.
-const PAUSE_MS: (i64, i64) = (200, 3_000);
+const POLL_INTERVAL_MS: (i64, i64) = (200, 3_000);
 
 /// The pause after such a question has failed.
 const RETRY_MS: i64 = 400;
@@ -22,7 +22,7 @@ const RETRY_MS: i64 = 400;
 const SILENT_MS: i64 = 3_000;
 
 /// The pause is this many times the slowest answer, since each new head makes the page ask again.
-const REST: i64 = 4;
+const POLL_INTERVAL_FACTOR: i64 = 4;
 
 /// A question on its way to a node.
 pub(in crate::worker) struct Inquiry {
@@ -73,7 +73,7 @@ pub(super) struct RemoteLog {
 struct PendingInquiry {
     question: Question,
     at: Option<u64>,
-    asker: InquiryPurpose,
+    purpose: InquiryPurpose,
     is_lost: bool,
 }
 
@@ -168,11 +168,11 @@ impl Session {
         number
     }
 
-    fn ask(&mut self, question: Question, at: Option<u64>, asker: InquiryPurpose) {
+    fn ask(&mut self, question: Question, at: Option<u64>, purpose: InquiryPurpose) {
         let Some(node) = self.mode.remote().map(|remote| remote.node.clone()) else { return };
         let number = self.inquire(node, question.clone(), at);
         if let Some(remote) = self.mode.remote_mut() {
-            remote.pending.insert(number, PendingInquiry { question, at, asker, is_lost: false });
+            remote.pending.insert(number, PendingInquiry { question, at, purpose, is_lost: false });
         }
     }
 
@@ -191,7 +191,7 @@ impl Session {
     }
 
     /// Handles the end of an inquiry, which took some milliseconds.
-    pub(in crate::worker) fn hear_finding(
+    pub(in crate::worker) fn receive_finding(
         &mut self,
         number: u64,
         found: Result<Finding, InquiryError>,
@@ -201,30 +201,31 @@ impl Session {
         let Some(remote) = self.mode.remote_mut() else { return };
         if remote.polling.take_if(|(polled, _)| *polled == number).is_some() {
             return match found {
-                Ok(Finding::Head(head)) => self.hear_head(*head, now),
+                Ok(Finding::Head(head)) => self.receive_head(*head, now),
                 Ok(_) => self.lose_node("its answer is not understood".into(), now),
                 Err(error) => self.lose_node(error.to_string(), now),
             };
         }
         if let Err(InquiryError::Lost(_) | InquiryError::Locked(_)) = found {
             remote.pending.entry(number).and_modify(|pending| pending.is_lost = true);
-        } else if let Some(PendingInquiry { question, at, asker, .. }) =
+        } else if let Some(PendingInquiry { question, at, purpose, .. }) =
             remote.pending.remove(&number)
         {
-            if at.is_none() && matches!(asker, InquiryPurpose::Page(..)) {
+            if at.is_none() && matches!(purpose, InquiryPurpose::Page(..)) {
                 remote.slowest_ms = remote.slowest_ms.max(took_ms);
             }
-            self.use_finding(question, at, asker, found);
+            self.use_finding(question, at, purpose, found);
         }
     }
 
-    fn hear_head(&mut self, mut head: LogHead, now: Timestamp) {
+    fn receive_head(&mut self, mut head: LogHead, now: Timestamp) {
         let Some(remote) = self.mode.remote_mut() else { return };
         if let Some(problem) = head.problem.take() {
             return self.lose_node(problem, now);
         }
         let is_back = remote.problem.take().is_some();
-        let pause = (REST * std::mem::take(&mut remote.slowest_ms)).clamp(PAUSE_MS.0, PAUSE_MS.1);
+        let pause = (POLL_INTERVAL_FACTOR * std::mem::take(&mut remote.slowest_ms))
+            .clamp(POLL_INTERVAL_MS.0, POLL_INTERVAL_MS.1);
         remote.heard = now;
         remote.due = now.plus_millis(pause);
         remote.node.clone_from(&remote.next);
@@ -240,8 +241,8 @@ impl Session {
         let end = remote.end().get();
         // A node that hangs never ends its answers.
         let lost: Vec<_> = remote.pending.extract_if(.., |_, it| is_back || it.is_lost).collect();
-        for (_, PendingInquiry { question, at, asker, .. }) in lost {
-            self.ask(question, at, asker);
+        for (_, PendingInquiry { question, at, purpose, .. }) in lost {
+            self.ask(question, at, purpose);
         }
         if is_rewound {
             self.rewinds += 1;
@@ -274,20 +275,20 @@ impl Session {
         let Some(RemoteLog { wanted, pending, deferred, .. }) = self.mode.take_remote() else {
             return;
         };
-        let engine = self.futures.root_mut();
+        let engine = self.fork_set.root_mut();
         engine.seek(wanted.map_or(engine.head(), Position::new));
         self.is_following = wanted.is_none();
         self.previous = None;
         // Some answers of the node were bounded.
         self.generation += 1;
         self.diff.clear();
-        self.answer_open(pending, deferred);
+        self.handle_open_requests(pending, deferred);
     }
 
     /// Ends the open requests, since another log was opened.
     pub(super) fn leave_node(&mut self) {
         if let Some(RemoteLog { pending, deferred, .. }) = self.mode.take_remote() {
-            let asked = pending.into_values().filter_map(|pending| match pending.asker {
+            let asked = pending.into_values().filter_map(|pending| match pending.purpose {
                 InquiryPurpose::Page(id, _) | InquiryPurpose::Move(Some((id, _))) => Some(id),
                 InquiryPurpose::Move(None) | InquiryPurpose::Search => None,
             });
@@ -300,23 +301,23 @@ impl Session {
     /// Handles the requests again that wait for the log, since it will not come.
     pub(super) fn end_deferring(&mut self) {
         let deferred = self.mode.remote_mut().map(|remote| std::mem::take(&mut remote.deferred));
-        self.answer_open(BTreeMap::new(), deferred.unwrap_or_default());
+        self.handle_open_requests(BTreeMap::new(), deferred.unwrap_or_default());
     }
 
-    fn answer_open(
+    fn handle_open_requests(
         &mut self,
         pending: BTreeMap<u64, PendingInquiry>,
         deferred: Vec<(u32, Request)>,
     ) {
-        for PendingInquiry { asker, .. } in pending.into_values() {
-            match asker {
-                InquiryPurpose::Page(id, request) => self.answer(id, request),
+        for PendingInquiry { purpose, .. } in pending.into_values() {
+            match purpose {
+                InquiryPurpose::Page(id, request) => self.handle(id, request),
                 InquiryPurpose::Move(Some((id, reply))) => self.reply(id, reply),
                 InquiryPurpose::Move(None) | InquiryPurpose::Search => {}
             }
         }
         for (id, request) in deferred {
-            self.answer(id, request);
+            self.handle(id, request);
         }
     }
 }

@@ -21,7 +21,7 @@ use crate::worker::row::why;
 use crate::worker::saved;
 use crate::worker::shell::{
     Shell, confirm, connect, forget, give_up, open_capsule, open_example, open_file, open_url,
-    reopen, show_opening, tell_kept, wake,
+    reopen, send_saved_sessions, show_opening, wake,
 };
 
 /// A job that needs the browser's files or the network, which only the shell has.
@@ -30,9 +30,9 @@ pub(in crate::worker) type ShellJob = Box<dyn FnOnce(&Rc<Shell>)>;
 impl Session {
     /// Answers a request. Some replies follow later: those to a command or to definitions, and those
     /// that need the browser's files or the network.
-    pub(in crate::worker) fn answer(&mut self, id: u32, request: Request) {
-        let Some(request) = self.answer_remotely(id, request) else { return };
-        let log = self.futures.engine().log();
+    pub(in crate::worker) fn handle(&mut self, id: u32, request: Request) {
+        let Some(request) = self.handle_remotely(id, request) else { return };
+        let log = self.fork_set.engine().log();
         let reply = match request {
             Request::Simulate { seed } => self.simulate(seed),
             Request::Replay { seed, steps, at } => self.replay(seed, &steps, at),
@@ -54,7 +54,7 @@ impl Session {
             }
             Request::ShowOpening => self.begin(|shell| show_opening(shell)),
             Request::CancelOpening => self.begin(|shell| give_up(shell)),
-            Request::Kept => return self.leave(move |shell| tell_kept(shell, id)),
+            Request::Kept => return self.leave(move |shell| send_saved_sessions(shell, id)),
             Request::Forget { name } => return self.leave(move |shell| forget(shell, id, name)),
             Request::Dispatch { key, stream, command_type, data } => {
                 let idempotency_key = Some(key);
@@ -79,40 +79,40 @@ impl Session {
             Request::Density { edges } => Reply::Density(density(log, &edges)),
             Request::Moments { closer } => Reply::Moments(moments(log, closer)),
             Request::Export { from, to } => Reply::Exported(export(log, from, to)),
-            Request::Find(query) => result(find(self.futures.engine_mut(), &query), Reply::Found),
+            Request::Find(query) => result(find(self.fork_set.engine_mut(), &query), Reply::Found),
             Request::Onsets(query) => {
-                result(onsets(self.futures.engine_mut(), &query), Reply::Onsets)
+                result(onsets(self.fork_set.engine_mut(), &query), Reply::Onsets)
             }
-            Request::SetAside { after } => Reply::Onsets(set_aside(self.futures.engine(), after)),
+            Request::SetAside { after } => Reply::Onsets(set_aside(self.fork_set.engine(), after)),
             Request::Conflicts { after } => Reply::Onsets(self.conflicts_after(after)),
             Request::View(query) => Reply::View(self.view(&query)),
-            Request::Chart(query) => Reply::Chart(chart(self.futures.engine(), &query)),
-            Request::Rows(query) => Reply::Rows(saved::file(self.futures.engine_mut(), &query)),
+            Request::Chart(query) => Reply::Chart(chart(self.fork_set.engine(), &query)),
+            Request::Rows(query) => Reply::Rows(saved::file(self.fork_set.engine_mut(), &query)),
             Request::Board(request) => self.board(request),
             Request::Fields => Reply::Fields(fields(log)),
-            Request::Diff(query) => Reply::Diff(self.diff.page(&mut self.futures, &query)),
-            Request::Why(query) => result(why(self.futures.engine_mut(), &query), Reply::Why),
+            Request::Diff(query) => Reply::Diff(self.diff.page(&mut self.fork_set, &query)),
+            Request::Why(query) => result(why(self.fork_set.engine_mut(), &query), Reply::Why),
             Request::History(query) => self.history(&query),
             Request::Fork(what) => self.fork(&what),
-            Request::LookAt { fork } => self.look_at(fork),
+            Request::LookAt { fork } => self.show_fork(fork),
             Request::Discard { fork } => self.discard(fork),
             Request::Definitions => Reply::Definitions(self.definitions().to_owned()),
             Request::Define { text } => {
                 let reply = self.define(text);
                 return self.reply_when_built(id, reply);
             }
-            Request::Draft(request) => return self.answer_draft(id, request),
+            Request::Draft(request) => return self.handle_draft(id, request),
             Request::CancelDefine => self.cancel_define(),
             Request::UndoDefine => {
                 let reply = self.undo_define();
                 return self.reply_when_built(id, reply);
             }
             Request::Refused => Reply::Refused(self.refused()),
-            Request::Noticed => Reply::Noticed(noticed(self.futures.engine(), &self.mode)),
-            Request::Misspelt => Reply::Misspelt(misspelt(self.futures.engine())),
+            Request::Noticed => Reply::Noticed(noticed(self.fork_set.engine(), &self.mode)),
+            Request::Misspelt => Reply::Misspelt(misspelt(self.fork_set.engine())),
             Request::OrderByTime => self.order_by_time(),
             Request::Capsule(place) => self.capsule(place),
-            Request::Memory => Reply::Memory(self.budget.state(self.futures.root())),
+            Request::Memory => Reply::Memory(self.budget.state(self.fork_set.root())),
             Request::Budget { bytes } => Reply::Memory(self.set_budget(bytes)),
             Request::Inject { text } => self.inject(&text),
             Request::Script => Reply::Script(self.mode.cluster().map(Cluster::script)),
@@ -134,7 +134,7 @@ impl Session {
     /// Replies to a request. News are sent first, so that the page shows a change before the reply
     /// to it arrives.
     pub(super) fn reply(&mut self, id: u32, reply: Reply) {
-        self.tell_news();
+        self.send_updates();
         self.outbox.push(WorkerMessage::Reply { id, reply });
     }
 

@@ -15,7 +15,7 @@ use crate::worker::shell;
 use crate::worker::study::StudyRun;
 
 /// The longest scenario, in bytes.
-const SCENARIO: usize = 100_000;
+const MAX_SCENARIO_BYTES: usize = 100_000;
 
 /// The state of the page about conflicts.
 #[derive(Default)]
@@ -29,9 +29,9 @@ pub(super) struct RegionsPage {
 impl Session {
     /// Returns the positions of conflicts between regions, after a position of the log itself.
     pub(super) fn conflicts_after(&self, after: u64) -> Onsets {
-        let cluster = self.mode.cluster().filter(|_| self.futures.current().is_none());
+        let cluster = self.mode.cluster().filter(|_| self.fork_set.current().is_none());
         let positions = cluster.map(|cluster| cluster.conflicts_after(after)).unwrap_or_default();
-        Onsets { positions, reached: self.futures.engine().head().get() }
+        Onsets { positions, reached: self.fork_set.engine().head().get() }
     }
 
     /// Opens the simulated cluster of a seed, unless it is open.
@@ -85,14 +85,14 @@ impl Session {
     pub(super) fn advance_cluster(&mut self, milliseconds: i64) {
         let Some(cluster) = self.mode.cluster_mut() else { return };
         cluster.advance(milliseconds);
-        let engine = self.futures.root_mut();
+        let engine = self.fork_set.root_mut();
         let base = engine.log().base();
         let position = engine.position();
         let news = cluster.feed(engine);
         // A simulation does not run long enough to fill the memory.
         let _ = self.follow_log(base, position, news);
         let Some(cluster) = self.mode.cluster_mut() else { return };
-        cluster.compare(self.futures.root());
+        cluster.compare(self.fork_set.root());
         let decided = cluster.decided();
         self.outbox.push(WorkerMessage::Update(Update::Cluster(Box::new(cluster.state()))));
         self.outbox.extend(
@@ -103,8 +103,8 @@ impl Session {
     }
 
     fn play_scenario(&mut self, text: String) -> Reply {
-        if SCENARIO < text.len() {
-            return Reply::Invalid(format!("expected at most {SCENARIO} bytes"));
+        if MAX_SCENARIO_BYTES < text.len() {
+            return Reply::Invalid(format!("expected at most {MAX_SCENARIO_BYTES} bytes"));
         }
         match text.parse::<Script>() {
             Ok(script) => self.follow_cluster(Source::Scenario { text }, Cluster::of(script)),
@@ -133,7 +133,7 @@ impl Session {
                 self.regions_shown().restore(region, number)
             }
         };
-        self.tell_regions();
+        self.send_regions();
         done.map_or_else(|error| Reply::Invalid(error.to_string()), |()| Reply::Done)
     }
 
@@ -155,7 +155,7 @@ impl Session {
         source.unwrap_or_else(|| self.regions.beside.get_or_insert_with(Cluster::beside))
     }
 
-    pub(super) fn tell_regions(&mut self) {
+    pub(super) fn send_regions(&mut self) {
         let is_source = self.is_regional();
         let conflicts = self.regions_shown().conflicts(is_source);
         self.outbox.push(WorkerMessage::Update(Update::Regions(conflicts)));

@@ -25,7 +25,7 @@ pub(super) fn send(shell: &Rc<Shell>) {
             let found = inquire(&node, &question, at).await;
             let ended = now();
             let took_ms = ended.millis_since(begun);
-            with(&shell, |session| session.hear_finding(number, found, ended, took_ms));
+            with(&shell, |session| session.receive_finding(number, found, ended, took_ms));
             send(&shell);
             flush(&shell);
         });
@@ -60,11 +60,11 @@ pub(super) async fn inquire(
 }
 
 /// Returns the status of an answer and its JSON, which is null if it has none.
-async fn get(address: &str, timeout_ms: u32) -> Result<(u16, JsValue), JsValue> {
+async fn get(url: &str, timeout_ms: u32) -> Result<(u16, JsValue), JsValue> {
     let init = RequestInit::new();
     init.set_cache(RequestCache::NoStore);
     init.set_signal(Some(&AbortSignal::timeout_with_u32(timeout_ms)));
-    let response = stream::fetch(address, &init).await?;
+    let response = stream::fetch(url, &init).await?;
     let text = JsFuture::from(response.text()?).await?.as_string().unwrap_or_default();
     Ok((response.status(), JSON::parse(&text).unwrap_or(JsValue::NULL)))
 }

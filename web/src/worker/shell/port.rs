@@ -26,11 +26,11 @@ impl Port {
         Self { scope: js_sys::global().unchecked_into() }
     }
 
-    /// Calls `hear` with each request of the page, `answer` with each question about tiles, and
+    /// Calls `on_request` with each request of the page, `answer` with each question about tiles, and
     /// `on_page` when the page is left or runs again, until the worker ends.
     pub(super) fn listen(
         &self,
-        hear: impl Fn(Asked, RequestAttachments) + 'static,
+        on_request: impl Fn(Asked, RequestAttachments) + 'static,
         answer: impl Fn(TileQuestion) -> TileAnswer + 'static,
         on_page: impl Fn(PageChange) + 'static,
     ) {
@@ -50,7 +50,7 @@ impl Port {
             if let Ok(asked) =
                 postcard::from_bytes(&parts.get(0).unchecked_into::<Uint8Array>().to_vec())
             {
-                hear(
+                on_request(
                     asked,
                     RequestAttachments {
                         file: parts.get(1).dyn_into().ok(),
@@ -63,8 +63,8 @@ impl Port {
     }
 
     /// Sends a message to the page.
-    pub(super) fn tell(&self, told: &WorkerMessage) {
-        if let Ok(bytes) = postcard::to_allocvec(told) {
+    pub(super) fn send(&self, outgoing: &WorkerMessage) {
+        if let Ok(bytes) = postcard::to_allocvec(outgoing) {
             // This fails only for data that cannot be copied, which messages never contain.
             let _ = self.scope.post_message(&Uint8Array::from(&*bytes));
         }

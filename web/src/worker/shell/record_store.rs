@@ -28,7 +28,7 @@ const ABOUT: &str = "about";
 const EVENTS: &str = "events";
 
 /// The most sessions that are kept.
-const MOST: u32 = 10;
+const MAX_SESSIONS: u32 = 10;
 
 /// The folder in which sessions are kept.
 struct RecordStore {
@@ -79,8 +79,8 @@ pub(super) async fn list() -> Result<KeptSessions, RecordStoreError> {
 
 /// Keeps a session, which replaces one of the same name. If there are too many, the least recently
 /// used are deleted.
-pub(super) async fn keep(parcel: &SessionParts) -> Result<(), RecordStoreError> {
-    RecordStore::open().await?.keep(parcel).await
+pub(super) async fn keep(parts: &SessionParts) -> Result<(), RecordStoreError> {
+    RecordStore::open().await?.keep(parts).await
 }
 
 /// Returns the description of a session's events, and the events.
@@ -116,7 +116,7 @@ impl RecordStore {
             }
         }
         sessions.sort_by_key(|session| std::cmp::Reverse(session.used_ms));
-        Ok(KeptSessions { sessions, most: MOST, most_bytes: MAX_KEPT })
+        Ok(KeptSessions { sessions, most: MAX_SESSIONS, most_bytes: MAX_KEPT })
     }
 
     async fn session(&self, folder_name: &str) -> Result<KeptSession, RecordStoreError> {
@@ -132,21 +132,21 @@ impl RecordStore {
         })
     }
 
-    async fn keep(&self, parcel: &SessionParts) -> Result<(), RecordStoreError> {
-        let name = folder_name(&parcel.name);
-        let Some(events) = &parcel.events else {
+    async fn keep(&self, parts: &SessionParts) -> Result<(), RecordStoreError> {
+        let name = folder_name(&parts.name);
+        let Some(events) = &parts.events else {
             let folder = folder(&self.folder, &name, false).await?;
-            return self.write(&folder, ABOUT, &parcel.about).await;
+            return self.write(&folder, ABOUT, &parts.about).await;
         };
-        if parcel.is_renewal {
+        if parts.is_renewal {
             folder(&self.folder, &name, false).await?;
         }
-        self.make_room(&parcel.name, (events.len() + parcel.about.len()) as u64).await?;
+        self.make_room(&parts.name, (events.len() + parts.about.len()) as u64).await?;
         // From here on, the previous session of that name is incomplete.
         self.remove(&name).await?;
         let folder = folder(&self.folder, &name, true).await?;
         self.write(&folder, EVENTS, events).await?;
-        self.write(&folder, ABOUT, &parcel.about).await
+        self.write(&folder, ABOUT, &parts.about).await
     }
 
     async fn make_room(&self, name: &str, bytes: u64) -> Result<(), RecordStoreError> {
@@ -157,7 +157,7 @@ impl RecordStore {
         // Logs can be loaded again, so they go first, and no file goes for them.
         others.sort_by_key(|other| is_log(&other.name));
         let is_crowded = |others: &[KeptSession]| {
-            MOST as usize <= others.len()
+            MAX_SESSIONS as usize <= others.len()
                 || MAX_KEPT < bytes + others.iter().map(|other| other.bytes).sum::<u64>()
         };
         while is_crowded(&others)

@@ -196,7 +196,7 @@ impl Listener for ShellListener {
             return client.step(now(), ClientInput::Close { problem: None });
         };
         if connection.is_open.get() {
-            return with(shell, |session| session.hear_server(client, now(), date()));
+            return with(shell, |session| session.apply_server_updates(client, now(), date()));
         }
         let url = &connection.url;
         let others = connection.others.borrow().clone();
@@ -208,7 +208,7 @@ impl Listener for ShellListener {
         }
         let waiting = problem.map(|it| Waiting { problem: format!("{it}{}", hint(url)), others });
         let state = OpeningState { name: url.clone(), waiting, ..OpeningState::default() };
-        shell.port.tell(&WorkerMessage::Update(Update::Opening(Some(state))));
+        shell.port.send(&WorkerMessage::Update(Update::Opening(Some(state))));
     }
 
     fn carry_out(&self, _: &mut Client, output: ClientOutput) {
@@ -227,7 +227,7 @@ impl Listener for ShellListener {
             }
             // The page waits for the outcome of a command also when it has left the server.
             (output @ ClientOutput::Decided { .. }, None) | (output, Some(_)) => {
-                with(shell, |session| session.hear_output(output));
+                with(shell, |session| session.receive_output(output));
             }
             (_, None) => {}
         }

@@ -66,8 +66,8 @@ fn what_cannot_be_read_back_is_told_once_and_the_engine_stands_still() {
     let before = session.state();
     is_gone.set(true);
 
-    session.answer(1, Request::Seek { position: 7 });
-    session.answer(2, Request::Seek { position: 9 });
+    session.handle(1, Request::Seek { position: 7 });
+    session.handle(2, Request::Seek { position: 9 });
 
     let crashes = session.drain().into_iter().filter_map(|told| match told {
         WorkerMessage::Update(Update::Crashed { message }) => Some(message),
@@ -77,7 +77,7 @@ fn what_cannot_be_read_back_is_told_once_and_the_engine_stands_still() {
     assert!(crashes.len() == 1 && crashes[0].contains("the disk is gone"), "{crashes:?}");
     let after = session.state();
     assert_eq!((after.position, after.digest), (before.position, before.digest));
-    assert!(session.parcel().is_none(), "what is not whole is not kept");
+    assert!(session.take_unsaved().is_none(), "what is not whole is not kept");
     assert!(matches!(session.state().keeping, Keeping::Failed { .. }));
 }
 

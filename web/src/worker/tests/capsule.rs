@@ -27,11 +27,12 @@ fn boards_are_kept_with_a_file_and_go_into_its_capsule() {
     use everview_protocol::board::{BoardReply, BoardRequest};
     let mut session = file(&orders(30));
     let boards = r#"[{"name":"Shop","tiles":[]}]"#;
-    let events = session.parcel().unwrap().events.unwrap();
+    let events = session.take_unsaved().unwrap().events.unwrap();
     reply(&mut session, Request::Board(BoardRequest::Keep(boards.into())));
 
     let kept =
-        crate::worker::saved_session::reopen(&session.parcel().unwrap().about, &events).unwrap();
+        crate::worker::saved_session::reopen(&session.take_unsaved().unwrap().about, &events)
+            .unwrap();
     let (capsule, events) = read(&made(&mut session, SharedPlace::default()));
     let (shared, told) = uncapsule(capsule, &events).unwrap();
 

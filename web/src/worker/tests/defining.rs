@@ -50,7 +50,7 @@ fn a_view_that_outgrows_its_budget_is_not_applied_or_says_that_it_failed() {
     session.open(limited());
     let before = reply(&mut session, Request::Definitions);
 
-    session.answer(1, Request::Define { text: text.clone() });
+    session.handle(1, Request::Define { text: text.clone() });
     assert!(!session.work(&mut || false));
     let reason = "view `a`, sql: it needs more memory than its budget of 4 MiB";
     assert!(
@@ -84,8 +84,8 @@ fn a_dry_run_replays_the_whole_log_and_leaves_the_views_and_the_playhead() {
         })
     };
 
-    session.answer(1, dry_run(&in_use.replace("10", "20")));
-    session.answer(2, dry_run(&in_use.replace("- 4", "+ 4")));
+    session.handle(1, dry_run(&in_use.replace("10", "20")));
+    session.handle(2, dry_run(&in_use.replace("- 4", "+ 4")));
     assert!(!session.work(&mut || false));
 
     let told = session.drain();
@@ -114,7 +114,7 @@ fn a_dry_run_lists_a_removed_reaction_with_or_without_a_replay() {
 
     for text in [views.into(), views.replace('1', "2")] {
         let request = DraftRequest::DryRun { in_use: in_use.clone(), text, event: None };
-        session.answer(1, Request::Draft(request));
+        session.handle(1, Request::Draft(request));
         session.work(&mut || false);
         let told = session.drain();
         let [WorkerMessage::Reply { reply: Reply::DryRun(Ok(run)), .. }] = &told[..] else {

@@ -77,7 +77,7 @@ impl Page {
     fn step(&mut self, now: i64, input: ClientInput<'_>) {
         self.client.step(at(now), input);
         if matches!(self.session.state().source, Source::Server { .. }) {
-            self.session.hear_server(&mut self.client, at(now), at(now));
+            self.session.apply_server_updates(&mut self.client, at(now), at(now));
         }
         while let Some(output) = self.client.next_output() {
             match output {
@@ -87,7 +87,7 @@ impl Page {
                         .follow_server(URL, definitions, &commands, 1, None, at(now))
                         .unwrap();
                 }
-                output => self.session.hear_output(output),
+                output => self.session.receive_output(output),
             }
         }
     }

@@ -114,7 +114,7 @@ fn what_a_log_does_not_take_makes_no_future() {
 #[test]
 fn futures_are_kept_and_follow_other_definitions() {
     let mut session = file(&orders(20));
-    let events = session.parcel().and_then(|whole| whole.events).unwrap();
+    let events = session.take_unsaved().and_then(|whole| whole.events).unwrap();
     session.note_keeping("orders.ndjson", Keeping::Kept);
     fork(&mut session, WhatIf::Without { position: 5 });
     let define = Request::Define {
@@ -122,7 +122,7 @@ fn futures_are_kept_and_follow_other_definitions() {
     };
     assert!(matches!(reply(&mut session, define.clone()), Reply::Invalid(_)));
     let digest = session.state().digest;
-    let about = session.parcel().expect("there is a fork more").about;
+    let about = session.take_unsaved().expect("there is a fork more").about;
     let mut again = Session::new();
     again.open(reopen(&about, &events).unwrap());
     assert_eq!(again.state().forks, session.state().forks);

@@ -20,12 +20,12 @@ fn a_kept_session_is_the_same_again_with_its_definitions() {
         on."*".add = { events = "1" }
     "#;
     assert_eq!(keeping(&mut session), Keeping::Writing);
-    let whole = session.parcel().expect("it is not kept yet");
+    let whole = session.take_unsaved().expect("it is not kept yet");
     session.note_keeping(&whole.name, Keeping::Kept);
-    assert!(session.parcel().is_none(), "it is kept as it is");
+    assert!(session.take_unsaved().is_none(), "it is kept as it is");
     reply(&mut session, Request::Seek { position: 7 });
     assert_eq!(reply(&mut session, Request::Define { text: text.into() }), Reply::Done);
-    let about = session.parcel().expect("its definitions are others");
+    let about = session.take_unsaved().expect("its definitions are others");
     assert!(about.events.is_none(), "its events are the same");
 
     let opened = reopen(&about.about, &whole.events.unwrap()).unwrap();
@@ -39,8 +39,8 @@ fn a_kept_session_is_the_same_again_with_its_definitions() {
 
 #[test]
 fn what_is_damaged_or_of_another_session_is_refused() {
-    let whole = file(&orders(40)).parcel().unwrap();
-    let other = file(&orders(38)).parcel().unwrap();
+    let whole = file(&orders(40)).take_unsaved().unwrap();
+    let other = file(&orders(38)).take_unsaved().unwrap();
     let about = whole.about;
     let events = whole.events.unwrap();
     let refused = |about: &[u8], events: &[u8]| reopen(about, events).err().unwrap().to_string();
@@ -58,6 +58,6 @@ fn what_is_damaged_or_of_another_session_is_refused() {
 fn the_simulated_cluster_is_not_kept() {
     let mut session = simulated(1);
     session.drain();
-    assert!(session.parcel().is_none());
+    assert!(session.take_unsaved().is_none());
     assert_eq!(keeping(&mut session), Keeping::Never);
 }

@@ -30,7 +30,7 @@ fn a_client_that_was_away_for_too_long_goes_on_from_a_snapshot() {
     assert_eq!(positions, [1, 2, 3].map(|place| state.base + place));
     let place = reply(&mut session, Request::RowOf { position: state.base + 2 });
     assert_eq!(place, Reply::Place(Some(1)));
-    session.answer(1, Request::Seek { position: 1 });
+    session.handle(1, Request::Seek { position: 1 });
     assert_eq!(session.state().position, state.base, "it cannot go back further");
 }
 

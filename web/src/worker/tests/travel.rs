@@ -95,7 +95,7 @@ fn the_history_of_a_row_of_a_derived_view_is_that_of_a_table_with_the_same_rows(
     let text = "[views.orders]\nkey = \"data.sku\"\n[views.orders.on.ItemAdded]\nadd = { n = \"1\" }\n[views.same]\nsql = \"SELECT sku, SUM(n) AS n FROM orders GROUP BY sku\"\n";
 
     let mut session = file(&orders(20_000));
-    session.answer(1, Request::Define { text: text.into() });
+    session.handle(1, Request::Define { text: text.into() });
     session.work(&mut || false);
     let name = page(&mut session, "orders", None, "").keys;
     assert_eq!(name, ["tea"]);

@@ -15,9 +15,9 @@ fn unpacked(chunks: &[&[u8]]) -> Result<(Vec<u8>, usize), UnpackError> {
     let mut bytes = Vec::new();
     let mut longest = 0;
     let mut drain = |unpacker: &mut Unpacker| {
-        while let Some(piece) = unpacker.piece()? {
-            longest = longest.max(piece.len());
-            bytes.extend(piece);
+        while let Some(chunk) = unpacker.chunk()? {
+            longest = longest.max(chunk.len());
+            bytes.extend(chunk);
         }
         Ok::<(), UnpackError>(())
     };
@@ -55,7 +55,7 @@ fn nothing_is_lost_if_the_end_is_known_before_the_last_bytes_are_unpacked() {
         let mut unpacker = Unpacker::default();
         unpacker.feed(packed);
         unpacker.end();
-        std::iter::from_fn(|| unpacker.piece().transpose()).collect::<Result<Vec<_>, _>>()
+        std::iter::from_fn(|| unpacker.chunk().transpose()).collect::<Result<Vec<_>, _>>()
     };
     for count in [1_u32, 2_048, 2_750, 4_096, 9_000] {
         let digests = (0..count).map(|number| everview_core::Digest::of(&number.to_le_bytes()));

@@ -43,7 +43,7 @@ use crate::clock::{HybridClock, HybridTime, Inbox, MergedLog, Region, Stamp, Ver
 use crate::conflict::{Change, ChangeError, Deed, Policy, Resolved, Row};
 
 /// The most changes that are held back until their causes are there.
-const HELD_BACK: usize = 10_000;
+const MAX_HELD_BACK: usize = 10_000;
 
 /// The most milliseconds by which a change may be ahead of a site's clock.
 const MAX_AHEAD_MS: i64 = 300_000;
@@ -159,7 +159,7 @@ impl Site {
         let latest = log.iter().map(|change| change.stamp.time).max();
         let mut site = Self {
             clock: HybridClock::new(MAX_AHEAD_MS, latest.unwrap_or(HybridTime::default())),
-            inbox: Inbox::new(HELD_BACK),
+            inbox: Inbox::new(MAX_HELD_BACK),
             log: Vec::new(),
             merged: MergedLog::default(),
             rows: BTreeMap::new(),

@@ -306,30 +306,35 @@ impl Node {
         self.check_lease(&mut ctx);
         match input {
             Input::Tick => {}
-            Input::Peer { from, message } => self.hear(&mut ctx, from, message),
-            Input::Lease(reply) => self.hear_lease(&mut ctx, reply),
+            Input::Peer { from, message } => self.receive_peer_message(&mut ctx, from, message),
+            Input::Lease(reply) => self.receive_lease_reply(&mut ctx, reply),
             Input::HandOver(to) => self.hand_over(&mut ctx, to),
             Input::Snapshot(snapshot) => self.take_snapshot(&mut ctx, snapshot),
-            Input::Client { client, request } => self.hear_client(&mut ctx, client, request),
+            Input::Client { client, request } => self.receive_request(&mut ctx, client, request),
         }
         self.tick(&mut ctx);
         let wait = self.next_wake();
         out.push(Output::WaitUntil(wait));
     }
 
-    fn hear(&mut self, ctx: &mut StepContext<'_>, from: NodeId, message: PeerMessage) {
+    fn receive_peer_message(
+        &mut self,
+        ctx: &mut StepContext<'_>,
+        from: NodeId,
+        message: PeerMessage,
+    ) {
         if self.detector.heard(from, ctx.now).is_some() {
             ctx.note(Note::HearsAgain(from));
         }
         match message {
-            PeerMessage::Heartbeat(heartbeat) => self.hear_heartbeat(ctx, heartbeat),
+            PeerMessage::Heartbeat(heartbeat) => self.receive_heartbeat(ctx, heartbeat),
             PeerMessage::Fence { epoch } => self.promise(ctx, from, epoch),
             PeerMessage::Fenced { epoch, history, head } => {
-                self.hear_promise(ctx, from, epoch, (history, head));
+                self.receive_promise(ctx, from, epoch, (history, head));
             }
             PeerMessage::Fetch { epoch, after } => self.send_fetched(ctx, from, epoch, after),
             PeerMessage::Fetched { epoch, after, entries } => {
-                self.hear_fetched(ctx, epoch, after, &entries);
+                self.receive_fetched(ctx, epoch, after, &entries);
             }
             PeerMessage::Replicate { epoch, history, after, entries, committed } => {
                 if self.accepts(ctx, from, epoch) {
@@ -337,14 +342,16 @@ impl Node {
                     self.replicate(ctx, from, epoch, &replica);
                 }
             }
-            PeerMessage::Replicated { epoch, head } => self.hear_replicated(ctx, from, epoch, head),
-            PeerMessage::Missing { epoch, head } => self.hear_missing(ctx, from, epoch, head),
+            PeerMessage::Replicated { epoch, head } => {
+                self.receive_replicated(ctx, from, epoch, head)
+            }
+            PeerMessage::Missing { epoch, head } => self.receive_missing(ctx, from, epoch, head),
             PeerMessage::Refused { epoch } => self.accept_epoch(ctx, epoch),
             PeerMessage::TakeOver { epoch } => self.take_over(ctx, epoch),
         }
     }
 
-    fn hear_heartbeat(&mut self, ctx: &mut StepContext<'_>, heartbeat: Heartbeat) {
+    fn receive_heartbeat(&mut self, ctx: &mut StepContext<'_>, heartbeat: Heartbeat) {
         self.accept_epoch(ctx, heartbeat.epoch);
         let is_news = heartbeat.epoch == self.durable.promised;
         if is_news && heartbeat.role == Role::Standby && self.leader == Some(heartbeat.node) {
@@ -370,7 +377,7 @@ impl Node {
             RoleState::Candidate(_) => self.retry_candidacy(ctx, heartbeat_due),
             RoleState::Leader(_) => self.tick_leader(ctx, heartbeat_due),
         }
-        self.answer_held_requests(ctx);
+        self.respond_to_held_requests(ctx);
     }
 
     /// Sends heartbeats. A leader's go to the other nodes with what it replicates.

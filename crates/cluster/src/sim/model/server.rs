@@ -216,7 +216,7 @@ impl Server {
         let reply = self.follower.hear(now, response, &mut outputs);
         self.follow(outputs, out);
         if let Some((ticket, reply)) = reply {
-            self.hear_reply(now, ticket, reply, out);
+            self.receive_reply(now, ticket, reply, out);
         }
     }
 
@@ -284,7 +284,7 @@ impl Server {
         }
     }
 
-    fn hear_reply(
+    fn receive_reply(
         &mut self,
         now: Timestamp,
         asked: Ticket,

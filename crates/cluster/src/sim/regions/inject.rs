@@ -3,9 +3,9 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use super::super::inject::{FaultEnd, endpoint, is_at, trouble};
+use super::super::inject::{FaultEnd, endpoint, is_at, link_fault};
 use super::super::{Endpoint, Fault, Sometimes, Target, TraceEvent, Violation};
-use super::{RegionHappening, Regions, SitePower};
+use super::{RegionSimEvent, Regions, SitePower};
 use crate::NodeId;
 
 impl Regions {
@@ -28,15 +28,16 @@ impl Regions {
         if self.is_possible(fault) {
             self.trace(node(fault), TraceEvent::Fault(fault));
             self.faults += 1;
-            if let (Some(remedy), Some(millis)) = (self.apply_fault(fault), millis) {
-                self.agenda.add(self.now.plus_millis(millis), RegionHappening::Remedy(remedy));
+            if let (Some(fault_end), Some(millis)) = (self.apply_fault(fault), millis) {
+                self.event_queue
+                    .add(self.now.plus_millis(millis), RegionSimEvent::FaultEnd(fault_end));
             }
         }
         Ok(())
     }
 
-    pub(super) fn remedy(&mut self, remedy: FaultEnd) {
-        match remedy {
+    pub(super) fn end_fault(&mut self, fault_end: FaultEnd) {
+        match fault_end {
             FaultEnd::Fault(fault) if self.is_possible(fault) => {
                 self.trace(node(fault), TraceEvent::Fault(fault));
                 self.apply_fault(fault);
@@ -88,8 +89,8 @@ impl Regions {
     }
 
     fn apply_fault(&mut self, fault: Fault) -> Option<FaultEnd> {
-        if let Some((which, trouble)) = trouble(fault) {
-            return Some(FaultEnd::Condition(self.network.begin(which, trouble), fault));
+        if let Some((which, link_fault)) = link_fault(fault) {
+            return Some(FaultEnd::Condition(self.network.begin(which, link_fault), fault));
         }
         if let Some(target @ Target::Node(id)) = fault.target() {
             return self.apply_node_fault(id, target, fault);
@@ -110,7 +111,7 @@ impl Regions {
                 self.network.calm();
                 for target in self.ids().into_iter().map(Target::Node) {
                     for fault in Fault::mending(target) {
-                        self.remedy(FaultEnd::Fault(fault));
+                        self.end_fault(FaultEnd::Fault(fault));
                     }
                 }
             }

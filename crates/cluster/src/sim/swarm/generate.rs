@@ -16,7 +16,7 @@ const NODES: u8 = 5;
 const CALM_MS: u64 = 1_000;
 const CHAOS_MS: u64 = 60_000;
 const PEACE_MS: u64 = 7_000;
-const PAUSE_MS: u64 = 450;
+const MEAN_FAULT_INTERVAL_MS: u64 = 450;
 
 /// As fast as the links allow, so that leaders change often.
 const FAST: Timing = Timing {
@@ -46,11 +46,11 @@ pub(super) fn script(seed: u64) -> Script {
         add_servers(&mut config, &mut rng);
     }
     config.retain = retain(seed);
-    let mut dice = ScriptRng { rng, config: &config, destroyed: 0 };
-    let steps = dice.steps();
+    let mut script_rng = ScriptRng { rng, config: &config, destroyed: 0 };
+    let steps = script_rng.steps();
     let payments = Payments {
-        every_ms: dice.rng.between(60, 200),
-        accounts: dice.rng.between(10, 200),
+        every_ms: script_rng.rng.between(60, 200),
+        accounts: script_rng.rng.between(10, 200),
         until: millis(CHAOS_MS + 1_000),
     };
     // Servers with little capacity need longer for the commands that are left.
@@ -143,7 +143,7 @@ impl ScriptRng<'_> {
         let mut steps = Vec::new();
         let mut at = CALM_MS;
         loop {
-            at += self.rng.between(0, 2 * PAUSE_MS);
+            at += self.rng.between(0, 2 * MEAN_FAULT_INTERVAL_MS);
             if CHAOS_MS <= at {
                 break;
             }

@@ -17,14 +17,17 @@ use crate::store::{Login, Store};
 /// The rows beside the other parts of the page.
 const FEW: usize = 6;
 
-const PAUSE_MS: u32 = 1_000;
+const POLL_INTERVAL_MS: u32 = 1_000;
 
 /// The first followers with a link to all, or all of them under a sentence.
 #[component]
 pub(super) fn Followers(status: Memo<StatusReport>, is_whole: bool) -> impl IntoView {
     let store = expect_context::<Store>();
-    let report =
-        store.report::<FollowersReport>("/status/followers", PAUSE_MS, Signal::stored(true));
+    let report = store.report::<FollowersReport>(
+        "/status/followers",
+        POLL_INTERVAL_MS,
+        Signal::stored(true),
+    );
     let head = move || {
         if is_whole {
             let words = status.with(|status| report.with(|report| affected(status, report)));

@@ -21,7 +21,7 @@ pub(crate) fn RealIncidents() -> impl IntoView {
         store.report::<HistoryReport>("/status/history", POLL_INTERVAL_MS, Signal::stored(true));
     let all = Memo::new(move |_| history.with(|it| it.incidents.clone().unwrap_or_default()));
     let chosen = Memo::new(move |_| {
-        let linked_ms = store.address.with(|address| address.incident);
+        let linked_ms = store.route.with(|route| route.incident);
         all.with(|all| linked(all, linked_ms).cloned())
     });
     let rows = move || {
@@ -71,7 +71,7 @@ fn list_row(
     zone: Zone,
 ) -> AnyView {
     let at_ms = incident.at_ms;
-    let choose = move |_| store.address.update(|address| address.incident = Some(at_ms));
+    let choose = move |_| store.route.update(|route| route.incident = Some(at_ms));
     let bar = |outage: WriteOutage| {
         view! {
             <span class="incident-bar" style:width=format!("{}%", percent(outage.max_ms(), longest_ms)) aria-hidden="true">

@@ -21,7 +21,7 @@ use crate::store::Store;
 use crate::zone::Zone;
 
 /// The most dots for followers.
-const DOTS: u64 = 28;
+const MAX_DOTS: u64 = 28;
 
 /// The map, with a button for each standby that an operator may hand over to.
 #[component]
@@ -135,7 +135,7 @@ fn figures(node: &NodeStatus, status: &StatusReport) -> AnyView {
         Liveness::Down => format!("had {}", grouped(node.followers)),
         Liveness::Unknown => "unknown".into(),
     };
-    let dots = if is_running { node.followers.min(DOTS) } else { 0 };
+    let dots = if is_running { node.followers.min(MAX_DOTS) } else { 0 };
     view! {
         <dl>
             <div><dt>{if is_running { "At event" } else { "Last at event" }}</dt><dd>{grouped(node.position)}</dd></div>

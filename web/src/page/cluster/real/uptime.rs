@@ -128,8 +128,7 @@ fn outage(period: &Period, report: &HistoryReport, store: Store, zone: Zone) -> 
     let mut outages = report.incidents.iter().flatten().filter_map(|incident| incident.outage);
     let (cause, length) = match outages.find(|outage| outage.from_ms == period.from_ms) {
         Some(outage) => {
-            let page =
-                store.address.with(|address| address.on(Page::Cluster(ClusterSection::Failovers)));
+            let page = store.route.with(|route| route.on(Page::Cluster(ClusterSection::Failovers)));
             let link = Route { incident: Some(outage.from_ms), ..page }.to_string();
             (view! { <a href=link>{period.cause.clone()}</a> }.into_any(), outage_length(outage))
         }

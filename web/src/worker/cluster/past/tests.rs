@@ -66,7 +66,7 @@ fn while_no_event_came_there_are_moments_to_look_at() {
 #[test]
 fn however_long_it_runs_what_is_kept_is_bounded_and_turns_are_kept() {
     let (past, simulation) = looked_at(KILLED, 20_000, 50);
-    assert!(past.moments.len() <= KEPT);
+    assert!(past.moments.len() <= MAX_MOMENTS);
     let start = simulation.start_time();
     let turns = past.moments.iter().filter(|moment| moment.is_change).count();
     assert!(6 < turns, "{turns}");

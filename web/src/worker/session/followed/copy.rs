@@ -18,7 +18,7 @@ const FEW_EVENTS: u64 = 20_000;
 const HEAD_START_MS: i64 = 1_000;
 
 /// The log is kept anew when one in so many events is new, but not within so many milliseconds.
-const KEPT_ANEW: (u64, i64) = (50, 5_000);
+const RESAVE_THRESHOLD: (u64, i64) = (50, 5_000);
 
 /// The state of the copy.
 pub(super) struct LogCopy {
@@ -26,7 +26,7 @@ pub(super) struct LogCopy {
     /// The number of events that the browser keeps, and the time at which they were taken.
     kept: (u64, Option<Timestamp>),
     /// The events that the browser has yet to keep.
-    parcel: Option<SessionParts>,
+    parts: Option<SessionParts>,
     /// True if the browser has yet to delete what it keeps.
     is_outdated: bool,
     /// The views that only the node can compute, once the tab has the log. With any, the node goes on answering.
@@ -58,7 +58,7 @@ impl LogCopy {
         Self {
             stage,
             kept: (0, None),
-            parcel: None,
+            parts: None,
             is_outdated: events.is_none(),
             node_views: Vec::new(),
         }
@@ -66,7 +66,7 @@ impl LogCopy {
 
     fn discard(&mut self) {
         self.kept = (0, None);
-        self.parcel = None;
+        self.parts = None;
         self.is_outdated = true;
     }
 }
@@ -76,7 +76,7 @@ impl Session {
     pub(in crate::worker::session) fn absence(&self) -> Option<Absence> {
         let remote = self.mode.remote()?;
         let server = self.mode.server()?;
-        let engine = self.futures.root();
+        let engine = self.fork_set.root();
         let loaded = engine.building().map_or(engine.head().get(), |built| built.done);
         Some(match server.copy.stage {
             _ if remote.is_limited() => Absence::Closed,
@@ -131,7 +131,7 @@ impl Session {
     fn finish_loading(&mut self) {
         let Some(server) = self.mode.server_mut() else { return };
         let views = server.remote.iter().flat_map(|remote| &remote.head.playhead.views);
-        let lacking = views.filter(|view| self.futures.root().view(&view.name).is_none());
+        let lacking = views.filter(|view| self.fork_set.root().view(&view.name).is_none());
         server.copy.node_views = lacking.map(|view| view.name.clone()).collect();
         if server.copy.node_views.is_empty() { self.take_over() } else { self.end_deferring() }
     }
@@ -139,11 +139,11 @@ impl Session {
     /// Lets the engine answer although it lacks some views, since forks and the user's own views exist only here.
     pub(in crate::worker::session) fn take_over_partly(&mut self) {
         let views = self.mode.server().map(|server| server.copy.node_views.clone());
-        self.tell_lacking(&views.unwrap_or_default());
+        self.report_missing_views(&views.unwrap_or_default());
         self.take_over();
     }
 
-    pub(super) fn tell_lacking(&mut self, views: &[String]) {
+    pub(super) fn report_missing_views(&mut self, views: &[String]) {
         if !views.is_empty() {
             let text = format!(
                 "This leaves out the views that need the node’s Rust code: {}.",
@@ -159,7 +159,7 @@ impl Session {
         let own = Digest::of(self.definitions.as_bytes()).to_string();
         (client.phase(), client.status()) == (Phase::Following, Status::Live)
             && client.progress().is_none()
-            && remote.end() <= self.futures.root().head()
+            && remote.end() <= self.fork_set.root().head()
             && !self.is_building()
             && remote.head.definitions.as_ref().is_none_or(|theirs| *theirs == own)
     }
@@ -194,7 +194,7 @@ impl Session {
             server.copy.stage = CopyStage::Overflowed;
         }
         client.hold_events(true);
-        self.futures = ForkSet::new(blank_engine());
+        self.fork_set = ForkSet::new(blank_engine());
     }
 
     /// Goes on from the log that the browser keeps, if that is this user's, or else from nothing.
@@ -214,7 +214,7 @@ impl Session {
         server.copy.kept.0 = engine.head().get();
         self.keeping = Keeping::Kept;
         self.budget.begin(&engine);
-        self.futures = ForkSet::new(engine);
+        self.fork_set = ForkSet::new(engine);
         // The views are built in slices, so the page is answered meanwhile.
         self.define_as_server(self.definitions.clone());
     }
@@ -223,12 +223,12 @@ impl Session {
         let (Some(server), Source::Server { url }) = (self.mode.server_mut(), &self.source) else {
             return;
         };
-        let engine = self.futures.root();
+        let engine = self.fork_set.root();
         let (count, since) = server.copy.kept;
         let new = engine.head().get().saturating_sub(count);
         let is_due = 0 < new
-            && count / KEPT_ANEW.0 <= new
-            && since.is_none_or(|since| KEPT_ANEW.1 <= now.millis_since(since))
+            && count / RESAVE_THRESHOLD.0 <= new
+            && since.is_none_or(|since| RESAVE_THRESHOLD.1 <= now.millis_since(since))
             && matches!(self.keeping, Keeping::Never | Keeping::Kept)
             && server.can_inquire
             && (client.phase(), client.status()) == (Phase::Following, Status::Live)
@@ -243,7 +243,7 @@ impl Session {
         let events = Some(engine.store(Position::START));
         let name = url.clone();
         let is_renewal = 0 < count;
-        server.copy.parcel =
+        server.copy.parts =
             Some(SessionParts { name, about: about.to_bytes(), events, is_renewal });
         server.copy.kept = (engine.head().get(), Some(now));
         self.keeping = Keeping::Writing;
@@ -260,7 +260,7 @@ impl Session {
     }
 
     /// Returns the log that the browser has yet to keep.
-    pub(in crate::worker::session) fn log_parcel(&mut self) -> Option<SessionParts> {
-        self.mode.server_mut()?.copy.parcel.take()
+    pub(in crate::worker::session) fn take_unsaved_log(&mut self) -> Option<SessionParts> {
+        self.mode.server_mut()?.copy.parts.take()
     }
 }

@@ -29,7 +29,7 @@ impl RemoteLog {
 
 impl Session {
     /// Handles a request while the tab lacks the log. Returns it if it needs no log.
-    pub(in crate::worker::session) fn answer_remotely(
+    pub(in crate::worker::session) fn handle_remotely(
         &mut self,
         id: u32,
         request: Request,
@@ -77,7 +77,7 @@ impl Session {
             {
                 Question::Times((remote.origin()..remote.origin() + PLAYED).collect())
             }
-            _ => return self.answer_here(id, request),
+            _ => return self.handle_locally(id, request),
         };
         let is_of_rows =
             matches!(question, Question::View(_) | Question::Chart(_) | Question::Rows(_));
@@ -90,7 +90,7 @@ impl Session {
     }
 
     /// Handles a request for which the node has no question of its own.
-    fn answer_here(&mut self, id: u32, request: Request) -> Option<Request> {
+    fn handle_locally(&mut self, id: u32, request: Request) -> Option<Request> {
         let Some(remote) = self.mode.remote_mut() else { return Some(request) };
         let end = remote.end();
         let origin = remote.origin();
@@ -149,7 +149,7 @@ impl Session {
         if matches!(request, Request::Fork(_) | Request::Define { .. }) {
             self.take_over_partly();
         } else {
-            self.futures.root_mut().seek(everview_core::Position::new(position));
+            self.fork_set.root_mut().seek(everview_core::Position::new(position));
         }
     }
 
@@ -193,7 +193,7 @@ impl Session {
     pub(super) fn search_remotely(&mut self) {
         let Some(remote) = self.mode.remote().filter(|it| !it.is_limited()) else { return };
         let is_searching =
-            remote.pending.values().any(|it| matches!(it.asker, InquiryPurpose::Search));
+            remote.pending.values().any(|it| matches!(it.purpose, InquiryPurpose::Search));
         if !is_searching && self.list.is_busy(&remote.end()) {
             let (filter, after) = self.list.rest();
             self.ask(
@@ -208,11 +208,11 @@ impl Session {
         &mut self,
         question: Question,
         at: Option<u64>,
-        asker: InquiryPurpose,
+        purpose: InquiryPurpose,
         found: Result<Finding, InquiryError>,
     ) {
         let Some(remote) = self.mode.remote_mut() else { return };
-        match (asker, found) {
+        match (purpose, found) {
             (InquiryPurpose::Page(id, request), Ok(found)) => {
                 self.reply_with(id, request, &question, found);
             }
@@ -271,7 +271,7 @@ impl Session {
                 if let Some(remote) = self.mode.remote_mut() {
                     remote.times = (asked.first().copied().unwrap_or_default(), times);
                 }
-                return drop(self.answer_here(id, request));
+                return drop(self.handle_locally(id, request));
             }
             _ => Reply::Impossible("the node's answer is not understood".into()),
         };

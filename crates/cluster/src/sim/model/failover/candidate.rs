@@ -84,14 +84,15 @@ impl Node {
             // A node that reaches a quorum, or the heir, should get the lease first.
             StepDown::NoQuorum | StepDown::HandedOver(_) => timing.lease_ms,
         };
-        let heir = if let StepDown::HandedOver(heir) = reason { Some(heir) } else { None };
-        if reason == StepDown::NoQuorum || heir.is_some() {
+        let successor =
+            if let StepDown::HandedOver(successor) = reason { Some(successor) } else { None };
+        if reason == StepDown::NoQuorum || successor.is_some() {
             let ask = LeaseAsk::Release(lease.epoch);
             ctx.out.push(Output::Lease(LeaseRequest { asked: ctx.now, ask }));
         }
         let ask_at = ctx.now.plus_millis(pause_ms);
-        self.state = RoleState::Standby(Standby { heir, ..Standby::new(ask_at) });
-        self.leader = heir;
+        self.state = RoleState::Standby(Standby { successor, ..Standby::new(ask_at) });
+        self.leader = successor;
         ctx.note(Note::SteppedDown { epoch: lease.epoch, reason });
         let heartbeat = self.heartbeat();
         self.clients.dismiss_clients(ctx, heartbeat);
@@ -147,7 +148,7 @@ impl Node {
         }
     }
 
-    pub(super) fn hear_promise(
+    pub(super) fn receive_promise(
         &mut self,
         ctx: &mut StepContext<'_>,
         from: NodeId,
@@ -213,7 +214,7 @@ impl Node {
         }
     }
 
-    pub(super) fn hear_fetched(
+    pub(super) fn receive_fetched(
         &mut self,
         ctx: &mut StepContext<'_>,
         epoch: Epoch,

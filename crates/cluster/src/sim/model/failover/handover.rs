@@ -29,7 +29,7 @@ impl Node {
         if let RoleState::Leader(leader) = &mut self.state
             && self.config.peers.contains(&to)
         {
-            leader.heir = Some(Successor { node: to, until });
+            leader.successor = Some(Successor { node: to, until });
         }
     }
 
@@ -38,20 +38,20 @@ impl Node {
         let head = self.durable.log.head();
         let committed = self.committed;
         let RoleState::Leader(leader) = &mut self.state else { return };
-        let Some(heir) = leader.heir else { return };
-        if heir.until <= ctx.now {
-            leader.heir = None;
-        } else if leader.confirmed(heir.node) == Some(head) && committed == head {
-            self.step_down(ctx, StepDown::HandedOver(heir.node));
+        let Some(successor) = leader.successor else { return };
+        if successor.until <= ctx.now {
+            leader.successor = None;
+        } else if leader.confirmed(successor.node) == Some(head) && committed == head {
+            self.step_down(ctx, StepDown::HandedOver(successor.node));
         }
     }
 
-    pub(super) fn tell_heir(&mut self, ctx: &mut StepContext<'_>) {
+    pub(super) fn notify_successor(&mut self, ctx: &mut StepContext<'_>) {
         let epoch = self.durable.promised;
         if let RoleState::Standby(standby) = &mut self.state
-            && let Some(heir) = standby.heir.take()
+            && let Some(successor) = standby.successor.take()
         {
-            ctx.send(heir, PeerMessage::TakeOver { epoch });
+            ctx.send(successor, PeerMessage::TakeOver { epoch });
         }
     }
 

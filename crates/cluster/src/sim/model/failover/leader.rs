@@ -19,7 +19,7 @@ pub(super) struct Leader {
     term: Term,
     standbys: BTreeMap<NodeId, StandbyProgress>,
     /// The node that is to lead next, during a handover.
-    pub(super) heir: Option<Successor>,
+    pub(super) successor: Option<Successor>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -43,12 +43,12 @@ impl Leader {
         let progress =
             StandbyProgress { confirmed: None, confirmed_before: None, sent, heard: now };
         let standbys = standbys.map(|node| (node, progress)).collect();
-        Self { lease, term, standbys, heir: None }
+        Self { lease, term, standbys, successor: None }
     }
 
     pub(super) fn shift(&mut self, millis: i64) {
         self.lease.shift(millis);
-        self.heir = self.heir.map(|heir| heir.shifted(millis));
+        self.successor = self.successor.map(|successor| successor.shifted(millis));
         for standby in self.standbys.values_mut() {
             standby.heard = standby.heard.plus_millis(millis);
         }
@@ -116,7 +116,7 @@ impl Node {
         ctx.send(to, PeerMessage::Replicate { epoch, history, after, entries, committed });
     }
 
-    pub(super) fn hear_replicated(
+    pub(super) fn receive_replicated(
         &mut self,
         ctx: &mut StepContext<'_>,
         from: NodeId,
@@ -135,7 +135,7 @@ impl Node {
         self.advance_committed(ctx);
     }
 
-    pub(super) fn hear_missing(
+    pub(super) fn receive_missing(
         &mut self,
         ctx: &mut StepContext<'_>,
         from: NodeId,
@@ -144,7 +144,7 @@ impl Node {
     ) {
         if let Some(progress) = self.progress(from, epoch) {
             progress.sent = progress.confirmed.unwrap_or_default().max(head);
-            self.hear_replicated(ctx, from, epoch, head);
+            self.receive_replicated(ctx, from, epoch, head);
         }
     }
 
@@ -173,6 +173,6 @@ impl Node {
         if is_whole || self.config.weakness.commits_old_term_early() {
             self.committed = self.committed.max(replicated);
         }
-        self.answer_clients(ctx);
+        self.respond_to_clients(ctx);
     }
 }

@@ -307,12 +307,12 @@ impl Cluster {
 
     fn step(&self, state: &mut ModelState, id: NodeId, wait_ms: i64, input: Input) {
         let index = usize::from(id.get());
-        let still = state.nodes[index].1.clone();
-        let before = still.committed;
-        let now = still.now.plus_millis(wait_ms);
+        let snapshot = state.nodes[index].1.clone();
+        let before = snapshot.committed;
+        let now = snapshot.now.plus_millis(wait_ms);
         let is_command = matches!(input, Input::Client { .. });
         let bus = if is_command { bank::bus() } else { CommandBus::new() };
-        let mut node = still.into_node(self.config(id), bus);
+        let mut node = snapshot.into_node(self.config(id), bus);
         let mut out = Vec::new();
         let mut asks = Vec::new();
         node.step(now, input, &mut out);
@@ -332,8 +332,8 @@ impl Cluster {
         if let RoleState::Leader(leader) = &node.state {
             Self::accept(state, id, leader.lease.epoch, before, &node);
         }
-        let still = NodeSnapshot::of(node, now);
-        state.nodes[index] = Arc::new((still.key(), still));
+        let snapshot = NodeSnapshot::of(node, now);
+        state.nodes[index] = Arc::new((snapshot.key(), snapshot));
         for request in asks {
             if self.is_register_near {
                 let Ok(reply) = state.register.at(Timestamp::MIN).ask(id, request, 1);
@@ -427,12 +427,12 @@ impl Model for Cluster {
             }
             ModelAction::Restart(id) => {
                 state.restarts += 1;
-                let (_, still) = &*state.nodes[usize::from(id.get())];
-                let durable = still.durable();
-                let now = still.now;
+                let (_, snapshot) = &*state.nodes[usize::from(id.get())];
+                let durable = snapshot.durable();
+                let now = snapshot.now;
                 let node = Node::new(self.config(id), durable, CommandBus::new(), now);
-                let still = NodeSnapshot::of(node, now);
-                state.nodes[usize::from(id.get())] = Arc::new((still.key(), still));
+                let snapshot = NodeSnapshot::of(node, now);
+                state.nodes[usize::from(id.get())] = Arc::new((snapshot.key(), snapshot));
             }
         }
         Some(state)

@@ -76,7 +76,7 @@ impl Clients {
 }
 
 impl Node {
-    pub(super) fn hear_client(
+    pub(super) fn receive_request(
         &mut self,
         ctx: &mut StepContext<'_>,
         client: ClientId,
@@ -88,7 +88,7 @@ impl Node {
                 if let Some(answer) = self.answer(client, &held) {
                     let response = Response::Answer { session, answer };
                     ctx.out.push(Output::Respond { client, response });
-                    self.answer_clients(ctx);
+                    self.respond_to_clients(ctx);
                 } else {
                     let heartbeat = self.heartbeat();
                     let response = Response::Heartbeat { session, heartbeat };
@@ -110,7 +110,7 @@ impl Node {
     }
 
     /// Answers the clients that wait for a leader, if there is one now.
-    pub(super) fn answer_held_requests(&mut self, ctx: &mut StepContext<'_>) {
+    pub(super) fn respond_to_held_requests(&mut self, ctx: &mut StepContext<'_>) {
         if self.clients.held.is_empty() {
             return;
         }
@@ -123,7 +123,7 @@ impl Node {
                 self.clients.held.insert(client, held);
             }
         }
-        self.answer_clients(ctx);
+        self.respond_to_clients(ctx);
     }
 
     /// Returns the answer to a client, if there is one yet.
@@ -240,10 +240,12 @@ impl Node {
         outcome: impl FnOnce(&mut Self, Timestamp) -> Result<Outcome, DispatchError>,
     ) {
         match &self.state {
-            RoleState::Leader(leader) if leader.heir.is_none() => {}
+            RoleState::Leader(leader) if leader.successor.is_none() => {}
             state => {
-                let heir = if let RoleState::Leader(leader) = state { leader.heir } else { None };
-                let leader = heir.map(|heir| heir.node).or_else(|| self.leader_elsewhere());
+                let successor =
+                    if let RoleState::Leader(leader) = state { leader.successor } else { None };
+                let leader =
+                    successor.map(|successor| successor.node).or_else(|| self.leader_elsewhere());
                 let response = Response::Reply { ticket, reply: Reply::NotLeader(leader) };
                 ctx.out.push(Output::Respond { client, response });
                 return;
@@ -270,7 +272,7 @@ impl Node {
     }
 
     /// Sends clients the replies they wait for, and the events they lack.
-    pub(super) fn answer_clients(&mut self, ctx: &mut StepContext<'_>) {
+    pub(super) fn respond_to_clients(&mut self, ctx: &mut StepContext<'_>) {
         let committed = self.committed;
         while let Some(first) =
             self.clients.pending_replies.pop_front_if(|one| one.until <= committed)

@@ -14,12 +14,12 @@ pub(super) struct Standby {
     /// When it asked, if the answer is outstanding.
     pub(super) asked: Option<Timestamp>,
     /// The node to tell once the lease is free, if this node released it for that one.
-    pub(super) heir: Option<NodeId>,
+    pub(super) successor: Option<NodeId>,
 }
 
 impl Standby {
     pub(super) const fn new(ask_at: Timestamp) -> Self {
-        Self { ask_at, asked: None, heir: None }
+        Self { ask_at, asked: None, successor: None }
     }
 
     pub(super) fn shift(&mut self, millis: i64) {
@@ -63,7 +63,7 @@ impl Node {
         now.plus_millis(millis.saturating_add_unsigned(stagger))
     }
 
-    pub(super) fn hear_lease(&mut self, ctx: &mut StepContext<'_>, reply: LeaseReply) {
+    pub(super) fn receive_lease_reply(&mut self, ctx: &mut StepContext<'_>, reply: LeaseReply) {
         let timing = self.config.timing;
         // Counted from the request: the register cannot have granted the lease before.
         let until = reply.asked.plus_millis(timing.lease_ms - timing.drift_ms);
@@ -81,7 +81,7 @@ impl Node {
             Lease::NotYours { holder, revision, remaining_ms } => {
                 self.revision = self.revision.max(revision);
                 if holder.is_none() {
-                    self.tell_heir(ctx);
+                    self.notify_successor(ctx);
                 }
                 let is_mine = holder == Some(self.config.id);
                 if let Some(lease) = self.lease_mut() {
