@@ -38,7 +38,7 @@ use detect::InputForm;
 use embedded_json::RECORD_SEPARATOR;
 pub use encoding::text_of;
 use event_stream::PendingMessage;
-use framing::{ChunkSink, Framer, InputChunk};
+use framing::{FrameSink, Framer, InputFrame};
 use mapping::CompiledMapping;
 pub use mapping::{EventParser, Mapping, MappingError};
 pub(crate) use notice::note;
@@ -70,7 +70,7 @@ pub struct Reader {
     stage: DetectionStage,
     framer: Framer,
     limits: Limits,
-    roles: CompiledMapping,
+    mapping: CompiledMapping,
     /// The input's name, which is the source of records that have no source field.
     source: String,
     /// The number of records so far. Refused records count, the header of a CSV file does not.
@@ -126,7 +126,7 @@ impl Reader {
             stage: DetectionStage::Detecting(Vec::new()),
             framer: Framer::new(format, limits.record_bytes),
             limits,
-            roles: mapping.compile()?,
+            mapping: mapping.compile()?,
             source: source.into(),
             records: 0,
             table: CsvTable::default(),
@@ -150,7 +150,7 @@ impl Reader {
     /// Returns the paths of the mapping, and the input's name combined with the format of its
     /// times.
     pub(crate) fn kind(&self) -> (&Arc<EnvelopePaths>, Cow<'_, str>) {
-        (self.roles.paths(), input_with(&self.source, self.roles.times.format))
+        (self.mapping.paths(), input_with(&self.source, self.mapping.times.format))
     }
 
     /// Returns the name of the input.
@@ -161,7 +161,7 @@ impl Reader {
     /// Returns the field that the mapping names for the stream, if some record had it and it is not
     /// `subject`.
     pub(crate) fn chosen_subject(&self) -> Option<String> {
-        self.roles.chosen_subject()
+        self.mapping.chosen_subject()
     }
 
     /// Reads a chunk and gives each record that is complete to `sink`.
@@ -272,20 +272,20 @@ impl Reader {
                 Err(reason) => sink.refuse(InputPlace::default(), reason, &[]),
             }
         }
-        if let Some(guess) = self.roles.times.guess() {
+        if let Some(guess) = self.mapping.times.guess() {
             sink.remark(InputPlace::default(), guess);
         }
-        for (field, role, closest) in self.roles.never_found() {
+        for (field, role, closest) in self.mapping.never_found() {
             sink.remark(InputPlace::default(), NoticeKind::NoField { field, role, closest });
         }
     }
 
-    fn record(&mut self, place: InputPlace, piece: InputChunk<'_>, sink: &mut impl InputSink) {
-        let (bytes, text) = match piece {
-            InputChunk::Record(bytes) => {
+    fn record(&mut self, place: InputPlace, frame: InputFrame<'_>, sink: &mut impl InputSink) {
+        let (bytes, text) = match frame {
+            InputFrame::Record(bytes) => {
                 (bytes, encoding::text(bytes).map_err(|offset| RefuseReason::Utf8 { offset }))
             }
-            InputChunk::Refused(bytes, reason) => (bytes, Err(reason)),
+            InputFrame::Refused(bytes, reason) => (bytes, Err(reason)),
         };
         let text = match text {
             Ok(text) => text,
@@ -310,7 +310,7 @@ impl Reader {
     fn row(&mut self, place: InputPlace, line: &str, sink: &mut impl InputSink) {
         match self.table.take(line) {
             Ok(CsvLine::Row(object)) => {
-                for remark in self.table.remarks() {
+                for remark in self.table.notice_kinds() {
                     sink.remark(place, remark);
                 }
                 self.object(place, &object, sink);
@@ -374,12 +374,12 @@ impl Reader {
             self.records = number;
             return;
         }
-        let read = self.roles.read(json, &self.source, number);
+        let read = self.mapping.read(json, &self.source, number);
         // The rows of a table hold no lists.
         let is_checked =
             !matches!(read, Err(RefuseReason::Json(_) | RefuseReason::NoObject { .. }));
         let object = Json::from_checked(json);
-        if is_checked && self.format != Format::Csv && self.roles.may_be_batch(object) {
+        if is_checked && self.format != Format::Csv && self.mapping.may_be_batch(object) {
             match otlp::records(object, self.limits.record_bytes) {
                 Some(Ok(records)) => {
                     for record in records {
@@ -394,7 +394,7 @@ impl Reader {
                 }
                 None => {}
             }
-            if let Some(list) = self.roles.list_in(object) {
+            if let Some(list) = self.mapping.list_in(object) {
                 return self.list(place, json, list, sink);
             }
         }
@@ -429,7 +429,7 @@ impl Reader {
     /// strings may be JSON too.
     fn unpacked_object(&mut self, place: InputPlace, mut json: String, sink: &mut impl InputSink) {
         loop {
-            let read = self.roles.read(&json, &self.source, self.records);
+            let read = self.mapping.read(&json, &self.source, self.records);
             let Some(opened) = self.with_unpacked_json(&json, &read) else {
                 return send(place, read, &json, sink);
             };
@@ -449,9 +449,9 @@ impl Reader {
             Err(RefuseReason::Missing { .. }) => (json.trim_ascii(), None),
             Err(_) => return None,
         };
-        let string = self.roles.string_on_path(record);
+        let string = self.mapping.string_on_path(record);
         let opened = string.and_then(|text| payload::unpacked(record, &text, false));
-        opened.or_else(|| payload::unpacked(record, data?, self.roles.is_cloud_events()))
+        opened.or_else(|| payload::unpacked(record, data?, self.mapping.is_cloud_events()))
     }
 
     /// Splits a text of several objects before each line that begins with `{`, and reads them one
@@ -506,7 +506,7 @@ struct ReaderAndSink<'a, S> {
     sink: &'a mut S,
 }
 
-impl<S: InputSink> ChunkSink for ReaderAndSink<'_, S> {
+impl<S: InputSink> FrameSink for ReaderAndSink<'_, S> {
     fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)> {
         let Reader { records, limits, .. } = self.reader;
         let (lines, taken) = self.sink.known_lines(rest, *records + 1, limits.record_bytes);
@@ -514,8 +514,8 @@ impl<S: InputSink> ChunkSink for ReaderAndSink<'_, S> {
         (0 < lines).then_some((lines, taken))
     }
 
-    fn piece(&mut self, place: InputPlace, piece: InputChunk<'_>) {
-        self.reader.record(place, piece, self.sink);
+    fn take_frame(&mut self, place: InputPlace, frame: InputFrame<'_>) {
+        self.reader.record(place, frame, self.sink);
     }
 }
 

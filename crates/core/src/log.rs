@@ -144,8 +144,8 @@ pub struct Log {
     /// source.
     sequenced: Vec<(usize, u32, Option<u64>)>,
     /// The hashes of the latest events that it has, and the keys of those before `base`.
-    seen: DedupWindow<u64>,
-    seen_earlier: DedupWindow,
+    dedup: DedupWindow<u64>,
+    dedup_before_base: DedupWindow,
     /// The seed for the event keys of each source.
     seeds: Vec<u64>,
     chronology: TimeOrderCheck,
@@ -268,8 +268,8 @@ impl Log {
     /// Creates an empty log that recognises repeated events among the latest `window` ones.
     pub(crate) fn with_window(window: usize) -> Self {
         Self {
-            seen: DedupWindow::new(window),
-            seen_earlier: DedupWindow::new(window),
+            dedup: DedupWindow::new(window),
+            dedup_before_base: DedupWindow::new(window),
             ..Self::default()
         }
     }
@@ -278,12 +278,12 @@ impl Log {
     pub(crate) fn resumed(
         base: Position,
         epoch: Epoch,
-        seen: DedupWindow,
+        dedup: DedupWindow,
         streams: impl IntoIterator<Item = (String, u64)>,
         sequences: impl IntoIterator<Item = (String, Option<u64>)>,
     ) -> Self {
-        let empty = Self::with_window(seen.window());
-        let mut log = Self { base, base_epoch: epoch, seen_earlier: seen, ..empty };
+        let empty = Self::with_window(dedup.window());
+        let mut log = Self { base, base_epoch: epoch, dedup_before_base: dedup, ..empty };
         for (subject, version) in streams {
             log.subjects.add(&subject, version);
             log.latest.push(None);
@@ -427,7 +427,7 @@ impl Log {
             self.types.remove_one(event_type);
             self.subjects.remove_one(entry.subject);
             self.latest[entry.subject as usize] = previous;
-            self.seen.remove_last();
+            self.dedup.remove_last();
         }
         self.cut_segments(self.len);
         self.time_blocks.truncate(self.len);

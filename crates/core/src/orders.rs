@@ -49,9 +49,9 @@ pub use projector::{MinuteRows, OrderRows};
 pub const VIEWS: &str = include_str!("orders/views.toml");
 
 /// The largest quantity of an item.
-const MOST: i64 = 1_000;
+const MAX_QUANTITY: i64 = 1_000;
 /// The highest price of one article, in cents.
-const DEAREST: i64 = 100_000_000;
+const MAX_PRICE_CENTS: i64 = 100_000_000;
 
 /// Decides the commands of orders.
 #[derive(Debug, Clone, Copy, Default)]
@@ -118,13 +118,13 @@ pub enum OrderRejection {
         field: &'static str,
     },
     /// The quantity is too small or too large.
-    #[error("expected a quantity from 1 to {MOST}, found {found}")]
+    #[error("expected a quantity from 1 to {MAX_QUANTITY}, found {found}")]
     Quantity {
         /// The quantity.
         found: i64,
     },
     /// The price is negative or too high.
-    #[error("expected a price from 0 to {DEAREST} cents, found {found}")]
+    #[error("expected a price from 0 to {MAX_PRICE_CENTS} cents, found {found}")]
     Price {
         /// The price.
         found: i64,
@@ -167,10 +167,10 @@ impl Decider for Orders {
             }
             OrderCommand::AddItem { sku, quantity, price_cents } => {
                 order.must_be(&[Status::Placed], "placed")?;
-                if !(1..=MOST).contains(&quantity) {
+                if !(1..=MAX_QUANTITY).contains(&quantity) {
                     return Err(OrderRejection::Quantity { found: quantity });
                 }
-                if !(0..=DEAREST).contains(&price_cents) {
+                if !(0..=MAX_PRICE_CENTS).contains(&price_cents) {
                     return Err(OrderRejection::Price { found: price_cents });
                 }
                 OrderEvent::ItemAdded { sku: said("sku", sku)?, quantity, price_cents }

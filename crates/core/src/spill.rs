@@ -23,7 +23,7 @@ use crate::Digest;
 
 /// The number of parts that stay in memory after they were read back. A sequential reader needs one
 /// of the log and one of each history; the others serve random access.
-const LOADED: usize = 8;
+const MAX_CACHED_EXTENTS: usize = 8;
 
 /// A file of the host, or anything else that stores bytes by offset.
 pub trait ColdFile {
@@ -286,7 +286,7 @@ impl Extent {
             return Err(ColdError::Changed { at, bytes });
         }
         let part = Rc::new(decode(content));
-        if loaded.len() == LOADED {
+        if loaded.len() == MAX_CACHED_EXTENTS {
             loaded.remove(0);
         }
         loaded.push(LoadedExtent { at, bytes, part: Rc::clone(&part) as Rc<dyn Any> });
@@ -324,7 +324,7 @@ pub(crate) mod tests {
     use alloc::vec::Vec;
     use core::cell::RefCell;
 
-    use super::{ColdError, ColdFile, ColdStorage, LOADED};
+    use super::{ColdError, ColdFile, ColdStorage, MAX_CACHED_EXTENTS};
     use crate::Rng;
 
     /// A file in memory, whose bytes a test can change.
@@ -385,8 +385,9 @@ pub(crate) mod tests {
     fn a_changed_part_is_a_permanent_failure() {
         let file = MemoryFile::default();
         let storage = ColdStorage::new(file.clone());
-        let parts: Vec<_> =
-            (0..=LOADED).map(|number| storage.put(&[7; 40][number..]).unwrap()).collect();
+        let parts: Vec<_> = (0..=MAX_CACHED_EXTENTS)
+            .map(|number| storage.put(&[7; 40][number..]).unwrap())
+            .collect();
         let load = |number: usize| parts[number].load(|bytes| bytes);
         file.bytes.borrow_mut()[0] = 8;
         assert!(load(1).is_some() && load(0).is_none());

@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 /// The number of letters that are compared. The rest of a longer name is ignored.
-const LONGEST: usize = 64;
+const MAX_LETTERS: usize = 64;
 
 /// Returns the known name that is most similar to `name`, if any is. They may differ in letter
 /// case, in the characters between words and in up to two letters.
@@ -12,8 +12,8 @@ pub(crate) fn closest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> O
     let letters = letters(name);
     let distance = |other: &str| {
         let other = self::letters(other);
-        let most = (letters.len().min(other.len()) / 4).min(2);
-        Some(distance(&letters, &other)).filter(|distance| *distance <= most)
+        let max_distance = (letters.len().min(other.len()) / 4).min(2);
+        Some(distance(&letters, &other)).filter(|distance| *distance <= max_distance)
     };
     known
         .filter(|other| *other != name)
@@ -30,7 +30,7 @@ pub(crate) fn is_alike(name: &str, other: &str) -> bool {
 /// Returns the letters and digits of a name in lower case.
 fn letters(name: &str) -> Vec<char> {
     let lower: String = name.chars().filter(|letter| letter.is_alphanumeric()).collect();
-    lower.to_lowercase().chars().take(LONGEST).collect()
+    lower.to_lowercase().chars().take(MAX_LETTERS).collect()
 }
 
 /// Returns the edit distance: the number of letters to insert, remove or replace.

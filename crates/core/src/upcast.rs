@@ -154,7 +154,7 @@ impl Upcasters {
     /// Compiles declared upcasters and those written in Rust.
     pub(crate) fn compile(
         declared: &[(String, Upcaster)],
-        coded: &[RustUpcaster],
+        rust_upcasters: &[RustUpcaster],
     ) -> Result<Self, InvalidUpcaster> {
         let mut steps = Vec::new();
         for (from, definition) in declared {
@@ -170,19 +170,19 @@ impl Upcasters {
                 convert: Rc::new(move |event| recipe.apply(event, &mut Dictionary::default())),
             });
         }
-        Self::chained(steps, coded)
+        Self::chained(steps, rust_upcasters)
     }
 
     /// Does the same if all upcasters are written in Rust.
-    pub(crate) fn of_code(coded: &[RustUpcaster]) -> Result<Self, InvalidUpcaster> {
-        Self::chained(Vec::new(), coded)
+    pub(crate) fn of_code(rust_upcasters: &[RustUpcaster]) -> Result<Self, InvalidUpcaster> {
+        Self::chained(Vec::new(), rust_upcasters)
     }
 
     fn chained(
         mut steps: Vec<CompiledUpcaster>,
-        coded: &[RustUpcaster],
+        rust_upcasters: &[RustUpcaster],
     ) -> Result<Self, InvalidUpcaster> {
-        steps.extend(coded.iter().cloned().map(|RustUpcaster { from, to, code }| {
+        steps.extend(rust_upcasters.iter().cloned().map(|RustUpcaster { from, to, code }| {
             CompiledUpcaster {
                 from,
                 to,
@@ -239,23 +239,23 @@ impl Upcasters {
     /// Converts an event as far as upcasters lead. Returns none if no upcaster applies.
     pub(crate) fn lift(&self, event: &Event<'_>) -> Result<Option<UpcastEvent>, UpcastError> {
         let Some(mut step) = self.begin(event) else { return Ok(None) };
-        let mut lifted: Option<UpcastEvent> = None;
+        let mut converted: Option<UpcastEvent> = None;
         // The chain was checked to have an end.
         loop {
             let CompiledUpcaster { from, to, convert, .. } = &self.steps[step];
-            let now = match &lifted {
+            let now = match &converted {
                 None => event.clone(),
-                Some(lifted) => lifted.event(event),
+                Some(converted) => converted.event(event),
             };
             let data = convert(&now).map_err(|problem| UpcastError {
                 from: from.clone(),
                 to: to.clone(),
                 problem: Box::new(problem),
             })?;
-            lifted = Some(UpcastEvent { event_type: to.clone(), data });
+            converted = Some(UpcastEvent { event_type: to.clone(), data });
             match self.steps.iter().position(|next| next.from == *to) {
                 Some(next) => step = next,
-                None => return Ok(lifted),
+                None => return Ok(converted),
             }
         }
     }

@@ -22,7 +22,7 @@ pub(crate) struct HashIndex {
 /// The number of slots that are fetched at once, see [`HashIndex::touch`].
 pub(crate) const TOUCHED_TOGETHER: usize = 64;
 
-const FEWEST_SLOTS: usize = 8;
+const MIN_SLOTS: usize = 8;
 
 impl HashIndex {
     pub(crate) const fn is_empty(&self) -> bool {
@@ -102,7 +102,7 @@ impl HashIndex {
     /// is called in that order: the order of the slots would jump about in memory.
     #[cold]
     pub(crate) fn reserve(&mut self, things: usize, hash_of: &dyn Fn(u32) -> u32) {
-        let mut slots = self.slots.len().max(FEWEST_SLOTS);
+        let mut slots = self.slots.len().max(MIN_SLOTS);
         while room(slots) < things {
             slots *= 2;
         }

@@ -10,7 +10,7 @@ use core::ops::{Index, IndexMut, Range};
 
 /// The number of rows in a page. In larger pages, writing to one row would copy more. With smaller
 /// ones, a copy would consist of little more than the list of its pages.
-const ROWS: usize = 64;
+const PAGE_ROWS: usize = 64;
 
 /// Rows of the same width, by number.
 #[derive(Debug, Clone)]
@@ -33,25 +33,25 @@ impl<T: Copy + Default> PagedRows<T> {
     /// Returns a row, if there is a page for it.
     #[inline]
     pub(crate) fn get(&self, row: usize) -> Option<&[T]> {
-        let start = row % ROWS * self.width;
-        self.all.get(row / ROWS)?.get(start..start + self.width)
+        let start = row % PAGE_ROWS * self.width;
+        self.all.get(row / PAGE_ROWS)?.get(start..start + self.width)
     }
 
     /// Returns a row for writing. Adds its page if there is none.
     #[inline]
     pub(crate) fn get_mut(&mut self, row: usize) -> &mut [T] {
-        if self.all.len() <= row / ROWS {
+        if self.all.len() <= row / PAGE_ROWS {
             self.cover(row + 1);
         }
-        let start = row % ROWS * self.width;
-        &mut own(&mut self.all[row / ROWS])[start..start + self.width]
+        let start = row % PAGE_ROWS * self.width;
+        &mut own(&mut self.all[row / PAGE_ROWS])[start..start + self.width]
     }
 
     /// Adds the pages for the first `rows` rows.
     pub(crate) fn cover(&mut self, rows: usize) {
-        let pages = rows.div_ceil(ROWS);
+        let pages = rows.div_ceil(PAGE_ROWS);
         if pages > self.all.len() {
-            let blank = self.blank.get_or_insert_with(|| blank(&[], ROWS * self.width));
+            let blank = self.blank.get_or_insert_with(|| blank(&[], PAGE_ROWS * self.width));
             self.all.resize(pages, Rc::clone(blank));
         }
     }
@@ -75,7 +75,7 @@ impl<T: Copy + Default> PagedRows<T> {
             _ => false,
         };
         let unshared = (0..self.all.len().max(others.all.len())).filter(move |at| !is_shared(at));
-        unshared.flat_map(|number| number * ROWS..(number + 1) * ROWS)
+        unshared.flat_map(|number| number * PAGE_ROWS..(number + 1) * PAGE_ROWS)
     }
 
     /// Returns the memory of the pages that are not shared with others, in bytes.
@@ -83,12 +83,12 @@ impl<T: Copy + Default> PagedRows<T> {
         let is_blank = |page| self.blank.as_ref().is_some_and(|blank| Rc::ptr_eq(page, blank));
         let is_shared = |&(page, other): &(_, _)| Rc::ptr_eq(page, other) || is_blank(page);
         let shared = self.all.iter().zip(&others.all).filter(is_shared).count();
-        (self.all.len() - shared) * ROWS * self.width * size_of::<T>()
+        (self.all.len() - shared) * PAGE_ROWS * self.width * size_of::<T>()
     }
 
     /// Returns the memory of all pages in bytes, shared or not.
     pub(crate) fn memory(&self) -> usize {
-        let page = ROWS * self.width * size_of::<T>();
+        let page = PAGE_ROWS * self.width * size_of::<T>();
         self.all.len() * page + self.all.capacity() * size_of::<Rc<[T]>>()
     }
 }
@@ -98,7 +98,7 @@ impl<T: Copy + Default> PagedRows<T> {
 const PAGE: usize = 1 << 10;
 
 /// The page size of the shortest lists. It doubles until it is [`PAGE`].
-const FIRST: usize = 1 << 4;
+const MIN_PAGE: usize = 1 << 4;
 
 /// A long list, such as one with an item for each row or stream. At most one page is unused; in a
 /// `Vec`, up to half of the memory is.
@@ -166,7 +166,7 @@ impl<T: Copy + Default> PagedList<T> {
         {
             *page = blank(&page[..first], len.next_power_of_two().min(PAGE));
         }
-        let page = if len < PAGE { len.next_power_of_two().max(FIRST) } else { PAGE };
+        let page = if len < PAGE { len.next_power_of_two().max(MIN_PAGE) } else { PAGE };
         self.pages.resize_with(len.div_ceil(PAGE), || blank(&[], page));
         self.len = len;
     }
@@ -264,32 +264,35 @@ mod tests {
     use alloc::rc::Rc;
     use alloc::vec::Vec;
 
-    use super::{PAGE, PagedList, PagedRows, ROWS};
+    use super::{PAGE, PAGE_ROWS, PagedList, PagedRows};
 
     #[test]
     fn a_copy_keeps_its_rows_and_shares_the_pages_without_writes() {
         let mut pages = PagedRows::new(2);
-        for row in 0..3 * ROWS {
+        for row in 0..3 * PAGE_ROWS {
             pages.get_mut(row).copy_from_slice(&[row, row * 2]);
         }
         let copy = pages.clone();
-        let changed = ROWS + 8;
+        let changed = PAGE_ROWS + 8;
         pages.get_mut(changed)[1] = 7;
         assert_eq!(copy.get(changed), Some(&[changed, changed * 2][..]));
         assert_eq!(pages.get(changed), Some(&[changed, 7][..]));
-        assert_eq!(pages.unshared(&copy).collect::<Vec<_>>(), (ROWS..2 * ROWS).collect::<Vec<_>>());
-        assert_eq!(copy.rows().map(|row| row[0]).sum::<usize>(), (0..3 * ROWS).sum::<usize>());
+        assert_eq!(
+            pages.unshared(&copy).collect::<Vec<_>>(),
+            (PAGE_ROWS..2 * PAGE_ROWS).collect::<Vec<_>>()
+        );
+        assert_eq!(copy.rows().map(|row| row[0]).sum::<usize>(), (0..3 * PAGE_ROWS).sum::<usize>());
     }
 
     #[test]
     fn rows_that_nobody_wrote_to_are_blank() {
         let mut pages = PagedRows::<u8>::new(3);
         assert_eq!(pages.get(0), None);
-        pages.cover(ROWS + 1);
-        assert_eq!(pages.get(2 * ROWS - 1), Some(&[0, 0, 0][..]));
-        assert_eq!(pages.get(2 * ROWS), None);
+        pages.cover(PAGE_ROWS + 1);
+        assert_eq!(pages.get(2 * PAGE_ROWS - 1), Some(&[0, 0, 0][..]));
+        assert_eq!(pages.get(2 * PAGE_ROWS), None);
         pages.get_mut(0)[2] = 1;
-        assert_eq!(pages.get(ROWS), Some(&[0, 0, 0][..]));
+        assert_eq!(pages.get(PAGE_ROWS), Some(&[0, 0, 0][..]));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use super::paged;
 
 /// The most items in a block. At this size, it is cheap both to move the items of a block and to
 /// move the list of blocks.
-const BLOCK: usize = 256;
+const MAX_BLOCK_ITEMS: usize = 256;
 
 /// Small items in order, in blocks that copies share until one of them writes. Each call brings the
 /// comparison, because it may depend on data elsewhere.
@@ -40,7 +40,7 @@ impl<T: Copy> FromIterator<T> for SortedList<T> {
         for thing in things {
             block.push(thing);
             sorted.len += 1;
-            if block.len() == BLOCK {
+            if block.len() == MAX_BLOCK_ITEMS {
                 sorted.blocks.push(core::mem::take(&mut block).into());
             }
         }
@@ -88,8 +88,8 @@ impl<T: Copy> SortedList<T> {
         let block = Rc::make_mut(&mut self.blocks[place.block]);
         block.insert(place.index, thing);
         self.len += 1;
-        if block.len() > BLOCK {
-            let second = block.split_off(BLOCK / 2);
+        if block.len() > MAX_BLOCK_ITEMS {
+            let second = block.split_off(MAX_BLOCK_ITEMS / 2);
             self.blocks.insert(place.block + 1, second.into());
         }
     }
@@ -101,9 +101,9 @@ impl<T: Copy> SortedList<T> {
         let left = block.len();
         if left == 0 {
             self.blocks.remove(place.block);
-        } else if left < BLOCK / 4
+        } else if left < MAX_BLOCK_ITEMS / 4
             && let Some(next) = self.blocks.get(place.block + 1)
-            && left + next.len() < BLOCK / 2
+            && left + next.len() < MAX_BLOCK_ITEMS / 2
         {
             let next = self.blocks.remove(place.block + 1);
             Rc::make_mut(&mut self.blocks[place.block]).extend_from_slice(&next);

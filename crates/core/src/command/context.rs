@@ -33,8 +33,8 @@ pub struct Context<'a> {
     pub(super) metadata: &'a [(String, String)],
     pub(super) log: Option<LocalRef<'a, dyn EventStore + 'a>>,
     /// None outside a bus.
-    pub(super) questions: Option<LocalRef<'a, RowReads>>,
-    /// The part of `questions` that other threads can reach.
+    pub(super) row_reads: Option<LocalRef<'a, RowReads>>,
+    /// The part of `row_reads` that other threads can reach.
     pub(super) is_off_thread: Option<&'a AtomicBool>,
 }
 
@@ -63,7 +63,7 @@ impl<'a> Context<'a> {
             skipped: 0,
             metadata: &[],
             log: None,
-            questions: None,
+            row_reads: None,
             is_off_thread: None,
         }
     }
@@ -123,14 +123,14 @@ impl<'a> Context<'a> {
     /// assert!(!may_comment(&Context::new("issue-1", Timestamp::from_millis(0)), "web"));
     /// ```
     pub fn row(&self, view: &str, key: &[Value]) -> Option<FoundRow> {
-        self.questions().unwrap_or(&RowReads::default()).row(self.log()?, view, key)
+        self.row_reads().unwrap_or(&RowReads::default()).row(self.log()?, view, key)
     }
 
     /// Returns the rows of a range, with the guarantees of [`Context::row`]. If there are more than
     /// 1,000, this returns none of them, and the command is undecided.
     pub fn rows(&self, range: &RowRange) -> Vec<FoundRow> {
         let Some(log) = self.log() else { return Vec::new() };
-        self.questions().unwrap_or(&RowReads::default()).rows(log, range)
+        self.row_reads().unwrap_or(&RowReads::default()).rows(log, range)
     }
 
     /// Returns the rows for a question of rules in TypeScript: a key as a JSON list, or a
@@ -155,10 +155,10 @@ impl<'a> Context<'a> {
         if self.log.is_some() && self.log().is_none() {
             return Err(unreadable(event, &OTHER_THREAD));
         }
-        self.lift(event).map_err(|error| unreadable(event, &error))
+        self.run_upcasters(event).map_err(|error| unreadable(event, &error))
     }
 
-    pub(super) fn lift(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
+    pub(super) fn run_upcasters(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
         self.log().map_or(Ok(None), |log| log.upcast(event))
     }
 
@@ -168,7 +168,7 @@ impl<'a> Context<'a> {
     }
 
     /// Returns true if upcasters may give an event one of these types in the end.
-    pub(super) fn may_lift_to(&self, event: &Event<'_>, types: &[&str]) -> bool {
+    pub(super) fn may_upcast_to(&self, event: &Event<'_>, types: &[&str]) -> bool {
         let ends = self.log().map(|log| log.upcast_types(event.event_type)).unwrap_or_default();
         ends.iter().any(|end| types.contains(&end.as_str()))
     }
@@ -191,13 +191,13 @@ impl<'a> Context<'a> {
     /// Makes the command undecided, whatever its decider returns.
     #[cfg(feature = "serde")]
     pub(crate) fn leave_undecided(&self, problem: String) {
-        if let Some(questions) = self.questions() {
-            questions.failure.get_or_init(|| problem);
+        if let Some(row_reads) = self.row_reads() {
+            row_reads.failure.get_or_init(|| problem);
         }
     }
 
-    pub(super) fn questions(&self) -> Option<&'a RowReads> {
-        self.questions?.get()
+    pub(super) fn row_reads(&self) -> Option<&'a RowReads> {
+        self.row_reads?.get()
     }
 
     /// Returns the context for a caller that knows only the events: that of the last one.

@@ -395,24 +395,24 @@ pub(super) fn read_event<E: Message>(
     if E::RECORDED_TYPES.contains(&event.event_type) {
         let recorded = || read(event.event_type, &event.data);
         // An upcaster with a `version` converts events that have the latest type already.
-        return match context.has_log_here().then(|| context.lift(event)) {
+        return match context.has_log_here().then(|| context.run_upcasters(event)) {
             // A decider that knows only the old fields keeps getting those.
             Some(Ok(Some(Draft { event_type, data }))) if event_type == event.event_type => {
                 read(&event_type, &data).or_else(|error| recorded().map_err(|_| error))
             }
-            Some(Err(error)) if context.may_lift_to(event, &[event.event_type]) => {
+            Some(Err(error)) if context.may_upcast_to(event, &[event.event_type]) => {
                 Err(unreadable(event, &error))
             }
             _ => recorded(),
         };
     }
-    match context.lift(event) {
+    match context.run_upcasters(event) {
         Ok(Some(Draft { event_type, data })) if E::RECORDED_TYPES.contains(&&*event_type) => {
             read(&event_type, &data)
         }
         Err(error)
             if E::RECORDED_TYPES.contains(&&*error.to)
-                || context.may_lift_to(event, E::RECORDED_TYPES) =>
+                || context.may_upcast_to(event, E::RECORDED_TYPES) =>
         {
             Err(unreadable(event, &error))
         }

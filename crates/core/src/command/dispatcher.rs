@@ -64,7 +64,7 @@ impl Dispatcher<'_> {
             return Ok(receipt.outcome.clone());
         }
         let (skipped, stream) = self.events(decider, command, &known);
-        let questions = RowReads::default();
+        let row_reads = RowReads::default();
         let thread = CurrentThread::default();
         let context = Context {
             stream: &command.stream,
@@ -73,8 +73,8 @@ impl Dispatcher<'_> {
             skipped,
             metadata: self.metadata,
             log: Some(LocalRef::new(&*self.log, thread)),
-            questions: Some(LocalRef::new(&questions, thread)),
-            is_off_thread: Some(&questions.is_off_thread),
+            row_reads: Some(LocalRef::new(&row_reads, thread)),
+            is_off_thread: Some(&row_reads.is_off_thread),
         };
         if let Some(key) = key
             && let Some(outcome) = first_outcome(decider, key, command, &context, version, known)?
@@ -84,7 +84,7 @@ impl Dispatcher<'_> {
         check_whole(&command.stream, &stream, version - skipped.min(version))?;
         check_version(command, version)?;
         let decision = decide(decider, &context, command);
-        if let Some(problem) = questions.failure() {
+        if let Some(problem) = row_reads.failure() {
             let command_type = command.command_type.clone();
             return Err(DispatchError::Undecided { command_type, problem });
         }
@@ -333,7 +333,7 @@ fn is_cause(
     let then = Context { time, events: before, ..*context };
     let decision = decide(decider, &then, command);
     // The rows of that time are gone, so only the key can tell.
-    if context.questions().is_some_and(|questions| questions.has_read.get()) {
+    if context.row_reads().is_some_and(|row_reads| row_reads.has_read.get()) {
         return Ok(true);
     }
     let Ok(drafts) = decision? else { return Ok(false) };

@@ -108,7 +108,7 @@ pub struct Outbox {
 struct PendingEntry {
     pending: Pending,
     /// None if it has to be decided again.
-    grounds: Option<ReadSet>,
+    read_set: Option<ReadSet>,
 }
 
 /// A command that the server has not decided yet.
@@ -162,7 +162,7 @@ impl Outbox {
     }
 
     fn forget_read_set(&mut self) {
-        self.entries.iter_mut().for_each(|entry| entry.grounds = None);
+        self.entries.iter_mut().for_each(|entry| entry.read_set = None);
     }
 
     fn note_upcasters(&mut self, engine: &Engine) {
@@ -190,7 +190,7 @@ impl Outbox {
             let problem = format!("the view `{view}` cannot fold one of its events");
             let command_type = entry.pending.command.command_type.clone();
             entry.pending.prediction = Err(DispatchError::Undecided { command_type, problem });
-            entry.grounds = None;
+            entry.read_set = None;
             engine.rewind(head);
         }
     }
@@ -260,11 +260,11 @@ impl Outbox {
                 bus.predict(&mut store, epoch, now, command, self.identity.as_slice());
             // Middleware may have answered, or chosen another stream.
             let outcome = prediction.as_ref().ok().filter(|_| decided.as_ref() == Some(command));
-            let grounds = outcome.and_then(|outcome| store.finish(stream, outcome));
+            let read_set = outcome.and_then(|outcome| store.finish(stream, outcome));
             let decided = decided.unwrap_or_else(|| command.clone());
             let pending =
                 Pending { command: command.clone(), now, prediction, decided, until: None };
-            PendingEntry { pending, grounds }
+            PendingEntry { pending, read_set }
         });
         self.hide_half(&mut entry, engine, head);
         let outcome = entry.pending.prediction.clone()?;

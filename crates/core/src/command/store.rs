@@ -228,8 +228,8 @@ impl EventStore for Engine {
     }
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
-        let lifted = self.lift(event)?;
-        Ok(lifted.map(|it| Draft { event_type: it.event_type.into(), data: it.data }))
+        let converted = self.lift(event)?;
+        Ok(converted.map(|it| Draft { event_type: it.event_type.into(), data: it.data }))
     }
 
     fn upcast_types(&self, event_type: &str) -> Vec<String> {

@@ -230,10 +230,10 @@ fn a_retry_on_another_node_is_answered_from_the_log() {
     let mut first_node = bus();
     let mut log = Log::new();
     let command = pour(7).with_key("k");
-    let answer = send(&mut first_node, &mut log, &command);
+    let first_outcome = send(&mut first_node, &mut log, &command);
     let mut second_node = bus();
     let again = second_node.dispatch(&mut log, Epoch::new(2), NOW.plus_millis(9), &command);
-    assert_eq!((again, log.head()), (answer, Position::new(2)));
+    assert_eq!((again, log.head()), (first_outcome, Position::new(2)));
 }
 
 #[test]
@@ -417,7 +417,7 @@ fn the_memory_of_keys_is_bounded() {
     send(&mut bus, &mut log, &pour(10)).unwrap();
     let too_much = pour(1).with_key("first");
     send(&mut bus, &mut log, &too_much).unwrap();
-    for number in 0..crate::log::receipt::KEPT {
+    for number in 0..crate::log::receipt::MAX_RECEIPTS {
         send(&mut bus, &mut log, &pour(1).with_key(format!("{number}"))).unwrap();
     }
     let other = pour(2).with_key("first");

@@ -85,15 +85,15 @@ pub(crate) struct VarintBuffer {
 }
 
 impl VarintBuffer {
-    /// Appends what `write` packs, which is at most `most` bytes.
+    /// Appends what `write` packs, which is at most `max_bytes` bytes.
     #[inline]
-    pub(crate) fn append(&mut self, most: usize, write: impl FnOnce(&mut VarintWriter<'_>)) {
-        if self.room.len() < self.len + most {
-            self.room.resize(self.len + most, 0);
+    pub(crate) fn append(&mut self, max_bytes: usize, write: impl FnOnce(&mut VarintWriter<'_>)) {
+        if self.room.len() < self.len + max_bytes {
+            self.room.resize(self.len + max_bytes, 0);
         }
-        let mut packer = VarintWriter { bytes: &mut self.room, at: self.len };
-        write(&mut packer);
-        self.len = packer.at;
+        let mut writer = VarintWriter { bytes: &mut self.room, at: self.len };
+        write(&mut writer);
+        self.len = writer.at;
     }
 
     pub(crate) fn truncate(&mut self, len: usize) {
@@ -225,10 +225,10 @@ mod tests {
         for number in signed {
             put(&mut bytes, fold_sign(number));
         }
-        let mut unpacker = VarintReader::new(&bytes, 0);
-        assert!(numbers.iter().all(|number| unpacker.number() == *number));
-        assert!(signed.iter().all(|number| unpacker.signed() == *number));
-        assert_eq!(unpacker.position(), bytes.len());
-        assert_eq!((unpacker.number(), unpacker.bytes(3)), (0, &[][..]));
+        let mut reader = VarintReader::new(&bytes, 0);
+        assert!(numbers.iter().all(|number| reader.number() == *number));
+        assert!(signed.iter().all(|number| reader.signed() == *number));
+        assert_eq!(reader.position(), bytes.len());
+        assert_eq!((reader.number(), reader.bytes(3)), (0, &[][..]));
     }
 }

@@ -10,7 +10,7 @@ use crate::encoding::json::Json;
 use crate::log::EnvelopeRole;
 
 /// The deepest level at which the list is looked for.
-const DEEPEST: usize = 3;
+const MAX_LIST_DEPTH: usize = 3;
 
 impl CompiledMapping {
     /// Returns true if an object has a list, and is not an event itself.
@@ -29,7 +29,7 @@ impl CompiledMapping {
             list.elements().next().is_none()
                 && self.paths().iter().flatten().all(|path| object.get(&path[0]).is_none())
         };
-        find(object, DEEPEST, &is_events).or_else(|| find(object, 1, &is_last_page))
+        find(object, MAX_LIST_DEPTH, &is_events).or_else(|| find(object, 1, &is_last_page))
     }
 
     /// Returns true if an object has the fields that the mapping needs for an event. With an empty
@@ -56,7 +56,7 @@ pub(super) fn table_in(object: Json<'_>) -> Option<Json<'_>> {
     let is_table = |list: Json<'_>| {
         list.elements().next().is_some_and(|row| Mapping::guess(row.text()).is_some())
     };
-    find(object, DEEPEST, &is_table).filter(|_| !has_type(object))
+    find(object, MAX_LIST_DEPTH, &is_table).filter(|_| !has_type(object))
 }
 
 /// Returns the first list in an object that `is_wanted` accepts. Lists at a higher level come

@@ -7,7 +7,7 @@ use super::csv_columns::CsvColumns;
 use super::{NoticeKind, RefuseReason};
 
 /// The number of lines in which the header is looked for.
-const ABOVE: u32 = 5;
+const MAX_HEADER_LINES: u32 = 5;
 
 /// The state of reading a CSV file.
 #[derive(Debug, Clone, Default)]
@@ -50,7 +50,7 @@ impl CsvTable {
         if header.is_empty(line) {
             return Ok(CsvLine::NoRow);
         }
-        if self.lines <= ABOVE && header.is_title() {
+        if self.lines <= MAX_HEADER_LINES && header.is_title() {
             let below = CsvHeader::parse(line, self.delimiter)?;
             if below.filled() > header.filled() {
                 self.header = Some(below);
@@ -83,7 +83,7 @@ impl CsvTable {
 
     /// Returns the new remarks: those about the columns, which are made once, and those about odd
     /// values in the last row.
-    pub(super) fn remarks(&mut self) -> impl Iterator<Item = NoticeKind> {
+    pub(super) fn notice_kinds(&mut self) -> impl Iterator<Item = NoticeKind> {
         let odd = self.columns.take_odd();
         let unclear = self.columns.take_unclear();
         let respelled = self.columns.take_respelled();

@@ -10,10 +10,10 @@ use super::{BYTE_ORDER_MARK, Format, RefuseReason, embedded_json};
 use crate::encoding::json::{Json, JsonProblem};
 
 /// The greatest number of bytes that are looked at.
-const LOOKED_AT: usize = 1 << 16;
+const MAX_SNIFFED_BYTES: usize = 1 << 16;
 
 /// The greatest number of lines that are looked at.
-const LINES: usize = 20;
+const MAX_SNIFFED_LINES: usize = 20;
 
 /// The form of an input: its encoding and how its lines are read.
 #[derive(Debug, Clone, Default)]
@@ -29,7 +29,7 @@ impl Format {
     /// Detects the format of an input from its first bytes: an array after `[`, NDJSON after `{` or
     /// if lines have JSON objects after other text, and CSV otherwise. Comments may stand before JSON.
     pub fn detect(bytes: &[u8]) -> Self {
-        let decoded = decoded(&bytes[..bytes.len().min(LOOKED_AT)]);
+        let decoded = decoded(&bytes[..bytes.len().min(MAX_SNIFFED_BYTES)]);
         let text = decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded).trim_ascii_start();
         let rest = after_comments(text);
         match text.first().copied() {
@@ -37,7 +37,9 @@ impl Format {
             Some(b'/' | b'#') if rest.starts_with(b"{") => Self::Ndjson,
             Some(b'[') if !embedded_json::is_log(first_line(text)) => Self::JsonArray,
             Some(b'{' | b'[' | embedded_json::RECORD_SEPARATOR) | None => Self::Ndjson,
-            Some(_) if embedded_json::are_lines(lines(text).take(LINES)) => Self::Ndjson,
+            Some(_) if embedded_json::are_lines(lines(text).take(MAX_SNIFFED_LINES)) => {
+                Self::Ndjson
+            }
             Some(_) => Self::Csv,
         }
     }
@@ -53,7 +55,7 @@ impl Format {
     /// assert!(Format::foreign(b"{\"id\":\"1\"}").is_none());
     /// ```
     pub fn foreign(bytes: &[u8]) -> Option<RefuseReason> {
-        let decoded = decoded(&bytes[..bytes.len().min(LOOKED_AT)]);
+        let decoded = decoded(&bytes[..bytes.len().min(MAX_SNIFFED_BYTES)]);
         let text = decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded);
         let (found, instead) = if text.trim_ascii_start().starts_with(b"<") {
             markup(text.trim_ascii_start())
@@ -136,8 +138,8 @@ impl InputForm {
         start: &[u8],
         is_all: bool,
     ) -> Option<Result<Self, RefuseReason>> {
-        let is_clear = is_all || start.len() >= LOOKED_AT;
-        let start = &start[..start.len().min(LOOKED_AT)];
+        let is_clear = is_all || start.len() >= MAX_SNIFFED_BYTES;
+        let start = &start[..start.len().min(MAX_SNIFFED_BYTES)];
         let has_line = memchr::memchr2(b'\n', b'\r', start).is_some();
         // The elements of an array can be read before a line ends.
         let is_array =

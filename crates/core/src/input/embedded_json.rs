@@ -6,11 +6,12 @@ use crate::encoding::json::{Json, JsonProblem};
 pub(super) const RECORD_SEPARATOR: u8 = 0x1e;
 
 /// The number of braces in a line that are tried as the beginning of its object.
-const BRACES: usize = 8;
+const MAX_TRIED_BRACES: usize = 8;
 
 /// Splits a line that ends with an object into the text before it and the object.
 pub(super) fn split_at_object(line: &str) -> Option<(&str, &str)> {
-    let mut begins = line.match_indices('{').take(BRACES).map(|(at, _)| line.split_at(at));
+    let mut begins =
+        line.match_indices('{').take(MAX_TRIED_BRACES).map(|(at, _)| line.split_at(at));
     let (before, json) = begins.find(|(_, json)| Json::parse(json).is_ok())?;
     Some((before.trim_ascii(), json))
 }

@@ -56,7 +56,7 @@ impl Reader {
             return sink.refuse(start, RefuseReason::TooLong { limit }, data.as_bytes());
         }
         // Only a mapping that asks for the name changes the record.
-        let is_mapped = matches!(&self.roles.paths()[EnvelopeRole::Type as usize], Some(path) if *path == ["event"]);
+        let is_mapped = matches!(&self.mapping.paths()[EnvelopeRole::Type as usize], Some(path) if *path == ["event"]);
         let named = is_mapped.then(|| with_name(data, name.as_deref().unwrap_or("message")));
         self.json(start, named.flatten().as_deref().unwrap_or(data), sink);
     }

@@ -7,7 +7,7 @@ use super::{BYTE_ORDER_MARK, Format, InputPlace, RefuseReason};
 use crate::encoding::json::{JsonError, JsonProblem};
 
 /// A piece of the input.
-pub(super) enum InputChunk<'a> {
+pub(super) enum InputFrame<'a> {
     /// The bytes of one record.
     Record(&'a [u8]),
     /// Bytes that are not a record, with the reason. If there are too many, these are only the
@@ -16,13 +16,13 @@ pub(super) enum InputChunk<'a> {
 }
 
 /// Receives the pieces of an input.
-pub(super) trait ChunkSink {
+pub(super) trait FrameSink {
     /// Takes lines at the start of `rest` that are records of known layouts, without a search for their
     /// ends. Returns their number and their bytes, or none if the first one was not taken.
     fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)>;
 
     /// Takes a piece that begins at `place`.
-    fn piece(&mut self, place: InputPlace, piece: InputChunk<'_>);
+    fn take_frame(&mut self, place: InputPlace, frame: InputFrame<'_>);
 }
 
 /// Cuts an input into records. The bytes may come in chunks of any size.
@@ -139,7 +139,7 @@ impl Framer {
         next.iter().any(|byte| matches!(ahead.step(*byte), FrameStep::End | FrameStep::TakeAndEnd))
     }
 
-    pub(super) fn feed(&mut self, chunk: &[u8], sink: &mut impl ChunkSink) {
+    pub(super) fn feed(&mut self, chunk: &[u8], sink: &mut impl FrameSink) {
         // The start of the current record's part in this chunk.
         let mut from = 0;
         let mut at = 0;
@@ -200,7 +200,7 @@ impl Framer {
 
     /// Keeps the beginning of a record for the next chunk, unless it is too long already.
     #[inline(never)]
-    fn carry_over(&mut self, part: &[u8], sink: &mut impl ChunkSink) {
+    fn carry_over(&mut self, part: &[u8], sink: &mut impl FrameSink) {
         if self.skipping {
             return;
         }
@@ -215,13 +215,13 @@ impl Framer {
                 self.state = FramerState::Csv(CsvState::Unquoted);
             }
             let reason = RefuseReason::TooLong { limit: self.record_bytes };
-            sink.piece(self.start, InputChunk::Refused(&self.carry, reason));
+            sink.take_frame(self.start, InputFrame::Refused(&self.carry, reason));
             self.carry = Vec::new();
             self.skipping = true;
         }
     }
 
-    fn emit(&mut self, part: &[u8], sink: &mut impl ChunkSink) {
+    fn emit(&mut self, part: &[u8], sink: &mut impl FrameSink) {
         if core::mem::take(&mut self.skipping) {
             return;
         }
@@ -235,7 +235,7 @@ impl Framer {
         self.carry = whole;
     }
 
-    fn send(&self, bytes: &[u8], sink: &mut impl ChunkSink) {
+    fn send(&self, bytes: &[u8], sink: &mut impl FrameSink) {
         let bytes = if self.start.offset == 0 {
             bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes)
         } else {
@@ -243,15 +243,15 @@ impl Framer {
         };
         if bytes.len() > self.record_bytes {
             let reason = RefuseReason::TooLong { limit: self.record_bytes };
-            return sink.piece(self.start, InputChunk::Refused(bytes, reason));
+            return sink.take_frame(self.start, InputFrame::Refused(bytes, reason));
         }
         if !bytes.trim_ascii().is_empty() {
-            sink.piece(self.start, InputChunk::Record(bytes));
+            sink.take_frame(self.start, InputFrame::Record(bytes));
         }
     }
 
     /// Ends the input.
-    pub(super) fn finish(&mut self, sink: &mut impl ChunkSink) {
+    pub(super) fn finish(&mut self, sink: &mut impl FrameSink) {
         let carry = core::mem::take(&mut self.carry);
         if core::mem::take(&mut self.skipping) {
             return;
@@ -266,10 +266,10 @@ impl Framer {
             (FramerState::Array(ArrayState::Rest), Some(found)) => {
                 let problem = JsonProblem::Unexpected { expected: "the end", found: *found };
                 let reason = RefuseReason::Json(JsonError { offset: 0, problem });
-                sink.piece(self.start, InputChunk::Refused(&carry, reason));
+                sink.take_frame(self.start, InputFrame::Refused(&carry, reason));
             }
             (FramerState::Array(_), _) => {
-                sink.piece(self.start, InputChunk::Refused(&carry, RefuseReason::Unfinished));
+                sink.take_frame(self.start, InputFrame::Refused(&carry, RefuseReason::Unfinished));
             }
             (FramerState::Line | FramerState::Csv(_) | FramerState::Values(_), _) => {
                 self.send(&carry, sink)
@@ -279,11 +279,11 @@ impl Framer {
 
     /// Refuses the line of a quote that is never closed, and reads the lines again that it
     /// swallowed. `carry` has all of them.
-    fn reread_after_quote(&mut self, carry: &[u8], sink: &mut impl ChunkSink) {
+    fn reread_after_quote(&mut self, carry: &[u8], sink: &mut impl FrameSink) {
         let line = memchr::memchr(b'\n', carry).unwrap_or(carry.len());
         let offset = memchr::memchr(b'"', carry).unwrap_or(0);
         let reason = RefuseReason::Quote { problem: "a quote that is never closed", offset };
-        sink.piece(self.start, InputChunk::Refused(&carry[..line], reason));
+        sink.take_frame(self.start, InputFrame::Refused(&carry[..line], reason));
         let rest = carry.get(line + 1..).unwrap_or(&[]);
         self.state = FramerState::Csv(CsvState::FieldStart);
         self.next =

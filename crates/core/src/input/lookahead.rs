@@ -35,7 +35,7 @@ impl Reader {
     /// ```
     #[must_use]
     pub fn with_time_format(mut self, format: TimeFormat) -> Self {
-        self.roles.times.set_format(format);
+        self.mapping.times.set_format(format);
         self
     }
 
@@ -62,9 +62,9 @@ impl Reader {
     }
 
     pub(super) fn needs_look_ahead(&self) -> bool {
-        !self.roles.times.is_decided()
+        !self.mapping.times.is_decided()
             && (self.format == Format::Csv
-                || self.roles.paths()[EnvelopeRole::Time as usize].is_some())
+                || self.mapping.paths()[EnvelopeRole::Time as usize].is_some())
             && self.bytes() < MAX_BYTES as u64
     }
 
@@ -76,11 +76,11 @@ impl Reader {
             return;
         }
         let is_table = self.format == Format::Csv;
-        let path = self.roles.paths()[EnvelopeRole::Time as usize].clone();
+        let path = self.mapping.paths()[EnvelopeRole::Time as usize].clone();
         // The time of CloudEvents is optional, so none may ever come.
-        let expects_times = path.is_some() && !self.roles.is_cloud_events();
+        let expects_times = path.is_some() && !self.mapping.is_cloud_events();
         let mut ahead = self.clone();
-        ahead.roles.forget_time();
+        ahead.mapping.forget_time();
         let mut seen = SeenTimes::of_field(path.iter().flatten().last().map_or("", |name| name));
         let windows = next.chunks(WINDOW_BYTES).map(Some).chain(is_end.then_some(None));
         for window in windows.take(MAX_BYTES / WINDOW_BYTES) {
@@ -101,9 +101,9 @@ impl Reader {
             let records = sampled.records.iter().map(|record| Json::from_checked(record));
             records.filter_map(time_of).for_each(|time| seen.add(time));
             if !(expects_times && seen.is_empty()) {
-                self.roles.times.decide(&seen, is_table);
+                self.mapping.times.decide(&seen, is_table);
             }
-            if self.roles.times.is_decided() {
+            if self.mapping.times.is_decided() {
                 return;
             }
         }
@@ -155,11 +155,11 @@ mod tests {
             ("13/02/2026", "14/02/2026", None),
         ] {
             let engine = read(Format::Csv, &format!("type,at\nA,{one}\nA,{other}\n"));
-            let told = engine.notices().iter().find_map(|notice| match notice.remark {
+            let reported = engine.notices().iter().find_map(|notice| match notice.remark {
                 NoticeKind::UnclearYear { is_first } => Some(is_first),
                 _ => None,
             });
-            assert_eq!(told, guess, "{one}");
+            assert_eq!(reported, guess, "{one}");
         }
     }
 

@@ -125,6 +125,6 @@ pub enum RefuseReason {
 
 /// Returns the beginning of a refused record as text.
 pub(crate) fn excerpt(bytes: &[u8]) -> String {
-    const SHOWN: usize = 200;
-    String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN)]).into_owned()
+    const MAX_EXCERPT_BYTES: usize = 200;
+    String::from_utf8_lossy(&bytes[..bytes.len().min(MAX_EXCERPT_BYTES)]).into_owned()
 }

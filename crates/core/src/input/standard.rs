@@ -6,18 +6,18 @@ use super::{DetectionStage, Mapping, Reader, SampleSink};
 use crate::encoding::json::Json;
 
 /// The number of bytes of refused records after which the first record is no longer looked for.
-const LOOKED_AT: usize = 1 << 16;
+const MAX_SEARCHED_BYTES: usize = 1 << 16;
 
 impl Reader {
     /// Decides how records are read, from the first records in `next`. `is_end` says that the input
     /// ends after these bytes.
     pub(crate) fn prepare(&mut self, next: &[u8], is_end: bool) {
         // Looking ahead copies the unfinished record, which must not happen with each chunk of a long one.
-        let is_open = self.roles.is_open() || self.needs_look_ahead();
+        let is_open = self.mapping.is_open() || self.needs_look_ahead();
         if !is_open || !is_end && !self.ends_record_in(next) {
             return;
         }
-        if self.roles.is_open() {
+        if self.mapping.is_open() {
             self.complete(next, is_end);
         }
         self.look_ahead(next, is_end);
@@ -32,10 +32,10 @@ impl Reader {
     fn complete(&mut self, next: &[u8], is_end: bool) {
         let mut first = SampleSink { records: Vec::new(), count: 1 };
         let mut ahead = self.clone();
-        if let Ok(roles) = Mapping::default().compile() {
-            ahead.roles = roles;
+        if let Ok(mapping) = Mapping::default().compile() {
+            ahead.mapping = mapping;
         }
-        for window in next.chunks(LOOKED_AT) {
+        for window in next.chunks(MAX_SEARCHED_BYTES) {
             if first.records.is_empty() {
                 ahead.feed(window, &mut first);
             }
@@ -44,9 +44,9 @@ impl Reader {
             ahead.finish(&mut first);
         }
         if let Some(first) = first.records.first() {
-            self.roles.complete(Some(Json::from_checked(first)));
-        } else if self.bytes() > LOOKED_AT as u64 {
-            self.roles.complete(None);
+            self.mapping.complete(Some(Json::from_checked(first)));
+        } else if self.bytes() > MAX_SEARCHED_BYTES as u64 {
+            self.mapping.complete(None);
         }
     }
 }

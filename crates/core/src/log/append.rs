@@ -102,13 +102,13 @@ impl Log {
         self.check_next(epoch)?;
         let seed = self.seeds[source as usize];
         let id = FieldValue::Text(record.id.as_bytes());
-        if self.was_before_base(seed, id) || !self.seen.add(id_hash(seed, id)) {
+        if self.was_before_base(seed, id) || !self.dedup.add(id_hash(seed, id)) {
             if self.find_event(&record.source, &record.id).is_some() {
                 let source_name = record.source.to_string();
                 return Err(AppendError::Duplicate { source_name, id: record.id.to_string() });
             }
             // Another event has the same hash.
-            self.seen.push(id_hash(seed, id));
+            self.dedup.push(id_hash(seed, id));
         }
         let gap = record.sequence.and_then(|number| self.note_sequence(source, number));
         self.note_epoch(epoch);

@@ -20,7 +20,7 @@ const MIN_STEP: usize = if cfg!(test) { 4 } else { 1 << 15 };
 const STEP_SHARE: usize = 32;
 
 /// A hash by which an event is found.
-pub(crate) trait SeenKey: Copy + Default + PartialEq {
+pub(crate) trait DedupKey: Copy + Default + PartialEq {
     /// Returns the bits that the index uses.
     fn index_hash(self) -> u32;
 }
@@ -70,26 +70,26 @@ impl EventKey {
     }
 }
 
-impl SeenKey for EventKey {
+impl DedupKey for EventKey {
     fn index_hash(self) -> u32 {
         self.0[0]
     }
 }
 
-impl SeenKey for u64 {
+impl DedupKey for u64 {
     #[inline]
     fn index_hash(self) -> u32 {
         (self >> 32) as u32
     }
 }
 
-impl<K: SeenKey> Default for DedupWindow<K> {
+impl<K: DedupKey> Default for DedupWindow<K> {
     fn default() -> Self {
         Self::new(DUPLICATE_WINDOW)
     }
 }
 
-impl<K: SeenKey> DedupWindow<K> {
+impl<K: DedupKey> DedupWindow<K> {
     /// Creates a window of this many events. It has at least one and far fewer than 2^32.
     pub(crate) fn new(window: usize) -> Self {
         Self {
@@ -260,31 +260,31 @@ mod tests {
     fn the_latest_keys_are_known_whatever_was_forgotten() {
         let mut rng = Rng::new(3);
         for window in [1, 5, 64, 1_000] {
-            let mut seen = DedupWindow::new(window);
+            let mut dedup = DedupWindow::new(window);
             let mut model = Vec::new();
             for _ in 0..5_000 {
                 let key = EventKey::of(rng.below(window as u64 * 2).into());
                 let known = model.iter().rev().position(|known| *known == key);
-                assert_eq!(seen.find(key, &|_| true), known);
+                assert_eq!(dedup.find(key, &|_| true), known);
                 match rng.below(40) {
                     0..10 => {
-                        seen.remove_last();
+                        dedup.remove_last();
                         model.pop();
                         continue;
                     }
                     10 => {
-                        seen = seen.without_index();
+                        dedup = dedup.without_index();
                         continue;
                     }
-                    11..20 if known.is_none() => seen.push(key),
-                    _ => assert_eq!(seen.add(key), known.is_none()),
+                    11..20 if known.is_none() => dedup.push(key),
+                    _ => assert_eq!(dedup.add(key), known.is_none()),
                 }
                 if known.is_none() {
                     model.push(key);
                     model.drain(..model.len().saturating_sub(window));
                 }
             }
-            assert!(seen.iter().eq(model));
+            assert!(dedup.iter().eq(model));
         }
     }
 }

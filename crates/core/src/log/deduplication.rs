@@ -42,7 +42,7 @@ impl Log {
     /// Returns the position of the event with this source and id. For an event from before the log, returns
     /// [`Log::base`]. Repeated calls complete the index, which [`Log::find_event`] cannot do.
     pub(crate) fn recognised(&mut self, source: &str, id: &str) -> Option<Position> {
-        self.seen.note_lookup();
+        self.dedup.note_lookup();
         self.find_event(source, id)
     }
 
@@ -60,7 +60,7 @@ impl Log {
                 },
             )
         };
-        match self.seen.find(id_hash(seed, FieldValue::Text(id.as_bytes())), &is_it) {
+        match self.dedup.find(id_hash(seed, FieldValue::Text(id.as_bytes())), &is_it) {
             Some(back) => Some(Position::new(self.head().get() - back as u64)),
             None => {
                 self.was_before_base(seed, FieldValue::Text(id.as_bytes())).then_some(self.base)
@@ -71,7 +71,7 @@ impl Log {
     /// Returns the number of events before the base that are still within the window.
     #[inline]
     fn earlier_in_window(&self) -> usize {
-        self.seen_earlier.len().min(self.seen.window().saturating_sub(self.len))
+        self.dedup_before_base.len().min(self.dedup.window().saturating_sub(self.len))
     }
 
     #[inline]
@@ -83,7 +83,7 @@ impl Log {
     pub(super) fn was_before_base(&self, seed: u64, id: FieldValue<'_>) -> bool {
         let is_in_window = |back| back < self.earlier_in_window();
         self.has_earlier_keys()
-            && self.seen_earlier.find(EventKey::new(seed, &id.name()), &is_in_window).is_some()
+            && self.dedup_before_base.find(EventKey::new(seed, &id.name()), &is_in_window).is_some()
     }
 
     /// Calls `visit` with the seed of the source and the id of each event from one index up to another.
@@ -116,9 +116,9 @@ impl Log {
 
     /// Returns the keys of the events in the window, the oldest first, for a snapshot.
     pub(crate) fn event_keys(&self) -> Vec<EventKey> {
-        let expired = self.seen_earlier.len() - self.earlier_in_window();
-        let mut keys: Vec<_> = self.seen_earlier.iter().skip(expired).collect();
-        self.for_each_id(self.len - self.seen.len(), self.len, &mut |seed, id| {
+        let expired = self.dedup_before_base.len() - self.earlier_in_window();
+        let mut keys: Vec<_> = self.dedup_before_base.iter().skip(expired).collect();
+        self.for_each_id(self.len - self.dedup.len(), self.len, &mut |seed, id| {
             keys.push(EventKey::new(seed, &id.name()));
         });
         keys
@@ -126,37 +126,37 @@ impl Log {
 
     /// Keeps the keys of the first events, which the log is about to forget.
     pub(super) fn forget_hashes(&mut self, count: usize) {
-        let first = self.len - self.seen.len();
-        let mut earlier = core::mem::take(&mut self.seen_earlier);
+        let first = self.len - self.dedup.len();
+        let mut earlier = core::mem::take(&mut self.dedup_before_base);
         if 0 < first {
-            earlier = DedupWindow::new(self.seen.window());
+            earlier = DedupWindow::new(self.dedup.window());
         }
         self.for_each_id(first, count, &mut |seed, id| {
             earlier.add(EventKey::new(seed, &id.name()));
         });
-        self.seen_earlier = earlier;
-        let mut kept = DedupWindow::new(self.seen.window());
-        self.seen.iter().skip(count.saturating_sub(first)).for_each(|hash| kept.push(hash));
+        self.dedup_before_base = earlier;
+        let mut kept = DedupWindow::new(self.dedup.window());
+        self.dedup.iter().skip(count.saturating_sub(first)).for_each(|hash| kept.push(hash));
         kept.complete_index();
-        self.seen = kept;
+        self.dedup = kept;
     }
 
     /// Returns a copy that shares the events. It builds an index of their hashes only if it needs one.
     pub(crate) fn fork(&mut self) -> Self {
         self.subjects.share();
-        let seen = core::mem::take(&mut self.seen);
-        let fork = Self { seen: seen.without_index(), ..self.clone() };
-        self.seen = seen;
+        let dedup = core::mem::take(&mut self.dedup);
+        let fork = Self { dedup: dedup.without_index(), ..self.clone() };
+        self.dedup = dedup;
         fork
     }
 
     /// Makes room for the hashes of so many events in all.
     pub(crate) fn expect(&mut self, events: usize) {
-        self.seen.reserve(events);
+        self.dedup.reserve(events);
     }
 
     /// Returns the memory for recognising repeated events, in bytes.
     pub(crate) fn duplicates_memory(&self) -> usize {
-        self.seen.memory() + self.seen_earlier.memory()
+        self.dedup.memory() + self.dedup_before_base.memory()
     }
 }

@@ -88,7 +88,7 @@ impl Log {
         }
         for part in &mut self.parts {
             part.first -= count;
-            let SegmentLocation::Here(segment) = &mut part.place else { continue };
+            let SegmentLocation::InMemory(segment) = &mut part.place else { continue };
             for (number, entry) in (part.first + 1..).zip(&mut Rc::make_mut(segment).entries) {
                 entry.subject = renumber(entry.subject);
                 *latest.covered(entry.subject as usize) = Some(index_of(number));
@@ -103,7 +103,7 @@ impl Log {
         let Some(first) = self.index(after.next()).filter(|_| self.is_window) else { return };
         for (index, version) in (first..self.len).zip(versions) {
             let Some((part, within)) = self.locate(index) else { return };
-            let SegmentLocation::Here(segment) = &mut self.parts[part].place else { continue };
+            let SegmentLocation::InMemory(segment) = &mut self.parts[part].place else { continue };
             let entry = &mut Rc::make_mut(segment).entries[within];
             entry.version = version_bits(version);
             self.subjects.set_count(entry.subject, version);
@@ -165,8 +165,8 @@ impl Log {
     }
 
     /// Creates a window without events. The examples of the image must be JSON.
-    pub(crate) fn of_image(image: &LogImage, seen: DedupWindow) -> Self {
-        let mut log = Self::resumed(image.head, image.epoch, seen, [], []);
+    pub(crate) fn of_image(image: &LogImage, dedup: DedupWindow) -> Self {
+        let mut log = Self::resumed(image.head, image.epoch, dedup, [], []);
         log.is_window = true;
         log.chronology.last = image.time;
         for (name, count) in &image.types {

@@ -146,8 +146,8 @@ impl Log {
     ) -> impl Iterator<Item = ExampleRecord> {
         let parts = self.parts.iter().take_while(move |part| part.first < end);
         let segments = parts.filter_map(|part| match &part.place {
-            SegmentLocation::Here(segment) => Some(&**segment),
-            SegmentLocation::Away(..) => None,
+            SegmentLocation::InMemory(segment) => Some(&**segment),
+            SegmentLocation::Spilled(..) => None,
         });
         let events = segments.flat_map(move |segment| {
             distinct_events(segment, for_each_source).into_iter().map(move |index| (segment, index))

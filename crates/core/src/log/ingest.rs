@@ -81,7 +81,7 @@ impl Log {
             let mut staged = core::mem::take(&mut log.staging.records);
             // None of these lookups waits for another one.
             black_box(
-                staged.iter().fold(0, |touched, record| touched ^ log.seen.touch(record.hash)),
+                staged.iter().fold(0, |touched, record| touched ^ log.dedup.touch(record.hash)),
             );
             log.accept_staged(segment, origin.epoch, &staged, &mut ingested);
             if is_clean && ingested.repeated.is_none() {
@@ -145,7 +145,7 @@ impl Log {
             let block = &*segment.block;
             let was_before_base = has_earlier_keys
                 && self.was_before_base(self.seeds[*source as usize], block.read(envelope.id));
-            if was_before_base || !self.seen.add(*hash) {
+            if was_before_base || !self.dedup.add(*hash) {
                 ingested.repeated =
                     Some([envelope.source, envelope.id].map(|name| block.read(name).name().into()));
                 return;

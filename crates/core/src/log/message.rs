@@ -163,9 +163,9 @@ fn wrong_field(
     expected: &'static str,
     value: Option<Json<'_>>,
 ) -> MessageError {
-    const SHOWN: usize = 60;
+    const MAX_EXCERPT_CHARS: usize = 60;
     let text = value.map_or("nothing", Json::text);
-    MessageError::Field { field, expected, found: text.chars().take(SHOWN).collect() }
+    MessageError::Field { field, expected, found: text.chars().take(MAX_EXCERPT_CHARS).collect() }
 }
 
 /// Writes a JSON object field by field.

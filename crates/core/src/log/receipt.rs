@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use crate::{Epoch, Event, Position};
 
 /// The number of receipts that are kept. The oldest ones are dropped.
-pub(crate) const KEPT: usize = 1 << 16;
+pub(crate) const MAX_RECEIPTS: usize = 1 << 16;
 
 /// The outcome of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,7 +93,7 @@ impl ReceiptCache {
         if self.by_key.insert(Arc::clone(&key), receipt).is_none() {
             self.order.push_back(key);
         }
-        if self.order.len() > KEPT
+        if self.order.len() > MAX_RECEIPTS
             && let Some(oldest) = self.order.pop_front()
         {
             self.by_key.remove(&oldest);

@@ -65,7 +65,7 @@ impl Log {
             let Range { mut start, end } = run.indices;
             while start < end {
                 let number = parts.partition_point(|part| part.first <= start).saturating_sub(1);
-                let Some(LogPart { first, place: SegmentLocation::Here(segment) }) =
+                let Some(LogPart { first, place: SegmentLocation::InMemory(segment) }) =
                     here.get(number)
                 else {
                     break;
@@ -124,7 +124,7 @@ impl Log {
             self.sequenced.push((self.len + offset, *source, before));
         }
         for hash in &run.hashes {
-            self.seen.push(*hash);
+            self.dedup.push(*hash);
         }
     }
 

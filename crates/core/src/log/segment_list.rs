@@ -14,7 +14,7 @@ use crate::Position;
 use crate::spill::{ColdError, ColdStorage, Extent};
 
 /// The most segments that are read back for events that are folded together.
-const READ_TOGETHER: usize = 2;
+const MAX_RELOADED_SEGMENTS: usize = 2;
 
 /// A segment in its place in a log.
 #[derive(Debug, Clone)]
@@ -27,15 +27,15 @@ pub(super) struct LogPart {
 /// Where a segment is kept.
 #[derive(Debug, Clone)]
 pub(super) enum SegmentLocation {
-    Here(Rc<Segment>),
+    InMemory(Rc<Segment>),
     /// The segment was spilled. It carries its reader, so that a program which never spills does not link that.
-    Away(Rc<Extent>, fn(&[u8]) -> Segment),
+    Spilled(Rc<Extent>, fn(&[u8]) -> Segment),
 }
 
 /// A segment, read back if necessary.
 #[derive(Debug)]
 pub(crate) enum AnySegment<'a> {
-    Here(&'a Segment),
+    InMemory(&'a Segment),
     Read(Rc<Segment>),
 }
 
@@ -45,7 +45,7 @@ impl Deref for AnySegment<'_> {
     #[inline]
     fn deref(&self) -> &Segment {
         match self {
-            Self::Here(segment) => segment,
+            Self::InMemory(segment) => segment,
             Self::Read(segment) => segment,
         }
     }
@@ -55,36 +55,36 @@ impl SegmentLocation {
     /// Returns the segment, read back if it is spilled. Returns none if that fails.
     pub(super) fn read(&self) -> Option<Rc<Segment>> {
         match self {
-            Self::Here(segment) => Some(Rc::clone(segment)),
-            Self::Away(extent, read) => extent.load(|bytes| read(&bytes)),
+            Self::InMemory(segment) => Some(Rc::clone(segment)),
+            Self::Spilled(extent, read) => extent.load(|bytes| read(&bytes)),
         }
     }
 
     pub(super) fn memory(&self) -> usize {
         match self {
-            Self::Here(segment) => segment.memory(),
-            Self::Away(..) => 0,
+            Self::InMemory(segment) => segment.memory(),
+            Self::Spilled(..) => 0,
         }
     }
 
     /// Returns the size of its events in bytes, or slightly more if it is spilled.
     pub(super) fn bytes(&self) -> usize {
         match self {
-            Self::Here(segment) => segment.block.written_bytes(),
-            Self::Away(extent, _) => usize::try_from(extent.bytes()).unwrap_or(usize::MAX),
+            Self::InMemory(segment) => segment.block.written_bytes(),
+            Self::Spilled(extent, _) => usize::try_from(extent.bytes()).unwrap_or(usize::MAX),
         }
     }
 
     fn extent(&self) -> Option<&Rc<Extent>> {
         match self {
-            Self::Here(segment) => segment.written.get(),
-            Self::Away(extent, _) => Some(extent),
+            Self::InMemory(segment) => segment.written.get(),
+            Self::Spilled(extent, _) => Some(extent),
         }
     }
 
     /// Returns true if both are one and the same segment.
     fn is_same(&self, other: &Self) -> bool {
-        if let (Self::Here(here), Self::Here(other)) = (self, other)
+        if let (Self::InMemory(here), Self::InMemory(other)) = (self, other)
             && Rc::ptr_eq(here, other)
         {
             return true;
@@ -129,14 +129,14 @@ impl Log {
         let mut here: Vec<&mut SegmentLocation> = full
             .iter_mut()
             .map(|part| &mut part.place)
-            .filter(|place| matches!(place, SegmentLocation::Here(_)))
+            .filter(|place| matches!(place, SegmentLocation::InMemory(_)))
             .collect();
         let older = here.len().div_ceil(2);
         let mut has_spilled = false;
         for place in &mut here[..older] {
-            let SegmentLocation::Here(segment) = &**place else { continue };
+            let SegmentLocation::InMemory(segment) = &**place else { continue };
             let Some(extent) = segment.spill(storage) else { break };
-            **place = SegmentLocation::Away(extent, Segment::of_spilled);
+            **place = SegmentLocation::Spilled(extent, Segment::of_spilled);
             has_spilled = true;
         }
         has_spilled
@@ -160,8 +160,8 @@ impl Log {
     #[inline]
     pub(super) fn segment(&self, number: usize) -> Option<AnySegment<'_>> {
         match &self.parts.get(number)?.place {
-            SegmentLocation::Here(segment) => Some(AnySegment::Here(segment)),
-            away @ SegmentLocation::Away(..) => away.read().map(AnySegment::Read),
+            SegmentLocation::InMemory(segment) => Some(AnySegment::InMemory(segment)),
+            spilled @ SegmentLocation::Spilled(..) => spilled.read().map(AnySegment::Read),
         }
     }
 
@@ -181,8 +181,8 @@ impl Log {
     /// Returns the number of events for which the last segment has room.
     pub(super) fn room(&self) -> usize {
         match self.parts.last().map(|part| &part.place) {
-            Some(SegmentLocation::Here(segment)) => segment.block.room(),
-            Some(SegmentLocation::Away(..)) | None => 0,
+            Some(SegmentLocation::InMemory(segment)) => segment.block.room(),
+            Some(SegmentLocation::Spilled(..)) | None => 0,
         }
     }
 
@@ -194,17 +194,17 @@ impl Log {
     ) {
         if self.room() == 0 {
             let segment = match self.parts.last_mut().map(|part| &mut part.place) {
-                Some(SegmentLocation::Here(last)) => Segment::after(last),
-                Some(SegmentLocation::Away(..)) | None => Segment::default(),
+                Some(SegmentLocation::InMemory(last)) => Segment::after(last),
+                Some(SegmentLocation::Spilled(..)) | None => Segment::default(),
             };
-            self.push_part(self.len, SegmentLocation::Here(segment.into()));
+            self.push_part(self.len, SegmentLocation::InMemory(segment.into()));
         }
         self.change_last_segment(add);
     }
 
     fn change_last_segment(&mut self, change: &mut dyn FnMut(&mut Self, &mut OpenSegment<'_>)) {
         let Some(mut part) = self.parts.pop() else { return };
-        if let SegmentLocation::Here(last) = &mut part.place {
+        if let SegmentLocation::InMemory(last) = &mut part.place {
             change(self, &mut Rc::make_mut(last).open());
             if last.len() == 0 {
                 return;
@@ -233,7 +233,7 @@ impl Log {
             place.clone()
         } else {
             let block = Rc::clone(&segment.block);
-            SegmentLocation::Here(
+            SegmentLocation::InMemory(
                 Segment { block, entries, types: segment.types.clone(), ..Segment::default() }
                     .into(),
             )
@@ -250,7 +250,7 @@ impl Log {
         let parts = self.parts.get_mut(number..).unwrap_or_default();
         let read: Option<Vec<_>> = parts.iter().map(|part| part.place.read()).collect();
         for (part, segment) in parts.iter_mut().zip(read.into_iter().flatten()) {
-            part.place = SegmentLocation::Here(segment);
+            part.place = SegmentLocation::InMemory(segment);
         }
         Ok(self.check()?)
     }
@@ -267,8 +267,8 @@ impl Log {
             if part.first > end {
                 break;
             }
-            if matches!(part.place, SegmentLocation::Away(..)) {
-                if fetched == READ_TOGETHER {
+            if matches!(part.place, SegmentLocation::Spilled(..)) {
+                if fetched == MAX_RELOADED_SEGMENTS {
                     return Some(Position::new(self.base.get() + part.first as u64));
                 }
                 part.place.read()?;
@@ -283,7 +283,7 @@ impl Log {
         while self.parts.pop_if(|part| part.first >= events).is_some() {
             self.writer.reset();
         }
-        if let Some(LogPart { first, place: SegmentLocation::Here(last) }) = self.parts.last()
+        if let Some(LogPart { first, place: SegmentLocation::InMemory(last) }) = self.parts.last()
             && let kept = events - first
             && kept < last.len()
         {

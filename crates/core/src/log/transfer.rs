@@ -16,7 +16,7 @@ use crate::collections::hash_index::HashIndex;
 
 /// The number of first segments that are never dropped. Most inputs show by then whether they repeat
 /// events or go back in time.
-const ALWAYS_KEPT: usize = 16;
+const RETAINED_SEGMENTS: usize = 16;
 
 /// Consecutive events on their way from a [`IngestStage`](crate::IngestStage) to its
 /// [`FoldStage`](crate::FoldStage).
@@ -108,11 +108,12 @@ impl Log {
         // The search for misspelt fields reads whole records, and an example of each layout.
         let is_known =
             |layout: &EventLayout| !layout.is_whole() && sent.edges == self.automaton.edge_count();
-        let may_drop =
-            drops && ALWAYS_KEPT < sent.segments && segment.block.layouts().iter().all(is_known);
+        let may_drop = drops
+            && RETAINED_SEGMENTS < sent.segments
+            && segment.block.layouts().iter().all(is_known);
         sent.edges = self.automaton.edge_count();
         if may_drop {
-            part.place = SegmentLocation::Here(Rc::default());
+            part.place = SegmentLocation::InMemory(Rc::default());
             sent.has_dropped = true;
         }
         let tables = [&self.types, &self.sources, &self.subjects];
@@ -133,7 +134,7 @@ impl Log {
             automaton: self.automaton,
             kinds: self.kinds,
             streams: self.subjects.into_index(),
-            hashes: self.seen.iter().collect(),
+            hashes: self.dedup.iter().collect(),
             types: self.types.iter().map(|(name, count)| (name.into(), count)).collect(),
             sources: self.sources.iter().map(|(name, _)| name.into()).collect(),
             sequences: self.sequences,
@@ -161,16 +162,16 @@ impl Log {
             self.next_of(entry.subject);
         }
         if let Some(last) = self.parts.last_mut() {
-            last.place = SegmentLocation::Here(Rc::default());
+            last.place = SegmentLocation::InMemory(Rc::default());
         }
-        self.push_part(first, SegmentLocation::Here(Rc::new(segment.into())));
+        self.push_part(first, SegmentLocation::InMemory(Rc::new(segment.into())));
     }
 
     pub(crate) fn take_remains(&mut self, remains: LogRemains) {
         let LogRemains { segments, types, sources, .. } = remains;
         assert_eq!(segments.len(), self.parts.len(), "all stretches are folded before the join");
         for (part, segment) in self.parts.iter_mut().zip(segments) {
-            part.place = SegmentLocation::Here(Rc::new(segment.into()));
+            part.place = SegmentLocation::InMemory(Rc::new(segment.into()));
         }
         for (name, count) in types {
             self.types.add(&name, count);
@@ -179,7 +180,7 @@ impl Log {
             self.source(&name);
         }
         for hash in remains.hashes {
-            self.seen.push(hash);
+            self.dedup.push(hash);
         }
         self.subjects.put_index(remains.streams);
         self.automaton = remains.automaton;

@@ -211,8 +211,8 @@ impl OrderStream {
         }
     }
 
-    fn later(&mut self, now: i64, least: u64, most: u64) -> i64 {
-        now + self.rng.between(least, most).cast_signed()
+    fn later(&mut self, now: i64, min: u64, max: u64) -> i64 {
+        now + self.rng.between(min, max).cast_signed()
     }
 
     fn small(&mut self) -> i64 {

@@ -241,8 +241,8 @@ impl EventBatch {
         mut kind: KindOf,
     ) -> Option<()> {
         let recorded = from.log.read(event.position, &mut self.text)?;
-        let lifted = if kind.is_lifted { from.upcasters.lift(&recorded) } else { Ok(None) };
-        let data = match &lifted {
+        let converted = if kind.is_lifted { from.upcasters.lift(&recorded) } else { Ok(None) };
+        let data = match &converted {
             Ok(None) => &*recorded.data,
             Ok(Some(UpcastEvent { event_type, data })) => {
                 kind = (from.kind_of)(event_type);

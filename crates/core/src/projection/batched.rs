@@ -149,13 +149,13 @@ impl BatchedProjection<'_> {
             if events.is_empty() {
                 break;
             }
-            let mut answers = self.project(&events);
-            if answers.is_empty() {
-                answers.push(Err(ProjectError::Refused(
+            let mut results = self.project(&events);
+            if results.is_empty() {
+                results.push(Err(ProjectError::Refused(
                     "the projector returned no result for it".into(),
                 )));
             }
-            let taken = self.take(&events, answers, refuse);
+            let taken = self.take(&events, results, refuse);
             events.drain(..taken);
         }
     }
@@ -201,17 +201,17 @@ impl BatchedProjection<'_> {
     fn take(
         &mut self,
         events: &[PendingEvent<'_>],
-        answers: Vec<EventChanges>,
+        results: Vec<EventChanges>,
         refuse: &mut dyn FnMut(&Event<'_>, ProjectError),
     ) -> usize {
         let mut taken = 0;
-        for (PendingEvent { event, stream, number, .. }, answer) in events.iter().zip(answers) {
+        for (PendingEvent { event, stream, number, .. }, result) in events.iter().zip(results) {
             taken += 1;
             if !self.is_free(event, *stream, refuse) {
                 continue;
             }
-            let is_accepted_by_projector = answer.is_ok();
-            match answer.and_then(|changes| self.put(&changes)) {
+            let is_accepted_by_projector = result.is_ok();
+            match result.and_then(|changes| self.put(&changes)) {
                 Ok(()) => self.table.history.push(*number, self.changes),
                 Err(error) => {
                     self.table.aside.add(*stream, event.position);

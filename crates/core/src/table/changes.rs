@@ -77,8 +77,8 @@ impl ChangedRows {
     #[inline]
     pub(super) fn clear(&mut self) {
         // Free the memory that a large change needed, because few others will need it.
-        const KEPT: usize = 1 << 12;
-        if self.slots.capacity() > KEPT {
+        const MAX_RETAINED_CAPACITY: usize = 1 << 12;
+        if self.slots.capacity() > MAX_RETAINED_CAPACITY {
             *self = Self::default();
         }
         self.slots.clear();

@@ -29,7 +29,7 @@ impl RowCursor {
         &mut self,
         table: &Table,
         max_rows: usize,
-        tell: &mut dyn FnMut(ChangedRow<'_>),
+        emit: &mut dyn FnMut(ChangedRow<'_>),
     ) -> bool {
         let is_fresh = self.pending.is_empty();
         if is_fresh {
@@ -41,7 +41,7 @@ impl RowCursor {
             self.seen = core::mem::replace(&mut self.target, table.frozen());
         }
         for slot in self.pending.drain(self.pending.len().saturating_sub(max_rows)..).rev() {
-            tell((slot, self.seen.row(slot), self.target.row(slot)));
+            emit((slot, self.seen.row(slot), self.target.row(slot)));
         }
         if self.pending.is_empty() {
             self.seen.cells = PagedRows::new(table.stride());
@@ -78,7 +78,7 @@ impl EventCursor {
         &mut self,
         table: &Table,
         max_rows: usize,
-        tell: &mut dyn FnMut(u32, ChangedRow<'_>),
+        emit: &mut dyn FnMut(u32, ChangedRow<'_>),
     ) -> Option<bool> {
         let goes_back = self.is_ahead_of(table);
         let mut history = HistoryCursor::new(&table.history, self.applied);
@@ -93,7 +93,7 @@ impl EventCursor {
                 let left = present(&left);
                 let reached = self.cells.get(slot as usize).and_then(present);
                 if left != reached {
-                    tell(
+                    emit(
                         event,
                         if goes_back { (slot, reached, left) } else { (slot, left, reached) },
                     );

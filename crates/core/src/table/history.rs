@@ -28,20 +28,20 @@ pub(super) use cursor::HistoryCursor;
 
 /// The least and the most changes in a block. To read one of them, the changes before it have to be
 /// unpacked.
-const LEAST: usize = 64;
-const MOST: usize = 192;
+const MIN_BLOCK_CHANGES: usize = 64;
+const MAX_BLOCK_CHANGES: usize = 192;
 
 /// The most cells of a change after its first one. A wider row has several changes.
-const WIDEST: usize = u32::BITS as usize;
+const MAX_EXTRA_CELLS: usize = u32::BITS as usize;
 
 /// On average, one in this many changes ends a block that has enough of them.
-const ENDS: u32 = 64;
+const BOUNDARY_INTERVAL: u32 = 64;
 
 /// The changes to a table, in order.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct UndoHistory {
     /// The spilled blocks, which come first.
-    away: SpilledHistory,
+    spilled: SpilledHistory,
     /// The full blocks after them.
     blocks: Vec<Rc<[u8]>>,
     /// The block that is being filled.
@@ -110,7 +110,7 @@ impl UndoHistory {
 
     /// Returns the number of full blocks.
     fn full(&self) -> usize {
-        self.away.len() + self.blocks.len()
+        self.spilled.len() + self.blocks.len()
     }
 
     /// Returns the block that has a change, and the change's place there.
@@ -140,7 +140,7 @@ impl UndoHistory {
             let mut count = 1;
             for cell in later {
                 let bit = cell.index.wrapping_sub(first.index + 1);
-                if cell.slot != first.slot || WIDEST <= bit || others >> bit != 0 {
+                if cell.slot != first.slot || MAX_EXTRA_CELLS <= bit || others >> bit != 0 {
                     break;
                 }
                 others = others | 1 << bit;
@@ -198,7 +198,7 @@ impl UndoHistory {
         self.end = event;
         self.len += 1;
         let count = self.len - self.starts.last().map_or(0, |start| start.change);
-        if count == MOST || count >= LEAST && is_end(content) {
+        if count == MAX_BLOCK_CHANGES || count >= MIN_BLOCK_CHANGES && is_end(content) {
             self.end_block();
         }
     }
@@ -238,7 +238,7 @@ impl UndoHistory {
     /// Reads back the blocks on the way to the table's state after `event`. Returns false if one
     /// cannot be read.
     pub(crate) fn fetch(&mut self, event: u32) -> bool {
-        self.is_at(event) || self.away.fetch(self.place(self.applied).0, event)
+        self.is_at(event) || self.spilled.fetch(self.place(self.applied).0, event)
     }
 
     /// Moves a table to its state after `event`. `change` adds a difference to a cell. The blocks
@@ -250,7 +250,7 @@ impl UndoHistory {
         let mut unpacked = core::mem::take(&mut self.unpacked);
         while let Some(last) = self.applied.checked_sub(1) {
             let (block, within) = self.place(last);
-            if self.away.is_before(block, event) || !self.unpack(block, &mut unpacked) {
+            if self.spilled.is_before(block, event) || !self.unpack(block, &mut unpacked) {
                 break;
             }
             for at in (0..=within).rev() {
@@ -270,7 +270,7 @@ impl UndoHistory {
         while self.applied < self.len {
             let (block, first) = self.place(self.applied);
             let end = self.applied - first;
-            if self.away.is_after(block, event) || !self.unpack(block, &mut unpacked) {
+            if self.spilled.is_after(block, event) || !self.unpack(block, &mut unpacked) {
                 break;
             }
             let end = end + unpacked.changes.len();
@@ -289,7 +289,7 @@ impl UndoHistory {
             }
         }
         self.unpacked = unpacked;
-        self.away.release();
+        self.spilled.release();
     }
 
     /// Returns the changes of a row by events, up to the table's current state and the latest
@@ -356,11 +356,11 @@ impl UndoHistory {
             return true;
         }
         let (block, kept) = self.place(self.applied);
-        if !self.unlink(block) || !self.away.bring_back(block, &mut self.blocks) {
+        if !self.unlink(block) || !self.spilled.bring_back(block, &mut self.blocks) {
             return false;
         }
         self.unpacked.block = None;
-        let here = block - self.away.len();
+        let here = block - self.spilled.len();
         if here < self.blocks.len() {
             self.open = VarintBuffer::from(&*self.blocks[here]);
             self.blocks.truncate(here);
@@ -370,7 +370,7 @@ impl UndoHistory {
             reading.change(&mut |_, _| {});
         }
         self.last = reading.last;
-        let end = reading.unpacker.position();
+        let end = reading.varints.position();
         self.open.truncate(end);
         self.starts.truncate(block + usize::from(kept > 0));
         self.len = self.applied;
@@ -380,11 +380,11 @@ impl UndoHistory {
             return true;
         };
         let (block, within) = self.place(last);
-        let can_tell = self.unpack(block, &mut unpacked);
-        if can_tell {
+        let is_readable = self.unpack(block, &mut unpacked);
+        if is_readable {
             self.end = unpacked.change(within).0;
         }
-        can_tell
+        is_readable
     }
 
     /// Sets [`UndoHistory::latest`] back to the changes that are applied. The others are in the block
@@ -439,7 +439,7 @@ impl UndoHistory {
             }
             (start.event, reading.last.0)
         };
-        self.away.spill(&mut self.blocks, storage, ends)
+        self.spilled.spill(&mut self.blocks, storage, ends)
     }
 
     pub(crate) fn memory(&self) -> usize {
@@ -447,7 +447,7 @@ impl UndoHistory {
             + self.blocks_memory()
             + self.blocks.capacity() * size_of::<Rc<[u8]>>()
             + self.starts.capacity() * size_of::<BlockStart>()
-            + self.away.memory()
+            + self.spilled.memory()
             + self.open.memory()
     }
 
@@ -468,9 +468,11 @@ impl UndoHistory {
     /// be read back.
     fn block(&self, block: usize) -> Option<(AnyBlock<'_>, BlockStart, usize)> {
         let start = *self.starts.get(block)?;
-        let bytes = match block.checked_sub(self.away.len()) {
-            Some(here) => AnyBlock::Here(self.blocks.get(here).map_or(&*self.open, |block| block)),
-            None => self.away.block(block)?,
+        let bytes = match block.checked_sub(self.spilled.len()) {
+            Some(here) => {
+                AnyBlock::InMemory(self.blocks.get(here).map_or(&*self.open, |block| block))
+            }
+            None => self.spilled.block(block)?,
         };
         let end = self.starts.get(block + 1).map_or(self.len, |next| next.change);
         Some((bytes, start, end - start.change))
@@ -505,7 +507,7 @@ fn block_name(block: usize) -> u32 {
 /// Returns true if a block with enough changes ends with a change of this content.
 fn is_end(content: i64) -> bool {
     let mixed = content.cast_unsigned().wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    (mixed >> 32) as u32 <= u32::MAX / ENDS
+    (mixed >> 32) as u32 <= u32::MAX / BOUNDARY_INTERVAL
 }
 
 impl UnpackedBlock {
@@ -518,7 +520,7 @@ impl UnpackedBlock {
 
 /// Reads the changes of a block one after the other.
 struct BlockReader<'a> {
-    unpacker: VarintReader<'a>,
+    varints: VarintReader<'a>,
     /// The event and slot of the last change.
     last: (u32, Slot),
     /// The distance from the last change to the previous one of its slot, in blocks.
@@ -528,19 +530,19 @@ struct BlockReader<'a> {
 impl<'a> BlockReader<'a> {
     /// Creates a reader for a block whose first change is of this event.
     fn new(bytes: &'a [u8], event: u32) -> Self {
-        Self { unpacker: VarintReader::new(bytes, 0), last: (event, 0), link: 0 }
+        Self { varints: VarintReader::new(bytes, 0), last: (event, 0), link: 0 }
     }
 
     /// Reads the next change. Returns its event and slot, and calls `cell` for each of its cells.
     fn change(&mut self, cell: &mut impl FnMut(usize, i64)) -> (u32, Slot) {
         let number = |number: u64| u32::try_from(number).unwrap_or(u32::MAX);
-        let [since, first, others, link] = [(); 4].map(|()| number(self.unpacker.number()));
-        let slot = i64::from(self.last.1).wrapping_add(self.unpacker.signed());
+        let [since, first, others, link] = [(); 4].map(|()| number(self.varints.number()));
+        let slot = i64::from(self.last.1).wrapping_add(self.varints.signed());
         self.last = (self.last.0.wrapping_add(since), Slot::try_from(slot).unwrap_or(Slot::MAX));
         self.link = link;
         let mut bits = u64::from(others) << 1 | 1;
         while bits != 0 {
-            cell(first as usize + bits.trailing_zeros() as usize, self.unpacker.signed());
+            cell(first as usize + bits.trailing_zeros() as usize, self.varints.signed());
             bits &= bits - 1;
         }
         self.last

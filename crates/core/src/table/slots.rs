@@ -17,7 +17,7 @@ pub(super) struct KeySlots {
 }
 
 /// The number by which a code may exceed twice the number of slots.
-const ROOM: usize = 64;
+const MAX_CODE_SLACK: usize = 64;
 
 impl KeySlots {
     /// Returns the slot of a key, if it has one. `key` returns the key of a slot.
@@ -39,7 +39,7 @@ impl KeySlots {
 
     /// Adds a key that has no slot yet. It gets the slot `next`.
     pub(super) fn add<'k>(&mut self, cells: &[Cell], next: Slot, key: impl Fn(Slot) -> &'k [Cell]) {
-        let code = text_code(cells).filter(|code| *code < next as usize * 2 + ROOM);
+        let code = text_code(cells).filter(|code| *code < next as usize * 2 + MAX_CODE_SLACK);
         let Some(code) = code else {
             self.others.insert_unique(hash(cells), next, |slot| hash(key(*slot)));
             return;
@@ -71,7 +71,7 @@ fn hash(key: &[Cell]) -> u64 {
 mod tests {
     use alloc::vec::Vec;
 
-    use super::{KeySlots, ROOM};
+    use super::{KeySlots, MAX_CODE_SLACK};
     use crate::value::cell::{Cell, Dictionary};
 
     #[test]
@@ -95,6 +95,6 @@ mod tests {
         for (slot, cell) in (0..).zip(&keys) {
             assert_eq!(slots.find(&[*cell], key), Some(slot));
         }
-        assert!(!slots.others.is_empty() && slots.by_text.len() <= keys.len() * 2 + ROOM);
+        assert!(!slots.others.is_empty() && slots.by_text.len() <= keys.len() * 2 + MAX_CODE_SLACK);
     }
 }

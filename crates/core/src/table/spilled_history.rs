@@ -10,7 +10,7 @@ use core::ops::Deref;
 use crate::spill::{ColdStorage, Extent};
 
 /// The number of blocks in a run.
-const RUN: usize = 32;
+const RUN_BLOCKS: usize = 32;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct SpilledHistory {
@@ -34,7 +34,7 @@ pub(super) struct ReloadedBlocks(Vec<u8>);
 /// A block, in memory or read back.
 #[derive(Debug)]
 pub(super) enum AnyBlock<'a> {
-    Here(&'a [u8]),
+    InMemory(&'a [u8]),
     /// The run, and the number of the block in it.
     Read(Rc<ReloadedBlocks>, usize),
 }
@@ -44,7 +44,7 @@ impl Deref for AnyBlock<'_> {
 
     fn deref(&self) -> &[u8] {
         match self {
-            Self::Here(bytes) => bytes,
+            Self::InMemory(bytes) => bytes,
             Self::Read(blocks, number) => blocks.get(*number),
         }
     }
@@ -67,19 +67,19 @@ impl ReloadedBlocks {
             let bytes = self.0.get(number * 4..).and_then(|rest| rest.first_chunk());
             bytes.map_or(0, |bytes| u32::from_le_bytes(*bytes) as usize)
         };
-        let start = RUN * 4 + (0..number).map(len).sum::<usize>();
+        let start = RUN_BLOCKS * 4 + (0..number).map(len).sum::<usize>();
         self.0.get(start..start + len(number)).unwrap_or_default()
     }
 }
 
 impl SpilledHistory {
     pub(super) fn len(&self) -> usize {
-        self.runs.len() * RUN
+        self.runs.len() * RUN_BLOCKS
     }
 
     /// Returns a spilled block, or none if it cannot be read back.
     pub(super) fn block(&self, number: usize) -> Option<AnyBlock<'static>> {
-        Some(AnyBlock::Read(self.run(number / RUN)?, number % RUN))
+        Some(AnyBlock::Read(self.run(number / RUN_BLOCKS)?, number % RUN_BLOCKS))
     }
 
     fn run(&self, number: usize) -> Option<Rc<ReloadedBlocks>> {
@@ -91,12 +91,12 @@ impl SpilledHistory {
 
     /// Returns true if a block is spilled and all its changes are of this event or earlier ones.
     pub(super) fn is_before(&self, block: usize, event: u32) -> bool {
-        self.runs.get(block / RUN).is_some_and(|run| run.last <= event)
+        self.runs.get(block / RUN_BLOCKS).is_some_and(|run| run.last <= event)
     }
 
     /// Returns true if a block is spilled and all its changes are of later events.
     pub(super) fn is_after(&self, block: usize, event: u32) -> bool {
-        self.runs.get(block / RUN).is_some_and(|run| event < run.first)
+        self.runs.get(block / RUN_BLOCKS).is_some_and(|run| event < run.first)
     }
 
     /// Reads the runs between a block and an event. Returns false if one cannot be read.
@@ -104,7 +104,7 @@ impl SpilledHistory {
         if self.runs.is_empty() {
             return true;
         }
-        let here = block / RUN;
+        let here = block / RUN_BLOCKS;
         let count = self.runs.len();
         let first = self.runs.partition_point(|run| run.last <= event).min(here);
         let end = self.runs.partition_point(|run| run.first <= event).max(here + 1).min(count);
@@ -128,19 +128,19 @@ impl SpilledHistory {
         storage: &ColdStorage,
         ends: impl Fn(usize, &[u8]) -> (u32, u32),
     ) -> bool {
-        let wanted = (blocks.len() / RUN).div_ceil(2);
+        let wanted = (blocks.len() / RUN_BLOCKS).div_ceil(2);
         let run = |(number, blocks): (usize, &[Rc<[u8]>])| {
             let extent = storage.put(&ReloadedBlocks::pack(blocks))?;
-            let last = number + RUN - 1;
+            let last = number + RUN_BLOCKS - 1;
             let first = ends(number, &blocks[0]).0;
-            let last = ends(last, &blocks[RUN - 1]).1;
+            let last = ends(last, &blocks[RUN_BLOCKS - 1]).1;
             Some(BlockRun { first, last, extent })
         };
         let before = self.runs.len();
-        let numbers = (self.len()..).step_by(RUN);
-        self.runs.extend(numbers.zip(blocks.chunks_exact(RUN)).take(wanted).map_while(run));
+        let numbers = (self.len()..).step_by(RUN_BLOCKS);
+        self.runs.extend(numbers.zip(blocks.chunks_exact(RUN_BLOCKS)).take(wanted).map_while(run));
         let spilled = self.runs.len() - before;
-        blocks.drain(..spilled * RUN);
+        blocks.drain(..spilled * RUN_BLOCKS);
         spilled > 0
     }
 
@@ -150,10 +150,10 @@ impl SpilledHistory {
         if self.len() <= block {
             return true;
         }
-        let number = block / RUN;
+        let number = block / RUN_BLOCKS;
         let Some(run) = self.run(number) else { return false };
         // Blocks after this run are not needed: the caller is about to drop them.
-        *blocks = (0..RUN).map(|number| run.get(number).into()).collect();
+        *blocks = (0..RUN_BLOCKS).map(|number| run.get(number).into()).collect();
         self.fetched.clear();
         self.runs.truncate(number);
         true

@@ -209,7 +209,7 @@ impl Dictionary {
     /// Lets copies share the current texts.
     pub(crate) fn share(&mut self) {
         self.texts.share();
-        self.lists.pieces.share();
+        self.lists.chunks.share();
     }
 
     /// Returns the number of texts.
@@ -288,7 +288,7 @@ impl Dictionary {
     /// Returns the cell of a JSON array of `count` elements, without space between them. After its
     /// bracket, it begins with `kept` bytes that end the elements of `before`, and shares them.
     pub(crate) fn list(&mut self, text: &str, count: usize, before: Cell, kept: usize) -> Cell {
-        if text.len() < lists::SHORTEST || self.texts.find(text).is_some() {
+        if text.len() < lists::MIN_TEXT_BYTES || self.texts.find(text).is_some() {
             return self.text(text);
         }
         let before = before.is_list().then(|| (before.code(), kept));
@@ -299,7 +299,7 @@ impl Dictionary {
 
     /// Returns the cell of a text that may be one of many long versions. They share what they can.
     pub(crate) fn version(&mut self, text: &str) -> Cell {
-        if text.len() < text_chunks::SHORTEST
+        if text.len() < text_chunks::MIN_TEXT_BYTES
             || self.texts.find(text).is_some()
             || self.lists.find_stretch(text.as_bytes()).is_some()
         {
@@ -323,7 +323,11 @@ impl Dictionary {
 
     #[inline]
     fn find_list(&self, text: &[u8]) -> Option<Cell> {
-        if text.len() < lists::SHORTEST { None } else { self.lists.find(text).map(Cell::of_list) }
+        if text.len() < lists::MIN_TEXT_BYTES {
+            None
+        } else {
+            self.lists.find(text).map(Cell::of_list)
+        }
     }
 
     /// Returns the bytes of all computed values that were ever added. They count towards the budget

@@ -34,14 +34,14 @@ pub(super) enum RowLookup {
 impl RowLookup {
     /// Returns true if an event of one of these types can change the answer.
     pub(super) fn depends_on(&self, event_types: &BTreeSet<String>, engine: &Engine) -> bool {
-        let basis = engine.basis(&[match self {
+        let dependencies = engine.basis(&[match self {
             Self::Key { view, .. } => view.as_str(),
             Self::Range { range, .. } => range.view(),
         }]);
-        event_types.iter().any(|event_type| basis.reads(event_type))
+        event_types.iter().any(|event_type| dependencies.reads(event_type))
     }
 
-    pub(super) fn has_same_answer(&self, engine: &mut Engine) -> bool {
+    pub(super) fn has_same_result(&self, engine: &mut Engine) -> bool {
         match self {
             Self::Key { view, key, row } => engine.row_with(view, key).as_ref() == Ok(row),
             Self::Range { range, rows } => engine.rows_in(range).as_ref() == Ok(rows),

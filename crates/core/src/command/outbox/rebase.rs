@@ -14,7 +14,7 @@ use crate::{CommandBus, Digest, Engine, Outcome};
 
 impl PendingEntry {
     fn lookups(&self) -> &[RowLookup] {
-        self.grounds.as_ref().map_or(&[], |grounds| &grounds.lookups)
+        self.read_set.as_ref().map_or(&[], |read_set| &read_set.lookups)
     }
 }
 
@@ -51,7 +51,7 @@ impl Outbox {
                 engine.seek(engine.head());
             }
             self.hide_half(&mut entry, engine, head);
-            for event in entry.grounds.iter().flat_map(|grounds| &grounds.events) {
+            for event in entry.read_set.iter().flat_map(|read_set| &read_set.events) {
                 unfolded_types.insert(event.event_type.clone());
                 if let Some(stream) = streams.get_mut(&event.subject) {
                     stream.add(&event.event_type, &event.data, self.user());
@@ -84,15 +84,15 @@ impl Outbox {
 
     /// Appends the events of the last decision, unless its grounds have changed.
     fn repeat(&self, entry: &PendingEntry, stream: Digest, engine: &mut Engine) -> Option<Outcome> {
-        let grounds = entry.grounds.as_ref().filter(|grounds| grounds.stream == stream)?;
+        let read_set = entry.read_set.as_ref().filter(|read_set| read_set.stream == stream)?;
         let mut outcome = entry.pending.prediction.clone().ok()?;
         let head = engine.head();
-        if !grounds.lookups.iter().all(|lookup| lookup.has_same_answer(engine)) {
+        if !read_set.lookups.iter().all(|lookup| lookup.has_same_result(engine)) {
             return None;
         }
         if let Outcome::Accepted { positions, .. } = &mut outcome {
             let log = engine.log_mut();
-            let appended: Result<_, _> = grounds
+            let appended: Result<_, _> = read_set
                 .events
                 .iter()
                 .map(|it| log.append_by(log.epoch(), it, self.user()))
@@ -105,12 +105,12 @@ impl Outbox {
 
     fn decide_again(
         &self,
-        PendingEntry { pending, grounds }: &mut PendingEntry,
+        PendingEntry { pending, read_set }: &mut PendingEntry,
         stream: Digest,
         engine: &mut Engine,
         bus: &CommandBus,
     ) {
-        if grounds.as_ref().is_some_and(|grounds| !grounds.lookups.is_empty()) {
+        if read_set.as_ref().is_some_and(|read_set| !read_set.lookups.is_empty()) {
             engine.seek(engine.head());
         }
         let epoch = engine.log().epoch();
@@ -123,7 +123,7 @@ impl Outbox {
                 &pending.decided,
                 self.identity.as_slice(),
             );
-            *grounds = pending.prediction.as_ref().ok().and_then(|it| store.finish(stream, it));
+            *read_set = pending.prediction.as_ref().ok().and_then(|it| store.finish(stream, it));
         });
     }
 }

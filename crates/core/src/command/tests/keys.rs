@@ -164,7 +164,7 @@ proptest! {
 fn another_command_with_a_used_key_is_refused_by_a_new_bus_too() {
     let mut log = Log::new();
     let first = pour(3).with_key("k");
-    let answer = send(&mut bus(), &mut log, &first);
+    let first_outcome = send(&mut bus(), &mut log, &first);
     let mut events = Log::new();
     for event in log.after(Position::START) {
         events.append(event.epoch, &event.to_new()).unwrap();
@@ -176,7 +176,7 @@ fn another_command_with_a_used_key_is_refused_by_a_new_bus_too() {
         for other in others {
             assert_eq!(send(&mut bus(), &mut log, &other.with_key("k")), reused);
         }
-        assert_eq!(send(&mut bus(), &mut log, &first), answer);
+        assert_eq!(send(&mut bus(), &mut log, &first), first_outcome);
         assert_eq!(log.head(), Position::new(1));
     }
 }
@@ -187,9 +187,12 @@ fn a_new_bus_repeats_rejections_and_outcomes_without_events() {
     send(&mut bus(), &mut log, &pour(5)).unwrap();
     let too_much = pour(6).with_key("r");
     let nothing = pour(0).with_key("n");
-    let answers = [&too_much, &nothing].map(|command| send(&mut bus(), &mut log, command));
+    let first_outcomes = [&too_much, &nothing].map(|command| send(&mut bus(), &mut log, command));
     send(&mut bus(), &mut log, &Command::new("glass-1", &Wash)).unwrap();
-    assert_eq!([&too_much, &nothing].map(|command| send(&mut bus(), &mut log, command)), answers);
+    assert_eq!(
+        [&too_much, &nothing].map(|command| send(&mut bus(), &mut log, command)),
+        first_outcomes
+    );
     let reused = send(&mut bus(), &mut log, &pour(1).with_key("r"));
     assert_eq!(reused, Err(DispatchError::KeyReused { key: "r".to_owned() }));
     log.truncate(Position::START);
@@ -229,14 +232,14 @@ impl AnyDecider for NamedGlass {
 fn a_command_is_recognised_by_its_events_after_they_got_a_new_field() {
     let mut log = Log::new();
     let first = pour(7).with_key("k");
-    let answer = send(&mut bus(), &mut log, &first);
+    let first_outcome = send(&mut bus(), &mut log, &first);
     let mut events = Log::new();
     for event in log.after(Position::START) {
         events.append(event.epoch, &event.to_new()).unwrap();
     }
     let mut later = CommandBus::new();
     later.register(NamedGlass).unwrap();
-    assert_eq!(send(&mut later, &mut events, &first), answer);
+    assert_eq!(send(&mut later, &mut events, &first), first_outcome);
     let reused = send(&mut later, &mut events, &pour(6).with_key("k"));
     assert_eq!(reused, Err(DispatchError::KeyReused { key: "k".to_owned() }));
 }
@@ -284,6 +287,6 @@ fn a_snapshot_of_views_says_why_commands_are_not_decided_after_it() {
     // The next snapshot has the later events, with their positions and versions.
     let mut last = Engine::default();
     last.resume(&later.snapshot()).unwrap();
-    let answer = send(&mut last, &Command::new("glass-2", &Pour(1)));
-    assert_eq!(answer, Ok(accepted(&[3], 2)));
+    let outcome = send(&mut last, &Command::new("glass-2", &Pour(1)));
+    assert_eq!(outcome, Ok(accepted(&[3], 2)));
 }

@@ -22,7 +22,7 @@ fn table(input: impl AsRef<[u8]>) -> Vec<String> {
 }
 
 /// Returns the remarks about an input.
-fn remarks(mapping: &Mapping, input: &[u8]) -> Vec<NoticeKind> {
+fn notice_kinds(mapping: &Mapping, input: &[u8]) -> Vec<NoticeKind> {
     let mut engine = Engine::default();
     let mut reader = Reader::new(Format::detect(input), mapping, "/in", Limits::default()).unwrap();
     engine.read(&mut reader, input);
@@ -99,7 +99,7 @@ fn json_after_other_text_is_read() {
     }
     let input = format!("web-1 | {one}\nweb-1 | {two}\n");
     let text = NoticeKind::TextBefore { text: "web-1 |".into() };
-    assert_eq!(remarks(&Mapping::cloud_events(), input.as_bytes()), [text]);
+    assert_eq!(notice_kinds(&Mapping::cloud_events(), input.as_bytes()), [text]);
 }
 
 #[test]
@@ -143,15 +143,15 @@ fn a_quote_does_not_affect_other_lines() {
 fn a_table_in_windows_1252_is_read_with_a_remark() {
     let input = b"what,who,note\nOpened,K\xf6ln,\x80\n";
     assert_eq!(table(input), ["/file 1 Opened Köln \"€\""]);
-    assert_eq!(remarks(&Mapping::default(), input), [NoticeKind::Windows1252]);
+    assert_eq!(notice_kinds(&Mapping::default(), input), [NoticeKind::Windows1252]);
 }
 
 #[test]
 fn repeated_columns_and_unclear_numbers_are_noted() {
     let twice = NoticeKind::SameColumn { column: "a".into() };
-    assert_eq!(remarks(&Mapping::default(), b"a,b,a\n1,2,3\n4,5,6\n"), [twice]);
+    assert_eq!(notice_kinds(&Mapping::default(), b"a,b,a\n1,2,3\n4,5,6\n"), [twice]);
     let either = NoticeKind::UnclearNumber { value: "1.234".into(), column: "b".into() };
-    assert_eq!(remarks(&Mapping::default(), b"a;b\nx;1.234\ny;2.500\n"), [either]);
+    assert_eq!(notice_kinds(&Mapping::default(), b"a;b\nx;1.234\ny;2.500\n"), [either]);
 }
 
 #[test]
@@ -205,7 +205,10 @@ fn a_missing_field_is_noted_with_a_similar_one() {
         role: "stream",
         closest: Some("customer".to_string()),
     };
-    assert_eq!(remarks(&mapping, b"{\"customer\":\"ada\"}\n{\"customer\":\"ben\"}\n"), [expected]);
+    assert_eq!(
+        notice_kinds(&mapping, b"{\"customer\":\"ada\"}\n{\"customer\":\"ben\"}\n"),
+        [expected]
+    );
 }
 
 #[test]

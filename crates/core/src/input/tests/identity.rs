@@ -73,11 +73,11 @@ fn cloudevents_with_the_same_source_and_id_are_the_same_event() {
     let input = [event(1), spaced, event(2)].concat();
     let engine = read_all(&Mapping::cloud_events(), &[("in", &input)]);
     assert_eq!(counts(&engine), (1, 2));
-    let told: Vec<(u64, &NoticeKind)> =
+    let reported: Vec<(u64, &NoticeKind)> =
         engine.notices().iter().map(|notice| (notice.line, &notice.remark)).collect();
     let id = String::from("1");
     assert_eq!(
-        told,
+        reported,
         [(2, &NoticeKind::Repeated { id: id.clone() }), (3, &NoticeKind::OtherContent { id })]
     );
 }

@@ -137,8 +137,8 @@ impl ModelledLog {
             let mut back = Log::new();
             let mut head = self.log.clone();
             head.truncate(position(first));
-            for piece in [head.store(Position::START), self.log.store(position(first))] {
-                back.read_stored(&piece, u64::MAX).unwrap();
+            for chunk in [head.store(Position::START), self.log.store(position(first))] {
+                back.read_stored(&chunk, u64::MAX).unwrap();
             }
             Self { log: back, events: self.events.clone() }.require_whole();
         }
@@ -207,8 +207,8 @@ fn segments_behind_an_edit_are_shared_and_so_are_the_bytes_of_those_that_change(
         log.parts
             .iter()
             .map(|part| match &part.place {
-                SegmentLocation::Here(segment) => alloc::rc::Rc::clone(segment),
-                SegmentLocation::Away(..) => unreachable!("nothing is spilled"),
+                SegmentLocation::InMemory(segment) => alloc::rc::Rc::clone(segment),
+                SegmentLocation::Spilled(..) => unreachable!("nothing is spilled"),
             })
             .collect()
     };

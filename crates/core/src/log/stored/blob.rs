@@ -12,7 +12,7 @@ use crate::log::EnvelopePaths;
 pub(super) struct StoredReader<'a> {
     /// The content without the checksum.
     bytes: &'a [u8],
-    unpacker: VarintReader<'a>,
+    varints: VarintReader<'a>,
     pub(super) version: u64,
 }
 
@@ -36,11 +36,11 @@ impl<'a> StoredReader<'a> {
             let offset = content.len();
             return Err(StoredError::Damaged { offset, detail: "another checksum" });
         }
-        Ok(Self { bytes: content, unpacker: VarintReader::new(content, HEAD_BYTES), version })
+        Ok(Self { bytes: content, varints: VarintReader::new(content, HEAD_BYTES), version })
     }
 
     pub(super) fn damaged(&self, detail: &'static str) -> StoredError {
-        StoredError::Damaged { offset: self.unpacker.position(), detail }
+        StoredError::Damaged { offset: self.varints.position(), detail }
     }
 
     /// Returns an error with this detail unless `is_so` is true.
@@ -50,7 +50,7 @@ impl<'a> StoredReader<'a> {
 
     #[inline]
     pub(super) fn number(&mut self) -> Result<u64, StoredError> {
-        self.unpacker.checked_number().ok_or_else(|| self.damaged("the end of a number"))
+        self.varints.checked_number().ok_or_else(|| self.damaged("the end of a number"))
     }
 
     pub(super) fn signed(&mut self) -> Result<i64, StoredError> {
@@ -64,7 +64,7 @@ impl<'a> StoredReader<'a> {
 
     /// Returns the number of bytes that are left.
     pub(super) fn left(&self) -> usize {
-        self.bytes.len() - self.unpacker.position()
+        self.bytes.len() - self.varints.position()
     }
 
     /// Reads the count of items that take at least a byte each.
@@ -84,8 +84,8 @@ impl<'a> StoredReader<'a> {
     /// Reads bytes that come after their number. Also returns their offset.
     pub(super) fn bytes(&mut self) -> Result<(&'a [u8], usize), StoredError> {
         let count = self.count()?;
-        let start = self.unpacker.position();
-        Ok((self.unpacker.bytes(count), start))
+        let start = self.varints.position();
+        Ok((self.varints.bytes(count), start))
     }
 
     pub(super) fn text(&mut self) -> Result<&'a str, StoredError> {
@@ -102,7 +102,7 @@ impl<'a> StoredReader<'a> {
     pub(super) fn text_of(&mut self, len: u64) -> Result<&'a str, StoredError> {
         let len = usize::try_from(len).ok().filter(|len| *len <= self.left());
         let len = len.ok_or_else(|| self.damaged("a count of more than there is"))?;
-        core::str::from_utf8(self.unpacker.bytes(len))
+        core::str::from_utf8(self.varints.bytes(len))
             .map_err(|_| self.damaged("a text that is not UTF-8"))
     }
 
@@ -120,6 +120,6 @@ impl<'a> StoredReader<'a> {
     }
 
     pub(super) fn end(&self) -> Result<(), StoredError> {
-        self.require(self.unpacker.position() == self.bytes.len(), "bytes after the end")
+        self.require(self.varints.position() == self.bytes.len(), "bytes after the end")
     }
 }

@@ -149,7 +149,7 @@ impl Log {
                 kind.paths[EnvelopeRole::Data as usize].as_deref().unwrap_or_default(),
             ),
         };
-        self.seen.push(id_hash(
+        self.dedup.push(id_hash(
             self.seeds[shape.source as usize],
             FieldValue::Text(record.id.as_bytes()),
         ));
@@ -172,7 +172,7 @@ impl Log {
         let is_data =
             raw.get(data.clone()).is_some_and(|data| data.is_empty() || is_value(data.as_bytes()));
         blob.require(is_data && is_value(raw.as_bytes()), "a record that is not JSON")?;
-        self.seen.push(id_hash(self.seeds[source as usize], FieldValue::Text(id.as_bytes())));
+        self.dedup.push(id_hash(self.seeds[source as usize], FieldValue::Text(id.as_bytes())));
         let source = self.sources.name(source).to_string().into();
         let record = ParsedRecord {
             id: id.into(),

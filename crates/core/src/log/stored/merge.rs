@@ -24,7 +24,7 @@ impl Log {
         bytes: &[u8],
         limit: u64,
     ) -> Result<MergeOutcome, StoredError> {
-        self.take_stored(Self::from_stored(bytes, limit, self.seen.window())?)
+        self.take_stored(Self::from_stored(bytes, limit, self.dedup.window())?)
     }
 
     pub(in crate::log) fn take_stored(
@@ -87,7 +87,7 @@ impl Log {
     /// Returns true if stored segments can follow as they are, and none of their events can be a repeated one.
     fn fits(&mut self, stored: &Self) -> bool {
         let has_room = self.room() == 0 && self.check_room(stored.len).is_ok();
-        let has_all_hashes = stored.seen.len() == stored.len;
+        let has_all_hashes = stored.dedup.len() == stored.len;
         if !has_room
             || !has_all_hashes
             || !stored.sequenced.is_empty()
@@ -95,8 +95,8 @@ impl Log {
         {
             return false;
         }
-        self.seen.complete_index();
-        let mut is_new = stored.seen.iter().all(|hash| self.seen.find(hash, &|_| true).is_none());
+        self.dedup.complete_index();
+        let mut is_new = stored.dedup.iter().all(|hash| self.dedup.find(hash, &|_| true).is_none());
         if self.has_earlier_keys() {
             stored.for_each_id(0, stored.len, &mut |seed, id| {
                 is_new &= !self.was_before_base(seed, id);
@@ -115,9 +115,9 @@ impl Log {
             stored.types.iter().map(|(name, count)| self.types.add(name, count)).collect();
         let subjects: Vec<_> =
             stored.subjects.iter().map(|(name, _)| self.subjects.add(name, 0)).collect();
-        stored.seen.iter().for_each(|hash| self.seen.push(hash));
+        stored.dedup.iter().for_each(|hash| self.dedup.push(hash));
         for part in stored.parts {
-            let SegmentLocation::Here(mut segment) = part.place else { continue };
+            let SegmentLocation::InMemory(mut segment) = part.place else { continue };
             let first = self.len;
             let Segment { block, entries, types: own_types, .. } = Rc::make_mut(&mut segment);
             Rc::make_mut(block).renumber(edges, formats);
@@ -127,7 +127,7 @@ impl Log {
             for entry in entries {
                 *entry = self.next_of(subjects[entry.subject as usize]);
             }
-            self.push_part(first, SegmentLocation::Here(segment));
+            self.push_part(first, SegmentLocation::InMemory(segment));
         }
         for (index, epoch) in stored.epochs {
             if epoch > self.epoch() {

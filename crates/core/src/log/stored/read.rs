@@ -115,12 +115,12 @@ impl Log {
         for index in 0..segment.block.len() {
             let event = segment.block.event(index);
             let source = self.source_code(segment.block, event.name_value(EnvelopeRole::Source));
-            self.seen.push(id_hash(self.seeds[source as usize], event.name(EnvelopeRole::Id)));
+            self.dedup.push(id_hash(self.seeds[source as usize], event.name(EnvelopeRole::Id)));
             let subject = event.name_value(EnvelopeRole::Subject);
             self.accept_in_stream(&mut segment, subject);
         }
         self.writer.note_use();
-        self.push_part(first, SegmentLocation::Here(Rc::new(whole)));
+        self.push_part(first, SegmentLocation::InMemory(Rc::new(whole)));
         Ok(())
     }
 }

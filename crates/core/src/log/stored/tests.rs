@@ -36,10 +36,10 @@ fn seen(log: &Log) -> String {
     format!("{events:#?} {types:?} {streams:?} {sequences:?} {:?}", log.epoch())
 }
 
-fn read_back(pieces: &[Vec<u8>]) -> Log {
+fn read_back(chunks: &[Vec<u8>]) -> Log {
     let mut log = Log::new();
-    for piece in pieces {
-        log.read_stored(piece, u64::MAX).unwrap();
+    for chunk in chunks {
+        log.read_stored(chunk, u64::MAX).unwrap();
     }
     log
 }
@@ -118,11 +118,11 @@ proptest! {
         prop_assert_eq!(&log.store(Position::START), &whole);
 
         // Each piece goes on to the end, so that they overlap.
-        let mut pieces: Vec<_> = cuts.iter().map(|cut| engine.store(Position::new(*cut))).collect();
-        pieces.insert(0, whole);
+        let mut chunks: Vec<_> = cuts.iter().map(|cut| engine.store(Position::new(*cut))).collect();
+        chunks.insert(0, whole);
         let mut back = Engine::default();
-        for piece in &pieces {
-            back.read_stored(piece).unwrap();
+        for chunk in &chunks {
+            back.read_stored(chunk).unwrap();
         }
         prop_assert_eq!(seen(back.log()), seen(engine.log()));
         prop_assert_eq!(back.intake().gap_count, engine.intake().gap_count);

@@ -2,7 +2,7 @@ use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use super::{CellChange, MOST, RowUpdate, UndoHistory};
+use super::{CellChange, MAX_BLOCK_CHANGES, RowUpdate, UndoHistory};
 use crate::Rng;
 use crate::value::cell::{Cell, Dictionary};
 
@@ -57,7 +57,7 @@ fn seek(history: &mut UndoHistory, cells: &mut Cells, event: u32) {
 #[test]
 fn a_history_leads_to_every_event_and_back() {
     let mut rng = Rng::new(7);
-    let events = u32::try_from(MOST).unwrap() * 4;
+    let events = u32::try_from(MAX_BLOCK_CHANGES).unwrap() * 4;
     let (mut states, mut history) = written(&mut rng, events);
     for state in &mut states {
         state.retain(|_, cell| !cell.is_null());

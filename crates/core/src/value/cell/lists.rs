@@ -13,7 +13,7 @@ use crate::collections::paged::{PagedList, narrow};
 use crate::value::interner::hash;
 
 /// A shorter text takes no more memory by itself than as a stretch.
-pub(super) const SHORTEST: usize = 64;
+pub(super) const MIN_TEXT_BYTES: usize = 64;
 
 /// Texts of JSON arrays by code. Codes count from 0, in the order in which they were added.
 #[derive(Debug, Clone, Default)]
@@ -25,7 +25,7 @@ pub(super) struct ListTexts {
     /// The bytes of the runs.
     bytes: usize,
     /// The lists of groups, which may change anywhere. Their codes have the bit [`IN_CHUNKS`].
-    pub(super) pieces: ChunkedTexts,
+    pub(super) chunks: ChunkedTexts,
 }
 
 const IN_CHUNKS: usize = 1 << 31;
@@ -46,7 +46,7 @@ struct ListSpan {
 pub(super) struct ListsMark {
     runs: usize,
     stretches: usize,
-    pieces: ChunksMark,
+    chunks: ChunksMark,
 }
 
 /// The bytes that a run takes beside its text, roughly.
@@ -62,7 +62,7 @@ impl ListTexts {
     #[cold]
     pub(super) fn text(&self, code: usize) -> String {
         match code.checked_sub(IN_CHUNKS) {
-            Some(code) => self.pieces.text(code),
+            Some(code) => self.chunks.text(code),
             None => ["[", self.elements(code), "]"].concat(),
         }
     }
@@ -73,13 +73,13 @@ impl ListTexts {
 
     /// Returns the code of a text that is not there as a stretch, and the bytes that were added for it.
     pub(super) fn add_in_chunks(&mut self, text: &str) -> (usize, usize) {
-        let (code, bytes) = self.pieces.add(text);
+        let (code, bytes) = self.chunks.add(text);
         (code + IN_CHUNKS, bytes)
     }
 
     #[inline(never)]
     pub(super) fn find(&self, text: &[u8]) -> Option<usize> {
-        self.find_stretch(text).or_else(|| Some(self.pieces.find(text)? + IN_CHUNKS))
+        self.find_stretch(text).or_else(|| Some(self.chunks.find(text)? + IN_CHUNKS))
     }
 
     pub(super) fn find_stretch(&self, text: &[u8]) -> Option<usize> {
@@ -110,7 +110,7 @@ impl ListTexts {
         if let Some(code) = self.find_hashed(hash, elements.as_bytes()) {
             return (code, 0);
         }
-        if let Some(code) = self.pieces.find(text.as_bytes()) {
+        if let Some(code) = self.chunks.find(text.as_bytes()) {
             return (code + IN_CHUNKS, 0);
         }
         let before = before.filter(|(code, _)| *code < IN_CHUNKS);
@@ -143,14 +143,14 @@ impl ListTexts {
         ListsMark {
             runs: self.runs.len(),
             stretches: self.stretches.len(),
-            pieces: self.pieces.mark(),
+            chunks: self.chunks.mark(),
         }
     }
 
     /// Removes the lists after a mark. Their elements stay in the runs that are older.
     pub(super) fn truncate(&mut self, mark: ListsMark) {
-        let Self { runs, stretches, codes, bytes, pieces } = self;
-        pieces.truncate(mark.pieces);
+        let Self { runs, stretches, codes, bytes, chunks } = self;
+        chunks.truncate(mark.chunks);
         while stretches.len() > mark.stretches {
             let last = stretches.len() - 1;
             let hash_of = |code: u32| stretches[code as usize].hash;
@@ -163,6 +163,6 @@ impl ListTexts {
     }
 
     pub(super) fn memory(&self) -> usize {
-        self.bytes + self.stretches.memory() + self.codes.memory() + self.pieces.memory()
+        self.bytes + self.stretches.memory() + self.codes.memory() + self.chunks.memory()
     }
 }

@@ -24,7 +24,7 @@ pub(crate) struct DateNumbers {
 }
 
 /// The longest text that is read as a time.
-const LONGEST: usize = 100;
+const MAX_TEXT_BYTES: usize = 100;
 
 const MONTHS: [&[u8; 3]; 12] = [
     b"jan", b"feb", b"mar", b"apr", b"may", b"jun", b"jul", b"aug", b"sep", b"oct", b"nov", b"dec",
@@ -87,7 +87,7 @@ impl WrittenDate {
 /// Reads a date, optionally with a time of day and a time zone.
 pub(crate) fn read(text: &[u8]) -> Option<WrittenTime> {
     let text = text.trim_ascii();
-    if text.len() > LONGEST {
+    if text.len() > MAX_TEXT_BYTES {
         return None;
     }
     let mut rest = TimeRest(text);
