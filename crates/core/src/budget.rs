@@ -23,7 +23,7 @@ pub enum OverBudget {
         "a join has more than its budget of {pairs} pairs of rows; join by an equality that fewer rows share"
     )]
     Pairs {
-        /// The most pairs.
+        /// The maximum number of pairs.
         pairs: u64,
     },
     /// All views together take too much memory, and this one takes the most.
@@ -68,7 +68,7 @@ pub(crate) struct ViewBudget {
 }
 
 impl ViewBudget {
-    /// Returns the most bytes of one view. It is also the most pairs of one join.
+    /// Returns the limit for the bytes of one view, which is also that for the pairs of one join.
     pub(crate) fn bytes(self) -> u64 {
         let usual = || VIEW_BUDGET.max(self.events.saturating_mul(EVENT_BYTES));
         self.chosen.unwrap_or_else(usual).min(self.together.unwrap_or(u64::MAX))

@@ -1,4 +1,29 @@
 //! Commands: requests that may be refused, and the bus that decides them.
+//!
+//! A [`CommandBus`] has a decider for each type of [`Command`]. The decider folds the command's
+//! stream into a state, and returns new events or a rejection. Write one as a [`Decider`], or as an
+//! [`AnyDecider`] if its messages are JSON text. The bus owns neither a log nor a clock: each call
+//! brings an [`EventStore`] and the time, so the same code runs on a node and in a page.
+//!
+//! ```text
+//! command ─► middleware ─► idempotency key ─► expected version ─► decider ─► events, receipt
+//!                                 └─► a retry gets its first outcome
+//! ```
+//!
+//! A client need not wait for the server. Its [`Outbox`] decides a command locally, and appends the
+//! predicted events behind the confirmed ones. When events arrive from the server, the outbox
+//! rewinds the log and replays the pending commands on top of them.
+//!
+//! Invariants:
+//!
+//! - Deciders are pure. The time, the metadata and the rows of views reach them through a
+//!   [`Context`].
+//! - The events of a command are appended together or not at all.
+//! - A rejection by the rules is an [`Outcome`]. A [`DispatchError`] means that there was no
+//!   decision, and that nothing was appended.
+//! - The ids of a command's events are derived from its idempotency key, not drawn at random. So a
+//!   node that has the events but no [`Receipt`] still recognises a retry, and a client recognises
+//!   the confirmation of its prediction.
 
 pub(crate) mod aggregate;
 mod cached;
@@ -207,7 +232,7 @@ type DeciderRegistry = BTreeMap<Cow<'static, str>, Rc<dyn AnyDecider>>;
 
 /// Passes commands to the deciders of their types, and appends the resulting events to a log.
 ///
-/// A command that is sent again with its idempotency key gets the same answer as the first time.
+/// A command that is sent again with its idempotency key gets the same outcome as the first time.
 /// This also holds on another node, because the ids of a command's events are derived from its key.
 #[derive(Default)]
 pub struct CommandBus {

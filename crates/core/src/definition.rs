@@ -192,11 +192,11 @@ pub struct Clause {
 pub struct Append {
     /// The expression of the element; NULL is not appended.
     pub value: String,
-    /// The most elements in the list, from 1 to [`Append::LONGEST`]. The first ones are removed.
+    /// The maximum number of elements in the list, from 1 to [`Append::LONGEST`]. The first ones are removed.
     pub limit: u32,
 }
 
 impl Append {
-    /// The most elements that any list may have.
+    /// The maximum number of elements that any list may have.
     pub const LONGEST: u32 = 1_000;
 }

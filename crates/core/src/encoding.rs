@@ -1,4 +1,15 @@
-//! Turns values into bytes and texts, and back.
+//! Byte-level formats that the rest of the engine builds on.
+//!
+//! - `json` validates a text once and then reads it in place. It has its own scanner because most
+//!   of an event is never read, and building a tree of it would cost more than everything else.
+//! - `simd` examines 16 bytes at a time, for the hot loops that read records.
+//! - `varint` has the variable-length integers of undo histories and stored formats.
+//! - `digest` fingerprints a set of rows. It is a sum of hashes, so it can be updated row by row.
+//! - `format_version` words the error for a stored format that this release cannot read.
+//!
+//! Input is untrusted. The JSON scanner limits nesting and does not recurse, so no text can
+//! overflow the stack. Validation happens once, where bytes enter: later readers of JSON and
+//! varints assume valid data, and return no errors.
 
 pub(crate) mod digest;
 pub(crate) mod format_version;

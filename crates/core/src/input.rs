@@ -4,6 +4,24 @@
 //! reads each record's envelope through a [`Mapping`]. A record that cannot be read is refused with
 //! its line, its offset and the reason, and reading goes on with the next one. Nothing here opens a
 //! file: callers pass in the bytes, already unpacked.
+//!
+//! ```text
+//! chunks ─► detect, encoding ─► framing ─► csv, embedded_json, ─► mapping ─► InputSink
+//!                                  │       event_stream                         ▲
+//!                                  └───────── records of a known layout ────────┘
+//! ```
+//!
+//! Every format is reduced to JSON objects, so there is one mapping for all. An object that wraps a
+//! list of events is split up (`batch`, `otlp`). The [`InputSink`] is offered each record before it
+//! is parsed, since the log reads a layout that it knows much faster than the parser does.
+//!
+//! One record does not show whether dates begin with the day, or whether a CSV column has numbers.
+//! `lookahead` decides this from the records that have already arrived, so a live stream is not
+//! delayed. The reader reports doubtful guesses as notices.
+//!
+//! Input is untrusted. The length of a record, its nesting and the number of retained errors are
+//! bounded. The input as a whole may have any length, unless the program sets
+//! [`Limits::input_bytes`].
 
 mod batch;
 mod csv;
@@ -496,7 +514,7 @@ pub(crate) trait InputSink {
     /// Takes a record that cannot be read, with the reason.
     fn refuse(&mut self, place: InputPlace, reason: RefuseReason, bytes: &[u8]);
 
-    /// Takes a remark about the input.
+    /// Takes a notice about the input.
     fn remark(&mut self, place: InputPlace, remark: NoticeKind);
 }
 

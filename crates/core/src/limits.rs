@@ -9,19 +9,18 @@ pub const DUPLICATE_WINDOW: usize = 1 << 24;
 pub struct Limits {
     /// The longest record, in bytes: 16 MiB.
     pub record_bytes: usize,
-    /// The longest input, in bytes once unpacked; none by default. An input is read piece by piece, so
-    /// its length takes no memory: what its events take does. Whoever takes snapshots from strangers
-    /// sets one, since a snapshot may unpack to 255 times its bytes.
+    /// The longest input, in bytes once unpacked; none by default. An input is read in chunks, so
+    /// only its events take memory. Set a limit if you accept untrusted snapshots, since a snapshot
+    /// may unpack to 255 times its bytes.
     pub input_bytes: u64,
-    /// Among how many of the latest events a repeated one is recognised: 16,777,216. Each takes
+    /// The number of latest events among which a repeated one is recognised: 16,777,216. Each takes
     /// 17 to 23 bytes.
     pub duplicate_window: usize,
     /// How many refused records, gaps and quarantined events are kept to be shown; all are
     /// counted: 1,000.
     pub kept: usize,
-    /// How many events, at least, lie between two checkpoints of the views, from which a seek to a
-    /// position between them sets out: 32,768. There are 96 at most, so in a long log they lie
-    /// further apart.
+    /// The minimum number of events between two checkpoints of the views, from which seeks start:
+    /// 32,768. There are at most 96 checkpoints, so in a long log they lie further apart.
     pub checkpoint_events: u32,
 }
 

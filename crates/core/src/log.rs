@@ -11,6 +11,20 @@
 //!
 //! Most records take the upper way, in one pass. The parser of `input` gets the others: a record with new edges,
 //! which the automaton then learns, and anything that has to be refused or noted.
+//!
+//! The [`Log`] gives each accepted event its position, and its version within its stream. It also
+//! stores the receipts of recent commands. To bound its memory, old segments are either spilled to
+//! a file (`segment_list`) or, if the host has the events elsewhere, dropped (`eviction`).
+//!
+//! Invariants:
+//!
+//! - Positions have no gaps, and epochs never decrease along the log. This fences a deposed leader.
+//! - An event with the source and id of a recent one is not added again (`deduplication`), so a
+//!   sender may retry.
+//! - Segments are copy-on-write, and do not depend on the number of events before them. So a fork
+//!   shares them with its origin, even after earlier events were edited (`reorder`).
+//! - Stored events are untrusted. They are checked completely before use (`stored`), so the readers
+//!   of a block need no checks.
 
 mod append;
 mod automaton;
@@ -110,11 +124,11 @@ pub struct Log {
     pub(crate) thread: everview_thread::CurrentThread,
     /// The position before the first event kept. A restored log begins after its snapshot.
     base: Position,
-    /// True if it has forgotten the streams of the events before `base`.
+    /// True if the log has evicted the streams of the events before `base`.
     is_window: bool,
-    /// Examples of the events that a window has forgotten.
+    /// Examples of the evicted events.
     forgotten: Vec<ExampleRecord>,
-    /// True for the code of each type of which a window has forgotten an event without an example.
+    /// True for the code of each type that has an evicted event without an example.
     forgot_unknown: Vec<bool>,
     /// The events before `base`, if the snapshot had them.
     earlier: Option<Rc<Self>>,
@@ -143,7 +157,7 @@ pub struct Log {
     /// The events that have a sequence number: the index, the source and the previous number of the
     /// source.
     sequenced: Vec<(usize, u32, Option<u64>)>,
-    /// The hashes of the latest events that it has, and the keys of those before `base`.
+    /// The hashes of the latest events in the log, and the keys of those before `base`.
     dedup: DedupWindow<u64>,
     dedup_before_base: DedupWindow,
     /// The seed for the event keys of each source.
@@ -166,7 +180,7 @@ struct LogIdentity;
 /// The index of a kept event plus 1. Counting from 1 makes the `Option` as small as the number.
 type EventIndex = NonZeroU32;
 
-/// The most events that a log can keep, because indexes have 32 bits.
+/// The maximum number of events that a log can keep, because indexes have 32 bits.
 const MAX_EVENTS: usize = u32::MAX as usize - 1;
 
 /// Returns the number of the last of `len` events.
@@ -243,7 +257,7 @@ pub enum AppendError {
     /// ([`crate::Engine::snapshot`]) can accept further events.
     #[error("the log is full: it keeps {limit} events at most, and goes on from a snapshot")]
     Full {
-        /// The most events that a log can keep.
+        /// The maximum number of events that a log can keep.
         limit: u64,
     },
     /// The data is not JSON.

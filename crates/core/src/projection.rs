@@ -1,8 +1,30 @@
 //! Table views, which fold events into rows.
 //!
-//! A table view is declared as data ([`crate::TableDefinition`]) or written in Rust as a
-//! [`Projector`]. The changes of an event are computed completely before any of them is applied. So
-//! an event that is refused changes nothing.
+//! A table view has one of three forms:
+//!
+//! - A [`crate::TableDefinition`] is data. `declared` compiles its clauses and runs them.
+//! - A [`Projector`] is Rust code that gets one event at a time.
+//! - A [`BatchProjector`] gets many events in one call, for code that is costly to call, such as
+//!   JavaScript.
+//!
+//! ```text
+//! block of the log ─► EventBatch ─► clauses or projector ─► table and its undo history
+//! ```
+//!
+//! Events are not parsed for each view. The paths that declared views read are collected in a
+//! `PathTree`. An `EventBatch` resolves them to offsets once for each layout of a block, and a
+//! clause reads a value where the log stores it.
+//!
+//! Invariants:
+//!
+//! - Folding is pure. The same events give the same rows, however they are divided into batches.
+//!   Rewinds, snapshots and digests depend on that.
+//! - An event changes a view completely or not at all. Declared views compute all changes before
+//!   they apply any, and the writes of a projector that fails are undone.
+//! - An event that a view refuses ([`ProjectError`]) is quarantined, and other keys go on. Later
+//!   events of its key wait behind it, since they would build on a wrong row. A projector does not
+//!   declare its keys, so there the event's stream waits. In a declared view, nothing waits behind
+//!   a number that is too large, since no other definition could accept it.
 
 mod batch;
 mod batched;

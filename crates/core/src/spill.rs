@@ -6,7 +6,7 @@
 //! host only reads and writes bytes at an offset.
 //!
 //! A part that cannot be read, or that was changed, is a permanent failure. The engines that use
-//! the storage then keep showing their current rows and refuse whatever needs more. So no answer is
+//! the storage then keep showing their current rows and refuse whatever needs more. So no result is
 //! computed from incomplete data.
 
 use alloc::boxed::Box;

@@ -1,4 +1,30 @@
-//! Tables: rows by key.
+//! Tables: the rows of a view by key, with the history that undoes their changes.
+//!
+//! A [`Table`] gives each key a [`Slot`], the number of its row in copy-on-write pages of cells. So
+//! a checkpoint ([`TableState`]) shares all pages that are not written afterwards.
+//!
+//! ```text
+//! put, apply ─┬─► cells ─► settle ─► net changes ─► derived views
+//! seek ───────┘
+//! ```
+//!
+//! The first write to a row saves its old cells. *Settling* compares these with the current ones,
+//! so a row that a batch changes a thousand times is passed on once. The digest and the order of
+//! the keys are computed only when they are first read.
+//!
+//! A table view also records each event's changes in its [`UndoHistory`], as differences between
+//! cells. A seek adds or subtracts these and runs no projector. Derived views keep no history,
+//! since they are computed from the tables that they read.
+//!
+//! Invariants:
+//!
+//! - A key keeps its slot when its row is removed, so histories and checkpoints can refer to slots.
+//! - Undo history is spilled to a file, never dropped: folding the events again would need the
+//!   projectors, upcasters and retention of that time. Only a node drops it, and folds its log
+//!   again with the present ones.
+//! - Stale rows are computed on request. A table stores only the keys that wait behind a
+//!   quarantined event ([`BlockedKeys`]) and what such events would do ([`QuarantineEffects`]). So
+//!   folding pays nothing while all is well, and rewinds and eviction need no further state.
 
 mod blocked_keys;
 mod changes;
@@ -110,7 +136,7 @@ pub(crate) struct TableState {
     pub(crate) applied: usize,
 }
 
-/// All that folding writes to a table beside its rows and keys. A checkpoint does not have it.
+/// The state that folding writes to a table beside its rows and keys. Checkpoints leave it out.
 #[derive(Debug, Clone)]
 pub(crate) struct TableJournal {
     pub(crate) history: UndoHistory,
@@ -374,7 +400,7 @@ impl Table {
         self.is_touched.share(&other.is_touched);
     }
 
-    /// Drops what it keeps of the events after a position, apart from the rows.
+    /// Drops the blocked keys, quarantine effects and retention entries of the events after a position.
     pub(crate) fn truncate(&mut self, last: Position) {
         self.aside.truncate(last);
         self.held.truncate(last);

@@ -3,6 +3,14 @@
 //! Versions are named like event types, for example `OrderPlaced.v1`. An [`Upcaster`] leads from
 //! one version to another, and an event goes on until no upcaster starts from its version. The log
 //! keeps what was recorded; only projectors and deciders see the converted event.
+//!
+//! So a wrong upcaster loses no data: it can be replaced, and the views folded again.
+//!
+//! [`Upcasters`] has all steps of an engine, both declared ones (`recipe`) and Rust functions. Each
+//! step is a closure, so a program without declared upcasters links no SQL for them. `chain` checks
+//! the steps when they are compiled: no two start from one version, no numbered version is left
+//! out, and there is no cycle. So every conversion ends, with an [`UpcastEvent`] or an
+//! [`UpcastError`].
 
 mod chain;
 mod recipe;

@@ -1,4 +1,28 @@
 //! The values in the rows of views.
+//!
+//! A value has two forms. [`Value`] is self-contained, and is the form of the public API. Tables
+//! and operators store a `Cell` of eight bytes instead. Small numbers and timestamps fit into the
+//! cell itself; other texts and large numbers are interned in a `Dictionary`, and the cell has
+//! their code. So rows are copied, hashed and tested for equality as plain integers.
+//!
+//! ```text
+//! JSON of an event ─► Cell ─► Value ─► readers
+//!                      └◄─► codec ◄─► a program's structs
+//! ```
+//!
+//! Results must be the same on every platform. So `decimal` computes without binary floats, and
+//! `time` and `collation` bring their own time zones and order of letters.
+//!
+//! Invariants:
+//!
+//! - A cell with a code has a meaning only together with its dictionary.
+//! - `1` and `1.0` name one key and one group, but they divide differently. So they are different
+//!   cells, and replacing one by the other is a change.
+//! - Objects and lists are texts, and only their column says that they are JSON
+//!   (`View::nested_columns`). So [`Value`], digests and stored formats know nothing of them.
+//! - The dictionary does not drop a text that falls out of use, so every version of a list stays.
+//!   Long lists therefore share their equal parts. `cell/lists.rs` does this for lists that grow at
+//!   their end, and `cell/text_chunks.rs` for a group's list, which can change anywhere.
 
 pub(crate) mod cell;
 pub(crate) mod collation;

@@ -114,7 +114,8 @@ impl HashIndex {
         self.extend(count, hash_of);
     }
 
-    /// Adds so many items with the next numbers. They must not be there, and there must be room for them.
+    /// Adds a given count of items with the next numbers. They must not be there, and there must be
+    /// room for them.
     pub(crate) fn extend(&mut self, count: usize, hash_of: &dyn Fn(u32) -> u32) {
         let start = narrow(self.len);
         self.len += count;

@@ -6,7 +6,7 @@ use core::cmp::Ordering;
 
 use super::paged;
 
-/// The most items in a block. At this size, it is cheap both to move the items of a block and to
+/// The maximum number of items in a block. At this size, it is cheap both to move the items of a block and to
 /// move the list of blocks.
 const MAX_BLOCK_ITEMS: usize = 256;
 

@@ -1,6 +1,6 @@
 //! Deciders in Rust that cache the states of their streams.
 //!
-//! A plain decider folds its whole stream for each command. A [`CachedDecider`] tells the bus how far
+//! A plain decider folds its whole stream for each command. A [`CachedDecider`] reports to the bus how far
 //! it has folded a stream ([`AnyDecider::folded`]), and a node then reads only the later events. The
 //! owner of the log reports events that are lost or changed ([`AnyDecider::forget_after`]).
 //!
@@ -24,7 +24,7 @@ use crate::encoding::json::Json;
 use crate::log::message::derived::{DatumReader, SerdeError};
 use crate::{Event, Position};
 
-/// The most states of one generation of the cache, which has two.
+/// The maximum number of states of one generation of the cache, which has two.
 const MAX_GENERATION_STATES: usize = 5_000;
 
 /// The length from which the state of a stream is cached. Shorter streams would crowd out those that gain.

@@ -17,7 +17,7 @@ use crate::{Engine, Event, Timestamp, UpcastError, Value};
 /// The circumstances in which a command is decided.
 ///
 /// It is `Send` and `Sync` on Unix, on Windows and in browsers. An engine is neither, so
-/// [`Context::row`] and [`Context::upcast`] answer only on the thread that got the context. If
+/// [`Context::row`] and [`Context::upcast`] work only on the thread that got the context. If
 /// another one calls them, the command is [`DispatchError::Undecided`].
 #[derive(Clone, Copy)]
 pub struct Context<'a> {
@@ -133,7 +133,7 @@ impl<'a> Context<'a> {
         self.row_reads().unwrap_or(&RowReads::default()).rows(log, range)
     }
 
-    /// Returns the rows for a question of rules in TypeScript: a key as a JSON list, or a
+    /// Returns the rows for a lookup by rules in TypeScript: a key as a JSON list, or a
     /// range. Returns none for anything else.
     #[doc(hidden)]
     pub fn rows_for_json(&self, view: &str, question: &str) -> Option<Vec<FoundRow>> {
@@ -173,7 +173,7 @@ impl<'a> Context<'a> {
         ends.iter().any(|end| types.contains(&end.as_str()))
     }
 
-    /// Returns the log. On another thread it returns none, and tells the bus.
+    /// Returns the log. On another thread it returns none, and flags the attempt for the bus.
     fn log(&self) -> Option<&'a dyn EventStore> {
         let log = self.log?.get();
         if let (None, Some(is_off_thread)) = (log, self.is_off_thread) {

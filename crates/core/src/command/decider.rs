@@ -56,7 +56,7 @@ pub trait Decider {
         command: Self::Command,
     ) -> Result<Vec<Self::Event>, Self::Rejection>;
 
-    /// Decides like [`Decider::decide`], and is told the time, stream and metadata of the command.
+    /// Decides like [`Decider::decide`], and also gets the time, stream and metadata of the command.
     /// A bus calls this one.
     ///
     /// # Errors
@@ -191,7 +191,7 @@ pub trait AnyDecider {
         data: Json<'_>,
     ) -> Result<Decision, DispatchError>;
 
-    /// Decides like [`AnyDecider::decide`], and is told the time, stream and metadata of the
+    /// Decides like [`AnyDecider::decide`], and also gets the time, stream and metadata of the
     /// command.
     ///
     /// # Errors

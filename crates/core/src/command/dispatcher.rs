@@ -1,8 +1,8 @@
-//! Deciding one command.
+//! Dispatches one command: recognises a retry, checks the version, decides and appends.
 //!
 //! An idempotency key belongs to one command. Its receipt says to which. If there is no receipt,
-//! because only the events were copied to this log, the events tell: deciding is pure, so the right
-//! command causes the same events again on the stream as it was before them.
+//! because only the events were copied to this log, the events identify the command: deciding is
+//! pure, so the right command causes the same events again on the stream as it was before them.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -223,7 +223,7 @@ impl Dispatcher<'_> {
     }
 }
 
-/// Returns the first answer to a command with this key, if there was one.
+/// Returns the first outcome of a command with this key, if there was one.
 fn first_outcome(
     decider: &dyn AnyDecider,
     key: &str,
@@ -332,7 +332,7 @@ fn is_cause(
     let time = after.first().and_then(|event| event.time).unwrap_or(context.time);
     let then = Context { time, events: before, ..*context };
     let decision = decide(decider, &then, command);
-    // The rows of that time are gone, so only the key can tell.
+    // The rows of that time are gone, so only the key identifies the command.
     if context.row_reads().is_some_and(|row_reads| row_reads.has_read.get()) {
         return Ok(true);
     }

@@ -29,7 +29,7 @@ use crate::unwind::catch_panic;
 /// }
 /// ```
 pub trait Middleware {
-    /// Passes the command on with [`Next::run`], changed or unchanged, or answers it itself.
+    /// Passes the command on with [`Next::run`], changed or unchanged, or returns an outcome itself.
     ///
     /// # Errors
     ///

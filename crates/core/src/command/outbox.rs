@@ -1,4 +1,8 @@
-//! Commands that are shown before the server has decided them.
+//! Optimistic updates: commands that are shown before the server has decided them.
+//!
+//! Predicted events always follow the confirmed ones in the log. The [`Outbox`] removes them before
+//! the server's events are appended, and `rebase` puts them back. A command whose [`ReadSet`] is
+//! unchanged gets its earlier events again, without a call of its decider.
 
 mod read_set;
 mod rebase;
@@ -20,7 +24,7 @@ use read_set::{ReadSet, RecordingStore, StreamSummary};
 /// confirmed position, lets the caller bring it up to date, and shows the pending commands again.
 /// One is decided anew if its stream or a row that it has read has changed; the time and id that
 /// the server gives a predicted event are no change. A command is confirmed once the log has its
-/// events, whose ids are derived from its idempotency key on every node, or by the server's answer
+/// events, whose ids are derived from its idempotency key on every node, or by the server's response
 /// ([`Outbox::accepted`], [`Outbox::refused`]).
 ///
 /// [`Engine::diff`] from [`Outbox::position`] to the head gives the pending rows.
@@ -107,7 +111,7 @@ pub struct Outbox {
 #[derive(Debug, Clone)]
 struct PendingEntry {
     pending: Pending,
-    /// None if it has to be decided again.
+    /// None if the command has to be decided again.
     read_set: Option<ReadSet>,
 }
 
@@ -211,7 +215,7 @@ impl Outbox {
 
     /// Decides a command as the server is expected to, and shows its events. The command is then
     /// pending, unless it is rejected: a rejected command need not be sent. A command that is
-    /// already pending gets its current prediction as the answer.
+    /// already pending gets its current prediction as the outcome.
     ///
     /// # Errors
     ///
@@ -258,7 +262,7 @@ impl Outbox {
             let mut store = RecordingStore::new(store);
             let (decided, prediction) =
                 bus.predict(&mut store, epoch, now, command, self.identity.as_slice());
-            // Middleware may have answered, or chosen another stream.
+            // Middleware may have returned its own outcome, or chosen another stream.
             let outcome = prediction.as_ref().ok().filter(|_| decided.as_ref() == Some(command));
             let read_set = outcome.and_then(|outcome| store.finish(stream, outcome));
             let decided = decided.unwrap_or_else(|| command.clone());

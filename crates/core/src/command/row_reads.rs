@@ -12,7 +12,7 @@ use crate::Value;
 pub(super) const OTHER_THREAD: &str =
     "expected rows and upcasters to be read on the thread that got the context, found another one";
 
-/// The questions of one decision to the views.
+/// Tracks whether one decision has read rows, and whether a read has failed.
 #[derive(Default)]
 pub(super) struct RowReads {
     pub(super) has_read: Cell<bool>,
@@ -39,7 +39,7 @@ impl RowReads {
             .unwrap_or_default()
     }
 
-    /// Returns the reason why a question got no answer. A decision that follows must not count.
+    /// Returns the reason why a read has failed. A decision that follows must not count.
     pub(super) fn failure(&self) -> Option<String> {
         let off_thread = || self.is_off_thread.load(Ordering::Relaxed).then(|| OTHER_THREAD.into());
         self.failure.get().cloned().or_else(off_thread)

@@ -122,7 +122,7 @@ pub trait EventStore {
     }
 
     /// Keeps the receipt of a command whose events, if there are any, were appended just before.
-    /// Both must be stored in one step, before anyone is told the outcome. Returns the receipt if
+    /// Both must be stored in one step, before the outcome is sent to anyone. Returns the receipt if
     /// the log does not keep it; the bus then keeps it in memory.
     fn keep_receipt(&mut self, receipt: Receipt) -> Option<Receipt> {
         Some(receipt)

@@ -12,7 +12,7 @@ use crate::{OverBudget, Position};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}{place}: {problem}", of_view(view))]
 pub struct DefineError {
-    /// The view; empty for what belongs to none.
+    /// The view; empty if the error belongs to no view.
     pub view: String,
     /// The part of its definition, such as `on.OrderPlaced.set.total`, `sql` or
     /// `upcasters.OrderPlaced.v1`.
@@ -57,12 +57,12 @@ pub enum DefineProblem {
     TwoChanges {
         /// The column.
         name: String,
-        /// The one way.
+        /// The first kind of change.
         first: &'static str,
-        /// The other.
+        /// The second kind of change.
         second: &'static str,
     },
-    /// A list with room for nothing, or for too much.
+    /// A list whose limit is 0 or too large.
     #[error("expected a limit from 1 to {}, found {found}", Append::LONGEST)]
     ListLimit {
         /// The limit.
@@ -89,7 +89,7 @@ pub enum DefineProblem {
         /// The type.
         name: String,
     },
-    /// Something said of a column that is not there.
+    /// A setting for a column that does not exist.
     #[error("no clause changes this column, and it is no part of the key")]
     UnchangedColumn,
     /// A default for a column that every row has from its key.
@@ -107,9 +107,9 @@ pub enum DefineProblem {
     /// A view with more columns than a row can have.
     #[error("expected at most {limit} columns, found {found}")]
     TooManyColumns {
-        /// How many there may be.
+        /// The maximum number of columns.
         limit: usize,
-        /// How many there are.
+        /// The number of columns.
         found: usize,
     },
     /// An index over no column.
@@ -120,7 +120,7 @@ pub enum DefineProblem {
     UnknownColumn {
         /// The name.
         name: String,
-        /// The columns that are.
+        /// The view's columns.
         known: String,
     },
     /// More than 65,535 views.
@@ -129,7 +129,7 @@ pub enum DefineProblem {
     /// A derived view at the end of too many others, each of which reads the one before it.
     #[error("a chain of more than {limit} derived views, each of which reads the one before it")]
     LongChain {
-        /// How many there may be.
+        /// The maximum length of such a chain.
         limit: usize,
     },
     /// An upcaster that cannot be used.
@@ -140,7 +140,7 @@ pub enum DefineProblem {
     UnknownView {
         /// The name.
         name: String,
-        /// Those that are.
+        /// The existing views.
         known: String,
     },
     /// The events before this position are not kept, so no new view can be folded from them.

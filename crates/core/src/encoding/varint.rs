@@ -1,4 +1,4 @@
-//! Numbers of variable length.
+//! Variable-length integers (LEB128).
 //!
 //! A byte holds seven bits, the lowest first. The highest bit is set on all bytes but the last.
 //! Reading never fails: bytes that end too early read as zeros. Whoever reads bytes from outside
@@ -17,7 +17,7 @@ pub(crate) fn put(out: &mut Vec<u8>, mut number: u64) {
     out.push(number.to_le_bytes()[0]);
 }
 
-/// Maps small numbers of either sign to small numbers without a sign.
+/// Maps small numbers of either sign to small numbers without a sign (zigzag encoding).
 #[inline]
 pub(crate) const fn fold_sign(number: i64) -> u64 {
     (number << 1 ^ number >> 63).cast_unsigned()
@@ -29,7 +29,8 @@ pub(crate) const fn unfold_sign(number: u64) -> i64 {
     (number >> 1).cast_signed() ^ -((number & 1).cast_signed())
 }
 
-/// The most bytes of a number below 2^35, such as a length or an index. Others take twice as many.
+/// The maximum number of bytes of a number below 2^35, such as a length or an index. Others take
+/// twice as many.
 pub(crate) const LENGTH_BYTES: usize = 5;
 
 /// Writes into room at the end of some bytes. That is faster than [`put`], since a `Vec` checks its
@@ -77,7 +78,8 @@ impl VarintWriter<'_> {
     }
 }
 
-/// Bytes that get a few more at a time. Their room stays, since filling it is a call in WebAssembly.
+/// A buffer that grows by a few bytes at a time. Its spare room stays initialised, since zeroing it
+/// is a call in WebAssembly.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct VarintBuffer {
     room: Vec<u8>,
@@ -85,7 +87,7 @@ pub(crate) struct VarintBuffer {
 }
 
 impl VarintBuffer {
-    /// Appends what `write` packs, which is at most `max_bytes` bytes.
+    /// Appends the output of `write`, which must not exceed `max_bytes`.
     #[inline]
     pub(crate) fn append(&mut self, max_bytes: usize, write: impl FnOnce(&mut VarintWriter<'_>)) {
         if self.room.len() < self.len + max_bytes {

@@ -16,7 +16,7 @@ pub(super) struct CsvTable {
     /// The delimiter from a line such as `sep=;`, which spreadsheets write.
     delimiter: Option<u8>,
     lines: u32,
-    /// The remarks about the columns were made.
+    /// True once the notices about the columns were reported.
     is_remarked: bool,
     pub(super) columns: CsvColumns,
 }
@@ -81,7 +81,7 @@ impl CsvTable {
         self.header.as_ref().is_some_and(|header| header.delimiter() == b';')
     }
 
-    /// Returns the new remarks: those about the columns, which are made once, and those about odd
+    /// Returns the new notices: those about the columns, which are made once, and those about odd
     /// values in the last row.
     pub(super) fn notice_kinds(&mut self) -> impl Iterator<Item = NoticeKind> {
         let odd = self.columns.take_odd();

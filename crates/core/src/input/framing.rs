@@ -6,7 +6,7 @@ use super::embedded_json::RECORD_SEPARATOR;
 use super::{BYTE_ORDER_MARK, Format, InputPlace, RefuseReason};
 use crate::encoding::json::{JsonError, JsonProblem};
 
-/// A piece of the input.
+/// A record or a refused range, as the framer cuts it from the input.
 pub(super) enum InputFrame<'a> {
     /// The bytes of one record.
     Record(&'a [u8]),
@@ -15,13 +15,13 @@ pub(super) enum InputFrame<'a> {
     Refused(&'a [u8], RefuseReason),
 }
 
-/// Receives the pieces of an input.
+/// Receives the frames of an input.
 pub(super) trait FrameSink {
     /// Takes lines at the start of `rest` that are records of known layouts, without a search for their
     /// ends. Returns their number and their bytes, or none if the first one was not taken.
     fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)>;
 
-    /// Takes a piece that begins at `place`.
+    /// Takes a frame that begins at `place`.
     fn take_frame(&mut self, place: InputPlace, frame: InputFrame<'_>);
 }
 

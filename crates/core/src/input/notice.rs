@@ -13,7 +13,7 @@ pub struct Notice {
     pub line: u64,
     /// The number of times that it occurred.
     pub count: u64,
-    /// The remark.
+    /// The kind of notice, with its first example.
     pub remark: NoticeKind,
 }
 

@@ -11,10 +11,10 @@ use crate::encoding::json::Json;
 use crate::suggest::is_alike;
 use crate::value::time::number_in;
 
-/// The most fields that are judged.
+/// The maximum number of fields that are judged.
 const MAX_FIELDS: usize = 500;
 
-/// The most values of a field that are tried as times.
+/// The maximum number of values of a field that are tried as times.
 const MAX_TRIED: usize = 200;
 
 impl Mapping {
@@ -168,7 +168,7 @@ impl SampledField<'_> {
         values.len()
     }
 
-    /// Returns what speaks against the field as the event's time, the weightiest first, or none if
+    /// Returns the penalties of the field as the event's time, the most important first, or none if
     /// its values are no times.
     fn time_rank(&self, records: usize) -> Option<([bool; 6], usize)> {
         let words = words(&self.name);

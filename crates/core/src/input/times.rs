@@ -34,7 +34,7 @@ impl TimeDetector {
         self.is_decided
     }
 
-    /// Returns the remark for a format that the times do not prove.
+    /// Returns the notice for a format that the times do not prove.
     pub(super) fn guess(self) -> Option<NoticeKind> {
         let is_first = self.format.order == Some(DateOrder::Year);
         self.is_year_guessed.then_some(NoticeKind::UnclearYear { is_first })
@@ -153,7 +153,7 @@ pub(super) struct SeenTimes {
     years: YearOrderEvidence,
 }
 
-/// Tells whether dates such as `26/01/13` begin with their year. Events lie close together, so the
+/// Evidence of whether dates such as `26/01/13` begin with their year. Events lie close together, so the
 /// reading with the shorter time from the first to the last of them is the right one.
 #[derive(Debug, Clone, Copy, Default)]
 struct YearOrderEvidence {

@@ -1,8 +1,9 @@
 //! Blocks: up to 4,096 consecutive events as values of four bytes each.
 //!
-//! An event is a [`EventLayout`] and its values. The layout lists the edges of the [automaton](super::automaton)
-//! that the record took, and the edges have all the text between the values. So a record comes back byte for
-//! byte, and a view reads any field at a known offset, without the fields before it.
+//! An event is an [`EventLayout`] and its values. The layout lists the edges of the
+//! [automaton](super::automaton) that the record took, and the edges have all the text between the
+//! values. So a record comes back byte for byte, and a view reads any field at a known offset,
+//! without the fields before it.
 //!
 //! ```text
 //! {"id":"6f1c…","type":"Paid","data":{"cents":900}}      the record
@@ -44,7 +45,7 @@ pub(crate) use value::{FieldValue, PackedValue, TextLookupCache, json, text};
 pub(super) use value::{parse_integer, read_time};
 pub(super) use writer::{BlockMark, BlockWriter};
 
-/// The most events in a block. It is small in tests, so that short logs have several blocks.
+/// The maximum number of events in a block. It is small in tests, so that short logs have several blocks.
 pub(super) const BLOCK_EVENTS: usize = if cfg!(test) { 1 << 4 } else { 1 << LAYOUT_BITS };
 
 /// A block whose texts have this many bytes takes no more events, since it is spilled and read back as a whole.

@@ -1,8 +1,8 @@
 //! Recognises an event that the log has already, by its source and id.
 //!
 //! For its own events, a log keeps a cheap 64-bit hash, and compares an event with the same hash in its block.
-//! Events from before a snapshot or a window cannot be compared, so they have the 96-bit [`EventKey`] instead.
-//! Both kinds count towards one window of latest events.
+//! Evicted events and those from before a snapshot cannot be compared, so they have the 96-bit
+//! [`EventKey`] instead. Both kinds count towards one window of latest events.
 
 use alloc::vec::Vec;
 
@@ -124,7 +124,7 @@ impl Log {
         keys
     }
 
-    /// Keeps the keys of the first events, which the log is about to forget.
+    /// Keeps the keys of the first events, which the log is about to evict.
     pub(super) fn forget_hashes(&mut self, count: usize) {
         let first = self.len - self.dedup.len();
         let mut earlier = core::mem::take(&mut self.dedup_before_base);

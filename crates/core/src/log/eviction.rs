@@ -1,4 +1,4 @@
-//! A log that keeps only its latest events, because its host has all of them elsewhere.
+//! Evicts old events from a log whose host has all of them elsewhere. Such a log is a *window*.
 
 use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
@@ -17,7 +17,7 @@ use crate::collections::paged::PagedList;
 use crate::encoding::json::Json;
 use crate::{ColdStorage, Epoch, Position, Timestamp};
 
-/// All that a window knows of its events once it has forgotten them.
+/// The summary that remains of a log once all its events are evicted.
 #[derive(Debug, Default)]
 pub(crate) struct LogImage {
     pub(crate) head: Position,
@@ -32,7 +32,7 @@ pub(crate) struct LogImage {
 }
 
 impl Log {
-    /// Returns true if the log has forgotten events and the names of their streams. It knows the
+    /// Returns true if the log has evicted events and the names of their streams. It knows the
     /// [`Log::version`] only of streams with an event after [`Log::base`].
     pub const fn is_window(&self) -> bool {
         self.is_window
@@ -118,13 +118,13 @@ impl Log {
         code
     }
 
-    /// Returns the memory of the sources, in bytes. They stay when events are forgotten.
+    /// Returns the memory of the sources, in bytes. They stay when events are evicted.
     pub(crate) fn sources_memory(&self) -> usize {
         let each = size_of::<u64>() + size_of::<Option<u64>>();
         self.sources.memory() + self.sources.len() * each
     }
 
-    /// Returns the memory that forgetting all events would free, in bytes.
+    /// Returns the memory that evicting all events would free, in bytes.
     pub(crate) fn window_memory(&self) -> usize {
         self.memory() - [&self.types, &self.sources].map(NameTable::memory).iter().sum::<usize>()
     }

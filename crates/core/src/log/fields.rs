@@ -1,6 +1,7 @@
 //! Finds the fields that the events of a log have, for warnings about misspelt names.
 //!
-//! The search reads one example of each layout. A window keeps such examples of the events that it has forgotten.
+//! The search reads one example of each layout. A log retains such examples of the events that it
+//! has evicted.
 
 use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString as _};
@@ -13,10 +14,10 @@ use super::{EnvelopeRole, EventLayout, Log, NameTable, Segment};
 use crate::encoding::json::Json;
 use crate::sql::PathStep;
 
-/// The most examples that are read in a search.
+/// The maximum number of examples that are read in a search.
 const MAX_EXAMPLES: usize = 10_000;
 
-/// The most examples that a window keeps of forgotten events, and the most bytes of each.
+/// The maximum number of examples that are retained of evicted events, and the maximum size of each.
 const MAX_FORGOTTEN: usize = 256;
 const MAX_FORGOTTEN_BYTES: usize = 1 << 14;
 
@@ -87,7 +88,7 @@ impl Log {
     }
 
     /// Returns true if an event of a type passes a test. The test gets the event's source, and a function
-    /// that says whether its data has a field. Forgotten events count if there is an example of them.
+    /// that says whether its data has a field. Evicted events count if there is an example of them.
     #[doc(hidden)]
     pub fn has_event_with(
         &self,
@@ -126,7 +127,7 @@ impl Log {
         among
     }
 
-    /// Returns the examples of forgotten events and of those in memory.
+    /// Returns the examples of evicted events and of those in memory.
     fn all_examples(
         &self,
         types: &[bool],
@@ -167,8 +168,9 @@ impl Log {
         })
     }
 
-    /// Returns the examples that a window has once it has forgotten the events before an index. Also returns true
-    /// for the code of each type that then has events without an example, such as whole records.
+    /// Returns the examples that a log retains once it has evicted the events before an index. Also
+    /// returns true for the code of each type that then has events without an example, such as
+    /// whole records.
     pub(super) fn examples_before(&self, end: usize) -> (Vec<ExampleRecord>, Vec<bool>) {
         let mut examples = self.forgotten.clone();
         let mut unknown = self.forgot_unknown.clone();

@@ -26,7 +26,7 @@ pub(crate) struct RecordOrigin<'a> {
     pub(crate) epoch: Epoch,
     /// The id of the first record, if its mapping has none. The next records have the next numbers.
     pub(crate) id: GeneratedId<'a>,
-    /// The most bytes in a line. None if the bytes are exactly one record.
+    /// The maximum number of bytes in a line. None if the bytes are exactly one record.
     pub(crate) max_line: Option<usize>,
 }
 

@@ -13,7 +13,7 @@ use super::{AppendError, Log};
 use crate::Position;
 use crate::spill::{ColdError, ColdStorage, Extent};
 
-/// The most segments that are read back for events that are folded together.
+/// The maximum number of segments that are read back for events that are folded together.
 const MAX_RELOADED_SEGMENTS: usize = 2;
 
 /// A segment in its place in a log.
@@ -96,7 +96,7 @@ impl SegmentLocation {
 
 impl Log {
     /// Returns the error if a part of the log could not be read back. Since then, the log takes no
-    /// events, and it may have answered as if it ended before that part.
+    /// events, and it may have returned results as if it ended before that part.
     #[inline]
     pub fn failure(&self) -> Option<&ColdError> {
         self.storage.as_ref()?.failure()

@@ -24,7 +24,7 @@ const MAGIC: &[u8; 8] = b"evstored";
 const FIRST_VERSION: u64 = 1;
 const VERSION: u64 = 3;
 
-/// The most kinds of records in stored events.
+/// The maximum number of kinds of records in stored events.
 const MAX_KINDS: usize = 1 << 14;
 
 /// The size of the magic and the version.
@@ -56,7 +56,7 @@ pub enum StoredError {
     /// The bytes are more than [`crate::Limits::input_bytes`].
     #[error("expected at most {limit} bytes, found {found}")]
     TooLarge {
-        /// The most bytes that are allowed.
+        /// The maximum number of bytes that are allowed.
         limit: u64,
         /// The number of bytes.
         found: u64,

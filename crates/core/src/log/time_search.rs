@@ -24,7 +24,7 @@ pub struct AtTime {
 }
 
 impl AtTime {
-    /// Creates the answer of a host that has searched a log of its own.
+    /// Creates the result for a host that has searched a log of its own.
     pub const fn new(position: Position, left_out: u64) -> Self {
         Self { position, left_out }
     }

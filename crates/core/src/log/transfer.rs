@@ -18,7 +18,7 @@ use crate::collections::hash_index::HashIndex;
 /// events or go back in time.
 const RETAINED_SEGMENTS: usize = 16;
 
-/// Consecutive events on their way from a [`IngestStage`](crate::IngestStage) to its
+/// Consecutive events on their way from an [`IngestStage`](crate::IngestStage) to its
 /// [`FoldStage`](crate::FoldStage).
 #[derive(Debug)]
 pub struct Stretch {

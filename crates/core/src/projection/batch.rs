@@ -18,7 +18,7 @@ use crate::upcast::{UpcastEvent, Upcasters};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Log, Position, Timestamp, UpcastError, Value};
 
-/// The most events in a batch.
+/// The maximum number of events in a batch.
 pub(crate) const BATCH_EVENTS: u64 = 512;
 
 /// Consecutive events of one block. It usually lacks those that no view uses.
@@ -133,7 +133,7 @@ impl EventBatch {
         (&self.events, BatchValues { block, places: &self.values, cells: &mut self.cells })
     }
 
-    /// Drops what it knows of its block, because events of that block may be replaced.
+    /// Drops the cached plans of the current block, because events of that block may be replaced.
     pub(crate) const fn forget_block(&mut self) {
         self.progress = None;
     }

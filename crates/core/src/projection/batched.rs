@@ -137,7 +137,7 @@ impl BatchedProjection<'_> {
         }
     }
 
-    /// Folds events. Calls `refuse` for each event that is set aside.
+    /// Folds events. Calls `refuse` for each event that is quarantined.
     pub(crate) fn fold(
         &mut self,
         mut events: Vec<PendingEvent<'_>>,

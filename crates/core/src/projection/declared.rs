@@ -1,5 +1,10 @@
 //! Table views that are declared as data: their compiled form, and how events are folded into their
 //! rows.
+//!
+//! `compile` turns a definition into a [`DeclaredProjection`], which has the clauses for each event
+//! type (`plan`). Folding computes the event's key, runs these clauses on a copy of the row
+//! (`pending`), and writes the copy if all succeed. `flat` is a fast path without the copy. `trace`
+//! and `quarantine_effects` run the same clauses to explain a cell and to find stale rows.
 
 mod column;
 mod compile;
@@ -89,7 +94,7 @@ impl DeclaredProjection {
 
     /// Folds an event into its rows. All changes are computed before the first one is applied.
     ///
-    /// If the event is refused, its keys are set aside, so that later events of these keys wait. A
+    /// If the event is refused, its keys are blocked, so that later events of these keys wait. A
     /// number that is too large is an exception: no other definition could accept it, so nothing
     /// waits for it.
     #[inline(never)]
@@ -138,7 +143,7 @@ impl DeclaredProjection {
         Ok(())
     }
 
-    /// Sets aside all keys of an event that can be computed.
+    /// Blocks all keys of an event that can be computed.
     #[cold]
     fn set_aside(&self, event: &mut EventScope<'_>, key: &mut Vec<Cell>, table: &mut Table) {
         let position = event.event.position;

@@ -1,4 +1,4 @@
-//! Keys whose events are set aside.
+//! Keys whose events wait behind a quarantined one.
 
 use alloc::vec::Vec;
 
@@ -10,7 +10,7 @@ use crate::Position;
 /// The keys of a view for which an event was refused, each with that event. Later events of the key
 /// wait behind it.
 ///
-/// A key is identified by the slot of its row. In a view that does not tell the keys of its events,
+/// A key is identified by the slot of its row. In a view that does not declare the keys of its events,
 /// the number of the stream in the log takes its place.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct BlockedKeys {
@@ -25,14 +25,14 @@ impl BlockedKeys {
         if self.order.is_empty() { None } else { self.first.get(&key).copied() }
     }
 
-    /// Sets the events of a key aside from the one at `position` on, unless they already are.
+    /// Blocks a key from the event at `position` on, unless it is blocked already.
     pub(crate) fn add(&mut self, key: u32, position: Position) {
         if self.first.try_insert(key, position).is_ok() {
             self.order.push((position, key));
         }
     }
 
-    /// Drops the keys that were set aside after a position.
+    /// Drops the keys that were blocked after a position.
     pub(crate) fn truncate(&mut self, last: Position) {
         let kept = self.order.partition_point(|(position, _)| *position <= last);
         for (_, key) in self.order.drain(kept..) {

@@ -1,4 +1,4 @@
-//! Cursors that tell a reader, in steps, what it has not seen of a table.
+//! Cursors that deliver a table's changes to a reader, in bounded steps.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -8,7 +8,7 @@ use super::{ChangedRow, FrozenRows, Slot, Table, present};
 use crate::collections::paged::PagedRows;
 use crate::value::cell::Cell;
 
-/// Tells the net changes of rows. It shares the memory of the rows that have not changed.
+/// Emits the net changes of rows. It shares the memory of the rows that have not changed.
 #[derive(Debug, Clone)]
 pub(crate) struct RowCursor {
     /// The reader has the rows of `target`, except those in `pending`, which it has as in `seen`.
@@ -24,7 +24,7 @@ impl RowCursor {
         Self { seen: nothing.clone(), target: nothing, pending: Vec::new() }
     }
 
-    /// Tells up to `max_rows` changes. Returns true if the reader has the table's rows then.
+    /// Emits up to `max_rows` changes. Returns true if the reader has the table's rows then.
     pub(crate) fn advance(
         &mut self,
         table: &Table,
@@ -52,7 +52,7 @@ impl RowCursor {
     }
 }
 
-/// Tells the changes of rows event by event, from the first event on.
+/// Emits the changes of rows event by event, from the first event on.
 #[derive(Debug, Clone)]
 pub(crate) struct EventCursor {
     cells: PagedRows<Cell>,
@@ -65,12 +65,12 @@ impl EventCursor {
         Self { cells: PagedRows::new(table.stride()), applied: 0 }
     }
 
-    /// Returns true if it has told of events that the table does not include.
+    /// Returns true if the cursor has emitted events that the table does not include.
     pub(crate) const fn is_ahead_of(&self, table: &Table) -> bool {
         table.history.applied() < self.applied
     }
 
-    /// Goes towards the table's state by whole events, until about `max_rows` changes are told. Each is told
+    /// Goes towards the table's state by whole events, until about `max_rows` changes are emitted. Each comes
     /// with its event, and as the event made it, also on the way back.
     ///
     /// Returns true if it has arrived, and none if the history cannot be read back.

@@ -26,12 +26,12 @@ use crate::spill::ColdStorage;
 use crate::value::cell::Cell;
 pub(super) use cursor::HistoryCursor;
 
-/// The least and the most changes in a block. To read one of them, the changes before it have to be
-/// unpacked.
+/// The minimum and maximum number of changes in a block. To read one of them, the changes before it
+/// have to be unpacked.
 const MIN_BLOCK_CHANGES: usize = 64;
 const MAX_BLOCK_CHANGES: usize = 192;
 
-/// The most cells of a change after its first one. A wider row has several changes.
+/// The maximum number of cells of a change after its first one. A wider row has several changes.
 const MAX_EXTRA_CELLS: usize = u32::BITS as usize;
 
 /// On average, one in this many changes ends a block that has enough of them.

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-/// The most fields of an event or a row that stay on the stack.
+/// The maximum number of fields of an event or a row that stay on the stack.
 const MAX_INLINE: usize = 10;
 
 /// Room for the fields of one event or row. Three allocations for each event would take a tenth of its time.

@@ -1,4 +1,4 @@
-//! Typed rows together with what a reader has to know about them.
+//! Typed rows with their cursor, their total, and the counts of missing and stale rows.
 
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -8,13 +8,13 @@ use core::cmp::Ordering;
 use core::str::FromStr;
 use core::{fmt, iter};
 
-/// The most digits after the point. Finer ones are rounded off.
+/// The maximum number of digits after the point. Finer ones are rounded off.
 const MAX_SCALE: i32 = 18;
 
-/// The most digits of a number that is rounded.
+/// The maximum number of digits of a number that is rounded.
 const MAX_DIGITS: i32 = 38;
 
-/// The most digits before the point. The largest 64-bit float has as many.
+/// The maximum number of digits before the point. The largest 64-bit float has as many.
 const LARGEST: i32 = 309;
 
 /// A decimal number, exact with up to 38 digits, of which up to 18 are after the point.

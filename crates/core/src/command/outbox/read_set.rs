@@ -1,5 +1,5 @@
-//! The grounds of a prediction: its stream, and the rows that its decider has read. While these are the same, it
-//! need not be decided again.
+//! The read set of a prediction: its stream, and the rows that its decider has read. While these
+//! are the same, the command need not be decided again.
 
 use alloc::collections::BTreeSet;
 use alloc::string::String;
@@ -24,7 +24,7 @@ pub(super) struct ReadSet {
     pub(super) events: Vec<NewEvent>,
 }
 
-/// A question of a decider, with its answer.
+/// A lookup by a decider, with its result.
 #[derive(Debug, Clone)]
 pub(super) enum RowLookup {
     Key { view: String, key: Vec<Value>, row: Option<FoundRow> },
@@ -32,7 +32,7 @@ pub(super) enum RowLookup {
 }
 
 impl RowLookup {
-    /// Returns true if an event of one of these types can change the answer.
+    /// Returns true if an event of one of these types can change the result.
     pub(super) fn depends_on(&self, event_types: &BTreeSet<String>, engine: &Engine) -> bool {
         let dependencies = engine.basis(&[match self {
             Self::Key { view, .. } => view.as_str(),
@@ -100,7 +100,7 @@ impl StreamSummary {
     }
 }
 
-/// A store that records the grounds of a decision.
+/// A store that records the read set of a decision.
 pub(super) struct RecordingStore<'a, 'e> {
     store: &'a mut UserStore<'e>,
     lookups: RefCell<Vec<RowLookup>>,
@@ -113,7 +113,7 @@ impl<'a, 'e> RecordingStore<'a, 'e> {
         Self { store, lookups: RefCell::default(), events: None }
     }
 
-    /// Returns the grounds of an outcome, unless it comes from events that the log had before.
+    /// Returns the read set of an outcome, unless it comes from events that the log had before.
     pub(super) fn finish(self, stream: Digest, outcome: &Outcome) -> Option<ReadSet> {
         let events = if let Outcome::Rejected(_) = outcome { Vec::new() } else { self.events? };
         Some(ReadSet { stream, lookups: self.lookups.into_inner(), events })

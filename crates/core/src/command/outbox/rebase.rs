@@ -82,7 +82,7 @@ impl Outbox {
         is_own
     }
 
-    /// Appends the events of the last decision, unless its grounds have changed.
+    /// Appends the events of the last decision, unless its read set has changed.
     fn repeat(&self, entry: &PendingEntry, stream: Digest, engine: &mut Engine) -> Option<Outcome> {
         let read_set = entry.read_set.as_ref().filter(|read_set| read_set.stream == stream)?;
         let mut outcome = entry.pending.prediction.clone().ok()?;

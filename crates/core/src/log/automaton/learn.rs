@@ -19,8 +19,8 @@ use crate::encoding::simd::LANES;
 use crate::log::block::{json, read_time, text};
 use crate::log::{EnvelopePaths, EnvelopeRole};
 
-/// The most edges, fields, and bytes of their texts. From three quarters on, every object that needs more
-/// becomes opaque.
+/// The limits for edges, fields, and the bytes of their texts. From three quarters on, every object
+/// that needs more becomes opaque.
 const MAX_EDGES: usize = 1 << 15;
 const MAX_FIELDS: usize = 1 << 16;
 const MAX_TEXT_BYTES: usize = 1 << 22;
@@ -32,8 +32,9 @@ const MAX_OPAQUE_OBJECTS: usize = 64;
 const OBJECT_BUDGET: usize = if cfg!(test) { 1 << 6 } else { 1 << 11 };
 const TOP_BUDGET: usize = 6 * OBJECT_BUDGET;
 
-/// The most edges of a state that are tried one after the other. Only the index finds the others. It cannot find
-/// the edges that end a record, so a chain has room for some more of those.
+/// The maximum number of edges of a state that are tried one after the other. Only the index finds
+/// the others. It cannot find the edges that end a record, so a chain has room for some more of
+/// those.
 const MAX_CHAIN: usize = if cfg!(test) { 4 } else { 32 };
 const MAX_CHAINED_ENDS: usize = 16;
 

@@ -44,7 +44,7 @@ impl Clone for BlockWriter {
 
 const CACHED_LAYOUT_BITS: u32 = if cfg!(test) { 3 } else { 12 };
 
-/// The most types that are found for the same edges.
+/// The maximum number of types that are found for the same edges.
 const MAX_SIBLINGS: u16 = 64;
 
 /// The lengths of a block's columns at some time, to go back to them.

@@ -14,7 +14,7 @@ const HEADER_BYTES: usize = 1 << 10;
 
 impl Log {
     /// Returns the events after a position in Everview's own format, to be read by
-    /// [`crate::Engine::read_stored`]. Pieces fit together best when they begin after a multiple of
+    /// [`crate::Engine::read_stored`]. Chunks fit together best when they begin after a multiple of
     /// 4,096 events. The result is empty, and thus no stored events at all, if a part of the log
     /// cannot be read back ([`Log::failure`]).
     pub fn store(&self, after: Position) -> Vec<u8> {

@@ -1,4 +1,8 @@
 //! Compiles the definition of a table view.
+//!
+//! `columns` finds the view's columns and their types, and `bind` resolves the names in each
+//! expression to parts of the event or the row. An error names its place in the definition, such as
+//! `on.OrderPlaced.set.total`.
 
 mod bind;
 mod columns;

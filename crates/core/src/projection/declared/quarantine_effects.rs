@@ -27,7 +27,7 @@ pub(crate) struct HeldEvent {
 }
 
 impl HeldEvent {
-    /// Returns the name under which the event is held for a key whose row is not frozen.
+    /// Returns the name under which the event's effect is stored for a key whose row is not frozen.
     pub(crate) fn name(self, key: &[Cell]) -> Vec<Cell> {
         let is_stray = self.stream != UNKNOWN && key.iter().all(|cell| *cell == UNKNOWN);
         [key, &[if is_stray { self.stream } else { LOOSE }]].concat()
@@ -113,7 +113,7 @@ impl DeclaredProjection {
         table.held.put(&name, event.position, effect);
     }
 
-    /// Adds what later events may compute wrongly, since they read a column that is stale.
+    /// Adds the columns that later events may compute wrongly, since they read a column that is stale.
     fn spread(&self, row: &mut [Cell], effect: &mut HeldEffect) {
         loop {
             let before = effect.clone();
@@ -162,7 +162,7 @@ impl CompiledClause {
         }
     }
 
-    /// Returns true if it reads a column that an effect changes.
+    /// Returns true if the clause reads a column that an effect changes.
     fn reads(&self, effect: &HeldEffect) -> bool {
         let mut is_read = false;
         let mut see = |operand: &ClauseOperand| {

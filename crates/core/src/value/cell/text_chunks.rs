@@ -1,8 +1,8 @@
 //! Long texts that differ little from each other, such as the versions of a group's list.
 //!
-//! A text is cut where its content says so, so that a change anywhere moves only the cuts beside it.
-//! Each piece is kept once. The codes of the pieces are a text again, which is cut in the same way,
-//! until few are left. So a new version takes a few pieces, however long it is.
+//! Texts are cut by content-defined chunking, so a change anywhere moves only the cuts beside it.
+//! Each chunk is stored once. The codes of the chunks are a text again, which is cut in the same way,
+//! until few are left. So a new version takes a few chunks, however long it is.
 
 use alloc::string::String;
 
@@ -11,14 +11,14 @@ use crate::value::interner::Interner;
 /// A shorter text is not worth cutting.
 pub(super) const MIN_TEXT_BYTES: usize = 256;
 
-/// The bounds for the bytes of a piece. On average it has about 100.
+/// The bounds for the bytes of a chunk. On average it has about 100.
 const MIN_CHUNK_BYTES: usize = 32;
 const MAX_CHUNK_BYTES: usize = 256;
 
 /// The number of characters of a code, with seven bits each.
 const DIGITS: usize = 5;
 
-/// The bytes that a piece takes beside its text, roughly.
+/// The bytes that a chunk takes beside its text, roughly.
 const CHUNK_OVERHEAD_BYTES: usize = 24;
 
 /// Texts by code. Codes count from 0, in the order in which they were added.
@@ -94,7 +94,7 @@ impl ChunkedTexts {
     }
 }
 
-/// Returns the outline of a text, or none if one of its pieces has no code.
+/// Returns the root of a text's tree of chunks, or none if one of the chunks has no code.
 fn root(text: &str, of_chunk: &mut dyn FnMut(&str) -> Option<usize>) -> Option<String> {
     let mut codes = cut(text, of_chunk)?;
     let mut cuts = 1;
@@ -106,7 +106,7 @@ fn root(text: &str, of_chunk: &mut dyn FnMut(&str) -> Option<usize>) -> Option<S
     Some(codes)
 }
 
-/// Returns the codes of the pieces of a text.
+/// Returns the codes of the chunks of a text.
 fn cut(text: &str, of_chunk: &mut dyn FnMut(&str) -> Option<usize>) -> Option<String> {
     let mut codes = String::new();
     let mut start = 0;

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use super::{Datum, DecodeAttempt, ErrorKind, PLACEHOLDER, RequestedKind, SerdeError};
 use crate::encoding::json::{Json, quote};
 
-/// The most places of a type that are looked at, since a type may contain itself.
+/// The maximum number of places of a type that are looked at, since a type may contain itself.
 const MAX_PLACES: usize = 500;
 
 /// A place within a type, as the JSON text before and after its value.

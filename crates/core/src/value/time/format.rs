@@ -1,4 +1,4 @@
-//! The format of an input's times: what a single one of them does not show.
+//! The format of an input's times: the order of day, month and year, and the unit of numbers.
 
 use alloc::string::{String, ToString as _};
 use core::fmt;

@@ -53,7 +53,7 @@ impl TimeZone {
         Zone::find(name.as_bytes()).map(Self)
     }
 
-    /// Returns what its clocks show at a moment, as if that were in UTC.
+    /// Returns the zone's local time at a moment, as if that were in UTC.
     pub fn local(self, moment: Timestamp) -> Timestamp {
         Timestamp::from_micros(self.0.local(moment.micros()))
     }
