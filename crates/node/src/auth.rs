@@ -168,7 +168,7 @@ impl AccessControl {
     /// Asks the Redis in which the nodes count requests together, if there is one. Returns the reason
     /// why it cannot count.
     #[cfg(feature = "redis")]
-    pub(crate) async fn probe_redis(&self) -> Option<Result<(), String>> {
+    pub(crate) async fn probe_redis(&self) -> Option<Result<(), rate_limit::RedisUnavailable>> {
         Some(self.policy.get().shared.as_ref()?.probe().await)
     }
 }

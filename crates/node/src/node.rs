@@ -135,9 +135,15 @@ impl Node {
         let feed = Arc::new(CommitFeed::new(FollowerHistories::of(log), head));
         let readers = ReaderPool::new([log.reader()?, log.reader()?]);
         let NodeSetup { register_commands, definitions, keys, is_audited, region, .. } = setup;
-        let whole = (log.reader()?, log.history().clone(), head);
         let budget = MemoryBudget::new(setup.memory);
-        let mut archive = ViewArchive::new(whole, folder.as_deref(), keys.as_ref(), budget);
+        let mut archive = ViewArchive::new(
+            log.reader()?,
+            log.history().clone(),
+            head,
+            folder.as_deref(),
+            keys.as_ref(),
+            budget,
+        );
         archive.ahead = Some(log.reader()?);
         if region.is_some() {
             archive.keep_all();

@@ -164,7 +164,9 @@ impl Rules {
         }
         self.unload(bus);
         self.status.send_modify(|status| {
-            (status.trouble, status.slow, status.is_awaited) = (None, BTreeMap::new(), false);
+            status.trouble = None;
+            status.slow = BTreeMap::new();
+            status.is_awaited = false;
         });
         self.stage =
             if hash.is_some() { RulesStage::Due(Instant::now()) } else { RulesStage::Without };
@@ -193,7 +195,9 @@ impl Rules {
         let step = match &self.stage {
             RulesStage::Due(time) if *time <= Instant::now() => self.begin_load(memo),
             RulesStage::Loading(module, load) => match load.try_recv() {
-                Ok(load) => load.and_then(|load| self.install(module, load, bus)),
+                Ok(load) => load.and_then(|(sandbox, description)| {
+                    self.install(module, sandbox, description, bus)
+                }),
                 Err(TryRecvError::Empty) => return,
                 Err(TryRecvError::Disconnected) => Ok(RulesStage::Due(Instant::now())),
             },
@@ -237,7 +241,8 @@ impl Rules {
     fn install(
         &self,
         module: &AppModule,
-        (sandbox, description): (Sandbox, AppDescription),
+        sandbox: Sandbox,
+        description: AppDescription,
         bus: &mut CommandBus,
     ) -> Result<RulesStage, RulesError> {
         description.check_beside(module, |name| bus.command_types().any(|known| known == name))?;

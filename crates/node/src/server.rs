@@ -412,7 +412,8 @@ impl Server {
                 shared,
                 &self.folder,
                 keys.clone(),
-                (listener_setup.certificate.clone(), self.is_unguarded),
+                listener_setup.certificate.clone(),
+                self.is_unguarded,
                 Some(listener_setup.listen_while_copying()?),
             )?;
             first = replica.cluster.definitions.borrow().clone().or(first);

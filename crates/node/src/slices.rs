@@ -208,10 +208,9 @@ impl Slice {
         let signal = Arc::<FollowerSignal>::default();
         state.followers += 1;
         let number = state.followers;
-        let follower = (number, Arc::clone(&self.reach), Arc::clone(&signal));
         let index = state.index.as_mut()?;
         let lease = index.lease_loaded(&self.reach.streams)?;
-        let change = index.follow(follower, held);
+        let change = index.follow(number, Arc::clone(&self.reach), Arc::clone(&signal), held);
         Some((
             SliceSubscription { slices: Arc::clone(&self.slices), number, signal, _lease: lease },
             change,

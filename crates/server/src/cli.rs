@@ -74,7 +74,7 @@ pub fn main_with(extend: fn(Server) -> Server) -> ExitCode {
     let (Arguments { command }, settings) = match settings::read() {
         Ok(read) => read,
         Err(problem) => {
-            eprint_line(&problem);
+            eprint_line(&problem.to_string());
             return ExitCode::from(2);
         }
     };

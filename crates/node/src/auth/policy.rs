@@ -12,7 +12,7 @@ use serde::Deserialize;
 use super::api_key::{PREFIX, digest};
 use super::permission::{Permission, RequestTarget, Role};
 #[cfg(feature = "redis")]
-use super::rate_limit::SharedBuckets;
+use super::rate_limit::{RedisSettingsError, SharedBuckets, TlsFiles};
 use super::token::{TokenRules, TokenSettings};
 use super::{AccessError, api_key};
 use crate::platform::file_watch::WatchedFiles;
@@ -58,8 +58,9 @@ struct RateLimits {
 
 #[cfg(feature = "redis")]
 impl RateLimits {
-    fn shared_buckets(&self, folder: &Path) -> Result<Option<SharedBuckets>, String> {
-        let files = (self.redis_trust.clone(), self.redis_certificate.clone());
+    fn shared_buckets(&self, folder: &Path) -> Result<Option<SharedBuckets>, RedisSettingsError> {
+        let files =
+            TlsFiles { trusted: self.redis_trust.clone(), own: self.redis_certificate.clone() };
         self.redis.as_deref().map(|address| SharedBuckets::new(address, files, folder)).transpose()
     }
 }
@@ -175,7 +176,7 @@ impl AccessPolicy {
         }
         Ok(Self {
             #[cfg(feature = "redis")]
-            shared: rates.shared_buckets(folder).map_err(no_redis)?,
+            shared: rates.shared_buckets(folder).map_err(|error| no_redis(error.to_string()))?,
             keys: by_digest,
             tokens,
             rates,

@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use super::permission::Permission;
 #[cfg(feature = "redis")]
-pub(super) use redis_buckets::SharedBuckets;
+pub(super) use redis_buckets::{RedisSettingsError, RedisUnavailable, SharedBuckets, TlsFiles};
 
 /// After a pause, an identity may send the requests of this many seconds at once.
 const BURST_SECONDS: f64 = 10.0;

@@ -16,7 +16,7 @@ use super::AccessError;
 use super::policy::{AccessRefusal, Credential, Identity};
 use crate::platform::file_watch::WatchedFiles;
 use crate::platform::logging;
-use claims::Claims;
+use claims::{ClaimError, Claims};
 use issuer::Issuer;
 use keys::SigningKey;
 use parts::TokenParts;
@@ -112,7 +112,7 @@ impl TokenRules {
                 proof,
             })
         };
-        identity().map_err(AccessRefusal::Token)
+        identity().map_err(|error: ClaimError| AccessRefusal::Token(error.to_string()))
     }
 
     /// Returns the digest of the key that signed a token, and its claims.

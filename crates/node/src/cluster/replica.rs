@@ -108,7 +108,8 @@ impl Replica {
         settings: SharedLog,
         folder: &Path,
         keys: Option<Arc<LogKeys>>,
-        (own, is_unguarded): (Option<Arc<Certificate>>, bool),
+        own: Option<Arc<Certificate>>,
+        is_unguarded: bool,
         progress: Option<watch::Sender<CopyProgress>>,
     ) -> Result<Self, LogError> {
         check_has_no_own_log(folder)?;
@@ -283,11 +284,12 @@ impl Replica {
     /// Returns a group that follows the head of the copy as a change.
     pub(crate) fn group(
         &mut self,
-        content: (&[Draft], &[IdempotencyRecord]),
+        drafts: &[Draft],
+        answers: &[IdempotencyRecord],
     ) -> Result<EntryChange, LogError> {
         let mut next = self.mark.slots;
         self.copy
-            .prepare(content, &mut |keys| self.store.allot(keys, &mut next))
+            .prepare(drafts, answers, &mut |keys| self.store.allot(keys, &mut next))
             .map(EntryChange::Group)
     }
 

@@ -42,6 +42,19 @@ const TLS_OPTIONS: [&str; 2] = ["--log-trust", "--log-certificate"];
 /// How long a check waits for the store.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The only reachable `PostgreSQL` primary has been replaced by a failover.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "expected timeline {} of PostgreSQL, found only an old primary with timeline {}. To go back to \
+     that one, name no other host in --log",
+    .known.number,
+    .found.number
+)]
+pub(super) struct StalePrimary {
+    known: PostgresTimeline,
+    found: PostgresTimeline,
+}
+
 /// One connection to the store. It never reconnects by itself, since it might find another history.
 #[async_trait]
 pub(super) trait SharedLogStore: Send + Sync {
@@ -66,7 +79,7 @@ pub(super) trait SharedLogStore: Send + Sync {
     fn timeline(
         &self,
         _known: Option<PostgresTimeline>,
-    ) -> Result<Option<PostgresTimeline>, String> {
+    ) -> Result<Option<PostgresTimeline>, StalePrimary> {
         Ok(None)
     }
 

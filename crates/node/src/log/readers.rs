@@ -62,7 +62,8 @@ impl ReaderPool {
     pub(crate) async fn page(
         &self,
         stream: Option<String>,
-        (after, until): (Position, Position),
+        after: Position,
+        until: Position,
         max_events: usize,
     ) -> Result<(Vec<Record>, Position), LogError> {
         let left = usize::try_from(until.get().saturating_sub(after.get()));

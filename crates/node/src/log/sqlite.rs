@@ -365,7 +365,7 @@ impl SqliteLog {
         column: IndexColumn,
         name: Fingerprint,
     ) -> rusqlite::Result<Option<(Position, StreamEnd)>> {
-        self.lookups.borrow_mut().last((connection, &self.shared.recent), column, name)
+        self.lookups.borrow_mut().last(connection, &self.shared.recent, column, name)
     }
 
     fn stream_end(

@@ -106,14 +106,16 @@ impl Pager {
     pub(crate) async fn page(
         &mut self,
         wanted: &EventFilter,
-        range: (Position, Position),
+        after: Position,
+        until: Position,
     ) -> Result<Option<(Vec<Record>, Position)>, LogError> {
         let node = &self.node;
         // The log's index has an erased stream by its earlier name, and may lack damaged events.
         let is_indexed =
             |stream: &String| !stream.starts_with(ERASED_STREAM) && node.writer.trouble().is_none();
         let stream = wanted.stream.clone().filter(is_indexed);
-        let (records, last) = shortened(node.readers.page(stream, range, self.max_events).await?);
+        let (records, last) = node.readers.page(stream, after, until, self.max_events).await?;
+        let (records, last) = shortened(records, last);
         let bytes: usize = records.iter().map(|record| record.json.len()).sum();
         self.max_events = records.len().saturating_mul(PAGE_BYTES) / bytes.max(1) + 1;
         Ok(self.reserve(&records).then_some((records, last)))
@@ -145,7 +147,7 @@ impl Pager {
 }
 
 /// Ends a page with the event that fills it.
-fn shortened((mut records, last): (Vec<Record>, Position)) -> (Vec<Record>, Position) {
+fn shortened(mut records: Vec<Record>, last: Position) -> (Vec<Record>, Position) {
     let mut bytes = 0;
     let filling = records.iter().position(|record| {
         bytes += record.json.len();

@@ -55,7 +55,8 @@ impl Everview {
         // Rust do not fit yet, and the program defines them again.
         let last = DefinitionsText::read(folder, None, Some(String::new()), None).ok();
         let last = last.filter(|(_, last)| Engine::default().define(last).is_ok());
-        Self::embedded(Some(folder.into()), Box::new(log), last.unwrap_or_default())
+        let (text, definitions) = last.unwrap_or_default();
+        Self::embedded(Some(folder.into()), Box::new(log), text, definitions)
     }
 
     /// Creates a log that ends with the program.
@@ -79,13 +80,14 @@ impl Everview {
     ///
     /// When the log cannot begin a term.
     pub fn with_log(log: impl EventLog + 'static) -> Result<Self> {
-        Self::embedded(None, Box::new(log), Default::default())
+        Self::embedded(None, Box::new(log), DefinitionsText::default(), Definitions::default())
     }
 
     fn embedded(
         folder: Option<PathBuf>,
         log: Box<dyn EventLog>,
-        (text, definitions): (DefinitionsText, Definitions),
+        text: DefinitionsText,
+        definitions: Definitions,
     ) -> Result<Self> {
         let setup = NodeSetup {
             register_commands: Box::new(|_| {}),

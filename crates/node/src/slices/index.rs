@@ -451,7 +451,9 @@ impl SliceIndex {
     /// Adds a follower whose patterns are loaded, and returns its first change.
     pub(super) fn follow(
         &mut self,
-        (number, reach, signal): (usize, Arc<AccessScope>, Arc<FollowerSignal>),
+        number: usize,
+        reach: Arc<AccessScope>,
+        signal: Arc<FollowerSignal>,
         held: &ClaimedEvents,
     ) -> SliceChange {
         let groups = self.groups_of(&reach);

@@ -22,7 +22,7 @@ use everview_core::Position;
 
 use super::bounded_engine::BoundedEngine;
 use super::views_thread::give_back_memory;
-use super::{ViewArchive, ViewsHandle, ViewsMessage};
+use super::{FoldError, ViewArchive, ViewsHandle, ViewsMessage};
 use crate::log::Record;
 pub(super) use fork::TrialFork;
 use policy::AdmissionPolicy;
@@ -105,7 +105,7 @@ impl WriteAdmission {
         serving: &mut BoundedEngine,
         archive: &mut ViewArchive,
         reacted: Option<Position>,
-    ) -> Result<(), String> {
+    ) -> Result<(), FoldError> {
         let AdmissionRequest { after, records, writes, reaction_views } = request;
         if serving.engine().position() != after || serving.engine().head() != after {
             return Ok(());

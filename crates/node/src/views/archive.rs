@@ -11,7 +11,7 @@ use everview_protocol::wire::Merger;
 
 use super::cache::CacheFolder;
 use super::event_index::{self, EventIndex, StreamBlock};
-use super::{MemoryBudget, PastError, PointInTime, ReactionMemory, SpillSettings};
+use super::{FoldError, MemoryBudget, PastError, PointInTime, ReactionMemory, SpillSettings};
 use crate::log::{LogError, LogKeys, LogReader};
 
 /// The folders in the data folder, and the one snapshot of earlier releases.
@@ -49,7 +49,9 @@ impl ViewArchive {
     /// Creates the archive of a log that has this history and ends at `head`. Without a data
     /// folder, the views keep all events in memory.
     pub(crate) fn new(
-        (log, history, head): (Box<dyn LogReader>, History, Position),
+        log: Box<dyn LogReader>,
+        history: History,
+        head: Position,
         folder: Option<&Path>,
         keys: Option<&Arc<LogKeys>>,
         budget: MemoryBudget,
@@ -88,9 +90,10 @@ impl ViewArchive {
     /// Returns an empty archive for the log as it will be after an erasure, in a folder of its own.
     pub(super) fn for_erasure(&self, log: Box<dyn LogReader>, number: u64) -> Self {
         let folder = self.folder().map(|folder| folder.join(ERASURES).join(number.to_string()));
-        let empty = (log, History::default(), Position::START);
+        let history = History::default();
+        let keys = self.snapshots.keys.as_ref();
         let archive =
-            Self::new(empty, folder.as_deref(), self.snapshots.keys.as_ref(), self.budget);
+            Self::new(log, history, Position::START, folder.as_deref(), keys, self.budget);
         Self { spilling: self.spilling.clone(), keeps_all: self.keeps_all, ..archive }
     }
 
@@ -140,7 +143,7 @@ impl ViewArchive {
     }
 
     /// Takes the latest events into the outline.
-    pub(super) fn follow(&mut self, window: &Log) -> Result<(), String> {
+    pub(super) fn follow(&mut self, window: &Log) -> Result<(), FoldError> {
         if self.keeps_all { Ok(()) } else { self.outline.follow(window, &mut *self.log) }
     }
 
@@ -154,7 +157,8 @@ impl ViewArchive {
             return Ok(point.find(window)?);
         };
         let at = self.follow(window).and_then(|()| self.outline.at_time(time, &mut *self.log));
-        at.map(|at| (at.position, Some(at))).map_err(PastError::Unreachable)
+        at.map(|at| (at.position, Some(at)))
+            .map_err(|error| PastError::Unreachable(error.to_string()))
     }
 
     /// Returns a block of the streams of the whole log. The blocks are numbered from 0, and the last one
@@ -163,10 +167,10 @@ impl ViewArchive {
         &mut self,
         window: &Log,
         number: usize,
-    ) -> Result<StreamBlock, String> {
+    ) -> Result<StreamBlock, FoldError> {
         if self.keeps_all {
             if 0 < number {
-                return Err("the outline of the log was removed meanwhile".into());
+                return Err(FoldError::IndexRemoved);
             }
             let streams = window.streams().map(|(name, events)| (name.into(), events)).collect();
             return Ok(StreamBlock { streams, last: window.head() });
@@ -181,7 +185,7 @@ impl ViewArchive {
         &mut self,
         window: &Log,
         names: &[Arc<str>],
-    ) -> Result<Vec<(u64, Position)>, String> {
+    ) -> Result<Vec<(u64, Position)>, FoldError> {
         let head = window.head();
         let mut versions: Vec<_> = names.iter().map(|name| (window.version(name), head)).collect();
         let is_forgotten = |at: &usize| window.is_window() && versions[*at].0 == 0;
@@ -219,7 +223,7 @@ impl ViewArchive {
         let blocks = self.outline.streams(&mut *self.log);
         let blocks = blocks.map_while(|block| block.map_err(|error| problem = Some(error)).ok());
         let bytes = engine.snapshot_of_window(blocks.flatten());
-        problem.map_or(Ok(bytes), |problem| Err(PastError::Unreachable(problem)))
+        problem.map_or(Ok(bytes), |problem| Err(PastError::Unreachable(problem.to_string())))
     }
 
     /// Returns an engine with events from all parts of the log, if a window has only the latest.

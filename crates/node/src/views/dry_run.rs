@@ -9,8 +9,8 @@ use everview_core::{Definitions, Engine, Position};
 use everview_protocol::release::{Comparison, DryRun, Mistake, ReactionChange, check};
 use tokio::sync::oneshot;
 
-use super::ViewArchive;
 use super::replay_engine::{ReplayEngine, ReplayPurpose, STEP_EVENTS, has_more_failures, no_room};
+use super::{FoldError, ViewArchive};
 
 /// The most rows that are compared in a step.
 const STEP_ROWS: usize = 10_000;
@@ -30,6 +30,12 @@ pub(crate) enum DryRunError {
     Busy,
     #[error("the dry run was given up: {0}")]
     GivenUp(String),
+}
+
+impl From<FoldError> for DryRunError {
+    fn from(error: FoldError) -> Self {
+        Self::GivenUp(error.to_string())
+    }
 }
 
 /// Returns the effect on reactions, from the views in use and those of the draft.
@@ -124,23 +130,24 @@ impl DryRunReplay {
         if let Some(((definitions, slot, has_arrived), purpose)) =
             sides.find(|((.., has_arrived), _)| !*has_arrived)
         {
-            let views = (original, &*definitions);
+            let position = self.position;
             let begin = || {
-                let mut second = ReplayEngine::new(views, purpose, self.position, bytes, archive)?;
+                let mut second =
+                    ReplayEngine::new(original, definitions, purpose, position, bytes, archive)?;
                 second.pace = 1;
-                Ok(second)
+                Ok::<_, FoldError>(second)
             };
-            let second = slot.take().map_or_else(begin, Ok).map_err(DryRunError::GivenUp)?;
+            let second = slot.take().map_or_else(begin, Ok)?;
             let second = slot.insert(second);
             second.limit(bytes);
             let clock = Instant::now();
             let step = second.step(original, self.position, archive);
             let pace = if clock.elapsed() < STEP_TIME { 2 * second.pace } else { second.pace / 2 };
             second.pace = pace.clamp(1, STEP_EVENTS);
-            *has_arrived = step.map_err(DryRunError::GivenUp)?;
+            *has_arrived = step?;
             let Some(engine) = second.engine() else { return Ok(None) };
             if purpose == ReplayPurpose::Past && has_more_failures(engine, original) {
-                return Err(DryRunError::GivenUp(no_room(archive)));
+                return Err(no_room(archive).into());
             }
             return match engine.failed_definition().filter(|_| purpose == ReplayPurpose::DryRun) {
                 Some(error) => Err(Mistake::of_defining(&self.request.text, &error, None).into()),

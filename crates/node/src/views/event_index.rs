@@ -10,8 +10,8 @@ use everview_core::{AtTime, Engine, Log, Position, Timestamp};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::LogEngine;
 use super::cache::CacheFolder;
+use super::{FoldError, LogEngine};
 use crate::log::LogReader;
 
 /// The number of events in a block.
@@ -78,7 +78,7 @@ impl EventIndexBlock {
     }
 
     /// Adds the events of a range from the disk. An engine reads them, so that they are understood alike.
-    fn read(&mut self, log: &mut dyn LogReader, after: u64, last: u64) -> Result<(), String> {
+    fn read(&mut self, log: &mut dyn LogReader, after: u64, last: u64) -> Result<(), FoldError> {
         let mut after = after;
         while after < last {
             let engine = Engine::default().skipped_to(Position::new(after), ("", 0));
@@ -154,7 +154,11 @@ impl EventIndex {
     }
 
     /// Takes in the events up to the head of an engine's log.
-    pub(super) fn follow(&mut self, window: &Log, log: &mut dyn LogReader) -> Result<(), String> {
+    pub(super) fn follow(
+        &mut self,
+        window: &Log,
+        log: &mut dyn LogReader,
+    ) -> Result<(), FoldError> {
         loop {
             let start = self.spans.len() as u64 * BLOCK;
             let after = start + self.open.times.len() as u64;
@@ -188,7 +192,7 @@ impl EventIndex {
         block: usize,
         part: BlockPart,
         log: &mut dyn LogReader,
-    ) -> Result<T, String> {
+    ) -> Result<T, FoldError> {
         let stored = || {
             let mut file = self.folder.open(LABEL, end_of(block)).ok()?;
             (0..=part as usize).try_fold(Vec::new(), |_, _| file.read().ok()?)
@@ -203,7 +207,7 @@ impl EventIndex {
             self.write(end_of(block), frames.clone());
             std::mem::take(&mut frames[part as usize])
         };
-        postcard::from_bytes(&frame).map_err(|error| format!("the outline of the log: {error}"))
+        postcard::from_bytes(&frame).map_err(FoldError::IndexDamaged)
     }
 
     /// Returns what [`Log::at_time`] would with all events.
@@ -211,7 +215,7 @@ impl EventIndex {
         &mut self,
         time: Timestamp,
         log: &mut dyn LogReader,
-    ) -> Result<AtTime, String> {
+    ) -> Result<AtTime, FoldError> {
         let time = time.micros();
         let mut position = None;
         let mut left_out = 0;
@@ -239,7 +243,7 @@ impl EventIndex {
         Ok(AtTime::new(position.map_or_else(|| self.end(), Position::new), left_out))
     }
 
-    fn times(&self, block: usize, log: &mut dyn LogReader) -> Result<Vec<Option<i64>>, String> {
+    fn times(&self, block: usize, log: &mut dyn LogReader) -> Result<Vec<Option<i64>>, FoldError> {
         if block == self.spans.len() {
             return Ok(self.open.times.clone());
         }
@@ -251,7 +255,7 @@ impl EventIndex {
         &self,
         block: usize,
         log: &mut dyn LogReader,
-    ) -> Result<StreamBlock, String> {
+    ) -> Result<StreamBlock, FoldError> {
         if block < self.spans.len() {
             let streams = self.part(block, BlockPart::Streams, log)?;
             return Ok(StreamBlock { streams, last: end_of(block) });
@@ -268,7 +272,7 @@ impl EventIndex {
     pub(super) fn streams(
         &self,
         log: &mut dyn LogReader,
-    ) -> impl Iterator<Item = Result<Vec<(String, u64)>, String>> {
+    ) -> impl Iterator<Item = Result<Vec<(String, u64)>, FoldError>> {
         let full = (0..self.spans.len()).map(|block| self.part(block, BlockPart::Streams, log));
         full.chain([Ok(self.open.streams.clone())])
     }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use everview_core::{AtTime, Engine, Position, View};
 
 use super::replay_engine::{ReplayEngine, ReplayPurpose, has_more_failures};
-use super::{NodeStopped, NotInLog, PointInTime, ViewArchive, snapshot};
+use super::{FoldError, NodeStopped, NotInLog, PointInTime, ViewArchive, snapshot};
 
 /// How long an engine with more of the past stays after it was last needed.
 pub(super) const KEEP_TIME: Duration = Duration::from_mins(1);
@@ -54,22 +54,22 @@ pub(super) struct PastQuestion {
 
 impl PastQuestion {
     /// Answers from the engine that serves the latest rows, which has the position.
-    fn answer_in_window(self, latest: &mut Engine, found: (Position, Option<AtTime>)) {
+    fn answer_in_window(self, latest: &mut Engine, position: Position, at: Option<AtTime>) {
         // Table views do not grow by going back.
-        let may_grow = found.0 != latest.position() && latest.views().any(View::is_derived);
+        let may_grow = position != latest.position() && latest.views().any(View::is_derived);
         if self.engine == PastEngine::Shared || !may_grow {
-            return self.answer(latest, found);
+            return self.answer(latest, position, at);
         }
         match latest.fork(&[]) {
             Ok(mut fork) => {
-                fork.seek(found.0);
-                self.answer(&mut fork, found);
+                fork.seek(position);
+                self.answer(&mut fork, position, at);
             }
             Err(error) => (self.task)(Err(PastError::Unreachable(error.to_string()))),
         }
     }
 
-    fn answer(self, engine: &mut Engine, (position, at): (Position, Option<AtTime>)) {
+    fn answer(self, engine: &mut Engine, position: Position, at: Option<AtTime>) {
         let playhead = engine.position();
         engine.seek(position);
         (self.task)(match engine.failure() {
@@ -83,7 +83,7 @@ impl PastQuestion {
 /// The questions that wait, and the engine that is brought to the first one's position.
 #[derive(Default)]
 pub(super) struct FarPast {
-    waiting: VecDeque<(PastQuestion, (Position, Option<AtTime>))>,
+    waiting: VecDeque<(PastQuestion, Position, Option<AtTime>)>,
     second: Option<(ReplayEngine, Instant)>,
     /// The position for which that engine was chosen.
     chosen: Option<Position>,
@@ -99,14 +99,16 @@ impl FarPast {
     ) {
         match archive.find(question.point, latest.log()) {
             Err(error) => (question.task)(Err(error)),
-            Ok(found) if latest.log().base() <= found.0 => question.answer_in_window(latest, found),
-            Ok(found) => self.waiting.push_back((question, found)),
+            Ok((position, at)) if latest.log().base() <= position => {
+                question.answer_in_window(latest, position, at)
+            }
+            Ok((position, at)) => self.waiting.push_back((question, position, at)),
         }
     }
 
     /// Drops the engine, and returns the questions that wait.
     pub(super) fn clear(&mut self) -> impl Iterator<Item = PastQuestion> + use<> {
-        std::mem::take(self).waiting.into_iter().map(|(question, _)| question)
+        std::mem::take(self).waiting.into_iter().map(|(question, ..)| question)
     }
 
     pub(super) fn has_work(&self) -> bool {
@@ -136,30 +138,32 @@ impl FarPast {
 
     /// Takes a step towards the first answer, with an engine of at most so many bytes.
     pub(super) fn work(&mut self, latest: &mut Engine, bytes: u64, archive: &mut ViewArchive) {
-        let Some((question, found)) = self.waiting.pop_front() else { return };
+        let Some((question, position, at)) = self.waiting.pop_front() else { return };
         if question.asker.strong_count() == 0 {
             return;
         }
-        if latest.log().base() <= found.0 {
-            return question.answer_in_window(latest, found);
+        if latest.log().base() <= position {
+            return question.answer_in_window(latest, position, at);
         }
-        let stepped = self.choose(latest, found.0, bytes, archive).and_then(|mut second| {
+        let stepped = self.choose(latest, position, bytes, archive).and_then(|mut second| {
             second.limit(bytes);
-            Ok((second.step(latest, found.0, archive)?, second))
+            Ok((second.step(latest, position, archive)?, second))
         });
         let (has_arrived, mut second) = match stepped {
             Ok(stepped) => stepped,
-            Err(problem) => return (question.task)(Err(PastError::Unreachable(problem))),
+            Err(problem) => {
+                return (question.task)(Err(PastError::Unreachable(problem.to_string())));
+            }
         };
-        match second.engine().filter(|it| has_arrived && it.log().base() <= found.0) {
+        match second.engine().filter(|it| has_arrived && it.log().base() <= position) {
             Some(engine) => {
-                question.answer(engine, found);
+                question.answer(engine, position, at);
                 // The view may fit at another position, or when there is more room.
                 if has_more_failures(engine, latest) {
                     return;
                 }
             }
-            None => self.waiting.push_front((question, found)),
+            None => self.waiting.push_front((question, position, at)),
         }
         self.second = Some((second, Instant::now()));
     }
@@ -171,7 +175,7 @@ impl FarPast {
         position: Position,
         bytes: u64,
         archive: &ViewArchive,
-    ) -> Result<ReplayEngine, String> {
+    ) -> Result<ReplayEngine, FoldError> {
         let definitions = latest.definitions();
         let is_chosen = self.chosen.replace(position) == Some(position);
         let serves = |second: &ReplayEngine| {
@@ -191,7 +195,8 @@ impl FarPast {
         match self.second.take().map(|(second, _)| second).filter(serves) {
             Some(second) => Ok(second),
             None => ReplayEngine::new(
-                (latest, definitions),
+                latest,
+                definitions,
                 ReplayPurpose::Past,
                 position,
                 bytes,

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use everview_core::{Engine, Epoch, Position};
 use everview_protocol::wire::Merger;
 
+use super::FoldError;
 use crate::feed::{Commit, uniform};
 use crate::log::{LogReader, Record};
 
@@ -52,11 +53,11 @@ impl LogEngine {
         log: &mut dyn LogReader,
         last: Position,
         most: usize,
-    ) -> Result<(), String> {
+    ) -> Result<(), FoldError> {
         let head = self.engine.head();
         let left = usize::try_from(last.get().saturating_sub(head.get())).unwrap_or(usize::MAX);
         let has_read = self.read(log, most.min(left))?;
-        if has_read { Ok(()) } else { Err(format!("the log lacks the event at {}", head.next())) }
+        if has_read { Ok(()) } else { Err(FoldError::MissingEvent(head.next())) }
     }
 
     fn receive(&mut self, epoch: Epoch, lines: &str, versions: impl Iterator<Item = u64>) {
@@ -73,10 +74,8 @@ impl LogEngine {
     /// # Errors
     ///
     /// Why the views cannot go on.
-    pub fn read(&mut self, log: &mut dyn LogReader, most: usize) -> Result<bool, String> {
-        let records = log
-            .read(self.engine.head(), most.min(self.pace))
-            .map_err(|error| format!("the views cannot read the log: {error}"))?;
+    pub fn read(&mut self, log: &mut dyn LogReader, most: usize) -> Result<bool, FoldError> {
+        let records = log.read(self.engine.head(), most.min(self.pace)).map_err(FoldError::Log)?;
         self.take_records(&records)
     }
 
@@ -90,7 +89,7 @@ impl LogEngine {
     /// # Errors
     ///
     /// As those of [`LogEngine::read`].
-    pub(super) fn take_records(&mut self, records: &[Record]) -> Result<bool, String> {
+    pub(super) fn take_records(&mut self, records: &[Record]) -> Result<bool, FoldError> {
         let Some(last) = records.last().map(|record| record.position) else { return Ok(false) };
         for stretch in records.chunk_by(|a, b| a.epoch == b.epoch) {
             // A text that grows would take three times the size of a large event meanwhile.
@@ -112,7 +111,11 @@ impl LogEngine {
     /// # Errors
     ///
     /// As those of [`LogEngine::read`].
-    pub(super) fn end_at(&mut self, log: &mut dyn LogReader, last: Position) -> Result<(), String> {
+    pub(super) fn end_at(
+        &mut self,
+        log: &mut dyn LogReader,
+        last: Position,
+    ) -> Result<(), FoldError> {
         if last < self.engine.head() {
             self.merger.rewind(&mut self.engine, last);
         }
@@ -134,7 +137,7 @@ impl LogEngine {
         &mut self,
         commit: &Commit,
         goes_on: &dyn Fn() -> bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), FoldError> {
         let lines = commit.lines_after(self.engine.head());
         let versions = commit.versions_after(self.engine.head());
         // Checking is several times as fast as replacing.
@@ -146,7 +149,7 @@ impl LogEngine {
 
     /// Moves the playhead to the last event. It must be at `last`, since the engine may not refuse
     /// an event that the log accepted.
-    fn arrive(&mut self, last: Position, goes_on: &dyn Fn() -> bool) -> Result<(), String> {
+    fn arrive(&mut self, last: Position, goes_on: &dyn Fn() -> bool) -> Result<(), FoldError> {
         let head = self.engine.head();
         while self.engine.position() < head && self.engine.failure().is_none() && goes_on() {
             let start = Instant::now();
@@ -164,6 +167,6 @@ impl LogEngine {
         let refused = self.engine.intake().refusals.last();
         let refused = refused.map(|refused| refused.reason.to_string());
         let refused = refused.unwrap_or_else(|| "it was dropped as a repeated event".into());
-        Err(format!("the views refused an event up to {last}: {refused}"))
+        Err(FoldError::RefusedEvent { last, reason: refused })
     }
 }

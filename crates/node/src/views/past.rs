@@ -3,7 +3,7 @@
 use everview_core::{Engine, NewEvent, Position};
 use everview_protocol::wire::transaction;
 
-use super::LogEngine;
+use super::{FoldError, LogEngine};
 use crate::log::LogReader;
 
 /// The views while a task moves them. They return to the head before anybody else sees them.
@@ -23,7 +23,7 @@ impl RewoundViews<'_> {
 
     /// Returns the event at a position of the log, without its data, and whether a transaction ends
     /// with it.
-    pub(crate) fn event(&mut self, position: Position) -> Result<(NewEvent, bool), String> {
+    pub(crate) fn event(&mut self, position: Position) -> Result<(NewEvent, bool), FoldError> {
         let is_end = |json: &str| position == self.head || transaction::is_end(json);
         let event = if self.is_merged {
             let records = self.log.read(position.previous(), 1);
@@ -42,11 +42,11 @@ impl RewoundViews<'_> {
                 (envelope, is_end(&event.raw))
             })
         };
-        event.ok_or_else(|| format!("the event at {position} cannot be read"))
+        event.ok_or(FoldError::UnreadableEvent(position))
     }
 
     /// Shows the views as they were when the log ended at a position.
-    pub(crate) fn go_to(&mut self, position: Position) -> Result<(), String> {
+    pub(crate) fn go_to(&mut self, position: Position) -> Result<(), FoldError> {
         if self.is_merged {
             self.views.end_at(self.log, position)?;
         }
@@ -55,6 +55,6 @@ impl RewoundViews<'_> {
         if found == position {
             return Ok(());
         }
-        Err(format!("expected the views at {position}, found them at {found}"))
+        Err(FoldError::WrongPosition { expected: position, found })
     }
 }

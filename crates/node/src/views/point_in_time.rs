@@ -20,16 +20,19 @@ pub enum NotInLog {
     Before(Timestamp),
 }
 
-impl FromStr for PointInTime {
-    type Err = String;
+/// A text that is neither a position nor a time.
+#[derive(Debug, thiserror::Error)]
+#[error("expected a position such as 120 or a time such as 2026-01-31T12:00:00Z, found `{0}`")]
+pub struct InvalidPoint(String);
 
-    fn from_str(text: &str) -> Result<Self, String> {
+impl FromStr for PointInTime {
+    type Err = InvalidPoint;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
         if let Ok(position) = text.parse() {
             return Ok(Self::Position(Position::new(position)));
         }
-        text.parse().map(Self::Time).map_err(|_| {
-            format!("expected a position such as 120 or a time such as 2026-01-31T12:00:00Z, found `{text}`")
-        })
+        text.parse().map(Self::Time).map_err(|_| InvalidPoint(text.into()))
     }
 }
 

@@ -5,9 +5,9 @@
 
 use everview_core::{Definitions, Engine, Position, TableDumpReader, TableDumpWriter};
 
-use super::ViewArchive;
 use super::bounded_engine::BoundedEngine;
 use super::snapshot::SnapshotReader;
+use super::{FoldError, ViewArchive};
 
 /// The most events that are folded in a step between tasks.
 pub(super) const STEP_EVENTS: usize = 2_048;
@@ -66,13 +66,14 @@ impl ReplayEngine {
 
     /// Begins with the last snapshot up to a position, and may take so many bytes.
     pub(super) fn new(
-        (original, definitions): (&Engine, &Definitions),
+        original: &Engine,
+        definitions: &Definitions,
         purpose: ReplayPurpose,
         position: Position,
         bytes: u64,
         archive: &ViewArchive,
-    ) -> Result<Self, String> {
-        let mut blank = original.blank_tables(definitions).map_err(|error| error.to_string())?;
+    ) -> Result<Self, FoldError> {
+        let mut blank = original.blank_tables(definitions)?;
         blank.set_memory_budget(bytes);
         let stage =
             SecondStage::Loading(SnapshotReader::new(blank, &archive.snapshots, position).into());
@@ -142,7 +143,7 @@ impl ReplayEngine {
         original: &Engine,
         target: Position,
         archive: &mut ViewArchive,
-    ) -> Result<bool, String> {
+    ) -> Result<bool, FoldError> {
         let mut engine = match &mut self.stage {
             SecondStage::Folding(_) => return self.fold(original, target, archive),
             SecondStage::Loading(reader) => match reader.step(&archive.snapshots) {
@@ -152,10 +153,10 @@ impl ReplayEngine {
             SecondStage::Copying(copy) => {
                 let (writer, reader) = &mut **copy;
                 if let Some(chunk) = writer.next_piece(original) {
-                    reader.take(&chunk).map_err(|error| error.to_string())?;
+                    reader.take(&chunk)?;
                     return if reader.is_over_budget() { Err(no_room(archive)) } else { Ok(false) };
                 }
-                reader.finish().ok_or("the copy of the views lacks rows")?
+                reader.finish().ok_or(FoldError::IncompleteCopy)?
             }
         };
         let spacing = match self.purpose {
@@ -179,7 +180,7 @@ impl ReplayEngine {
         original: &Engine,
         target: Position,
         archive: &mut ViewArchive,
-    ) -> Result<bool, String> {
+    ) -> Result<bool, FoldError> {
         let SecondStage::Folding(bounded) = &mut self.stage else { return Ok(false) };
         if bounded.has_maintenance() {
             bounded.work(archive);
@@ -196,7 +197,7 @@ impl ReplayEngine {
         let has_maintenance = bounded.has_maintenance();
         let engine = &mut bounded.folded.engine;
         if !self.has_derived && !has_maintenance && target <= engine.head() {
-            engine.begin_derive(&self.definitions).map_err(|error| error.to_string())?;
+            engine.begin_derive(&self.definitions)?;
             if !matches!(self.purpose, ReplayPurpose::Build | ReplayPurpose::DryRun) {
                 engine.fail_like(original);
             }
@@ -206,7 +207,7 @@ impl ReplayEngine {
             engine.build_step(self.pace);
         }
         if let Some(failure) = engine.failure() {
-            return Err(failure.to_string());
+            return Err(FoldError::Spill(failure.clone()));
         }
         if matches!(self.purpose, ReplayPurpose::Renewal | ReplayPurpose::Whole(_))
             && has_more_failures(engine, original)
@@ -226,7 +227,6 @@ pub(super) fn has_more_failures(engine: &Engine, original: &Engine) -> bool {
     engine.views().any(|view| view.failure().is_some() && is_sound(view.name()))
 }
 
-pub(super) fn no_room(archive: &ViewArchive) -> String {
-    let mebibytes = archive.budget.bytes >> 20;
-    format!("a second copy of the views does not fit into {mebibytes} MiB: raise --memory")
+pub(super) fn no_room(archive: &ViewArchive) -> FoldError {
+    FoldError::OverBudget { mebibytes: archive.budget.bytes >> 20 }
 }

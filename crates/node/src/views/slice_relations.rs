@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use everview_core::{Definitions, Delta, Engine, Log, Position, Read, Row, SwapDiff};
 use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
 
+use super::FoldError;
 use crate::platform::logging;
 use crate::slices::closing::{
     ClosedPermissions, ClosingCause, RELATIONS, has_permissions, pair_of,
@@ -105,7 +106,7 @@ impl SliceRelations {
         &mut self,
         engine: &mut Engine,
         archive: &mut ViewArchive,
-    ) -> Result<(), String> {
+    ) -> Result<(), FoldError> {
         if self.seen.as_ref().is_some_and(|(position, _)| *position < engine.log().base()) {
             self.forget(engine);
         }
@@ -202,7 +203,8 @@ impl SliceRelations {
     pub(crate) fn load_patterns(&self, window: &Log, archive: &mut ViewArchive) {
         let is_current = self.with_index(|index| index.position == window.head());
         let loaded = if is_current {
-            self.load_step(window, archive).map_err(PatternError::Unreadable)
+            self.load_step(window, archive)
+                .map_err(|error| PatternError::Unreadable(error.to_string()))
         } else {
             Err(PatternError::NotReady)
         };
@@ -212,7 +214,7 @@ impl SliceRelations {
     }
 
     /// Reads the disk without the lock of the index, which requests and the writer need.
-    fn load_step(&self, window: &Log, archive: &mut ViewArchive) -> Result<(), String> {
+    fn load_step(&self, window: &Log, archive: &mut ViewArchive) -> Result<(), FoldError> {
         let names = self.with_index(|index| index.waiting_names());
         let versions = archive.versions(window, &names)?;
         let next_block = self.with_index(|index| {
@@ -255,7 +257,7 @@ fn give_versions(
     window: &Log,
     after: Position,
     archive: &mut ViewArchive,
-) -> Result<(), String> {
+) -> Result<(), FoldError> {
     if index.wants_versions() {
         for event in window.after(after) {
             index.set_version(event.subject, event.version.saturating_sub(1), after);

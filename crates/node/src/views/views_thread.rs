@@ -23,7 +23,9 @@ use super::far_past::FarPast;
 use super::replay_engine::{CATCHING_UP, ReplayEngine};
 use super::scans::PendingScans;
 use super::slice_relations::SliceRelations;
-use super::{RangeScans, RewoundViews, ViewArchive, ViewsMessage, ViewsState, WholeTask, snapshot};
+use super::{
+    FoldError, RangeScans, RewoundViews, ViewArchive, ViewsMessage, ViewsState, WholeTask, snapshot,
+};
 use crate::log::ERASED_STREAM;
 use crate::platform::logging;
 use erasing::PreparedErasure;
@@ -164,7 +166,7 @@ impl ViewsThread {
                 Ok(true) if self.relations.has_index() && self.is_in_transaction(last) => {}
                 Ok(true) => self.after_folding(start),
                 Ok(false) => break,
-                Err(problem) => self.fail(problem),
+                Err(problem) => self.fail(&problem),
             }
         }
     }
@@ -188,7 +190,7 @@ impl ViewsThread {
         } else {
             self.count_beside();
         }
-        self.archive.follow(self.current.engine().log()).unwrap_or_else(|it| self.fail(it));
+        self.archive.follow(self.current.engine().log()).unwrap_or_else(|it| self.fail(&it));
         self.limit_patterns();
         self.current.tend(&self.archive);
         self.current.relieve(&self.archive);
@@ -279,7 +281,7 @@ impl ViewsThread {
                 spans.end();
                 match taken {
                     Ok(()) => self.after_folding(start),
-                    Err(problem) => self.fail(problem),
+                    Err(problem) => self.fail(&problem),
                 }
             }
             ViewsMessage::Commit(..) => {}
@@ -321,7 +323,7 @@ impl ViewsThread {
             let is_merged = views.is_merged();
             let mut past = RewoundViews { views, log: &mut *self.archive.log, head, is_merged };
             task(&mut past);
-            past.go_to(head).unwrap_or_else(|problem| self.fail(problem));
+            past.go_to(head).unwrap_or_else(|problem| self.fail(&problem));
         }
     }
 
@@ -361,7 +363,7 @@ impl ViewsThread {
             self.relations.forget(engine);
         } else if let Err(problem) = self.relations.update(engine, &mut self.archive) {
             self.relations.forget(engine);
-            self.fail(problem);
+            self.fail(&problem);
         }
         self.count_beside();
     }
@@ -375,8 +377,8 @@ impl ViewsThread {
         self.current.beside = self.relations.bytes() + work.map(|(_, bytes)| bytes).sum::<u64>();
     }
 
-    fn fail(&mut self, problem: String) {
-        self.state.send_modify(|state| state.failure = Some(problem));
+    fn fail(&mut self, error: &FoldError) {
+        self.state.send_modify(|state| state.failure = Some(error.to_string()));
     }
 
     fn publish_state(&self) {

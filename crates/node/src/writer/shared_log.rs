@@ -255,7 +255,8 @@ impl WriterThread<Replica> {
         self.stamp(&mut group)?;
         let start = Instant::now();
         let events = group.len();
-        let change = self.log.group(group.content())?;
+        let (drafts, answers) = group.content();
+        let change = self.log.group(drafts, answers)?;
         let written = self.log.append(change, group.spans, jobs[0].deadline);
         match written {
             Err(LogError::TooLarge { .. } | LogError::Refused(_)) if 1 < results.len() => {

@@ -106,8 +106,14 @@ fn start_with(
     let mut log = SqliteLog::open(folder).unwrap();
     log.lead().unwrap();
     let disk = Arc::new(Mutex::new(Disk::Sound));
-    let whole = (log.reader().unwrap(), log.history().clone(), log.head());
-    let archive = ViewArchive::new(whole, None, None, MemoryBudget::new(None));
+    let archive = ViewArchive::new(
+        log.reader().unwrap(),
+        log.history().clone(),
+        log.head(),
+        None,
+        None,
+        MemoryBudget::new(None),
+    );
     let (views, _) = ViewsHandle::start::<LogError>(archive, || Ok(Engine::default())).unwrap();
     let (publish, published) = channel();
     let feed = CommitPublisher::new(TransactionHold::default(), move |change| {

@@ -62,19 +62,29 @@ impl EventField {
     }
 }
 
-impl std::str::FromStr for FieldAssignment {
-    type Err = String;
+/// Why a text is no `FIELD=PATH`.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum FieldAssignmentError {
+    #[error("expected FIELD=PATH, such as type=event_name")]
+    Syntax,
+    #[error("expected one of {known} before `=`, found `{found}`")]
+    UnknownField { known: String, found: String },
+    #[error("expected the path of a field after `=`")]
+    EmptyPath,
+}
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let (part, path) =
-            text.split_once('=').ok_or("expected FIELD=PATH, such as type=event_name")?;
+impl std::str::FromStr for FieldAssignment {
+    type Err = FieldAssignmentError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let (part, path) = text.split_once('=').ok_or(FieldAssignmentError::Syntax)?;
         let found = EventField::ALL.iter().find(|(name, _)| *name == part);
         let (_, part) = found.ok_or_else(|| {
             let names: Vec<&str> = EventField::ALL.iter().map(|(name, _)| *name).collect();
-            format!("expected one of {} before `=`, found `{part}`", names.join(", "))
+            FieldAssignmentError::UnknownField { known: names.join(", "), found: part.into() }
         })?;
         if path.is_empty() {
-            return Err("expected the path of a field after `=`".to_owned());
+            return Err(FieldAssignmentError::EmptyPath);
         }
         Ok(Self { part: *part, path: path.to_owned() })
     }

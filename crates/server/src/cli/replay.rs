@@ -338,7 +338,7 @@ fn read_log(folder: &Path, engine: Engine) -> Result<Engine, ReplayError> {
     let failed = |problem| ReplayError::Log { folder: folder.into(), problem };
     let mut log = SqliteLog::read(folder).map_err(|error| failed(error.to_string()))?;
     let mut folding = LogEngine::new(engine);
-    while folding.read(&mut *log, usize::MAX).map_err(failed)? {}
+    while folding.read(&mut *log, usize::MAX).map_err(|error| failed(error.to_string()))? {}
     Ok(folding.engine)
 }
 

@@ -153,9 +153,14 @@ pub(crate) struct ServeOptions {
     source: Option<Source>,
 }
 
-fn rate(text: &str) -> Result<f64, String> {
+/// A rate of commands that is no number or out of range.
+#[derive(Debug, thiserror::Error)]
+#[error("expected commands a second, from 0.01 to 10000")]
+struct InvalidRate;
+
+fn rate(text: &str) -> Result<f64, InvalidRate> {
     let rate = text.parse().ok().filter(|rate| (0.01..=10_000.0).contains(rate));
-    rate.ok_or_else(|| "expected commands a second, from 0.01 to 10000".into())
+    rate.ok_or(InvalidRate)
 }
 
 /// Runs a node until the process receives Ctrl+C or SIGTERM, or checks its settings.

@@ -5,7 +5,7 @@ use std::any::TypeId;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::{env, fs};
+use std::{env, fs, io};
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
@@ -37,16 +37,50 @@ struct Setting {
     arguments: Vec<OsString>,
 }
 
+/// Why the arguments and settings of the process are unusable.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SettingsError {
+    #[error("everview: --config {file}: {problem}")]
+    ConfigFile { file: PathBuf, problem: String },
+    #[error("everview: {origin}: {problem}")]
+    Value { origin: String, problem: ValueError },
+    #[error("{}", .0.join("\n"))]
+    Usage(Vec<String>),
+}
+
+/// Why a variable or an entry of the file gives its option no value.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ValueError {
+    #[error("expected this or {0}, found both")]
+    SetTwice(String),
+    #[error("expected UTF-8")]
+    NotUtf8,
+    #[error("{0} is empty")]
+    EmptyFile(PathBuf),
+    #[error("{0}: {1}")]
+    UnreadableFile(PathBuf, io::Error),
+    #[error("expected a value of the option, found {0}")]
+    WrongType(&'static str),
+    #[error("expected a value, or {{ file = \"…\" }}")]
+    UnexpectedTable,
+    #[error("expected true or false")]
+    NotBoolean,
+    #[error("expected a value, found an empty one: set it, or remove it")]
+    Empty,
+    #[error("expected a list of {expected} values, found {found}")]
+    WrongCount { expected: usize, found: usize },
+}
+
 /// Returns the arguments of the process, completed by the settings. Prints help and exits if they
 /// ask for that.
-pub(super) fn read() -> Result<(Arguments, ServeSettings), String> {
+pub(super) fn read() -> Result<(Arguments, ServeSettings), SettingsError> {
     let words: Vec<_> = env::args_os().collect();
     // Only help and the version end this.
     let given = grammar(false).ignore_errors(true).try_get_matches_from(&words);
     let given = given.unwrap_or_else(|_| grammar(true).get_matches_from(&words));
     let settings = match given.subcommand() {
         Some((name, given)) if name == "serve" || COMMANDS.contains(&name) => {
-            ServeSettings::read(name, given).map_err(|problem| format!("everview: {problem}"))?
+            ServeSettings::read(name, given)?
         }
         _ => ServeSettings::default(),
     };
@@ -63,11 +97,8 @@ pub(super) fn read() -> Result<(Arguments, ServeSettings), String> {
             let named =
                 settings.sources().filter(|(name, _)| words.contains(&&*format!("--{name}")));
             let notes = named.map(|(name, source)| format!("--{name} is set by {source}"));
-            Err([text.trim_end().to_owned()]
-                .into_iter()
-                .chain(notes)
-                .collect::<Vec<_>>()
-                .join("\n"))
+            let lines = [text.trim_end().to_owned()].into_iter().chain(notes);
+            Err(SettingsError::Usage(lines.collect()))
         }
     }
 }
@@ -117,7 +148,7 @@ fn options(command: &str) -> BTreeMap<String, Arg> {
 }
 
 impl ServeSettings {
-    fn read(command: &str, given: &ArgMatches) -> Result<Self, String> {
+    fn read(command: &str, given: &ArgMatches) -> Result<Self, SettingsError> {
         let named = env::var_os(variable_of("config")).map(PathBuf::from);
         let file = given.get_one::<PathBuf>("config").or(named.as_ref());
         let mut table = file.map(|file| read_table(file)).transpose()?.unwrap_or_default();
@@ -140,7 +171,8 @@ impl ServeSettings {
                     (None, None) => continue,
                 };
             let arguments = values.and_then(|values| arguments(&name, &option, values));
-            let arguments = arguments.map_err(|problem| format!("{source}: {problem}"))?;
+            let arguments = arguments
+                .map_err(|problem| SettingsError::Value { origin: source.clone(), problem })?;
             settings.insert(name, Setting { source, arguments });
         }
         if matches!(command, "import" | "verify") {
@@ -184,8 +216,8 @@ pub(super) fn unknown_variables() -> Vec<String> {
     env::vars_os().filter_map(|(name, _)| name.into_string().ok()).filter(is_unknown).collect()
 }
 
-fn read_table(file: &Path) -> Result<Table, String> {
-    let failed = |problem: String| format!("--config {}: {problem}", file.display());
+fn read_table(file: &Path) -> Result<Table, SettingsError> {
+    let failed = |problem: String| SettingsError::ConfigFile { file: file.into(), problem };
     let text = fs::read_to_string(file).map_err(|error| failed(error.to_string()))?;
     let table: Table = toml::from_str(&text).map_err(|error| failed(without_source(&error)))?;
     let known = options("serve");
@@ -198,16 +230,16 @@ fn read_table(file: &Path) -> Result<Table, String> {
     }
 }
 
-type SettingValues = Result<Vec<OsString>, String>;
+type SettingValues = Result<Vec<OsString>, ValueError>;
 
 /// Returns the variable that sets an option, and its values.
 fn from_variable(name: &str, option: &Arg) -> Option<(String, SettingValues)> {
     let plain = variable_of(name);
     let with_file = format!("{plain}_FILE");
     Some(match (env::var_os(&plain), env::var_os(&with_file)) {
-        (Some(_), Some(_)) => (plain, Err(format!("expected this or {with_file}, found both"))),
+        (Some(_), Some(_)) => (plain, Err(ValueError::SetTwice(with_file))),
         (Some(text), None) => {
-            let text = text.into_string().map_err(|_| "expected UTF-8".to_owned());
+            let text = text.into_string().map_err(|_| ValueError::NotUtf8);
             (plain, text.map(|text| split(&text, option)))
         }
         (None, Some(file)) => (with_file, from_file(Path::new(&file), option)),
@@ -217,9 +249,9 @@ fn from_variable(name: &str, option: &Arg) -> Option<(String, SettingValues)> {
 
 fn from_file(file: &Path, option: &Arg) -> SettingValues {
     match fs::read_to_string(file) {
-        Ok(text) if text.trim().is_empty() => Err(format!("{} is empty", file.display())),
+        Ok(text) if text.trim().is_empty() => Err(ValueError::EmptyFile(file.into())),
         Ok(text) => Ok(split(text.trim(), option)),
-        Err(error) => Err(format!("{}: {error}", file.display())),
+        Err(error) => Err(ValueError::UnreadableFile(file.into(), error)),
     }
 }
 
@@ -243,13 +275,13 @@ fn from_table(value: Value, option: &Arg, folder: &Path) -> SettingValues {
         Value::Integer(_) | Value::Float(_) | Value::Boolean(_) if !is_path => {
             Ok(value.to_string().into())
         }
-        other => Err(format!("expected a value of the option, found {}", other.type_str())),
+        other => Err(ValueError::WrongType(other.type_str())),
     };
     match value {
         Value::Array(values) if is_list(option) => values.into_iter().map(single).collect(),
         Value::Table(table) => match table.get("file").and_then(Value::as_str) {
             Some(file) if table.len() == 1 => from_file(&folder.join(file), option),
-            _ => Err("expected a value, or { file = \"…\" }".into()),
+            _ => Err(ValueError::UnexpectedTable),
         },
         value => single(value).map(|value| vec![value]),
     }
@@ -266,17 +298,17 @@ fn arguments(name: &str, option: &Arg, values: Vec<OsString>) -> SettingValues {
                 return Ok(vec![flag.into()]);
             }
             (Some("false" | ""), _) | (Some("0" | "no" | "off"), true) => return Ok(Vec::new()),
-            (_, true) => return Err("expected true or false".into()),
+            (_, true) => return Err(ValueError::NotBoolean),
             _ => {}
         }
     }
     // An access file that a template has left out must not open the node.
     if values.iter().any(|value| value.is_empty()) || values.is_empty() && 1 < range.min_values() {
-        return Err("expected a value, found an empty one: set it, or remove it".into());
+        return Err(ValueError::Empty);
     }
     match range.min_values() {
         count @ 2.. if count == values.len() => Ok([vec![flag.into()], values].concat()),
-        count @ 2.. => Err(format!("expected a list of {count} values, found {}", values.len())),
+        count @ 2.. => Err(ValueError::WrongCount { expected: count, found: values.len() }),
         _ => {
             let joined = |value| [OsString::from(format!("{flag}=")), value].into_iter().collect();
             Ok(values.into_iter().map(joined).collect())

@@ -73,8 +73,8 @@ impl StoreOptions {
             }
             _ => None,
         };
-        let connection = (own.transpose().map_err(unsuitable)?, self.unguarded);
-        let replica = Replica::open(shared, &folder, keys, connection, None)?;
+        let own = own.transpose().map_err(unsuitable)?;
+        let replica = Replica::open(shared, &folder, keys, own, self.unguarded, None)?;
         Ok(Some(OpenStore { replica, folder, _temporary: temporary }))
     }
 }

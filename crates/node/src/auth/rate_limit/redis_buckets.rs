@@ -48,11 +48,36 @@ pub(in crate::auth) struct SharedBuckets {
     tls: Option<TlsFiles>,
     take: Script,
     /// The connection, or why there is none. None until the first attempt has ended.
-    state: watch::Sender<Option<Result<MultiplexedConnection, String>>>,
+    state: watch::Sender<Option<Result<MultiplexedConnection, RedisUnavailable>>>,
 }
 
 /// The trusted certificates, and a client certificate with its key. They are read for each connection.
-type TlsFiles = (Option<PathBuf>, Option<[PathBuf; 2]>);
+pub(in crate::auth) struct TlsFiles {
+    pub(in crate::auth) trusted: Option<PathBuf>,
+    pub(in crate::auth) own: Option<[PathBuf; 2]>,
+}
+
+/// Why the settings for Redis are unusable.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::auth) enum RedisSettingsError {
+    #[error("expected rediss:// with redis_trust or redis_certificate")]
+    TlsRequired,
+    #[error("expected an address such as redis://localhost: {0}")]
+    Url(RedisError),
+    #[error(transparent)]
+    Certificate(#[from] CertificateError),
+}
+
+/// Why Redis cannot count requests.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum RedisUnavailable {
+    #[error("no answer within {0:?}")]
+    Timeout(Duration),
+    #[error("expected one server that has all keys, found a shard of a Redis Cluster")]
+    Sharded,
+    #[error("{0}")]
+    Request(String),
+}
 
 impl std::fmt::Debug for SharedBuckets {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -64,20 +89,22 @@ impl SharedBuckets {
     /// Checks the settings, whose files are relative to `folder`. It does not connect yet.
     pub(in crate::auth) fn new(
         address: &str,
-        (trusted, own): TlsFiles,
+        TlsFiles { trusted, own }: TlsFiles,
         folder: &Path,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, RedisSettingsError> {
         // The library's own TLS would trust other certificates than the rest of the node does.
         let rest = ["rediss://", "valkeys://"].iter().find_map(|it| address.strip_prefix(it));
         if rest.is_none() && (trusted.is_some() || own.is_some()) {
-            return Err("expected rediss:// with redis_trust or redis_certificate".into());
+            return Err(RedisSettingsError::TlsRequired);
         }
         let client = Client::open(rest.map_or(address.into(), |rest| format!("redis://{rest}")));
-        let client = client
-            .map_err(|error| format!("expected an address such as redis://localhost: {error}"))?;
+        let client = client.map_err(RedisSettingsError::Url)?;
         let placed = |file| folder.join(file);
-        let tls = rest.map(|_| (trusted.map(placed), own.map(|own| own.map(placed))));
-        tls.as_ref().map(connector).transpose().map_err(|error| error.to_string())?;
+        let tls = rest.map(|_| TlsFiles {
+            trusted: trusted.map(placed),
+            own: own.map(|own| own.map(placed)),
+        });
+        tls.as_ref().map(connector).transpose()?;
         Ok(Self { client, tls, take: Script::new(TAKE), state: watch::Sender::new(None) })
     }
 
@@ -93,7 +120,7 @@ impl SharedBuckets {
     }
 
     /// Asks Redis, if need be on a new connection. Returns the reason why it cannot count.
-    pub(in crate::auth) async fn probe(&self) -> Result<(), String> {
+    pub(in crate::auth) async fn probe(&self) -> Result<(), RedisUnavailable> {
         let connection = async {
             let mut connection = match self.connection() {
                 Some(connection) => connection,
@@ -111,14 +138,14 @@ impl SharedBuckets {
     }
 
     /// Sets the state, and tells a change once.
-    fn record(&self, state: Result<MultiplexedConnection, String>) {
+    fn record(&self, state: Result<MultiplexedConnection, RedisUnavailable>) {
         let reason = state.as_ref().err().cloned();
         let earlier = self.state.send_replace(Some(state)).and_then(Result::err);
         match reason {
             _ if reason == earlier => {}
             Some(reason) => {
                 crate::platform::logging::warn!(
-                    reason,
+                    reason = reason.to_string(),
                     "Redis cannot count, so this node allows its share"
                 );
             }
@@ -167,7 +194,7 @@ impl SharedBuckets {
 
 type RedisFailure = Box<dyn Error + Send + Sync>;
 
-fn connector((trusted, own): &TlsFiles) -> Result<TlsConnector, CertificateError> {
+fn connector(TlsFiles { trusted, own }: &TlsFiles) -> Result<TlsConnector, CertificateError> {
     let trust = trusted.as_deref().map_or_else(TrustStore::system, TrustStore::read)?;
     let own = Certificate::of(own.as_ref().map(|files| &files[..]))?;
     Ok(Arc::new(tls::client::with_trust(trust.into(), own, false)?).into())
@@ -177,10 +204,13 @@ fn connector((trusted, own): &TlsFiles) -> Result<TlsConnector, CertificateError
 async fn within<T>(
     time: Duration,
     call: impl Future<Output = Result<T, RedisFailure>>,
-) -> Result<T, String> {
-    let answer = timeout(time, call).await.map_err(|_| format!("no answer within {time:?}"))?;
+) -> Result<T, RedisUnavailable> {
+    let answer = timeout(time, call).await.map_err(|_| RedisUnavailable::Timeout(time))?;
     answer.map_err(|error| match error.downcast_ref().and_then(RedisError::redirect_node) {
-        Some(_) => "expected one server that has all keys, found a shard of a Redis Cluster".into(),
-        None => tls::with_hint(error.to_string(), ["rates.redis_trust", "rates.redis_certificate"]),
+        Some(_) => RedisUnavailable::Sharded,
+        None => RedisUnavailable::Request(tls::with_hint(
+            error.to_string(),
+            ["rates.redis_trust", "rates.redis_certificate"],
+        )),
     })
 }

@@ -27,6 +27,32 @@ const ADDRESSES: [&str; 2] = ["email", "phone_number"];
 /// The member of the claim `events` that makes a token the message of a logout.
 const LOGOUT: &str = "http://schemas.openid.net/event/backchannel-logout";
 
+/// A claim that is missing or has the wrong value.
+#[derive(Debug, thiserror::Error)]
+#[error("expected {expected} in the claim `{path}`, found {found}")]
+pub(super) struct UnexpectedClaim {
+    path: String,
+    expected: String,
+    found: String,
+}
+
+/// Why the claims of a token are refused.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ClaimError {
+    #[error(transparent)]
+    Unexpected(#[from] UnexpectedClaim),
+    #[error("{0}: the node checks no proof of a key. If a proxy does, set `tokens.accept_bound`")]
+    KeyBound(UnexpectedClaim),
+    #[error("{0}: check the clocks")]
+    NotYetValid(UnexpectedClaim),
+    #[error("{0}: it has expired")]
+    Expired(UnexpectedClaim),
+    #[error("{claim}: `{path}` names the user, so they have to verify it first")]
+    Unverified { claim: UnexpectedClaim, path: String },
+    #[error("the role `{name}` in the claim `{path}` is refused")]
+    RefusedRole { name: String, path: String },
+}
+
 /// Claims with the settings by which they are read.
 pub(super) struct Claims<'a> {
     all: &'a Value,
@@ -40,23 +66,21 @@ impl<'a> Claims<'a> {
 
     /// Checks the issuer, the audience, the purpose, the required values and the times. Returns the
     /// end of the token, since 1970.
-    pub(super) fn check(&self) -> Result<Duration, String> {
+    pub(super) fn check(&self) -> Result<Duration, ClaimError> {
         let TokenSettings { issuer, audience, leeway, claims: paths, .. } = self.settings;
         self.expect("iss", std::slice::from_ref(issuer))?;
         if let Some(audience) = audience {
             self.expect(paths.audience.as_deref().unwrap_or("aud"), audience)?;
         }
         if self.all["events"].get(LOGOUT).is_some() {
-            return Err(self.unexpected("events", "no logout"));
+            return Err(self.unexpected("events", "no logout").into());
         }
         if !self.all["cnf"].is_null() && !self.settings.accept_bound {
-            let hint =
-                ": the node checks no proof of a key. If a proxy does, set `tokens.accept_bound`";
-            return Err(self.unexpected("cnf", "nothing") + hint);
+            return Err(ClaimError::KeyBound(self.unexpected("cnf", "nothing")));
         }
         for (path, wanted) in &self.settings.require {
             if !wanted.iter().any(|value| self.has(path, value)) {
-                return Err(self.unexpected(path, &format!("`{}`", wanted.join("` or `"))));
+                return Err(self.unexpected(path, &format!("`{}`", wanted.join("` or `"))).into());
             }
         }
         let now = now();
@@ -64,27 +88,27 @@ impl<'a> Claims<'a> {
         let latest = now + seconds(leeway.unwrap_or(AHEAD_SECONDS));
         if self.all.get("nbf").is_some() && self.time("nbf")? > latest {
             let expected = format!("a time up to {}", latest.as_secs());
-            return Err(self.unexpected("nbf", &expected) + ": check the clocks");
+            return Err(ClaimError::NotYetValid(self.unexpected("nbf", &expected)));
         }
         let end = self.time("exp")?.saturating_add(seconds(leeway.unwrap_or(0)));
         if end <= now {
             let expected = format!("a time after {}", now.as_secs());
-            return Err(self.unexpected("exp", &expected) + ": it has expired");
+            return Err(ClaimError::Expired(self.unexpected("exp", &expected)));
         }
         Ok(end)
     }
 
     /// Returns the name of the user.
-    pub(super) fn user(&self) -> Result<String, String> {
+    pub(super) fn user(&self) -> Result<String, ClaimError> {
         let path = self.settings.claims.user.as_deref().unwrap_or("sub");
         if let Some(flag) = self.unverified(path) {
-            let hint = format!(": `{path}` names the user, so they have to verify it first");
-            return Err(self.unexpected(&flag, "`true`") + &hint);
+            let claim = self.unexpected(&flag, "`true`");
+            return Err(ClaimError::Unverified { claim, path: path.into() });
         }
         // Rules know the node's own senders by these names, and users often choose theirs.
         let is_free = |name: &String| !["", "$anonymous", "$reaction"].contains(&name.as_str());
         let name = find(self.all, path).and_then(text).filter(is_free);
-        name.ok_or_else(|| self.unexpected(path, "the name of a user"))
+        name.ok_or_else(|| self.unexpected(path, "the name of a user").into())
     }
 
     /// Returns the claim which says that the address at a path is not verified, unless the file has
@@ -104,7 +128,7 @@ impl<'a> Claims<'a> {
     }
 
     /// Returns the rights of the user.
-    pub(super) fn grant(&self) -> Result<Grant, String> {
+    pub(super) fn grant(&self) -> Result<Grant, ClaimError> {
         let paths = &self.settings.claims;
         // Issuers leave out a list that is empty, so a path that the file names always limits.
         let limit = |path: Option<&str>, usual| match path {
@@ -121,7 +145,7 @@ impl<'a> Claims<'a> {
     }
 
     /// Returns the highest role that the token names, or else the default.
-    fn role(&self) -> Result<Role, String> {
+    fn role(&self) -> Result<Role, ClaimError> {
         let TokenSettings { claims: paths, roles, default_role, .. } = self.settings;
         let path = paths.role.as_deref().unwrap_or("role");
         let mut highest = None;
@@ -147,7 +171,7 @@ impl<'a> Claims<'a> {
             match mapped {
                 Some(MappedRole::Role(role)) => highest = highest.max(Some(role)),
                 Some(MappedRole::Refused) => {
-                    return Err(format!("the role `{name}` in the claim `{path}` is refused"));
+                    return Err(ClaimError::RefusedRole { name, path: path.into() });
                 }
                 None => {}
             }
@@ -157,17 +181,17 @@ impl<'a> Claims<'a> {
                 Some(_) => "a role that `tokens.roles` maps",
                 None => "`user`, `viewer`, `writer`, `operator` or `admin`",
             };
-            self.unexpected(path, expected)
+            self.unexpected(path, expected).into()
         })
     }
 
     /// Returns an error unless a claim has one of some texts.
-    fn expect(&self, path: &str, wanted: &[String]) -> Result<(), String> {
+    fn expect(&self, path: &str, wanted: &[String]) -> Result<(), ClaimError> {
         let is_wanted = |found: &Value| wanted.iter().any(|wanted| found == wanted);
         if self.items(path).iter().any(is_wanted) {
             return Ok(());
         }
-        Err(self.unexpected(path, &format!("\"{}\"", wanted.join("\" or \""))))
+        Err(self.unexpected(path, &format!("\"{}\"", wanted.join("\" or \""))).into())
     }
 
     /// Returns true if a claim is a value or lists it. Some issuers write booleans as texts.
@@ -184,15 +208,15 @@ impl<'a> Claims<'a> {
         Some(words.filter(|word| !word.is_empty()).map(str::to_owned).collect())
     }
 
-    fn time(&self, name: &str) -> Result<Duration, String> {
+    fn time(&self, name: &str) -> Result<Duration, ClaimError> {
         let seconds = self.all[name].as_f64().map(|seconds| seconds.max(0.0));
         let time = seconds.map(|it| Duration::try_from_secs_f64(it).unwrap_or(Duration::MAX));
-        time.ok_or_else(|| self.unexpected(name, "the seconds since 1970"))
+        time.ok_or_else(|| self.unexpected(name, "the seconds since 1970").into())
     }
 
-    fn texts(&self, path: &str) -> Result<Vec<String>, String> {
+    fn texts(&self, path: &str) -> Result<Vec<String>, ClaimError> {
         let texts = self.scopes(path).or_else(|| self.items(path).iter().map(text).collect());
-        texts.ok_or_else(|| self.unexpected(path, "a text or a list of texts"))
+        texts.ok_or_else(|| self.unexpected(path, "a text or a list of texts").into())
     }
 
     /// Returns a claim as a list. Some languages write an empty one as `null`.
@@ -204,10 +228,14 @@ impl<'a> Claims<'a> {
         }
     }
 
-    fn unexpected(&self, path: &str, expected: &str) -> String {
+    fn unexpected(&self, path: &str, expected: &str) -> UnexpectedClaim {
         let found = find(self.all, path).map_or_else(|| "no such claim".into(), Value::to_string);
         let more = if found.chars().nth(SHOWN).is_some() { "…" } else { "" };
-        format!("expected {expected} in the claim `{path}`, found {found:.SHOWN$}{more}")
+        UnexpectedClaim {
+            path: path.into(),
+            expected: expected.into(),
+            found: format!("{found:.SHOWN$}{more}"),
+        }
     }
 }
 

@@ -76,6 +76,17 @@ struct KeySource {
     renew: Duration,
 }
 
+/// Why a document of the issuer cannot be located or fetched.
+#[derive(Debug, thiserror::Error)]
+enum IssuerError {
+    #[error("expected an address with https, or with http on this machine, found `{0}`")]
+    InsecureUrl(String),
+    #[error("expected {expected} as `{name}` of the discovery document, found {found:.200}")]
+    Discovery { name: &'static str, expected: String, found: String },
+    #[error("{url}: {reason}")]
+    Fetch { url: String, reason: String },
+}
+
 impl Issuer {
     /// Begins to fetch keys, and does not wait for them.
     pub(super) fn start(settings: &TokenSettings, folder: &Path) -> Result<Self, AccessError> {
@@ -143,7 +154,7 @@ impl KeySource {
             return Err(invalid("keys", &problem));
         }
         let address = if let Some(keys) = keys {
-            address(keys).map_err(|problem| invalid("keys", &problem))
+            address(keys).map_err(|error| invalid("keys", &error.to_string()))
         } else {
             let document = [issuer.trim_end_matches('/'), "/.well-known/openid-configuration"];
             let hinted = |problem| invalid("issuer", &format!("{problem}: or set `tokens.keys`"));
@@ -200,10 +211,10 @@ impl KeySource {
     }
 
     /// Returns the address of the keys in a discovery document.
-    fn discovered(&self, document: &Value, issuer: &str) -> Result<Uri, String> {
-        let unexpected = |name: &str, expected: &str| {
+    fn discovered(&self, document: &Value, issuer: &str) -> Result<Uri, IssuerError> {
+        let unexpected = |name: &'static str, expected: &str| {
             let found = document[name].to_string();
-            format!("expected {expected} as `{name}` of the discovery document, found {found:.200}")
+            IssuerError::Discovery { name, expected: expected.into(), found }
         };
         if document["issuer"] != issuer {
             return Err(unexpected("issuer", &format!("{issuer:?}")));
@@ -214,7 +225,7 @@ impl KeySource {
         keys.ok_or_else(|| unexpected("jwks_uri", "an address with https"))
     }
 
-    fn get(&self, address: &Uri, deadline: Instant) -> Result<Value, String> {
+    fn get(&self, address: &Uri, deadline: Instant) -> Result<Value, IssuerError> {
         let get = || -> Result<Value, Box<dyn Error>> {
             let left = deadline.saturating_duration_since(Instant::now());
             let builder =
@@ -234,7 +245,10 @@ impl KeySource {
         let host = address.host().unwrap_or_default();
         let path = address.path();
         let port = address.port().map(|port| format!(":{port}")).unwrap_or_default();
-        get().map_err(|error| format!("{host}{port}{path}: {}", http_client::reason(&*error)))
+        get().map_err(|error| IssuerError::Fetch {
+            url: format!("{host}{port}{path}"),
+            reason: http_client::reason(&*error),
+        })
     }
 }
 
@@ -254,11 +268,9 @@ impl FetchedKeys {
 }
 
 /// Parses an address whose answers nobody on the network can change.
-fn address(text: &str) -> Result<Uri, String> {
+fn address(text: &str) -> Result<Uri, IssuerError> {
     let is_safe = |it: &Uri| it.scheme_str() == Some("https") || is_plain(it) && is_loopback(it);
-    text.parse().ok().filter(is_safe).ok_or_else(|| {
-        format!("expected an address with https, or with http on this machine, found `{text}`")
-    })
+    text.parse().ok().filter(is_safe).ok_or_else(|| IssuerError::InsecureUrl(text.into()))
 }
 
 fn is_plain(address: &Uri) -> bool {

@@ -67,7 +67,7 @@ impl Replica {
         self.is_verified = false;
         let known = self.copy.note(TIMELINE)?.and_then(|bytes| postcard::from_bytes(&bytes).ok());
         let timeline = self.store.current()?.timeline(known);
-        let timeline = timeline.map_err(|reason| self.store.give_up(reason))?;
+        let timeline = timeline.map_err(|error| self.store.give_up(error.to_string()))?;
         let ReplicationMark { number, first, .. } = self.mark;
         if head < number
             && self.ahead_since.get_or_insert_with(Instant::now).elapsed()

@@ -217,7 +217,8 @@ impl JetStream {
     async fn publish(
         &self,
         subject: String,
-        (header, sequence): (&str, u64),
+        header: &str,
+        sequence: u64,
         bytes: Bytes,
     ) -> Result<AppendOutcome, LogError> {
         let mut headers = HeaderMap::new();
@@ -379,7 +380,8 @@ impl SharedLogStore for JetStream {
     async fn append(&self, after: u64, entry: Bytes) -> Result<AppendOutcome, LogError> {
         self.publish(
             format!("{}.log", self.address.name),
-            ("Nats-Expected-Last-Sequence", after),
+            "Nats-Expected-Last-Sequence",
+            after,
             entry,
         )
         .await
@@ -396,8 +398,8 @@ impl SharedLogStore for JetStream {
     }
 
     async fn set_secrets(&self, block: u32, revision: u64, bytes: Bytes) -> Result<(), LogError> {
-        let expected = ("Nats-Expected-Last-Subject-Sequence", revision);
-        self.publish(format!("{}.secrets.{block}", self.address.name), expected, bytes)
+        let header = "Nats-Expected-Last-Subject-Sequence";
+        self.publish(format!("{}.secrets.{block}", self.address.name), header, revision, bytes)
             .await
             .map(drop)
     }

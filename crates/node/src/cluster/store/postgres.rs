@@ -19,8 +19,8 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
 use super::{
-    AppendOutcome, PAGE_BYTES, PAGE_ENTRIES, PostgresTimeline, SharedLogStore, StoreReport,
-    unavailable,
+    AppendOutcome, PAGE_BYTES, PAGE_ENTRIES, PostgresTimeline, SharedLogStore, StalePrimary,
+    StoreReport, unavailable,
 };
 use crate::log::LogError;
 pub(super) use hosts::connect;
@@ -141,14 +141,10 @@ impl SharedLogStore for PostgresStore {
     fn timeline(
         &self,
         known: Option<PostgresTimeline>,
-    ) -> Result<Option<PostgresTimeline>, String> {
+    ) -> Result<Option<PostgresTimeline>, StalePrimary> {
         match self.timeline.zip(known) {
             Some((own, known)) if self.has_other_hosts && own.is_replaced_by(known) => {
-                Err(format!(
-                    "expected timeline {} of PostgreSQL, found only an old primary with timeline \
-                     {}. To go back to that one, name no other host in --log",
-                    known.number, own.number
-                ))
+                Err(StalePrimary { known, found: own })
             }
             _ => Ok(self.timeline),
         }

@@ -77,7 +77,10 @@ pub(crate) async fn changes(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(query): Query<ChangesQuery>,
-    (new_follower, headers, limited, within): (NewFollower, HeaderMap, IsLimited, WithinScope),
+    new_follower: NewFollower,
+    headers: HeaderMap,
+    limited: IsLimited,
+    within: WithinScope,
 ) -> Result<Response, Problem> {
     if let Some(id) = headers.get(event_stream::LAST_EVENT_ID) {
         // The client has rows, maybe from another node. Older ones must not replace them.

@@ -107,7 +107,9 @@ pub(crate) async fn dispatch(
     State(node): State<Arc<Node>>,
     Path(command_type): Path<String>,
     Query(CommandQuery { stream }): Query<CommandQuery>,
-    (headers, sender, mut within): (HeaderMap, RequestSender, WithinScope),
+    headers: HeaderMap,
+    sender: RequestSender,
+    mut within: WithinScope,
     data: String,
 ) -> Result<Json<AcceptedCommand>, Problem> {
     if stream.is_empty() {

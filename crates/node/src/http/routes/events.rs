@@ -16,7 +16,7 @@ use hyper::body::Frame as Piece;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::following::FollowerStream;
+use super::following::{FollowStart, FollowerStream};
 use super::slice;
 use crate::feed::{EventFilter, FollowerKind, cursor_at};
 use crate::http::middleware::authorization::{CallerName, IsLimited, WithinScope};
@@ -61,9 +61,11 @@ pub(super) struct EventsQuery {
 pub(crate) async fn follow(
     State(node): State<Arc<Node>>,
     Query(query): Query<EventsQuery>,
-    (new_follower, headers, limited): (NewFollower, HeaderMap, IsLimited),
+    new_follower: NewFollower,
+    headers: HeaderMap,
+    limited: IsLimited,
 ) -> Result<Response, Problem> {
-    answer(node, query, (new_follower, &headers, limited, None), None).await
+    answer(node, query, new_follower, &headers, limited, None, None).await
 }
 
 /// Returns the events of one stream after a cursor. The `ETag` of NDJSON is the version of the stream.
@@ -83,19 +85,25 @@ pub(crate) async fn follow_stream(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
     Query(query): Query<EventsQuery>,
-    (new_follower, headers, limited, within): (NewFollower, HeaderMap, IsLimited, WithinScope),
+    new_follower: NewFollower,
+    headers: HeaderMap,
+    limited: IsLimited,
+    within: WithinScope,
 ) -> Result<Response, Problem> {
     let query = EventsQuery { stream: Some(stream.clone()), ..query };
     let slice = within.slice(&node)?;
     let expected = Some((stream, precondition(&headers)?));
-    answer(node, query, (new_follower, &headers, limited, slice), expected).await
+    answer(node, query, new_follower, &headers, limited, slice, expected).await
 }
 
 /// `expected` is the stream of the address, and what the request expects of it.
 async fn answer(
     node: Arc<Node>,
     query: EventsQuery,
-    (new_follower, headers, limited, slice): (NewFollower, &HeaderMap, IsLimited, Option<Slice>),
+    new_follower: NewFollower,
+    headers: &HeaderMap,
+    limited: IsLimited,
+    slice: Option<Slice>,
     expected: Option<(String, Precondition)>,
 ) -> Result<Response, Problem> {
     let resumed = headers.get(event_stream::LAST_EVENT_ID).and_then(|id| id.to_str().ok());
@@ -155,9 +163,9 @@ async fn answer(
         fields = format!("{fields}id: {}\n", cursor_at(&history, shared));
     }
     let pause = heartbeat_pause(query.heartbeat);
-    let start = (history, shared, wanted);
-    let reader = (new_follower, limited, slice);
-    let mut events = FollowerStream::new(node, start, (fields, &answer), pause, reader);
+    answer.write(&mut fields);
+    let start = FollowStart { history, position: shared, wanted };
+    let mut events = FollowerStream::new(node, start, fields, pause, new_follower, limited, slice);
     events.takes_chunks = event_stream::takes_chunks(headers);
     Ok((cursor, event_stream::response(events.body())).into_response())
 }
@@ -224,7 +232,7 @@ fn listing(
                 return None;
             }
             pager.wait_for_memory().await;
-            let (records, last) = match pager.page(&wanted, (after, head)).await {
+            let (records, last) = match pager.page(&wanted, after, head).await {
                 Ok(page) => page.unwrap_or((Vec::new(), after)),
                 Err(error) => return Some((Err(error), (pager, head))),
             };
@@ -290,7 +298,8 @@ struct AppendedEvents {
 )]
 pub(crate) async fn append(
     State(node): State<Arc<Node>>,
-    (headers, CallerName(user)): (HeaderMap, CallerName),
+    headers: HeaderMap,
+    CallerName(user): CallerName,
     body: Bytes,
 ) -> Result<Response, Problem> {
     let events = cloudevents::events(&headers, &body, None, user.as_deref())?;
@@ -338,7 +347,9 @@ pub(crate) async fn append(
 pub(crate) async fn append_to(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
-    (headers, CallerName(user), IsLimited(is_limited)): (HeaderMap, CallerName, IsLimited),
+    headers: HeaderMap,
+    CallerName(user): CallerName,
+    IsLimited(is_limited): IsLimited,
     body: Bytes,
 ) -> Result<Response, Problem> {
     let precondition = precondition(&headers)?;

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use everview_cluster::History;
 use everview_core::{Digest, Position};
 use everview_protocol::wire::digests::{ViewDigests, write_heartbeat};
-use everview_protocol::wire::{Frame, PulseNotes, transaction};
+use everview_protocol::wire::{PulseNotes, transaction};
 use futures_util::{Stream, StreamExt as _, stream};
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
@@ -28,6 +28,13 @@ use crate::node::{Node, Pager};
 use crate::platform::metrics::FollowerGuard;
 use crate::services::status::FollowerRegistration;
 use crate::slices::Slice;
+
+/// The place in the log where a follower begins, and the events that it wants.
+pub(crate) struct FollowStart {
+    pub(crate) history: History,
+    pub(crate) position: Position,
+    pub(crate) wanted: EventFilter,
+}
 
 /// The state of a follower's connection.
 pub(super) struct FollowerStream {
@@ -60,16 +67,17 @@ pub(super) struct FollowerStream {
 }
 
 impl FollowerStream {
-    /// Creates the events for a follower that is at a position. `answer` is sent first, with the
-    /// fields in `text`.
+    /// Creates the events for a follower that is at a position. `text` is sent first.
     pub(crate) fn new(
         node: Arc<Node>,
-        (history, position, wanted): (History, Position, EventFilter),
-        (mut text, answer): (String, &Frame),
+        start: FollowStart,
+        text: String,
         pause: Duration,
-        (new_follower, limited, slice): (NewFollower, IsLimited, Option<Slice>),
+        new_follower: NewFollower,
+        limited: IsLimited,
+        slice: Option<Slice>,
     ) -> Self {
-        answer.write(&mut text);
+        let FollowStart { history, position, wanted } = start;
         let heads = node.feed.heads();
         let stream = wanted.stream.as_deref();
         let stream = stream.map_or_else(Arc::default, |stream| node.feed.follow(stream));
@@ -200,11 +208,13 @@ impl FollowerStream {
 
     /// Reads the next events from the log, because the feed no longer has them.
     async fn read(&mut self) -> Result<Bytes, LogError> {
-        let range = (self.position, self.node.feed.head());
-        let Some((mut records, mut last)) = self.pager.page(&self.wanted, range).await? else {
+        let head = self.node.feed.head();
+        let Some((mut records, mut last)) =
+            self.pager.page(&self.wanted, self.position, head).await?
+        else {
             return Ok(Bytes::new());
         };
-        let mut is_end = last == range.1;
+        let mut is_end = last == head;
         // Otherwise the follower might wait for an end through all pages.
         if !is_end
             && !self.wanted.is_all()
@@ -221,7 +231,7 @@ impl FollowerStream {
             return Ok(Bytes::new());
         }
         Ok(if self.takes_chunks {
-            self.tell_end(pieces(&records, &self.history, range.1, &self.wanted), is_end)
+            self.tell_end(pieces(&records, &self.history, head, &self.wanted), is_end)
         } else {
             frames(&records, &self.history, &self.wanted)
         })

@@ -23,7 +23,7 @@ use crate::http::routes::status::NewFollower;
 use crate::http::{Problem, event_stream};
 use crate::node::Node;
 use crate::slices::{AccessScope, ClaimedEvents, PatternError, Slice};
-use sending::SliceStream;
+use sending::{SliceStart, SliceStream};
 
 /// The query of the address of a slice.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -55,9 +55,11 @@ pub(super) struct SliceQuery {
 pub(super) async fn follow(
     State(node): State<Arc<Node>>,
     Query(query): Query<SliceQuery>,
-    (new_follower, headers, within): (NewFollower, HeaderMap, WithinScope),
+    new_follower: NewFollower,
+    headers: HeaderMap,
+    within: WithinScope,
 ) -> Result<Response, Problem> {
-    answer(node, query, (new_follower, &headers, within), None).await
+    answer(node, query, new_follower, &headers, within, None).await
 }
 
 /// The same for a follower that lists how many events it has of each stream.
@@ -76,16 +78,20 @@ pub(super) async fn follow(
 pub(super) async fn compare(
     State(node): State<Arc<Node>>,
     Query(query): Query<SliceQuery>,
-    (new_follower, headers, within): (NewFollower, HeaderMap, WithinScope),
+    new_follower: NewFollower,
+    headers: HeaderMap,
+    within: WithinScope,
     Json(counts): Json<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
-    answer(node, query, (new_follower, &headers, within), Some(counts)).await
+    answer(node, query, new_follower, &headers, within, Some(counts)).await
 }
 
 async fn answer(
     node: Arc<Node>,
     query: SliceQuery,
-    (new_follower, headers, WithinScope(reach)): (NewFollower, &HeaderMap, WithinScope),
+    new_follower: NewFollower,
+    headers: &HeaderMap,
+    WithinScope(reach): WithinScope,
     counts: Option<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
     let resume = events::resume(query.after.as_deref())?;
@@ -113,10 +119,11 @@ async fn answer(
         None => (ClaimedEvents::UpTo(shared), Some(sum)),
     };
     let _lease = slice.load_patterns(&node.views).await?;
-    let followed = slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
+    let (following, change) =
+        slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
     let pause = events::heartbeat_pause(query.heartbeat);
-    let mut sending =
-        SliceStream::new(node, (history, shared, claim), followed, pause, new_follower);
+    let start = SliceStart { history, position: shared, claim };
+    let mut sending = SliceStream::new(node, start, following, change, pause, new_follower);
     sending.takes_chunks = event_stream::takes_chunks(headers);
     let is_large = sending.is_large();
     let mut response = event_stream::response(sending.body(first));

@@ -268,7 +268,9 @@ pub(super) async fn read(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(query): Query<RowsQuery>,
-    (headers, limited, within): (HeaderMap, IsLimited, WithinScope),
+    headers: HeaderMap,
+    limited: IsLimited,
+    within: WithinScope,
 ) -> Result<Response, Problem> {
     let slice = within.slice(&node)?;
     let form = RowFormat::requested(query.format.as_deref(), &headers)?;
@@ -283,7 +285,7 @@ pub(super) async fn read(
         after: query.cursor,
     };
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
-    let at = at.map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
+    let at = at.map_err(|error| Problem::bad_request("moment-invalid", error.to_string()))?;
     let past_engine = PastEngine::for_caller(limited.0);
     // The advice comes from all rows of the view.
     let advised =

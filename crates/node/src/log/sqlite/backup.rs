@@ -307,7 +307,7 @@ fn encrypt(
         let parsed = record
             .event()
             .map_err(|error| LogError::Damaged { position, detail: error.to_string() })?;
-        let sealed = keys.seal_event((position.get(), slot), &parsed, &record.json)?;
+        let sealed = keys.seal_event(position.get(), slot, &parsed, &record.json)?;
         let event = StoredEvent::new(record, names, previous, Some((slot, sealed)));
         previous = event.checksum;
         Ok(event)

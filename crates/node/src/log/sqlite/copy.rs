@@ -33,7 +33,8 @@ impl SqliteLog {
     /// Returns the rows of a group that follows the head, without writing them.
     pub(crate) fn prepare(
         &mut self,
-        (drafts, answers): (&[Draft], &[IdempotencyRecord]),
+        drafts: &[Draft],
+        answers: &[IdempotencyRecord],
         allot: AllocateSlot<'_>,
     ) -> Result<BatchRows, LogError> {
         self.with_connection(|log, connection| {

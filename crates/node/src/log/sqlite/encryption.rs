@@ -223,27 +223,42 @@ impl LogKeys {
     /// Encrypts an event of the subject with this slot: its outline, then its JSON.
     pub(super) fn seal_event(
         &self,
-        place: (u64, u32),
+        position: u64,
+        slot: u32,
         event: &NewEvent,
         json: &str,
     ) -> Result<Ciphertext, LogError> {
-        self.seal_with(self.subjects.get(place.1)?.ok_or(LogError::Erased)?, place, event, json)
+        self.seal_with(
+            self.subjects.get(slot)?.ok_or(LogError::Erased)?,
+            position,
+            slot,
+            event,
+            json,
+        )
     }
 
     /// Encrypts an event of another log. If its subject is erased, nobody can read its JSON again.
     pub(super) fn seal_moved(
         &self,
-        place: (u64, u32),
+        position: u64,
+        slot: u32,
         event: &NewEvent,
         json: &str,
     ) -> Result<Ciphertext, LogError> {
-        self.seal_with(self.subjects.get(place.1)?.map_or_else(random, Ok)?, place, event, json)
+        self.seal_with(
+            self.subjects.get(slot)?.map_or_else(random, Ok)?,
+            position,
+            slot,
+            event,
+            json,
+        )
     }
 
     fn seal_with(
         &self,
         secret: [u8; 32],
-        (position, slot): (u64, u32),
+        position: u64,
+        slot: u32,
         event: &NewEvent,
         json: &str,
     ) -> Result<Ciphertext, LogError> {

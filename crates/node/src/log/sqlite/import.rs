@@ -209,7 +209,7 @@ impl SqliteLog {
                 let version = version + 1;
                 position = position.next();
                 let seal = |(keys, slot): (&LogKeys, u32)| {
-                    let sealed = keys.seal_moved((position.get(), slot), &moved.event, &moved.json);
+                    let sealed = keys.seal_moved(position.get(), slot, &moved.event, &moved.json);
                     sealed.map(|sealed| (slot, sealed))
                 };
                 let sealed = keys.zip(slot).map(seal).transpose()?;

@@ -184,7 +184,8 @@ impl RecentEntries {
         &self,
         connection: &Connection,
         name: Fingerprint,
-        (after, head): (Position, Position),
+        after: Position,
+        head: Position,
         most: usize,
     ) -> rusqlite::Result<Vec<Position>> {
         let half = name.half();

@@ -42,7 +42,8 @@ impl LookupCache {
     /// Returns the last event with a fingerprint.
     pub(super) fn last(
         &mut self,
-        (connection, recent): (&Connection, &RecentEntries),
+        connection: &Connection,
+        recent: &RecentEntries,
         column: IndexColumn,
         name: Fingerprint,
     ) -> rusqlite::Result<LastEvent> {

@@ -178,8 +178,7 @@ impl LogReader for SqliteReader {
         // Another stream may have the same half of a fingerprint. Then no event is found, and the
         // search goes on.
         while records.is_empty() && after < head {
-            let found =
-                self.shared.recent.positions(&self.connection, name, (after, head), most)?;
+            let found = self.shared.recent.positions(&self.connection, name, after, head, most)?;
             let Some(&last) = found.last() else { break };
             after = last;
             for position in found {
@@ -244,7 +243,7 @@ impl LogReader for SqliteReader {
             return Ok(Vec::new());
         }
         let name = self.shared.hide(stream_of(stream));
-        Ok(self.shared.recent.positions(&self.connection, name, (after, until), usize::MAX)?)
+        Ok(self.shared.recent.positions(&self.connection, name, after, until, usize::MAX)?)
     }
 
     fn verify(&mut self) -> Result<(), LogError> {

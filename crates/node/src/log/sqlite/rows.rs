@@ -114,7 +114,7 @@ impl SqliteLog {
             position = position.next();
             let seal = |keys: &LogKeys| {
                 let slot = slot.map_or_else(|| allot(keys), Ok)?;
-                let sealed = keys.seal_event((position.get(), slot), &draft.event, &draft.json);
+                let sealed = keys.seal_event(position.get(), slot, &draft.event, &draft.json);
                 sealed.map(|sealed| (slot, sealed))
             };
             let sealed = keys.map(seal).transpose()?;

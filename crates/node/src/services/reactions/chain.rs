@@ -21,6 +21,17 @@ const COUNTED_CHAINS: usize = 100_000;
 /// The beginning of the keys of commands. No header can hold it.
 const KEY_PREFIX: &str = "reaction·";
 
+const LIMIT_HINT: &str = "look for reactions that cause each other. A retry begins a new chain";
+
+/// The limit that one more command of a chain would exceed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ChainLimitError {
+    #[error("its chain has {MAX_DEPTH} commands in a row: {LIMIT_HINT}")]
+    Depth,
+    #[error("its chain has branched into {MAX_COMMANDS} commands: {LIMIT_HINT}")]
+    Branches,
+}
+
 /// The place of work in its chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct CausationChain {
@@ -59,11 +70,10 @@ impl ChainCounts {
     pub(super) fn next(
         &mut self,
         CausationChain { root, depth }: CausationChain,
-    ) -> Result<CausationChain, String> {
+    ) -> Result<CausationChain, ChainLimitError> {
         let depth = depth.saturating_add(1);
-        let hint = "look for reactions that cause each other. A retry begins a new chain";
         if MAX_DEPTH <= depth {
-            return Err(format!("its chain has {MAX_DEPTH} commands in a row: {hint}"));
+            return Err(ChainLimitError::Depth);
         }
         if 1 < depth {
             if COUNTED_CHAINS <= self.0.len() {
@@ -71,7 +81,7 @@ impl ChainCounts {
             }
             let count = self.0.entry(root).or_default();
             if MAX_COMMANDS <= *count {
-                return Err(format!("its chain has branched into {MAX_COMMANDS} commands: {hint}"));
+                return Err(ChainLimitError::Branches);
             }
             *count += 1;
         }

@@ -13,6 +13,15 @@ use super::settings::InvalidReaction;
 use super::view_poll::{CausingEvent, key_id};
 use super::webhook::Webhook;
 
+/// A row whose stream or due time is unusable.
+#[derive(Debug, thiserror::Error)]
+#[error("expected {expected} in the column `{column}`, found {found}")]
+pub(super) struct InvalidCell {
+    expected: &'static str,
+    column: String,
+    found: &'static str,
+}
+
 /// The columns of a reaction's view, and the numbers of those that it names.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ReactionColumns {
@@ -137,11 +146,12 @@ impl ReactionColumns {
     }
 
     /// Returns the time of a row's work if it has one, or why the work cannot be done.
-    pub(super) fn due(&self, row: &[Value]) -> Result<Option<Timestamp>, String> {
+    pub(super) fn due(&self, row: &[Value]) -> Result<Option<Timestamp>, InvalidCell> {
         // The journal keeps the reason, and must not have the value.
-        let unlike = |expected, column: usize| {
-            let name = &self.all.names()[column];
-            format!("expected {expected} in the column `{name}`, found {}", row[column].kind())
+        let unlike = |expected, column: usize| InvalidCell {
+            expected,
+            column: self.all.names()[column].clone(),
+            found: row[column].kind(),
         };
         let is_no_name = |column: &usize| row[*column].is_null() || row[*column] == Value::text("");
         if let Some(column) = self.stream.filter(is_no_name) {

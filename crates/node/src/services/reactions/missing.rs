@@ -10,7 +10,7 @@ use everview_core::{Engine, Key, Position, Stale};
 
 use super::id::HashedId;
 use super::view_poll::{CausingEvent, ViewPoll, cause_at, key_id};
-use crate::views::RewoundViews;
+use crate::views::{FoldError, RewoundViews};
 
 #[derive(Debug, Clone)]
 pub(super) struct MissingRow {
@@ -38,7 +38,7 @@ impl ViewPoll {
         &mut self,
         past: &mut RewoundViews<'_>,
         salt: &[u8; 32],
-    ) -> Result<(), String> {
+    ) -> Result<(), FoldError> {
         let view = &self.reaction.view;
         let has_moved = self.start != Some(self.cursor) && !self.wants_old;
         if has_moved || self.sought.is_some() {
@@ -73,7 +73,7 @@ impl ViewPoll {
         &self,
         row: &MissingRow,
         past: &mut RewoundViews<'_>,
-    ) -> Result<CausingEvent, String> {
+    ) -> Result<CausingEvent, FoldError> {
         let Some(mut before) = self.start else { return Ok(CausingEvent::default()) };
         let mut after = self.cursor;
         if let Some(event) = row.cause.event.filter(|it| (before + 1..=after).contains(&it.get())) {

@@ -332,7 +332,8 @@ impl Scheduler {
         if work.state() == WorkState::Failed || is_behind {
             return None;
         }
-        let held = due.as_ref().err().map(|reason| JobFailure::new(WorkState::Held, reason));
+        let held =
+            due.as_ref().err().map(|error| JobFailure::new(WorkState::Held, &error.to_string()));
         // Only the next attempt shows whether a row is still stale.
         let may_be_stale = work.is_stale() && matches!(due, Ok(due) if due <= turn.now);
         let is_released = work.state() == WorkState::Held && !may_be_stale;

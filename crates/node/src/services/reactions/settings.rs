@@ -16,6 +16,21 @@ use super::webhook::{NamedSecrets, Webhook};
 /// The beginning of a secret in Standard Webhooks.
 const SECRET_PREFIX: &str = "whsec_";
 
+const EXPECTED_URL: &str = "expected an address such as https://shop.example/hook";
+
+/// Why a webhook may not call a URL.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum WebhookUrlError {
+    #[error("{EXPECTED_URL}: {0}")]
+    Syntax(url::ParseError),
+    #[error("{EXPECTED_URL}, found the scheme `{0}`")]
+    Scheme(String),
+    #[error("{EXPECTED_URL}, found one with a user: put a secret into the header `authorization`")]
+    Credentials,
+    #[error("the node may not call {0}: start it with --allow-webhook {0}")]
+    HostNotAllowed(String),
+}
+
 /// A field of a reaction, and what is wrong with it.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{problem}")]
@@ -113,22 +128,18 @@ impl ReactionSettings {
     }
 
     /// Returns an address in the form that is called, if its host is allowed.
-    pub(super) fn allowed(&self, address: &str) -> Result<Url, String> {
-        let expected = "expected an address such as https://shop.example/hook";
-        let url = Url::parse(address).map_err(|error| format!("{expected}: {error}"))?;
+    pub(super) fn allowed(&self, address: &str) -> Result<Url, WebhookUrlError> {
+        let url = Url::parse(address).map_err(WebhookUrlError::Syntax)?;
         if !matches!(url.scheme(), "http" | "https") {
-            return Err(format!("{expected}, found the scheme `{}`", url.scheme()));
+            return Err(WebhookUrlError::Scheme(url.scheme().into()));
         }
         if !url.username().is_empty() || url.password().is_some() {
-            return Err(format!(
-                "{expected}, found one with a user: put a secret into the header `authorization`"
-            ));
+            return Err(WebhookUrlError::Credentials);
         }
         if self.hosts.iter().any(|host| is_at(&url, host)) {
             return Ok(url);
         }
-        let host = url.authority();
-        Err(format!("the node may not call {host}: start it with --allow-webhook {host}"))
+        Err(WebhookUrlError::HostNotAllowed(url.authority().into()))
     }
 }
 

@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_core::{Delta, Digest, Engine, Key, Position, Read, Row, Stale, Timestamp, Value};
+use everview_core::{
+    Delta, Digest, Engine, Key, Position, Read, ReadError, Row, Stale, Timestamp, Value,
+};
 use everview_protocol::definitions::reactions::Reaction;
 
 use super::chain::CausationChain;
@@ -18,7 +20,7 @@ use super::missing::{MissingRow, MissingRows};
 use super::skipped_rows::{KnownRows, oldest_first, unknown_rows};
 use super::transaction::{OpenTransaction, RowChange};
 use crate::log::ERASED_STREAM;
-use crate::views::RewoundViews;
+use crate::views::{FoldError, RewoundViews};
 
 /// How long the views follow events before other tasks get their turn.
 const TURN_TIME: Duration = Duration::from_millis(10);
@@ -151,6 +153,15 @@ pub(super) struct PollResult {
     pub(super) gone_missing: Vec<(CausingEvent, MissingRow)>,
 }
 
+/// Why a reaction's view could not be polled.
+#[derive(Debug, thiserror::Error)]
+enum PollError {
+    #[error(transparent)]
+    Fold(#[from] FoldError),
+    #[error(transparent)]
+    Read(#[from] ReadError),
+}
+
 /// The subscription to each view that has reactions.
 #[derive(Debug, Default)]
 pub(super) struct ViewSubscriptions(BTreeMap<String, u64>);
@@ -189,13 +200,14 @@ impl ViewSubscriptions {
                 && let Err(problem) = self.follow(group, past)
             {
                 for look in group {
-                    look.problem = Some(problem.clone());
+                    look.problem = Some(problem.to_string());
                 }
             }
         }
         for look in looks.iter_mut().filter(|look| look.problem.is_none()) {
-            let seen = self.revisit(look, past).and_then(|()| past.go_to(past.head));
-            look.problem = seen.and_then(|()| look.find_missing(past, salt)).err();
+            let seen = self.revisit(look, past).and_then(|()| Ok(past.go_to(past.head)?));
+            let seen = seen.and_then(|()| Ok(look.find_missing(past, salt)?));
+            look.problem = seen.err().map(|error| error.to_string());
             look.check_budget(past.engine());
             if look.cursor == past.head.get() && look.problem.is_none() {
                 look.read_rows(past.engine(), salt);
@@ -208,7 +220,7 @@ impl ViewSubscriptions {
         &mut self,
         looks: &mut [ViewPoll],
         past: &mut RewoundViews<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<(), PollError> {
         let mut cursor = looks[0].open.reached();
         let start = Instant::now();
         for look in looks.iter_mut().filter(|look| look.wants_old) {
@@ -258,7 +270,11 @@ impl ViewSubscriptions {
         Ok(())
     }
 
-    fn revisit(&mut self, look: &mut ViewPoll, past: &mut RewoundViews<'_>) -> Result<(), String> {
+    fn revisit(
+        &mut self,
+        look: &mut ViewPoll,
+        past: &mut RewoundViews<'_>,
+    ) -> Result<(), PollError> {
         let view = &*look.reaction.view;
         let base = past.engine().log().base().get();
         let mut start = None;
@@ -282,25 +298,25 @@ impl ViewSubscriptions {
         past: &mut RewoundViews<'_>,
         views: &[&str],
         at: u64,
-    ) -> Result<(), String> {
+    ) -> Result<(), PollError> {
         past.go_to(Position::new(at))?;
         for view in views {
             let number = self.number(past.engine(), view)?;
-            past.engine().poll_changed(number).map_err(|error| error.to_string())?;
+            past.engine().poll_changed(number)?;
         }
         Ok(())
     }
 
-    fn poll(&mut self, engine: &mut Engine, view: &str) -> Result<Vec<Delta>, String> {
+    fn poll(&mut self, engine: &mut Engine, view: &str) -> Result<Vec<Delta>, ReadError> {
         let number = self.number(engine, view)?;
-        Ok(engine.poll(number, None).map_err(|error| error.to_string())?.deltas)
+        Ok(engine.poll(number, None)?.deltas)
     }
 
-    fn number(&mut self, engine: &mut Engine, view: &str) -> Result<u64, String> {
+    fn number(&mut self, engine: &mut Engine, view: &str) -> Result<u64, ReadError> {
         if let Some(number) = self.0.get(view) {
             return Ok(*number);
         }
-        let number = engine.subscribe(&Read::new(view)).map_err(|error| error.to_string())?;
+        let number = engine.subscribe(&Read::new(view))?;
         self.0.insert(view.into(), number);
         Ok(number)
     }
@@ -310,7 +326,7 @@ impl ViewSubscriptions {
 pub(super) fn cause_at(
     past: &mut RewoundViews<'_>,
     position: u64,
-) -> Result<(String, CausingEvent), String> {
+) -> Result<(String, CausingEvent), FoldError> {
     let (event, is_end) = past.event(Position::new(position))?;
     let cause = CausingEvent {
         position,

@@ -130,7 +130,10 @@ impl Webhook {
             secrets.check_bound(field, name, url.as_ref())?;
         }
         self.own_keys(secrets)?;
-        settings.allowed(&fixed).map(drop).map_err(|problem| InvalidReaction::new("post", problem))
+        settings
+            .allowed(&fixed)
+            .map(drop)
+            .map_err(|error| InvalidReaction::new("post", error.to_string()))
     }
 
     /// Returns the keys of its receiver, if that has its own.

@@ -151,7 +151,9 @@ fn slow_and_returning_followers_get_exactly_what_they_lack() {
             } else {
                 let counts = held.iter().map(|(stream, all)| (stream.clone(), all.len() as u64));
                 index.follow(
-                    (number, Arc::clone(reach), Arc::default()),
+                    number,
+                    Arc::clone(reach),
+                    Arc::default(),
                     &ClaimedEvents::Listed(counts.collect()),
                 )
             };
@@ -175,8 +177,13 @@ fn a_large_catalogue_is_kept_once_for_all_followers() {
     publish(&mut index, 0..40_000);
     let held = ClaimedEvents::UpTo(index.position.previous());
     for number in 0..10_000 {
-        let follower = (number, reach(Some(&number.to_string()), "-"), Arc::default());
-        assert_eq!(index.follow(follower, &held).missing.len(), 1);
+        assert_eq!(
+            index
+                .follow(number, reach(Some(&number.to_string()), "-"), Arc::default(), &held)
+                .missing
+                .len(),
+            1
+        );
     }
 
     publish(&mut index, 40_000..40_001);
@@ -195,7 +202,9 @@ fn a_follower_that_reads_nothing_is_ended_before_it_has_noted_all_closed_streams
     index.settle(ClosedPermissions::default());
     for number in 0..2 {
         index.follow(
-            (number, reach(Some("ann"), "-"), Arc::default()),
+            number,
+            reach(Some("ann"), "-"),
+            Arc::default(),
             &ClaimedEvents::UpTo(Position::START),
         );
     }

@@ -13,7 +13,7 @@ use crate::slices::ENTRY_BYTES;
 use crate::slices::closing::RELATIONS;
 use crate::views::bounded_engine::BoundedEngine;
 use crate::views::usage::ViewsUsage;
-use crate::views::{LogEngine, WORK_BYTES};
+use crate::views::{FoldError, LogEngine, WORK_BYTES};
 
 /// The most events that a fork lives for, and the most [weight](WriteEffect::weight) of those.
 const MAX_EVENTS: u64 = 512;
@@ -41,7 +41,7 @@ impl TrialFork {
         serving: &mut BoundedEngine,
         log: &mut dyn LogReader,
         expected: u64,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, FoldError> {
         let head = serving.engine().head();
         let beside = serving.beside + expected;
         let usage = ViewsUsage::of(serving.engine(), beside);
@@ -89,11 +89,11 @@ impl TrialFork {
     }
 
     /// Folds events of the group that need no admission.
-    pub(super) fn follow(&mut self, records: Vec<Record>) -> Result<(), String> {
+    pub(super) fn follow(&mut self, records: Vec<Record>) -> Result<(), FoldError> {
         records.into_iter().try_for_each(|record| self.fold(record))
     }
 
-    fn fold(&mut self, record: Record) -> Result<(), String> {
+    fn fold(&mut self, record: Record) -> Result<(), FoldError> {
         self.weight += record.json.len() as u64;
         self.unconfirmed.push(Digest::of(uniform(&record.json).as_bytes()));
         self.folded.take_records(&[record]).map(drop)
@@ -104,7 +104,7 @@ impl TrialFork {
         &mut self,
         records: impl Iterator<Item = Record>,
         reaction_views: &[String],
-    ) -> Result<WriteEffect, String> {
+    ) -> Result<WriteEffect, FoldError> {
         let before = self.usage();
         let weight = self.weight;
         let failed_view = self.fold_within(records, &before)?;
@@ -141,7 +141,7 @@ impl TrialFork {
         &mut self,
         records: impl Iterator<Item = Record>,
         before: &ViewsUsage,
-    ) -> Result<Option<usize>, String> {
+    ) -> Result<Option<usize>, FoldError> {
         let memory = before.memory;
         let metered = before.metered.iter().map(|it| it.used).max().unwrap_or(0);
         // A small write may double a hash table.

@@ -9,9 +9,9 @@ use super::ErasurePlan;
 use super::effects::{ErasureEffect, effects};
 use crate::log::{LogError, LogReader, Record, erased_json};
 use crate::slices::closing::{ClosedPermissions, has_permissions};
-use crate::views::ViewArchive;
 use crate::views::bounded_engine::BoundedEngine;
 use crate::views::replay_engine::{CATCHING_UP, has_more_failures, no_room};
+use crate::views::{FoldError, ViewArchive};
 
 /// The most events that a step folds, and the most rows that it compares. Each request waits for one step.
 pub(in crate::views) const STEP_EVENTS: usize = 512;
@@ -23,7 +23,7 @@ pub(in crate::views) enum PrepareError {
     #[error(transparent)]
     Define(#[from] DefineError),
     #[error("{0}")]
-    Fold(String),
+    Fold(FoldError),
 }
 
 /// An engine without the data of some streams, and all that belongs to it.
@@ -111,7 +111,7 @@ impl ErasedViews {
                 .map_err(PrepareError::Fold)?;
         }
         if let Some(failure) = bounded.engine().failure() {
-            return Err(PrepareError::Fold(failure.to_string()));
+            return Err(PrepareError::Fold(FoldError::Spill(failure.clone())));
         }
         bounded.folded.engine.warm_up_like(original);
         bounded.tend(archive);

@@ -177,7 +177,9 @@ impl Rig {
         let log = CountedLog::default();
         let budget = MemoryBudget { bytes: 1 << 30, window };
         let idle = ViewArchive::new(
-            (Box::new(log.clone()), History::default(), Position::START),
+            Box::new(log.clone()),
+            History::default(),
+            Position::START,
             None,
             None,
             budget,
@@ -203,13 +205,20 @@ impl Rig {
     pub(super) fn restart(&mut self) {
         let mut log = self.log.0.lock().unwrap();
         log.lead().unwrap();
-        let whole = (Box::new(self.log.clone()) as _, log.history().clone(), log.head());
+        let history = log.history().clone();
+        let head = log.head();
         drop(log);
         self.views.messages = std::sync::mpsc::channel().0;
         std::mem::replace(&mut self.thread, std::thread::spawn(|| {})).join().unwrap();
         self.log.1.store(0, Ordering::Relaxed);
-        let mut archive =
-            ViewArchive::new(whole, Some(self.folder.path()), self.keys.as_ref(), self.budget);
+        let mut archive = ViewArchive::new(
+            Box::new(self.log.clone()),
+            history,
+            head,
+            Some(self.folder.path()),
+            self.keys.as_ref(),
+            self.budget,
+        );
         archive.spilling.bytes = 256 << 10;
         archive.ahead = Some(Box::new(self.log.clone()));
         let definitions = self.definitions.clone();

@@ -8,7 +8,7 @@ use super::{IDLE_TIME, ViewsThread, give_back_memory};
 use crate::platform::logging;
 use crate::views::far_past::KEEP_TIME;
 use crate::views::replay_engine::{ReplayEngine, ReplayPurpose, STEP_EVENTS};
-use crate::views::{PastError, snapshot};
+use crate::views::{FoldError, PastError, snapshot};
 
 impl ViewsThread {
     /// Drops what is no longer needed, and begins the chore that is due.
@@ -178,14 +178,14 @@ impl ViewsThread {
         &mut self,
         second: Option<ReplayEngine>,
         purpose: ReplayPurpose,
-    ) -> Result<(ReplayEngine, bool), String> {
+    ) -> Result<(ReplayEngine, bool), FoldError> {
         let engine = self.current.engine();
         let bytes = self.room(0);
         let awaited = engine.awaited().filter(|_| purpose == ReplayPurpose::Build);
-        let views = (engine, awaited.unwrap_or(engine.definitions()));
+        let definitions = awaited.unwrap_or(engine.definitions());
         let first =
             if let ReplayPurpose::Whole(position) = purpose { position } else { Position::START };
-        let begin = || ReplayEngine::new(views, purpose, first, bytes, &self.archive);
+        let begin = || ReplayEngine::new(engine, definitions, purpose, first, bytes, &self.archive);
         let mut second = second.map_or_else(begin, Ok)?;
         second.limit(bytes);
         let has_arrived = second.step(engine, engine.head(), &mut self.archive)?;
@@ -205,7 +205,7 @@ impl ViewsThread {
                 logging::error!("the past cannot be folded: {problem}");
                 self.whole_failed = Some(Instant::now());
                 for task in self.waiting.drain(..) {
-                    task(Err(PastError::Unreachable(problem.clone())));
+                    task(Err(PastError::Unreachable(problem.to_string())));
                 }
             }
         }

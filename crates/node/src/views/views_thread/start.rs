@@ -70,7 +70,7 @@ impl ViewsThread {
                 let start = Instant::now();
                 match self.current.folded.take_records(step) {
                     Ok(_) => self.after_folding(start),
-                    Err(problem) => self.fail(problem),
+                    Err(problem) => self.fail(&problem),
                 }
                 left = rest;
             }

@@ -22,18 +22,30 @@ impl RateAssignment {
     }
 }
 
-impl FromStr for RateAssignment {
-    type Err = String;
+/// Why a value of `--rate` is invalid.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RateAssignmentError {
+    #[error("expected PART=BETWEEN/REPAIR, such as machine=90d/10min")]
+    Syntax,
+    #[error("expected one of {known} before `=`, found `{found}`")]
+    UnknownPart { known: String, found: String },
+    #[error(transparent)]
+    Rate(#[from] RateError),
+}
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let (part, times) = text
-            .split_once('=')
-            .ok_or("expected PART=BETWEEN/REPAIR, such as machine=90d/10min")?;
+impl FromStr for RateAssignment {
+    type Err = RateAssignmentError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let (part, times) = text.split_once('=').ok_or(RateAssignmentError::Syntax)?;
         let names = Rates::default().named().map(|(name, _)| name);
         if !names.contains(&part) {
-            return Err(format!("expected one of {} before `=`, found `{part}`", names.join(", ")));
+            return Err(RateAssignmentError::UnknownPart {
+                known: names.join(", "),
+                found: part.into(),
+            });
         }
-        let rate = times.parse().map_err(|error: RateError| error.to_string())?;
+        let rate = times.parse()?;
         Ok(Self { part: part.to_owned(), rate })
     }
 }
@@ -64,7 +76,7 @@ mod tests {
             ("machine=99999999999999999999y/1h", "expected a time such as"),
             ("machine=1.5d/1h", "found `1.5d`"),
         ] {
-            let error = text.parse::<RateAssignment>().unwrap_err();
+            let error = text.parse::<RateAssignment>().unwrap_err().to_string();
             assert!(error.contains(expected), "{error}");
         }
     }

@@ -15,6 +15,7 @@ use crate::cluster::store::{
     CONNECT_TIMEOUT, StoreAddress, TLS_OPTIONS, TlsRequirements, not_connected, reason,
 };
 use crate::log::LogError;
+use async_nats::ConnectError;
 
 /// A server that is silent for this long may be waiting for the client to begin with TLS.
 const GREETING: Duration = Duration::from_millis(250);
@@ -62,7 +63,7 @@ pub(super) async fn connect(
     for tls in ways {
         match Box::pin(open(&options, server, tls)).await {
             Some(Ok(client)) => return Ok((client, denial)),
-            Some(Err(reason)) => reasons.push(reason),
+            Some(Err(error)) => reasons.push(reason(&error)),
             None => {
                 let hint =
                     if has_tls { "" } else { ". A server with handshake_first needs tls://" };
@@ -84,10 +85,9 @@ async fn open(
     options: &ConnectOptions,
     server: &ServerAddr,
     tls: Option<ClientConfig>,
-) -> Option<Result<Client, String>> {
+) -> Option<Result<Client, ConnectError>> {
     let connect = async |options: ConnectOptions| {
-        let connected = timeout(CONNECT_TIMEOUT, options.connect(server)).await;
-        connected.ok().map(|connected| connected.map_err(|error| reason(&error)))
+        timeout(CONNECT_TIMEOUT, options.connect(server)).await.ok()
     };
     let Some(tls) = tls else { return connect(options.clone()).await };
     let options = options.clone().tls_client_config(tls);

@@ -115,7 +115,7 @@ impl InquiryTarget {
             let mut after = Position::START;
             while after < until {
                 let (page, last) =
-                    self.node.readers.page(Some(name.clone()), (after, until), usize::MAX).await?;
+                    self.node.readers.page(Some(name.clone()), after, until, usize::MAX).await?;
                 bytes += page.iter().map(|record| record.json.len()).sum::<usize>();
                 records.extend(page);
                 if MOST.0 < records.len() || MOST.1 < bytes {

@@ -30,6 +30,13 @@ const CHUNK_EVENTS: usize = 2_000;
 /// The number of missing streams from which compressing densely takes longer than it saves.
 const LARGE_STREAMS: usize = 10_000;
 
+/// The place in the log where a follower begins, and the sum that it claims for its events.
+pub(super) struct SliceStart {
+    pub(super) history: History,
+    pub(super) position: Position,
+    pub(super) claim: Option<SliceSum>,
+}
+
 /// The state of a follower's connection.
 pub(super) struct SliceStream {
     node: Arc<Node>,
@@ -63,8 +70,9 @@ impl SliceStream {
     /// Creates the events for a follower that is at a position, and may claim a sum.
     pub(super) fn new(
         node: Arc<Node>,
-        (history, position, claim): (History, Position, Option<SliceSum>),
-        (following, change): (SliceSubscription, SliceChange),
+        SliceStart { history, position, claim }: SliceStart,
+        following: SliceSubscription,
+        change: SliceChange,
         pause: Duration,
         new_follower: NewFollower,
     ) -> Self {

@@ -86,17 +86,18 @@ fn read_audit(
     keys: &LogKeys,
 ) -> Result<Vec<AuditedErasure>, LogError> {
     let stream = keys.hide(event::stream_of(AUDIT_STREAM));
-    let whole = (Position::START, shared.head());
+    let head = shared.head();
     let mut led = None;
     let mut audited = Vec::new();
     // The index may be damaged.
-    let positions = shared.recent.positions(log, stream, whole, usize::MAX).or_else(|_| {
-        let mut found = Vec::new();
-        salvage::for_each_subject(log, |row| {
-            found.extend((row.stream == stream).then_some(row.position));
-        })?;
-        Ok::<_, LogError>(found)
-    });
+    let positions =
+        shared.recent.positions(log, stream, Position::START, head, usize::MAX).or_else(|_| {
+            let mut found = Vec::new();
+            salvage::for_each_subject(log, |row| {
+                found.extend((row.stream == stream).then_some(row.position));
+            })?;
+            Ok::<_, LogError>(found)
+        });
     for position in positions? {
         let stored = salvage::event_at(log, position, Some(keys))?;
         let Some(stored) = stored.filter(|stored| stored.stream == stream) else { continue };

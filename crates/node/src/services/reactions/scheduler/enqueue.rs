@@ -170,7 +170,9 @@ impl Scheduler {
         if let Some((_, chain)) = cause.parent.filter(|_| self.columns.stream.is_some() && !waits) {
             match turn.chains.next(chain) {
                 Ok(chain) => work.chain = chain,
-                Err(reason) => work.trouble = Some(JobFailure::new(WorkState::Failed, &reason)),
+                Err(error) => {
+                    work.trouble = Some(JobFailure::new(WorkState::Failed, &error.to_string()));
+                }
             }
         }
         self.record(turn, LedgerChange::Note(id, work));

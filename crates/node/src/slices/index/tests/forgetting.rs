@@ -63,8 +63,14 @@ struct Client {
 }
 
 fn archive(log: &MemoryLog, folder: &TempDir) -> ViewArchive {
-    let whole = (log.reader().unwrap(), log.history().clone(), log.head());
-    ViewArchive::new(whole, Some(folder.path()), None, MemoryBudget::new(None))
+    ViewArchive::new(
+        log.reader().unwrap(),
+        log.history().clone(),
+        log.head(),
+        Some(folder.path()),
+        None,
+        MemoryBudget::new(None),
+    )
 }
 
 fn random_stream(rng: &mut Rng) -> String {
@@ -208,7 +214,7 @@ impl Node {
             let slice = self.slices.of((*reach).clone());
             let Some((following, found)) = slice.follow(&held) else { return false };
             client.following = Some(following);
-            (found, self.oracle.follow((number, reach, Arc::default()), &held))
+            (found, self.oracle.follow(number, reach, Arc::default(), &held))
         };
         assert_eq!((found.position, found.sum), (expected.position, expected.sum));
         client.position = found.position;

@@ -272,7 +272,9 @@ impl WholeIndex {
     /// Adds a follower, and returns its first change.
     pub(super) fn follow(
         &mut self,
-        (number, reach, signal): (usize, Arc<AccessScope>, Arc<FollowerSignal>),
+        number: usize,
+        reach: Arc<AccessScope>,
+        signal: Arc<FollowerSignal>,
         held: &ClaimedEvents,
     ) -> SliceChange {
         let groups = self.groups_of(&reach);
