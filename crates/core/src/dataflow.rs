@@ -30,13 +30,13 @@ use crate::value::cell::{Cell, Dictionary};
 use crate::{Key, OverBudget};
 pub(crate) use bind::{SourceShape, bind, sources};
 use budget_meter::BudgetMeter;
-use delta_batch::{DeltaBatch, StreamChange};
+use delta_batch::{DeltaBatch, RowDelta};
 pub(crate) use explain::{CellOrigin, OriginRow};
 use group::{GroupOperator, GroupState};
 use join::{JoinOperator, JoinState};
 pub(crate) use moves::MovedRows;
 use result::{ResultItems, ResultRows, ResultState};
-pub(crate) use stale::QueryView;
+pub(crate) use stale::DataflowView;
 pub(crate) use top_k::TopKSortKey;
 use unnest::Unnest;
 
@@ -69,7 +69,7 @@ pub(crate) struct Dataflow {
 }
 
 /// The table that a query writes to, and the bytes that it may take.
-pub(crate) struct QueryOutput<'a> {
+pub(crate) struct DataflowOutput<'a> {
     pub(crate) table: &'a mut Table,
     pub(crate) dictionary: &'a mut Dictionary,
     pub(crate) budget: u64,
@@ -105,7 +105,7 @@ enum ResultPlan {
 
 /// The state of a query that depends on the rows of its sources, taken when no change is under way.
 #[derive(Debug, Clone)]
-pub(crate) struct QueryState {
+pub(crate) struct DataflowState {
     branches: Vec<BranchState>,
     result: ResultState,
     errors: Rc<RowErrors>,
@@ -129,7 +129,7 @@ struct FailedRow {
 }
 
 /// The data that all operators use.
-struct QueryContext<'a> {
+struct OperatorContext<'a> {
     /// The table of the result.
     table: &'a mut Table,
     dictionary: &'a mut Dictionary,
@@ -138,7 +138,7 @@ struct QueryContext<'a> {
     work: u64,
 }
 
-impl QueryContext<'_> {
+impl OperatorContext<'_> {
     /// Notes why a row could not be computed at a stage. Without an error, removes an earlier one.
     #[inline]
     fn record(
@@ -180,10 +180,10 @@ const GROUPED: u16 = 1;
 const JOINED: u16 = 2;
 
 /// The number of changes that pass the joins together.
-const BATCH: usize = 1_024;
+const BATCH_SIZE: usize = 1_024;
 
 /// The number of changes after which the budget is checked. Each may add a text of 1 MiB.
-const CHECKED_AFTER: usize = 64;
+const BUDGET_CHECK_INTERVAL: usize = 64;
 
 /// The work of a change that reaches the result.
 const CHANGE_WORK: u64 = 8;
@@ -249,7 +249,7 @@ impl Dataflow {
             }
         }
         // A row of constants is within any budget that matters.
-        let _ = self.finish(&mut QueryOutput { table, dictionary, budget: u64::MAX });
+        let _ = self.finish(&mut DataflowOutput { table, dictionary, budget: u64::MAX });
         self.is_new = true;
     }
 
@@ -266,8 +266,8 @@ impl Dataflow {
     }
 
     /// Returns the current state. Copies share what neither of them changes.
-    pub(crate) fn checkpoint(&self) -> QueryState {
-        QueryState {
+    pub(crate) fn checkpoint(&self) -> DataflowState {
+        DataflowState {
             branches: self.branches.iter().map(SelectBranch::checkpoint).collect(),
             result: self.result.checkpoint(),
             errors: Rc::clone(&self.errors),
@@ -275,7 +275,7 @@ impl Dataflow {
     }
 
     /// Goes back to an earlier state.
-    pub(crate) fn restore(&mut self, kept: &QueryState) {
+    pub(crate) fn restore(&mut self, kept: &DataflowState) {
         for (branch, kept) in self.branches.iter_mut().zip(&kept.branches) {
             branch.restore(kept);
         }
@@ -294,7 +294,7 @@ impl Dataflow {
         &mut self,
         input: usize,
         source: &Table,
-        output: &mut QueryOutput<'_>,
+        output: &mut DataflowOutput<'_>,
     ) -> Result<(), OverBudget> {
         let mut rows = source.rows();
         let mut changes = source.changes();
@@ -309,22 +309,22 @@ impl Dataflow {
         input: usize,
         source: &Table,
         changes: &mut dyn Iterator<Item = ChangedRow<'_>>,
-        output: &mut QueryOutput<'_>,
+        output: &mut DataflowOutput<'_>,
     ) -> Result<(), OverBudget> {
         let (branch, input) = self.inputs[input];
         let meter = self.meter(branch, output);
         let branch = &mut self.branches[branch];
         let errors = Rc::make_mut(&mut self.errors);
         let mut context =
-            QueryContext { table: output.table, dictionary: output.dictionary, errors, work: 0 };
+            OperatorContext { table: output.table, dictionary: output.dictionary, errors, work: 0 };
         let reads = core::mem::take(&mut branch.reads[input]);
         let changes = changes.filter(|change| affects(&reads, *change));
         if branch.joins.is_empty() {
             for (number, (slot, before, after)) in (1_usize..).zip(changes) {
-                let change = StreamChange { slot, key: source.key(slot), before, after };
+                let change = RowDelta { slot, key: source.key(slot), before, after };
                 branch.change(change, &mut self.result, &mut context);
                 // One row may have hundreds of thousands of elements.
-                if number.is_multiple_of(CHECKED_AFTER)
+                if number.is_multiple_of(BUDGET_CHECK_INTERVAL)
                     || matches!(branch.plan, ResultPlan::Unnest(_))
                 {
                     meter.check(branch, &context)?;
@@ -332,7 +332,7 @@ impl Dataflow {
             }
         } else {
             let mark = branch.mark(input);
-            let mut stream = DeltaBatch::new(source.key_width() + mark.len(), reads.len());
+            let mut batch = DeltaBatch::new(source.key_width() + mark.len(), reads.len());
             let mut rows = [Vec::new(), Vec::new()];
             for (slot, before, after) in changes {
                 for (row, from) in rows.iter_mut().zip([before, after]) {
@@ -341,14 +341,14 @@ impl Dataflow {
                 }
                 let [before, after] = [(before, &rows[0]), (after, &rows[1])]
                     .map(|(is_there, row)| is_there.map(|_| [&**row, &[]]));
-                stream.push(slot, [source.key(slot), mark], before, after);
+                batch.push(slot, [source.key(slot), mark], before, after);
                 context.work += CHANGE_WORK;
-                if stream.len() == BATCH {
-                    branch.join(input, &stream, &mut self.result, meter, &mut context)?;
-                    stream.clear();
+                if batch.len() == BATCH_SIZE {
+                    branch.join(input, &batch, &mut self.result, meter, &mut context)?;
+                    batch.clear();
                 }
             }
-            branch.join(input, &stream, &mut self.result, meter, &mut context)?;
+            branch.join(input, &batch, &mut self.result, meter, &mut context)?;
         }
         branch.reads[input] = reads;
         self.work += context.work;
@@ -357,11 +357,11 @@ impl Dataflow {
     }
 
     /// Updates the result with the changes that were taken in. Returns the [bytes](Query::bytes) that it takes now.
-    pub(crate) fn finish(&mut self, output: &mut QueryOutput<'_>) -> Result<u64, OverBudget> {
-        let QueryOutput { table, dictionary, budget } = output;
+    pub(crate) fn finish(&mut self, output: &mut DataflowOutput<'_>) -> Result<u64, OverBudget> {
+        let DataflowOutput { table, dictionary, budget } = output;
         let errors = Rc::make_mut(&mut self.errors);
         let before = dictionary.computed();
-        let mut context = QueryContext { table, dictionary, errors, work: 0 };
+        let mut context = OperatorContext { table, dictionary, errors, work: 0 };
         for branch in &mut self.branches {
             branch.finish(&mut self.result, &mut context);
         }
@@ -374,7 +374,7 @@ impl Dataflow {
     }
 }
 
-impl QueryState {
+impl DataflowState {
     pub(crate) fn share(&mut self, other: &Self) {
         for (branch, other) in self.branches.iter_mut().zip(&other.branches) {
             for (join, other) in branch.joins.iter_mut().zip(&other.joins) {
@@ -419,7 +419,7 @@ impl SelectBranch {
         changes: &DeltaBatch,
         result: &mut ResultRows,
         meter: BudgetMeter,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) -> Result<(), OverBudget> {
         let input = self.places[input];
         let first = input.saturating_sub(1);
@@ -428,21 +428,21 @@ impl SelectBranch {
         let mut waiting: Vec<(DeltaBatch, usize)> = Vec::new();
         loop {
             let number = first + waiting.len();
-            let (stream, next) = match waiting.last_mut() {
-                Some((stream, next)) => (&*stream, next),
+            let (batch, next) = match waiting.last_mut() {
+                Some((batch, next)) => (&*batch, next),
                 None => (changes, &mut next_change),
             };
-            if *next == stream.len() {
+            if *next == batch.len() {
                 if waiting.pop().is_none() {
                     return Ok(());
                 }
                 continue;
             }
-            let mut out = self.joins[number].stream();
+            let mut out = self.joins[number].empty_batch();
             if number == first && input > 0 {
-                self.joins[number].change_right(stream, next, &mut out, context);
+                self.joins[number].change_right(batch, next, &mut out, context);
             } else {
-                self.joins[number].change_left(stream, next, &mut out, context);
+                self.joins[number].change_left(batch, next, &mut out, context);
             }
             meter.check(self, context)?;
             if number + 1 < self.joins.len() {
@@ -451,7 +451,7 @@ impl SelectBranch {
             }
             for (number, change) in (1_usize..).zip(out.iter_from(0)) {
                 self.change(change, result, context);
-                if number.is_multiple_of(CHECKED_AFTER) {
+                if number.is_multiple_of(BUDGET_CHECK_INTERVAL) {
                     meter.check(self, context)?;
                 }
             }
@@ -461,9 +461,9 @@ impl SelectBranch {
     /// Takes in a change of a row that has passed the joins.
     fn change(
         &mut self,
-        change: StreamChange<'_>,
+        change: RowDelta<'_>,
         result: &mut ResultRows,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) {
         context.work += CHANGE_WORK;
         let error = match &mut self.plan {
@@ -477,7 +477,7 @@ impl SelectBranch {
                 });
                 let key = result.key(&self.prefix, change.key, self.key_width);
                 let slot = context.table.slot(key);
-                let (is_there, error) = apart(computed);
+                let (is_there, error) = split_error(computed);
                 let row = is_there.then(|| self.items.row());
                 result.put(self.items.branch, slot, row, context);
                 error
@@ -487,7 +487,7 @@ impl SelectBranch {
     }
 
     /// Computes the rows of the groups that changed.
-    fn finish(&mut self, result: &mut ResultRows, context: &mut QueryContext<'_>) {
+    fn finish(&mut self, result: &mut ResultRows, context: &mut OperatorContext<'_>) {
         let ResultPlan::Group(group) = &mut self.plan else { return };
         let row = &mut self.group_row;
         while let Some(slot) = group.next_changed() {
@@ -496,7 +496,7 @@ impl SelectBranch {
                 let mut scope = RowScope { row, dictionary };
                 Ok(is_seen && self.items.compute(&mut scope).map(|()| true)?)
             });
-            let (is_there, error) = apart(computed);
+            let (is_there, error) = split_error(computed);
             let row = is_there.then(|| self.items.row());
             result.put(self.items.branch, slot, row, context);
             if error.is_some() || !context.errors.is_empty() {
@@ -515,7 +515,7 @@ fn affects(columns: &[usize], (_, before, after): ChangedRow<'_>) -> bool {
         .is_none_or(|(before, after)| columns.iter().any(|at| before[*at] != after[*at]))
 }
 
-fn apart(computed: Result<bool, EvaluateError>) -> (bool, Option<EvaluateError>) {
+fn split_error(computed: Result<bool, EvaluateError>) -> (bool, Option<EvaluateError>) {
     match computed {
         Ok(is_there) => (is_there, None),
         Err(error) => (false, Some(error)),

@@ -122,7 +122,7 @@ pub struct Engine {
     intake: Intake,
     notices: Vec<Notice>,
     definitions: Definitions,
-    program: RustCode,
+    rust_code: RustCode,
     views: ViewSet,
     timeline: Timeline,
     /// The views that are being built, if there are any.
@@ -178,7 +178,7 @@ pub(crate) struct ViewSet {
     changes: Vec<CellChange>,
     kinds: EventTypes,
     upcasters: Upcasters,
-    retaining: RetentionSweep,
+    retention_sweep: RetentionSweep,
     checkpoints: Checkpoints,
     /// The events of a long load that have no history yet, if there are any.
     deferred: Option<Box<DeferredPast>>,
@@ -188,7 +188,7 @@ pub(crate) struct ViewSet {
     kept: usize,
     budget: ViewBudget,
     /// True for each view that takes no part in a [`Trial`]. Empty outside of one.
-    is_resting: Vec<bool>,
+    is_outside_trial: Vec<bool>,
     /// Among the views of a private `SELECT`: the rows that its sources lack.
     left_out_of_copies: Option<crate::LeftOut>,
     stale_cache: StaleCache,
@@ -260,7 +260,7 @@ impl Engine {
             intake: Intake::default(),
             notices: Vec::new(),
             definitions: Definitions::default(),
-            program: RustCode::default(),
+            rust_code: RustCode::default(),
             views: ViewSet::new(limits),
             timeline: Timeline::default(),
             building: None,

@@ -20,7 +20,7 @@ pub(crate) use ast::select::{
     FromItem, HIDDEN, InnerSelect, JoinConstraint, MAX_COLUMNS, Select, SelectItem, SourceKind,
     Statement, too_many_columns,
 };
-pub(crate) use ast::window_fn::{OverCall, OverFunction, WindowFrame, first_over};
+pub(crate) use ast::window_fn::{WindowCall, WindowFrame, WindowFunction, first_window_fn};
 pub(crate) use ast::zone::ZoneStep;
 pub use error::{SqlError, SqlProblem};
 pub use eval::error::EvaluateError;

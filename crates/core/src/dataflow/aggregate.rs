@@ -29,11 +29,11 @@ pub(super) struct AggregateStates {
     /// The arguments of SUM, AVG and COUNT. The flag is true if the values must be numbers.
     summed: Vec<(Expr<Operand>, bool)>,
     /// The arguments of MIN and MAX.
-    bagged: Vec<Expr<Operand>>,
+    min_max_arguments: Vec<Expr<Operand>>,
     /// The arguments of aggregates with DISTINCT.
     counted: Vec<CountedAggregate>,
     collectors: Vec<Collector>,
-    held: AggregateState,
+    state: AggregateState,
     parts: AggregateInput,
 }
 
@@ -52,7 +52,7 @@ type ValueNumbers = HashMap<(Slot, Cell), usize, FixedState>;
 #[derive(Debug, Clone)]
 pub(super) struct AggregateState {
     sums: GroupSums,
-    bags: Vec<Multiset>,
+    multisets: Vec<Multiset>,
     sets: Vec<DistinctCounts>,
     collected: Vec<CollectorState>,
 }
@@ -61,8 +61,8 @@ impl AggregateState {
     pub(super) fn share(&mut self, other: &Self) {
         self.sums.wholes.share(&other.sums.wholes);
         self.sums.fractions.share(&other.sums.fractions);
-        for (bag, other) in self.bags.iter_mut().zip(&other.bags) {
-            bag.share(other);
+        for (multiset, other) in self.multisets.iter_mut().zip(&other.multisets) {
+            multiset.share(other);
         }
         for (collected, other) in self.collected.iter_mut().zip(&other.collected) {
             collected.share(other);
@@ -78,7 +78,12 @@ impl AggregateState {
 
 impl Default for AggregateState {
     fn default() -> Self {
-        Self { sums: GroupSums::new(0), bags: Vec::new(), sets: Vec::new(), collected: Vec::new() }
+        Self {
+            sums: GroupSums::new(0),
+            multisets: Vec::new(),
+            sets: Vec::new(),
+            collected: Vec::new(),
+        }
     }
 }
 
@@ -170,8 +175,8 @@ impl AggregateStates {
     ) -> usize {
         let measure = match (aggregate, argument) {
             (_, None) => AggregateFunction::Rows,
-            (Aggregation::Min, Some(expr)) => AggregateFunction::Least(self.bag(expr)),
-            (Aggregation::Max, Some(expr)) => AggregateFunction::Greatest(self.bag(expr)),
+            (Aggregation::Min, Some(expr)) => AggregateFunction::Least(self.multiset(expr)),
+            (Aggregation::Max, Some(expr)) => AggregateFunction::Greatest(self.multiset(expr)),
             (Aggregation::CountDistinct, Some(expr)) => {
                 AggregateFunction::Distinct(self.set(expr, false))
             }
@@ -188,7 +193,7 @@ impl AggregateStates {
                 let index = known.unwrap_or(self.summed.len());
                 if known.is_none() {
                     self.summed.push(summed);
-                    self.held.sums = GroupSums::new(self.summed.len());
+                    self.state.sums = GroupSums::new(self.summed.len());
                 }
                 AggregateFunction::Sum(index, aggregate)
             }
@@ -200,12 +205,12 @@ impl AggregateStates {
         })
     }
 
-    fn bag(&mut self, expr: Expr<Operand>) -> usize {
-        let known = self.bagged.iter().position(|known| *known == expr);
+    fn multiset(&mut self, expr: Expr<Operand>) -> usize {
+        let known = self.min_max_arguments.iter().position(|known| *known == expr);
         known.unwrap_or_else(|| {
-            self.bagged.push(expr);
-            self.held.bags.push(Multiset::default());
-            self.bagged.len() - 1
+            self.min_max_arguments.push(expr);
+            self.state.multisets.push(Multiset::default());
+            self.min_max_arguments.len() - 1
         })
     }
 
@@ -216,7 +221,7 @@ impl AggregateStates {
             self.counted.push(CountedAggregate { expr, numbers: HashMap::default(), is_summed });
             let times = PagedRows::new(1);
             let sizes = PagedRows::new(1);
-            self.held.sets.push(DistinctCounts { times, sizes, sums: GroupSums::new(1) });
+            self.state.sets.push(DistinctCounts { times, sizes, sums: GroupSums::new(1) });
             self.counted.len() - 1
         })
     }
@@ -225,36 +230,37 @@ impl AggregateStates {
         let is_it = |known: &Collector| known.aggregate == aggregate && known.argument == expr;
         self.collectors.iter().position(is_it).unwrap_or_else(|| {
             self.collectors.push(Collector::new(aggregate, expr));
-            self.held.collected.push(CollectorState::new(aggregate));
+            self.state.collected.push(CollectorState::new(aggregate));
             self.collectors.len() - 1
         })
     }
 
     pub(super) fn checkpoint(&self) -> AggregateState {
-        self.held.clone()
+        self.state.clone()
     }
 
     pub(super) fn restore(&mut self, kept: &AggregateState) {
-        self.held.clone_from(kept);
+        self.state.clone_from(kept);
     }
 
     /// Returns the memory of the state of all groups, roughly, in bytes.
     pub(super) fn bytes(&self) -> usize {
-        let AggregateState { sums, bags, sets, collected } = &self.held;
-        let collected = self.collectors.iter().zip(collected).map(|(it, held)| it.bytes(held));
-        let bags = bags.iter().map(|bag| 2 * bag.len() * size_of::<CountedValue>());
+        let AggregateState { sums, multisets, sets, collected } = &self.state;
+        let collected = self.collectors.iter().zip(collected).map(|(it, state)| it.bytes(state));
+        let multisets =
+            multisets.iter().map(|multiset| 2 * multiset.len() * size_of::<CountedValue>());
         let sets = sets.iter().map(|set| set.times.memory() + set.sums.wholes.memory());
         let numbers = self.counted.iter().map(|counted| counted.numbers.allocation_size());
         sums.wholes.memory()
             + sums.fractions.memory()
-            + bags.chain(sets).chain(numbers).chain(collected).sum::<usize>()
+            + multisets.chain(sets).chain(numbers).chain(collected).sum::<usize>()
     }
 
     /// Returns the arguments of all aggregates, which are expressions over a row.
     pub(super) fn arguments(&mut self) -> impl Iterator<Item = &mut Expr<Operand>> {
         let summed = self.summed.iter_mut().map(|(expr, _)| expr);
         summed
-            .chain(&mut self.bagged)
+            .chain(&mut self.min_max_arguments)
             .chain(self.counted.iter_mut().map(|counted| &mut counted.expr))
             .chain(self.collectors.iter_mut().map(|collector| &mut collector.argument))
     }
@@ -270,7 +276,7 @@ impl AggregateStates {
             AggregateFunction::Rows => return None,
             AggregateFunction::Sum(index, _) => &self.summed[index].0,
             AggregateFunction::Least(index) | AggregateFunction::Greatest(index) => {
-                &self.bagged[index]
+                &self.min_max_arguments[index]
             }
             AggregateFunction::Distinct(index) | AggregateFunction::SumOfDistinct(index, _) => {
                 &self.counted[index].expr
@@ -313,7 +319,7 @@ impl AggregateStates {
         for collector in &mut self.collectors {
             collector.compute(scope)?;
         }
-        if self.bagged.is_empty() && self.counted.is_empty() {
+        if self.min_max_arguments.is_empty() && self.counted.is_empty() {
             Ok(())
         } else {
             self.compute_cells(scope)
@@ -324,7 +330,7 @@ impl AggregateStates {
     fn compute_cells(&mut self, scope: &mut RowScope<'_>) -> Result<(), EvaluateError> {
         let cells = &mut self.parts.cells;
         cells.clear();
-        for argument in &self.bagged {
+        for argument in &self.min_max_arguments {
             cells.push(argument.evaluate(scope)?);
         }
         for CountedAggregate { expr, is_summed, .. } in &self.counted {
@@ -341,10 +347,10 @@ impl AggregateStates {
     /// Adds the computed contribution of the row with this key to a group. With a sign of -1,
     /// removes it.
     pub(super) fn add(&mut self, group: Slot, sign: i64, key: &[Cell], dictionary: &Dictionary) {
-        for (collector, held) in self.collectors.iter_mut().zip(&mut self.held.collected) {
-            collector.add(held, group, sign, key, dictionary);
+        for (collector, state) in self.collectors.iter_mut().zip(&mut self.state.collected) {
+            collector.add(state, group, sign, key, dictionary);
         }
-        self.held.sums.add(group, sign, &self.parts.sums);
+        self.state.sums.add(group, sign, &self.parts.sums);
         if !self.parts.cells.is_empty() {
             self.add_cells(group, sign, dictionary);
         }
@@ -352,11 +358,11 @@ impl AggregateStates {
 
     #[inline(never)]
     fn add_cells(&mut self, group: Slot, sign: i64, dictionary: &Dictionary) {
-        let AggregateState { bags, sets, .. } = &mut self.held;
+        let AggregateState { multisets, sets, .. } = &mut self.state;
         let mut cells = self.parts.cells.iter().copied();
-        for (bag, cell) in bags.iter_mut().zip(&mut cells) {
+        for (multiset, cell) in multisets.iter_mut().zip(&mut cells) {
             if !cell.is_null() {
-                bag.count(bag.place(group, cell, dictionary), group, cell, sign);
+                multiset.count(multiset.place(group, cell, dictionary), group, cell, sign);
             }
         }
         for ((counted, set), cell) in self.counted.iter_mut().zip(sets).zip(cells) {
@@ -382,7 +388,7 @@ impl AggregateStates {
         dictionary: &mut Dictionary,
         row: &mut Vec<Cell>,
     ) -> Result<(), EvaluateError> {
-        let AggregateState { sums, bags, sets, collected } = &self.held;
+        let AggregateState { sums, multisets, sets, collected } = &self.state;
         for measure in &self.measures {
             row.push(match *measure {
                 AggregateFunction::Rows => {
@@ -392,13 +398,13 @@ impl AggregateStates {
                     sums.get(group, index).result(aggregate, dictionary)?
                 }
                 AggregateFunction::Least(index) => {
-                    let bag = &bags[index];
-                    let held = bag.get(bag.edge(group, Ordering::Greater));
+                    let multiset = &multisets[index];
+                    let held = multiset.get(multiset.edge(group, Ordering::Greater));
                     held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
                 }
                 AggregateFunction::Greatest(index) => {
-                    let bag = &bags[index];
-                    let held = bag.before(bag.edge(group, Ordering::Less));
+                    let multiset = &multisets[index];
+                    let held = multiset.before(multiset.edge(group, Ordering::Less));
                     held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
                 }
                 AggregateFunction::Distinct(index) => {

@@ -18,12 +18,12 @@ use alloc::vec::Vec;
 use super::group::GroupOperator;
 use super::result::{ResultItems, ResultRows};
 use super::top_k::{TopK, TopKSortKey};
-use super::window_fn::WindowFunctions;
+use super::window_fn::WindowOperator;
 use super::{Dataflow, Operand, ResultPlan, SelectBranch, Unnest};
 use crate::Value;
 use crate::sql::{
     Expr, FromItem, JsonNesting, Leaf, PathStep, Select, SortTerm, SourceKind, SqlError,
-    SqlProblem, Statement, first_over,
+    SqlProblem, Statement, first_window_fn,
 };
 use crate::value::cell::Dictionary;
 use join::WrittenJoins;
@@ -99,7 +99,7 @@ pub(crate) fn bind(
     let identity = if let [only] = bound.as_slice() { only.identity } else { 0 };
     let mut branches = Vec::new();
     let mut qualify = Vec::new();
-    let mut overs = None;
+    let mut window_fns = None;
     let mut nesting = vec![JsonNesting::Plain; columns.len()];
     for one in bound {
         for (all, own) in nesting.iter_mut().zip(one.nesting) {
@@ -108,10 +108,10 @@ pub(crate) fn bind(
         branches.push(one.branch);
         qualify.push(one.qualify);
         // The parser puts window functions into a SELECT of their own.
-        overs = overs.or(one.overs);
+        window_fns = window_fns.or(one.window_fns);
     }
     number(&mut branches, dictionary);
-    let result = ResultRows::new(columns.len(), width, qualify, [order, skipped], overs);
+    let result = ResultRows::new(columns.len(), width, qualify, [order, skipped], window_fns);
     let errors = Rc::default();
     Ok((
         Dataflow {
@@ -197,7 +197,7 @@ struct BoundSelect {
     nesting: Vec<JsonNesting>,
     identity: u64,
     qualify: Option<TopK>,
-    overs: Option<WindowFunctions>,
+    window_fns: Option<WindowOperator>,
     terms: Vec<TopKSortKey>,
 }
 
@@ -232,7 +232,7 @@ fn bind_select(
     let mut wide = WideRowPlan { exprs: Vec::new(), names };
     for item in &items {
         // The value of a window function comes later. Until then, the column has what it reads.
-        let over = first_over(item).and_then(|number| select.over(number));
+        let over = first_window_fn(item).and_then(|number| select.over(number));
         let read = over.map(|over| over.read().cloned().unwrap_or(Expr::Literal(Value::Null)));
         let item = wide.names.over_row(read.as_ref().unwrap_or(item))?;
         wide.exprs.push(item);
@@ -240,12 +240,12 @@ fn bind_select(
     let having = select.having.as_ref().map(|having| wide.names.over_row(having)).transpose()?;
     let terms = wide.terms(order)?;
     let (qualify, qualified_from) = wide.qualify(select)?;
-    let (overs, canonical_from) = match window_fns::bind(&mut wide, select, &items)? {
-        Some((overs, partitions)) => (Some(overs), partitions),
+    let (window_fns, canonical_from) = match window_fns::bind(&mut wide, select, &items)? {
+        Some((window_fns, partitions)) => (Some(window_fns), partitions),
         None => (None, qualified_from),
     };
     let WideRowPlan { exprs, names } = wide;
-    let identity = if overs.is_none() { names.identity(&exprs[..columns.len()]) } else { 0 };
+    let identity = if window_fns.is_none() { names.identity(&exprs[..columns.len()]) } else { 0 };
     // Views joined for subqueries are last in a key, and match each row at most once. So the keys
     // of the other sources identify a row.
     let own = select.sources().zip(shapes).filter(|(source, _)| !source.is_helper);
@@ -278,7 +278,7 @@ fn bind_select(
         stage: 0,
     };
     joins.finish(&mut branch, shapes);
-    Ok(BoundSelect { branch, columns, nesting, identity, qualify, overs, terms })
+    Ok(BoundSelect { branch, columns, nesting, identity, qualify, window_fns, terms })
 }
 
 fn inputs<'a>(

@@ -1,6 +1,6 @@
 //! Measures a query while it changes, so that it stops before it has taken all memory.
 
-use super::{Dataflow, QueryContext, QueryOutput, ResultPlan, SelectBranch};
+use super::{Dataflow, DataflowOutput, OperatorContext, ResultPlan, SelectBranch};
 use crate::OverBudget;
 use crate::table::Table;
 use crate::value::cell::Cell;
@@ -43,7 +43,7 @@ impl Dataflow {
         (cells * size_of::<Cell>() + SLOT_BYTES + self.result.row_bytes()) as u64
     }
 
-    pub(super) fn meter(&self, branch: usize, output: &QueryOutput<'_>) -> BudgetMeter {
+    pub(super) fn meter(&self, branch: usize, output: &DataflowOutput<'_>) -> BudgetMeter {
         let others = self.branches.iter().enumerate().filter(|(number, _)| *number != branch);
         BudgetMeter {
             budget: output.budget,
@@ -59,7 +59,7 @@ impl BudgetMeter {
     pub(super) fn check(
         self,
         branch: &SelectBranch,
-        context: &QueryContext<'_>,
+        context: &OperatorContext<'_>,
     ) -> Result<(), OverBudget> {
         let bytes = u64::from(context.table.slots()) * self.row_bytes
             + context.errors.len() as u64 * ERROR_BYTES

@@ -7,7 +7,7 @@ use crate::value::cell::Cell;
 
 /// The change of one row.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct StreamChange<'a> {
+pub(super) struct RowDelta<'a> {
     /// The number of the row, by which the operator recognises it.
     pub(super) slot: Slot,
     /// The key of the row.
@@ -54,11 +54,11 @@ impl DeltaBatch {
         self.slots.push(slot);
         self.sides.push((before.is_some(), after.is_some()));
         let end = self.cells.len() + self.key_width;
-        for (end, pieces) in
+        for (end, parts) in
             [(end, Some(key)), (end + self.width, before), (end + 2 * self.width, after)]
         {
-            for piece in pieces.into_iter().flatten() {
-                self.cells.extend_from_slice(piece);
+            for part in parts.into_iter().flatten() {
+                self.cells.extend_from_slice(part);
             }
             self.cells.resize(end, Cell::NULL);
         }
@@ -89,13 +89,13 @@ impl DeltaBatch {
     }
 
     /// Returns the changes from an index on.
-    pub(super) fn iter_from(&self, first: usize) -> impl Iterator<Item = StreamChange<'_>> {
+    pub(super) fn iter_from(&self, first: usize) -> impl Iterator<Item = RowDelta<'_>> {
         let changes = self.slots[first..].iter().zip(&self.sides[first..]);
         (first..).zip(changes).map(|(index, (slot, sides))| {
             let cells = &self.cells[index * self.stride()..][..self.stride()];
             let (key, rows) = cells.split_at(self.key_width);
             let (before, after) = rows.split_at(self.width);
-            StreamChange {
+            RowDelta {
                 slot: *slot,
                 key,
                 before: sides.0.then_some(before),

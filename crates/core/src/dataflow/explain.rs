@@ -4,8 +4,10 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use super::delta_batch::StreamChange;
-use super::{BATCH, Dataflow, Operand, QueryContext, ResultPlan, RowScope, SelectBranch, Unnest};
+use super::delta_batch::RowDelta;
+use super::{
+    BATCH_SIZE, Dataflow, Operand, OperatorContext, ResultPlan, RowScope, SelectBranch, Unnest,
+};
 use crate::collections::sort;
 use crate::sql::Expr;
 use crate::table::Table;
@@ -37,14 +39,14 @@ struct RowAmount {
 }
 
 impl Dataflow {
-    /// Returns the origins of a cell, at most `most` of them, and the number of further ones. The
+    /// Returns the origins of a cell, at most `max_count` of them, and the number of further ones. The
     /// largest contribution comes first or, for a minimum, the smallest.
     pub(crate) fn origins(
         &mut self,
         key: &[Cell],
         column: Option<usize>,
         sources: &[&Table],
-        most: usize,
+        max_count: usize,
         table: &mut Table,
         dictionary: &mut Dictionary,
     ) -> (Vec<CellOrigin>, usize) {
@@ -59,9 +61,9 @@ impl Dataflow {
         let inputs: Vec<usize> = self.inputs.iter().enumerate().filter_map(of_branch).collect();
         let tables: Vec<&Table> = inputs.iter().map(|input| sources[*input]).collect();
         let errors = Rc::make_mut(&mut self.errors);
-        let mut context = QueryContext { table, dictionary, errors, work: 0 };
+        let mut context = OperatorContext { table, dictionary, errors, work: 0 };
         let branch = &mut self.branches[number];
-        let (parts, rest) = branch.parts(key, column, &tables, most, &mut context);
+        let (parts, rest) = branch.parts(key, column, &tables, max_count, &mut context);
         let read = branch.columns_read(column, &tables);
         let origin = |RowAmount { key, amount }| {
             let mut at = 0;
@@ -86,23 +88,23 @@ fn compare_keys(a: &[Cell], b: &[Cell], dictionary: &Dictionary) -> Ordering {
 }
 
 impl SelectBranch {
-    /// Returns the first `most` joined rows from which a cell was computed, and the number of the
+    /// Returns the first `max_count` joined rows from which a cell was computed, and the number of the
     /// others.
     fn parts(
         &mut self,
         key: &[Cell],
         column: Option<usize>,
         tables: &[&Table],
-        most: usize,
-        context: &mut QueryContext<'_>,
+        max_count: usize,
+        context: &mut OperatorContext<'_>,
     ) -> (Vec<RowAmount>, usize) {
         let ResultPlan::Group(group) = &mut self.plan else {
             let marks: usize = self.joins.iter().map(|join| join.mark().len()).sum();
             let width = tables.iter().map(|table| table.key_width()).sum::<usize>() + marks;
             // The key does not include the rows joined for subqueries.
             let key = key[self.prefix.len()..].iter().take(width).copied().collect();
-            let only = (most > 0).then_some(RowAmount { key, amount: Cell::NULL });
-            return (only.into_iter().collect(), usize::from(most == 0));
+            let only = (max_count > 0).then_some(RowAmount { key, amount: Cell::NULL });
+            return (only.into_iter().collect(), usize::from(max_count == 0));
         };
         let exprs = &self.items.exprs;
         let measure = column.and_then(|column| group.measure_of(&exprs[column]));
@@ -114,25 +116,25 @@ impl SelectBranch {
         };
         let keep_first = |parts: &mut Vec<RowAmount>, dictionary: &Dictionary| {
             sort::sort(parts, |a, b| by_place(a, b, dictionary));
-            parts.truncate(most);
+            parts.truncate(max_count);
         };
         let mut parts = Vec::<RowAmount>::new();
         let mut count = 0_usize;
         // Once the first rows are in order, those behind them need no sorting.
         let mut has_first = false;
-        let mut see = |change: StreamChange<'_>, dictionary: &mut Dictionary| {
+        let mut see = |change: RowDelta<'_>, dictionary: &mut Dictionary| {
             let Some(row) = change.after else { return };
             let mut scope = RowScope { row, dictionary };
             if let Ok(Some(amount)) = group.gives(key, measure, &mut scope) {
                 let part = RowAmount { key: change.key.to_vec(), amount };
                 let precedes = |last: &RowAmount| by_place(&part, last, dictionary).is_lt();
-                if !has_first || parts[..most].last().is_some_and(precedes) {
+                if !has_first || parts[..max_count].last().is_some_and(precedes) {
                     parts.push(part);
                 }
                 count = count.saturating_add(1);
             }
             // A join may have more pairs than there is memory for.
-            if parts.len() > most.saturating_mul(2).saturating_add(BATCH) {
+            if parts.len() > max_count.saturating_mul(2).saturating_add(BATCH_SIZE) {
                 keep_first(&mut parts, dictionary);
                 has_first = true;
             }
@@ -142,11 +144,11 @@ impl SelectBranch {
         } else {
             let table = tables[0];
             for (slot, before, after) in table.rows() {
-                see(StreamChange { slot, key: table.key(slot), before, after }, context.dictionary);
+                see(RowDelta { slot, key: table.key(slot), before, after }, context.dictionary);
             }
         }
         keep_first(&mut parts, context.dictionary);
-        (parts, count.saturating_sub(most))
+        (parts, count.saturating_sub(max_count))
     }
 
     /// Returns, for each source, the columns from which a column of the result is computed.

@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 
 use super::aggregate::{AggregateState, AggregateStates};
-use super::delta_batch::StreamChange;
-use super::{Operand, QueryContext, RowScope, passes};
+use super::delta_batch::RowDelta;
+use super::{Operand, OperatorContext, RowScope, passes};
 use crate::collections::paged::PagedRows;
 use crate::sql::{EvaluateError, Expr, Function, StepTime};
 use crate::table::{Slot, Table};
@@ -36,7 +36,7 @@ pub(super) struct GroupOperator {
 #[derive(Debug, Clone)]
 pub(super) struct GroupState {
     tallies: PagedRows<GroupTally>,
-    held: AggregateState,
+    aggregates: AggregateState,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -48,7 +48,7 @@ struct GroupTally {
 impl GroupState {
     pub(super) fn share(&mut self, other: &Self) {
         self.tallies.share(&other.tallies);
-        self.held.share(&other.held);
+        self.aggregates.share(&other.aggregates);
     }
 }
 
@@ -75,12 +75,12 @@ impl GroupOperator {
 
     /// Returns the current state. No changed group may be waiting.
     pub(super) fn checkpoint(&self) -> GroupState {
-        GroupState { tallies: self.tallies.clone(), held: self.aggregates.checkpoint() }
+        GroupState { tallies: self.tallies.clone(), aggregates: self.aggregates.checkpoint() }
     }
 
     pub(super) fn restore(&mut self, kept: &GroupState) {
         self.tallies.clone_from(&kept.tallies);
-        self.aggregates.restore(&kept.held);
+        self.aggregates.restore(&kept.aggregates);
         self.changed.clear();
     }
 
@@ -98,8 +98,8 @@ impl GroupOperator {
     /// if the new row could not be computed.
     pub(super) fn change(
         &mut self,
-        change: StreamChange<'_>,
-        context: &mut QueryContext<'_>,
+        change: RowDelta<'_>,
+        context: &mut OperatorContext<'_>,
     ) -> Option<EvaluateError> {
         let mut error = None;
         for (row, sign) in [(change.before, -1), (change.after, 1)] {

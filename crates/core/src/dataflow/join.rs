@@ -7,8 +7,8 @@ mod stale;
 
 use alloc::vec::Vec;
 
-use super::delta_batch::{DeltaBatch, StreamChange};
-use super::{BATCH, QueryContext};
+use super::delta_batch::{DeltaBatch, RowDelta};
+use super::{BATCH_SIZE, OperatorContext};
 use crate::collections::paged::PagedRows;
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
@@ -24,7 +24,7 @@ use side::{JoinSide, PartnerRow, SideState};
 pub(super) struct JoinOperator {
     left: JoinSide,
     right: JoinSide,
-    pairing: PairMatcher,
+    matcher: PairMatcher,
     /// For a left join, the number of partners of each left row.
     partners: Option<PagedRows<u32>>,
     /// For a right join, the number of partners of each right row.
@@ -33,7 +33,7 @@ pub(super) struct JoinOperator {
     /// condition says.
     pub(super) pairs: u64,
     key_order: Vec<usize>,
-    meetings: Vec<PartnerRow>,
+    candidates: Vec<PartnerRow>,
 }
 
 /// The state of a join that depends on the rows of its sides.
@@ -65,12 +65,12 @@ impl JoinOperator {
         Self {
             left,
             right,
-            pairing: PairMatcher::new(parts.residual, parts.is_last, parts.stage),
+            matcher: PairMatcher::new(parts.residual, parts.is_last, parts.stage),
             partners: parts.is_left.then(|| PagedRows::new(1)),
             right_partners: parts.is_right.then(|| PagedRows::new(1)),
             pairs: 0,
             key_order: parts.key_order,
-            meetings: Vec::new(),
+            candidates: Vec::new(),
         }
     }
 
@@ -96,12 +96,12 @@ impl JoinOperator {
 
     /// Returns the memory of both sides and of the numbers of pairs, roughly, in bytes.
     pub(super) fn bytes(&self) -> usize {
-        self.left.bytes() + self.right.bytes() + self.pairing.bytes()
+        self.left.bytes() + self.right.bytes() + self.matcher.bytes()
     }
 
     /// Increases the numbers of the stages under which errors are noted.
     pub(super) fn shift_stages(&mut self, by: u16) {
-        self.pairing.stage += by;
+        self.matcher.stage += by;
     }
 
     /// Returns the cells that follow the key of a right row. In a full join, the mark tells a right
@@ -111,7 +111,7 @@ impl JoinOperator {
     }
 
     /// Returns an empty stream for the changes of pairs.
-    pub(super) fn stream(&self) -> DeltaBatch {
+    pub(super) fn empty_batch(&self) -> DeltaBatch {
         let left = &self.left;
         let right = &self.right;
         DeltaBatch::new(left.key_width + right.key_width, left.width + right.width)
@@ -124,17 +124,17 @@ impl JoinOperator {
         changes: &DeltaBatch,
         next: &mut usize,
         out: &mut DeltaBatch,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) {
-        let Self { left, right, pairing, partners, right_partners, pairs, key_order, meetings } =
+        let Self { left, right, matcher, partners, right_partners, pairs, key_order, candidates } =
             self;
-        let end = context.work + BATCH as u64;
+        let end = context.work + BATCH_SIZE as u64;
         for change in changes.iter_from(*next) {
             if end <= context.work {
                 break;
             }
             *next += 1;
-            left.arrive(change, pairing.stage, context);
+            left.arrive(change, matcher.stage, context);
             if left.is_idle(change.slot) {
                 left.settle(change, context.dictionary);
                 continue;
@@ -145,29 +145,37 @@ impl JoinOperator {
                 .map(|partners| core::mem::take(&mut partners.get_mut(change.slot as usize)[0]));
             let was_alone = had == Some(0) && alone.before.is_some();
             if was_alone {
-                pairing.tell_alone(alone, right, out);
+                matcher.emit_left_unmatched(alone, right, out);
             }
             let mut count = 0;
-            left.meet(change.slot, partners.is_some(), right, meetings, context);
-            for meeting in &*meetings {
-                let half = left.half(change, *meeting);
-                let partner = right.standing(meeting.partner);
+            left.meet(change.slot, partners.is_some(), right, candidates, context);
+            for candidate in &*candidates {
+                let half = left.half(change, *candidate);
+                let partner = right.standing(candidate.partner);
                 *pairs = pairs.wrapping_add_signed(half.growth());
-                let verdicts = pairing.judge(half, partner, context);
+                let verdicts = matcher.judge(half, partner, context);
                 if let Some(all) = right_partners {
                     let count = &mut all.get_mut(partner.slot as usize)[0];
                     let had = *count;
                     *count = had + u32::from(verdicts.after.counts())
                         - u32::from(verdicts.before.counts());
                     if had == 0 && *count > 0 {
-                        pairing.tell_right_alone(left, PairHalf { after: None, ..partner }, out);
+                        matcher.emit_right_unmatched(
+                            left,
+                            PairHalf { after: None, ..partner },
+                            out,
+                        );
                     }
-                    pairing.tell(half, partner, verdicts, out);
+                    matcher.emit(half, partner, verdicts, out);
                     if had > 0 && *count == 0 {
-                        pairing.tell_right_alone(left, PairHalf { before: None, ..partner }, out);
+                        matcher.emit_right_unmatched(
+                            left,
+                            PairHalf { before: None, ..partner },
+                            out,
+                        );
                     }
                 } else {
-                    pairing.tell(half, partner, verdicts, out);
+                    matcher.emit(half, partner, verdicts, out);
                 }
                 count += u32::from(verdicts.after.counts());
             }
@@ -179,7 +187,7 @@ impl JoinOperator {
                         out.pop();
                     }
                     let before = alone.before.filter(|_| was_alone);
-                    pairing.tell_alone(PairHalf { before, after, ..alone }, right, out);
+                    matcher.emit_left_unmatched(PairHalf { before, after, ..alone }, right, out);
                 }
             }
             left.settle(change, context.dictionary);
@@ -190,27 +198,28 @@ impl JoinOperator {
     /// Calls `see` with each pair, and with each row that stays without a partner, as new.
     pub(super) fn all(
         &mut self,
-        see: &mut dyn FnMut(StreamChange<'_>, &mut Dictionary),
-        context: &mut QueryContext<'_>,
+        see: &mut dyn FnMut(RowDelta<'_>, &mut Dictionary),
+        context: &mut OperatorContext<'_>,
     ) {
-        let out = &mut self.stream();
-        let Self { left, right, pairing, partners, right_partners, key_order, meetings, .. } = self;
+        let out = &mut self.empty_batch();
+        let Self { left, right, matcher, partners, right_partners, key_order, candidates, .. } =
+            self;
         for slot in 0..left.slots() {
             let new = PairHalf { before: None, ..left.standing(slot) };
             if new.after.is_none() {
                 continue;
             }
             let mut count = 0;
-            meetings.clear();
-            left.search(slot, false, true, right, meetings, context);
-            for meeting in &*meetings {
-                let partner = right.standing(meeting.partner);
-                let verdicts = pairing.judge(new, partner, context);
-                pairing.tell(new, partner, verdicts, out);
+            candidates.clear();
+            left.search(slot, false, true, right, candidates, context);
+            for candidate in &*candidates {
+                let partner = right.standing(candidate.partner);
+                let verdicts = matcher.judge(new, partner, context);
+                matcher.emit(new, partner, verdicts, out);
                 count += u32::from(verdicts.after.counts());
             }
             if count == 0 && partners.is_some() {
-                pairing.tell_alone(new, right, out);
+                matcher.emit_left_unmatched(new, right, out);
             }
             out.arrange_keys(key_order);
             out.iter_from(0).for_each(|change| see(change, context.dictionary));
@@ -218,7 +227,7 @@ impl JoinOperator {
         }
         for (slot, count) in (0..).zip(right_partners.iter().flat_map(PagedRows::rows)) {
             if count[0] == 0 {
-                pairing.tell_right_alone(
+                matcher.emit_right_unmatched(
                     left,
                     PairHalf { before: None, ..right.standing(slot) },
                     out,
@@ -235,31 +244,31 @@ impl JoinOperator {
         changes: &DeltaBatch,
         next: &mut usize,
         out: &mut DeltaBatch,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) {
-        let Self { left, right, pairing, partners, right_partners, pairs, key_order, meetings } =
+        let Self { left, right, matcher, partners, right_partners, pairs, key_order, candidates } =
             self;
-        let end = context.work + BATCH as u64;
+        let end = context.work + BATCH_SIZE as u64;
         for change in changes.iter_from(*next) {
             if end <= context.work {
                 break;
             }
             *next += 1;
-            right.arrive(change, pairing.stage + 1, context);
+            right.arrive(change, matcher.stage + 1, context);
             if !right.is_idle(change.slot) {
                 let own =
                     right_partners.as_mut().map(|all| &mut all.get_mut(change.slot as usize)[0]);
                 let alone = PairHalf { key: change.key, ..right.standing(change.slot) };
                 let mut found = 0;
                 if own.as_deref() == Some(&0) {
-                    pairing.tell_right_alone(left, PairHalf { after: None, ..alone }, out);
+                    matcher.emit_right_unmatched(left, PairHalf { after: None, ..alone }, out);
                 }
-                right.meet(change.slot, own.is_some(), left, meetings, context);
-                for meeting in &*meetings {
-                    let half = right.half(change, *meeting);
-                    let partner = left.standing(meeting.partner);
+                right.meet(change.slot, own.is_some(), left, candidates, context);
+                for candidate in &*candidates {
+                    let half = right.half(change, *candidate);
+                    let partner = left.standing(candidate.partner);
                     *pairs = pairs.wrapping_add_signed(half.growth());
-                    let verdicts = pairing.judge(partner, half, context);
+                    let verdicts = matcher.judge(partner, half, context);
                     let was = verdicts.before.counts();
                     let is = verdicts.after.counts();
                     found += u32::from(is);
@@ -273,11 +282,11 @@ impl JoinOperator {
                     {
                         if **count == 0 {
                             let gone = PairHalf { after: None, ..partner };
-                            pairing.tell_alone(gone, right, out);
+                            matcher.emit_left_unmatched(gone, right, out);
                         }
                         **count += 1;
                     }
-                    pairing.tell(partner, half, verdicts, out);
+                    matcher.emit(partner, half, verdicts, out);
                     if let Some(count) = count
                         && was
                         && !is
@@ -285,14 +294,18 @@ impl JoinOperator {
                         *count -= 1;
                         if *count == 0 {
                             let back = PairHalf { before: None, ..partner };
-                            pairing.tell_alone(back, right, out);
+                            matcher.emit_left_unmatched(back, right, out);
                         }
                     }
                 }
                 if let Some(own) = own {
                     *own = found;
                     let after = right.arriving(change).filter(|_| found == 0);
-                    pairing.tell_right_alone(left, PairHalf { before: None, after, ..alone }, out);
+                    matcher.emit_right_unmatched(
+                        left,
+                        PairHalf { before: None, after, ..alone },
+                        out,
+                    );
                 }
             }
             right.settle(change, context.dictionary);

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use crate::table::Slot;
 
 /// The most moves that are kept. A reader who has missed more reads all rows again.
-const KEPT: usize = 4_096;
+const MAX_MOVES: usize = 4_096;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MovedRows {
@@ -28,8 +28,8 @@ impl MovedRows {
     }
 
     pub(super) fn note(&mut self, slot: Slot) {
-        if self.latest.len() == KEPT {
-            self.latest.drain(..KEPT / 2);
+        if self.latest.len() == MAX_MOVES {
+            self.latest.drain(..MAX_MOVES / 2);
         }
         self.latest.push(slot);
         self.count += 1;

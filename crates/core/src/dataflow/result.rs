@@ -3,9 +3,9 @@
 
 use alloc::vec::Vec;
 
-use super::top_k::{ResultCells, SortContext, TopK, TopKSortKey, TopState, VisibilityChange};
-use super::window_fn::{OverState, WindowFunctions};
-use super::{MovedRows, Operand, QueryContext, RowScope};
+use super::top_k::{ResultCells, SortContext, TopK, TopKSortKey, TopKState, VisibilityChange};
+use super::window_fn::{WindowOperator, WindowState};
+use super::{MovedRows, Operand, OperatorContext, RowScope};
 use crate::Value;
 use crate::sql::{EvaluateError, Expr};
 use crate::table::{Slot, Table};
@@ -59,7 +59,7 @@ pub(super) struct ResultRows {
     /// The rows skipped by OFFSET, if there is one.
     skipped: Option<TopK>,
     /// The window functions, if there are any. The result then has no order and no limit.
-    overs: Option<WindowFunctions>,
+    window_fns: Option<WindowOperator>,
     pub(super) moves: MovedRows,
     key: Vec<Cell>,
 }
@@ -68,8 +68,8 @@ pub(super) struct ResultRows {
 #[derive(Debug, Clone)]
 pub(super) struct ResultState {
     rows: ResultCells,
-    tops: Vec<TopState>,
-    overs: Option<OverState>,
+    tops: Vec<TopKState>,
+    window_fns: Option<WindowState>,
 }
 
 impl ResultState {
@@ -78,8 +78,8 @@ impl ResultState {
         for (top, other) in self.tops.iter_mut().zip(&other.tops) {
             top.share(other);
         }
-        if let (Some(overs), Some(other)) = (&mut self.overs, &other.overs) {
-            overs.share(other);
+        if let (Some(window_fns), Some(other)) = (&mut self.window_fns, &other.window_fns) {
+            window_fns.share(other);
         }
     }
 }
@@ -88,8 +88,8 @@ impl ResultRows {
     pub(super) fn checkpoint(&self) -> ResultState {
         let tops = self.qualify.iter().flatten().chain(&self.order).chain(&self.skipped);
         let tops = tops.map(TopK::checkpoint).collect();
-        let overs = self.overs.as_ref().map(WindowFunctions::checkpoint);
-        ResultState { rows: self.rows.clone(), tops, overs }
+        let window_fns = self.window_fns.as_ref().map(WindowOperator::checkpoint);
+        ResultState { rows: self.rows.clone(), tops, window_fns }
     }
 
     pub(super) fn restore(&mut self, kept: &ResultState) {
@@ -100,8 +100,8 @@ impl ResultRows {
         for (top, kept) in tops.zip(&kept.tops) {
             top.restore(kept);
         }
-        if let (Some(overs), Some(kept)) = (&mut self.overs, &kept.overs) {
-            overs.restore(kept);
+        if let (Some(window_fns), Some(kept)) = (&mut self.window_fns, &kept.window_fns) {
+            window_fns.restore(kept);
         }
     }
 
@@ -110,24 +110,33 @@ impl ResultRows {
         width: usize,
         qualify: Vec<Option<TopK>>,
         [order, skipped]: [Option<TopK>; 2],
-        overs: Option<WindowFunctions>,
+        window_fns: Option<WindowOperator>,
     ) -> Self {
         let rows = ResultCells::new(width);
         let key = Vec::new();
-        Self { columns, rows, qualify, order, skipped, overs, moves: MovedRows::default(), key }
+        Self {
+            columns,
+            rows,
+            qualify,
+            order,
+            skipped,
+            window_fns,
+            moves: MovedRows::default(),
+            key,
+        }
     }
 
     /// Returns the memory that a row takes here beside its table, roughly, in bytes.
     pub(super) fn row_bytes(&self) -> usize {
         let is_kept = self.order.is_some()
-            || self.overs.is_some()
+            || self.window_fns.is_some()
             || self.qualify.iter().any(Option::is_some);
-        let overs = self.overs.as_ref().map_or(0, WindowFunctions::row_bytes);
-        if is_kept { self.rows.row_bytes() + overs + 32 } else { 0 }
+        let window_fns = self.window_fns.as_ref().map_or(0, WindowOperator::row_bytes);
+        if is_kept { self.rows.row_bytes() + window_fns + 32 } else { 0 }
     }
 
-    pub(super) const fn window_fns_mut(&mut self) -> Option<&mut WindowFunctions> {
-        self.overs.as_mut()
+    pub(super) const fn window_fns_mut(&mut self) -> Option<&mut WindowOperator> {
+        self.window_fns.as_mut()
     }
 
     pub(super) fn ordered(&self) -> Option<impl Iterator<Item = Slot>> {
@@ -156,12 +165,12 @@ impl ResultRows {
         for top in [limited, self.skipped.as_ref(), self.qualify[items.branch].as_ref()] {
             tops.extend(top);
         }
-        if let Some(overs) = &self.overs {
-            tops.extend(overs.orders());
+        if let Some(window_fns) = &self.window_fns {
+            tops.extend(window_fns.orders());
         }
         for (column, cell) in cells.iter_mut().enumerate() {
             let is_same = |at: &usize| items.exprs[*at] == items.exprs[column];
-            if self.overs.as_ref().is_some_and(|overs| overs.computes(column))
+            if self.window_fns.as_ref().is_some_and(|window_fns| window_fns.computes(column))
                 || !tops.iter().all(|top| top.partition.iter().any(is_same))
             {
                 *cell = None;
@@ -185,10 +194,10 @@ impl ResultRows {
         branch: usize,
         slot: Slot,
         after: Option<&[Cell]>,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) {
-        if let Some(overs) = &mut self.overs {
-            return overs.put(slot, after, &mut self.rows, context);
+        if let Some(window_fns) = &mut self.window_fns {
+            return window_fns.put(slot, after, &mut self.rows, context);
         }
         let table = &mut *context.table;
         if self.qualify[branch].is_none() && self.order.is_none() {
@@ -219,9 +228,9 @@ impl ResultRows {
     }
 
     /// Computes the window functions of the rows that changed.
-    pub(super) fn finish(&mut self, context: &mut QueryContext<'_>) {
-        if let Some(overs) = &mut self.overs {
-            overs.finish(&self.rows, self.columns, context);
+    pub(super) fn finish(&mut self, context: &mut OperatorContext<'_>) {
+        if let Some(window_fns) = &mut self.window_fns {
+            window_fns.finish(&self.rows, self.columns, context);
         }
     }
 
@@ -231,9 +240,9 @@ impl ResultRows {
         &mut self,
         branch: usize,
         change: VisibilityChange,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) {
-        let QueryContext { table, dictionary, .. } = context;
+        let OperatorContext { table, dictionary, .. } = context;
         let has_hidden_order = self.order.is_some() && self.terms().is_none();
         let Self { rows, qualify, order, skipped, columns, moves, .. } = self;
         let qualified = step(qualify[branch].as_mut(), change, rows, table, dictionary);
@@ -272,11 +281,11 @@ fn step(
     table: &Table,
     dictionary: &Dictionary,
 ) -> [Option<VisibilityChange>; 2] {
-    let ground = SortContext { rows, table, dictionary };
+    let sort_context = SortContext { rows, table, dictionary };
     match top {
         None => [Some((slot, arrives)), None],
-        Some(top) if arrives => top.insert(slot, ground),
-        Some(top) => top.remove(slot, ground),
+        Some(top) if arrives => top.insert(slot, sort_context),
+        Some(top) => top.remove(slot, sort_context),
     }
 }
 

@@ -20,19 +20,23 @@ use crate::{Stale, StaleRow, Value};
 
 /// The view of a query, under the name of its definition.
 #[derive(Clone, Copy)]
-pub(crate) struct QueryView<'a> {
+pub(crate) struct DataflowView<'a> {
     pub(crate) name: &'a str,
     pub(crate) table: &'a Table,
 }
 
 impl Dataflow {
     /// Returns, for each source, the rows and columns from which the wanted rows can come.
-    pub(crate) fn questions(&self, wanted: &WantedRows, sources: &[&Table]) -> Vec<WantedRows> {
+    pub(crate) fn source_requests(
+        &self,
+        wanted: &WantedRows,
+        sources: &[&Table],
+    ) -> Vec<WantedRows> {
         let mut all = Vec::new();
         for branch in &self.branches {
             let sources = &sources[all.len()..][..branch.reads.len()];
             let width = sources.iter().map(|source| source.columns.len()).sum();
-            let joined = branch.question(&self.before_ranks(branch, wanted), width);
+            let joined = branch.request(&self.before_ranks(branch, wanted), width);
             let mut key = joined.key.into_iter();
             for (input, source) in sources.iter().enumerate() {
                 let mut own = WantedRows::new(source.key_width(), source.columns.len(), false);
@@ -57,19 +61,20 @@ impl Dataflow {
         all
     }
 
-    /// Returns the stale rows of its view, from the answers to [`Dataflow::questions`].
+    /// Returns the stale rows of its view, from the answers to [`Dataflow::source_requests`].
     pub(crate) fn stale(
         &self,
-        QueryView { name, table }: QueryView<'_>,
+        DataflowView { name, table }: DataflowView<'_>,
         wanted: &WantedRows,
-        mut answers: Vec<Vec<StaleRow>>,
+        mut source_results: Vec<Vec<StaleRow>>,
         search: &mut StaleSearch<'_>,
     ) -> Vec<StaleRow> {
         let failed = |stage, search: &StaleSearch<'_>| self.failed(name, stage, search);
         let mut all = failed(window_fn::STAGE, search);
         for branch in &self.branches {
-            let later = answers.split_off(branch.reads.len());
-            let mut rows = branch.joined(core::mem::replace(&mut answers, later), &failed, search);
+            let later = source_results.split_off(branch.reads.len());
+            let mut rows =
+                branch.joined(core::mem::replace(&mut source_results, later), &failed, search);
             rows.extend(failed(branch.stage + EACH, search));
             if let ResultPlan::Group(group) = &branch.plan {
                 let is_read = self.before_ranks(branch, wanted).is_read;
@@ -134,7 +139,7 @@ pub(super) type FailedRows<'a> = dyn Fn(u16, &StaleSearch<'_>) -> Vec<StaleRow> 
 
 impl SelectBranch {
     /// Returns what is wanted of the joined rows, which have at most `width` columns.
-    fn question(&self, wanted: &WantedRows, width: usize) -> WantedRows {
+    fn request(&self, wanted: &WantedRows, width: usize) -> WantedRows {
         let mut joined = WantedRows::new(0, width, false);
         match &self.plan {
             ResultPlan::Each(filter) => {

@@ -97,13 +97,13 @@ pub(super) struct TopK {
     pub(super) limit: usize,
     /// The number of each partition. A partition without rows keeps its number.
     numbers: HashMap<Box<[Cell]>, u32, FixedState>,
-    state: TopState,
+    state: TopKState,
     key: Vec<Cell>,
 }
 
 /// The state of an order that depends on the rows.
 #[derive(Debug, Clone)]
-pub(super) struct TopState {
+pub(super) struct TopKState {
     /// The rows by partition, then by the terms, then by key.
     sorted: SortedList<Slot>,
     /// The partitions by number.
@@ -112,7 +112,7 @@ pub(super) struct TopState {
     places: PagedRows<RowPlacement>,
 }
 
-impl Default for TopState {
+impl Default for TopKState {
     fn default() -> Self {
         Self {
             sorted: SortedList::default(),
@@ -122,7 +122,7 @@ impl Default for TopState {
     }
 }
 
-impl TopState {
+impl TopKState {
     pub(super) fn share(&mut self, other: &Self) {
         self.sorted.share(&other.sorted);
         self.partitions.share(&other.partitions);
@@ -173,16 +173,16 @@ impl TopK {
             terms,
             limit,
             numbers: HashMap::default(),
-            state: TopState::default(),
+            state: TopKState::default(),
             key: Vec::new(),
         }
     }
 
-    pub(super) fn checkpoint(&self) -> TopState {
+    pub(super) fn checkpoint(&self) -> TopKState {
         self.state.clone()
     }
 
-    pub(super) fn restore(&mut self, kept: &TopState) {
+    pub(super) fn restore(&mut self, kept: &TopKState) {
         self.state.clone_from(kept);
     }
 
@@ -201,9 +201,9 @@ impl TopK {
     }
 
     /// Returns the place of a row, if it exists.
-    pub(super) fn at(&self, slot: Slot, ground: SortContext<'_>) -> Option<RowAt> {
-        ground.rows.get(slot)?;
-        Some(RowAt { place: self.find(slot, ground).ok()?, slot })
+    pub(super) fn at(&self, slot: Slot, sort_context: SortContext<'_>) -> Option<RowAt> {
+        sort_context.rows.get(slot)?;
+        Some(RowAt { place: self.find(slot, sort_context).ok()?, slot })
     }
 
     /// Returns the row before another one in its partition.
@@ -225,15 +225,21 @@ impl TopK {
 
     /// Returns the first or the last of a row's peers: the rows of its partition that are equal to
     /// it in the order, and itself.
-    pub(super) fn outer_peer(&self, row: RowAt, is_last: bool, ground: SortContext<'_>) -> RowAt {
+    pub(super) fn outer_peer(
+        &self,
+        row: RowAt,
+        is_last: bool,
+        sort_context: SortContext<'_>,
+    ) -> RowAt {
         let next = if is_last { self.after(row) } else { self.before(row) };
-        if !next.is_some_and(|next| self.is_equal(next.slot, row.slot, ground)) {
+        if !next.is_some_and(|next| self.is_equal(next.slot, row.slot, sort_context)) {
             return row;
         }
         let sorted = &self.state.sorted;
         let partition = self.partition_of(row.slot);
         let edge = sorted.find(|other| {
-            let by_terms = || self.by_terms(ground.row(other), ground.row(row.slot), ground);
+            let by_terms =
+                || self.by_terms(sort_context.row(other), sort_context.row(row.slot), sort_context);
             let of_peer = if is_last { Ordering::Less } else { Ordering::Greater };
             self.partition_of(other).cmp(&partition).then_with(by_terms).then(of_peer)
         });
@@ -248,8 +254,8 @@ impl TopK {
     }
 
     /// Returns true if the terms say nothing about which of two rows comes first.
-    pub(super) fn is_equal(&self, a: Slot, b: Slot, ground: SortContext<'_>) -> bool {
-        self.by_terms(ground.row(a), ground.row(b), ground).is_eq()
+    pub(super) fn is_equal(&self, a: Slot, b: Slot, sort_context: SortContext<'_>) -> bool {
+        self.by_terms(sort_context.row(a), sort_context.row(b), sort_context).is_eq()
     }
 
     /// Returns true if two rows have the same partition and are equal in the order.
@@ -260,13 +266,13 @@ impl TopK {
     }
 
     /// Returns the place of a row among the sorted ones.
-    fn find(&self, slot: Slot, ground: SortContext<'_>) -> Result<SortedPlace, SortedPlace> {
-        let row = ground.row(slot);
-        self.state.sorted.find(|other| self.order(other, slot, row, ground))
+    fn find(&self, slot: Slot, sort_context: SortContext<'_>) -> Result<SortedPlace, SortedPlace> {
+        let row = sort_context.row(slot);
+        self.state.sorted.find(|other| self.order(other, slot, row, sort_context))
     }
 
     #[inline]
-    fn order(&self, a: Slot, b: Slot, row: &[Cell], ground: SortContext<'_>) -> Ordering {
+    fn order(&self, a: Slot, b: Slot, row: &[Cell], sort_context: SortContext<'_>) -> Ordering {
         let by_partition = if self.partition.is_empty() {
             Ordering::Equal
         } else {
@@ -275,14 +281,14 @@ impl TopK {
         if by_partition.is_ne() || a == b {
             return by_partition;
         }
-        self.by_terms(ground.row(a), row, ground)
-            .then_with(|| ground.table.by_key(a, b, ground.dictionary))
+        self.by_terms(sort_context.row(a), row, sort_context)
+            .then_with(|| sort_context.table.by_key(a, b, sort_context.dictionary))
     }
 
     #[inline]
-    fn by_terms(&self, a: &[Cell], b: &[Cell], ground: SortContext<'_>) -> Ordering {
+    fn by_terms(&self, a: &[Cell], b: &[Cell], sort_context: SortContext<'_>) -> Ordering {
         for term in &self.terms {
-            let order = ground.dictionary.compare(a[term.column], b[term.column]);
+            let order = sort_context.dictionary.compare(a[term.column], b[term.column]);
             if order.is_ne() {
                 return if term.is_downwards { order.reverse() } else { order };
             }
@@ -292,10 +298,10 @@ impl TopK {
 
     /// Adds a row without showing it. Returns the number of its partition.
     #[inline]
-    pub(super) fn add(&mut self, slot: Slot, ground: SortContext<'_>) -> u32 {
-        let number = self.number(slot, ground);
+    pub(super) fn add(&mut self, slot: Slot, sort_context: SortContext<'_>) -> u32 {
+        let number = self.number(slot, sort_context);
         *self.state.placed_mut(slot) = RowPlacement { partition: number, is_shown: false };
-        let place = self.find(slot, ground);
+        let place = self.find(slot, sort_context);
         self.state.sorted.insert(place.unwrap_or_else(|place| place), slot);
         number
     }
@@ -309,12 +315,12 @@ impl TopK {
     pub(super) fn insert(
         &mut self,
         slot: Slot,
-        ground: SortContext<'_>,
+        sort_context: SortContext<'_>,
     ) -> [Option<VisibilityChange>; 2] {
-        let number = self.add(slot, ground);
+        let number = self.add(slot, sort_context);
         let partition = self.state.partition(number);
         let is_last = partition.shown == 0
-            || self.order(partition.last, slot, ground.row(slot), ground).is_lt();
+            || self.order(partition.last, slot, sort_context.row(slot), sort_context).is_lt();
         if partition.shown < self.limit {
             if is_last {
                 self.state.partition_mut(number).last = slot;
@@ -326,21 +332,21 @@ impl TopK {
         }
         let shown = self.show(slot, true);
         let hidden = self.show(partition.last, false);
-        if let Ok(place) = self.find(partition.last, ground) {
+        if let Ok(place) = self.find(partition.last, sort_context) {
             let before = self.state.sorted.before(place);
             self.state.partition_mut(number).last = before.unwrap_or(slot);
         }
         [Some(shown), Some(hidden)]
     }
 
-    /// Removes a row, which `ground` must still have. Returns it if it was shown, and the row that
+    /// Removes a row, which `sort_context` must still have. Returns it if it was shown, and the row that
     /// is now shown in its place.
     pub(super) fn remove(
         &mut self,
         slot: Slot,
-        ground: SortContext<'_>,
+        sort_context: SortContext<'_>,
     ) -> [Option<VisibilityChange>; 2] {
-        if let Ok(place) = self.find(slot, ground) {
+        if let Ok(place) = self.find(slot, sort_context) {
             self.state.sorted.remove(place);
         }
         let RowPlacement { partition: number, is_shown } = self.state.placed(slot);
@@ -349,7 +355,7 @@ impl TopK {
         }
         let hidden = self.show(slot, false);
         let last = self.state.partition(number).last;
-        let next = match self.find(last, ground) {
+        let next = match self.find(last, sort_context) {
             Ok(place) => self.state.sorted.after(place),
             // The last row itself was removed.
             Err(place) => {
@@ -376,8 +382,8 @@ impl TopK {
     }
 
     /// Returns the number of a row's partition.
-    fn number(&mut self, slot: Slot, ground: SortContext<'_>) -> u32 {
-        let row = ground.row(slot);
+    fn number(&mut self, slot: Slot, sort_context: SortContext<'_>) -> u32 {
+        let row = sort_context.row(slot);
         self.key.clear();
         self.key.extend(self.partition.iter().map(|column| row[*column]));
         if let Some(number) = self.numbers.get(&*self.key) {

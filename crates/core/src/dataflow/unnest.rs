@@ -4,8 +4,8 @@ use alloc::borrow::Cow;
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use super::delta_batch::StreamChange;
-use super::{Operand, QueryContext, RowScope};
+use super::delta_batch::RowDelta;
+use super::{Operand, OperatorContext, RowScope};
 use crate::Value;
 use crate::encoding::json::Json;
 use crate::sql::{EvaluateError, Expr, Function, JsonFunction};
@@ -35,8 +35,8 @@ impl Unnest {
     pub(super) fn change(
         self,
         exprs: &[Expr<Operand>],
-        change: StreamChange<'_>,
-        context: &mut QueryContext<'_>,
+        change: RowDelta<'_>,
+        context: &mut OperatorContext<'_>,
     ) -> Option<EvaluateError> {
         if self == Self::Numbers {
             let slot = context.table.slot(change.key);
@@ -63,7 +63,7 @@ fn write(
     exprs: &[Expr<Operand>],
     row: &[Cell],
     key: &mut [Cell],
-    context: &mut QueryContext<'_>,
+    context: &mut OperatorContext<'_>,
 ) -> Result<usize, EvaluateError> {
     let [Expr::Call(_, list), .., owner] = exprs else { return Ok(0) };
     let mut scope = RowScope { row, dictionary: context.dictionary };

@@ -11,15 +11,15 @@ mod values;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use super::top_k::{ResultCells, RowAt, SortContext, TopK, TopState};
-use super::{CHANGE_WORK, Operand, QueryContext, RowScope};
+use super::top_k::{ResultCells, RowAt, SortContext, TopK, TopKState};
+use super::{CHANGE_WORK, Operand, OperatorContext, RowScope};
 use crate::collections::sort;
 use crate::sql::{EvaluateError, Expr};
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
-pub(super) use pass::OverColumn;
+pub(super) use pass::WindowColumn;
 use pass::WindowPass;
-use values::OverValues;
+use values::WindowValues;
 
 /// The stage under which errors are noted. Only a query without further branches has window
 /// functions, so no other stage has this number.
@@ -30,27 +30,27 @@ const MAX_RANKS: usize = 8;
 
 /// The window functions of a query.
 #[derive(Debug, Clone)]
-pub(super) struct WindowFunctions {
+pub(super) struct WindowOperator {
     /// The orders of the rows, each with the functions over it.
-    orders: Vec<(TopK, Vec<OverColumn>)>,
+    orders: Vec<(TopK, Vec<WindowColumn>)>,
     /// The columns of the result in which there are window functions, with their expressions over a
     /// row and the values of all functions after it.
     computed: Vec<(usize, Expr<Operand>)>,
-    state: OverValues,
+    state: WindowValues,
     /// For each order, the rows that changed or have another neighbour.
     marked: Vec<BTreeSet<Slot>>,
     /// The rows to show anew.
     touched: BTreeSet<Slot>,
 }
 
-/// The part of [`WindowFunctions`] that depends on the rows.
+/// The part of [`WindowOperator`] that depends on the rows.
 #[derive(Debug, Clone)]
-pub(super) struct OverState {
-    orders: Vec<TopState>,
-    values: OverValues,
+pub(super) struct WindowState {
+    orders: Vec<TopKState>,
+    values: WindowValues,
 }
 
-impl OverState {
+impl WindowState {
     pub(super) fn share(&mut self, other: &Self) {
         for (order, other) in self.orders.iter_mut().zip(&other.orders) {
             order.share(other);
@@ -59,13 +59,13 @@ impl OverState {
     }
 }
 
-impl WindowFunctions {
+impl WindowOperator {
     pub(super) fn new(
-        orders: Vec<(TopK, Vec<OverColumn>)>,
+        orders: Vec<(TopK, Vec<WindowColumn>)>,
         computed: Vec<(usize, Expr<Operand>)>,
     ) -> Self {
         let functions = orders.iter().map(|(_, functions)| functions.len()).sum();
-        let state = OverValues::new(functions);
+        let state = WindowValues::new(functions);
         let marked = alloc::vec![BTreeSet::new(); orders.len()];
         Self { orders, computed, state, marked, touched: BTreeSet::new() }
     }
@@ -78,13 +78,13 @@ impl WindowFunctions {
         self.computed.iter().any(|(computed, _)| *computed == column)
     }
 
-    fn functions(&self) -> impl Iterator<Item = &OverColumn> {
+    fn functions(&self) -> impl Iterator<Item = &WindowColumn> {
         self.orders.iter().flat_map(|(_, functions)| functions)
     }
 
     /// Returns the memory that a row takes here, roughly, in bytes.
     pub(super) fn row_bytes(&self) -> usize {
-        self.functions().map(OverColumn::row_bytes).sum()
+        self.functions().map(WindowColumn::row_bytes).sum()
     }
 
     /// Hides the rows whose ranks nothing reads. `highest` returns the highest value that is read
@@ -98,11 +98,11 @@ impl WindowFunctions {
                 let rank = functions[index];
                 if let (Some(fineness), Some(column)) = (rank.fineness(), rank.column)
                     && searches.next().is_some()
-                    && let Some(most) = highest(column)
+                    && let Some(max_rank) = highest(column)
                 {
                     for other in &mut *functions {
                         if other.fineness().is_some_and(|other| other <= fineness) {
-                            other.most = other.most.min(most.max(0));
+                            other.max_rank = other.max_rank.min(max_rank.max(0));
                         }
                     }
                 }
@@ -110,40 +110,40 @@ impl WindowFunctions {
         }
     }
 
-    pub(super) fn checkpoint(&self) -> OverState {
+    pub(super) fn checkpoint(&self) -> WindowState {
         let orders = self.orders.iter().map(|(order, _)| order.checkpoint()).collect();
-        OverState { orders, values: self.state.clone() }
+        WindowState { orders, values: self.state.clone() }
     }
 
-    pub(super) fn restore(&mut self, kept: &OverState) {
+    pub(super) fn restore(&mut self, kept: &WindowState) {
         for ((order, _), kept) in self.orders.iter_mut().zip(&kept.orders) {
             order.restore(kept);
         }
         self.state.clone_from(&kept.values);
     }
 
-    /// Replaces a row, or removes it if `after` is `None`. [`WindowFunctions::finish`] shows it.
+    /// Replaces a row, or removes it if `after` is `None`. [`WindowOperator::finish`] shows it.
     #[inline(never)]
     pub(super) fn put(
         &mut self,
         slot: Slot,
         after: Option<&[Cell]>,
         rows: &mut ResultCells,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) {
         let before = rows.get(slot);
         if before == after {
             return;
         }
         self.touched.insert(slot);
-        let QueryContext { table, dictionary, .. } = context;
+        let OperatorContext { table, dictionary, .. } = context;
         let stays = |(order, _): &(TopK, _)| {
             before.zip(after).is_some_and(|(before, after)| order.is_same_place(before, after))
         };
         let moves = !self.orders.iter().all(stays);
-        let ground = SortContext { rows, table, dictionary };
+        let sort_context = SortContext { rows, table, dictionary };
         for ((order, _), marked) in self.orders.iter_mut().zip(&mut self.marked) {
-            if moves && let Some(row) = order.at(slot, ground) {
+            if moves && let Some(row) = order.at(slot, sort_context) {
                 for beside in [order.before(row), order.after(row)].into_iter().flatten() {
                     marked.insert(beside.slot);
                 }
@@ -152,10 +152,10 @@ impl WindowFunctions {
         }
         rows.put(slot, after);
         if after.is_some() {
-            let ground = SortContext { rows, table, dictionary };
+            let sort_context = SortContext { rows, table, dictionary };
             for ((order, _), marked) in self.orders.iter_mut().zip(&mut self.marked) {
                 if moves {
-                    order.add(slot, ground);
+                    order.add(slot, sort_context);
                 }
                 marked.insert(slot);
             }
@@ -169,14 +169,14 @@ impl WindowFunctions {
         &mut self,
         rows: &ResultCells,
         columns: usize,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) {
         for ((order, functions), marked) in self.orders.iter().zip(&mut self.marked) {
-            let QueryContext { table, dictionary, work, .. } = context;
-            let ground = SortContext { rows, table, dictionary };
+            let OperatorContext { table, dictionary, work, .. } = context;
+            let sort_context = SortContext { rows, table, dictionary };
             let marked = &core::mem::take(marked);
             let mut marks: Vec<RowAt> =
-                marked.iter().filter_map(|slot| order.at(*slot, ground)).collect();
+                marked.iter().filter_map(|slot| order.at(*slot, sort_context)).collect();
             sort::sort(&mut marks, |a, b| a.place.cmp(&b.place));
             for function in functions {
                 let values = &mut self.state;

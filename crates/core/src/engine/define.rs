@@ -100,9 +100,9 @@ impl Engine {
         name: &str,
         registered: RegisteredProjector,
     ) -> Result<(), DefineError> {
-        let mut program = self.program.clone();
-        program.projectors.push((name.to_string(), registered));
-        self.rebuild(program)
+        let mut rust_code = self.rust_code.clone();
+        rust_code.projectors.push((name.to_string(), registered));
+        self.rebuild(rust_code)
     }
 
     /// Adds an upcaster that is written in Rust. It converts events of type `from` to type `to`: it
@@ -121,12 +121,12 @@ impl Engine {
         to: &str,
         upcaster: impl Fn(&Event<'_>) -> Result<String, String> + 'static,
     ) -> Result<(), DefineError> {
-        let mut program = self.program.clone();
+        let mut rust_code = self.rust_code.clone();
         let from = from.to_string();
         let to = to.to_string();
         let code = Rc::new(upcaster);
-        program.upcasters.push(RustUpcaster { from, to, code });
-        self.rebuild(program)
+        rust_code.upcasters.push(RustUpcaster { from, to, code });
+        self.rebuild(rust_code)
     }
 
     /// Adds the indexes from [`Engine::add_index`] to the views.
@@ -162,26 +162,26 @@ impl ViewSet {
     pub(super) fn compile(
         &mut self,
         definitions: &Definitions,
-        program: &RustCode,
+        rust_code: &RustCode,
     ) -> Result<(), DefineError> {
-        if let Some(interpreter) = program.interpreter {
-            return (interpreter.compile)(self, definitions, program);
+        if let Some(interpreter) = rust_code.interpreter {
+            return (interpreter.compile)(self, definitions, rust_code);
         }
         debug_assert_eq!(*definitions, Definitions::default());
-        self.add_program(program, Upcasters::of_code(&program.upcasters))
+        self.add_rust_code(rust_code, Upcasters::of_code(&rust_code.upcasters))
     }
 
     #[inline(never)]
-    fn add_program(
+    fn add_rust_code(
         &mut self,
-        program: &RustCode,
+        rust_code: &RustCode,
         upcasters: Result<Upcasters, InvalidUpcaster>,
     ) -> Result<(), DefineError> {
         self.upcasters =
             upcasters.map_err(|InvalidUpcaster { from, wrong: (place, problem) }| {
                 error("", &format!("upcasters.{from}{place}"), problem)
             })?;
-        for (name, registered) in &program.projectors {
+        for (name, registered) in &rust_code.projectors {
             let (columns, key_columns, fold) = registered.begin();
             self.add(name, key_columns, Table::new(columns, key_columns), fold)?;
         }
@@ -191,10 +191,13 @@ impl ViewSet {
     pub(super) fn compile_definitions(
         &mut self,
         definitions: &Definitions,
-        program: &RustCode,
+        rust_code: &RustCode,
     ) -> Result<(), DefineError> {
-        self.add_program(program, Upcasters::compile(&definitions.upcasters, &program.upcasters))?;
-        self.absent = program.absent_views(definitions);
+        self.add_rust_code(
+            rust_code,
+            Upcasters::compile(&definitions.upcasters, &rust_code.upcasters),
+        )?;
+        self.absent = rust_code.absent_views(definitions);
         let mut queries = Vec::new();
         for (name, definition) in &definitions.views {
             match definition {
@@ -222,7 +225,7 @@ impl ViewSet {
                 self.add_index(index)?;
             }
         }
-        self.retaining = RetentionSweep::of(&self.all);
+        self.retention_sweep = RetentionSweep::of(&self.all);
         Ok(())
     }
 

@@ -15,7 +15,7 @@ use core::cell::Cell;
 
 use super::{FoldStrategy, Timeline, ViewSet, ViewState};
 use crate::collections::sort;
-use crate::dataflow::QueryOutput;
+use crate::dataflow::DataflowOutput;
 use crate::log::EventBlock;
 use crate::projection::{
     BATCH_EVENTS, BatchEvent, BatchSource, BatchedProjection, EventScope, FlatData, KindOf,
@@ -58,7 +58,7 @@ impl ViewSet {
         let mut refused = self.unlifted();
         for index in 0..self.all.len() {
             match self.all[index].fold {
-                _ if self.is_resting.get(index) == Some(&true) => {}
+                _ if self.is_outside_trial.get(index) == Some(&true) => {}
                 FoldStrategy::Query { .. } | FoldStrategy::Copied(_) => {}
                 _ if self.all[index].failure.is_some() => {}
                 FoldStrategy::Batched(_) => self.fold_together(index, source, &mut refused),
@@ -66,7 +66,7 @@ impl ViewSet {
                 FoldStrategy::Declared(_) => self.fold_view(index, source, &mut refused),
             }
         }
-        self.retaining.pass(&self.batch.events);
+        self.retention_sweep.pass(&self.batch.events);
         if !refused.is_empty() {
             self.set_aside(refused, source);
         }
@@ -109,14 +109,14 @@ impl ViewSet {
     /// Reads the next batch, and returns its last position.
     pub(super) fn read_batch(&mut self, log: &Log, after: Position, last: Position) -> Position {
         let Self { all, kinds, upcasters, paths, streams, dictionary, batch, .. } = self;
-        let is_retaining = self.retaining.is_active();
+        let is_retaining = self.retention_sweep.is_active();
         let upcasters = &*upcasters;
         let mut kind_of = |name: &str| {
-            let look = || EventKind {
+            let classify = || EventKind {
                 clauses: all.iter().map(|view| view.clauses(name)).collect(),
                 is_lifted: upcasters.concern(name),
             };
-            let number = kinds.named(name, look);
+            let number = kinds.named(name, classify);
             let EventKind { clauses, is_lifted } = kinds.get(number);
             KindOf { number, is_read: clauses.iter().any(Option::is_some), is_lifted: *is_lifted }
         };
@@ -127,7 +127,7 @@ impl ViewSet {
     }
 
     fn fold_view(&mut self, index: usize, source: FoldSource<'_>, refused: &mut FoldRefusals) {
-        let mut clock = self.retaining.clock();
+        let mut clock = self.retention_sweep.clock();
         let mut next = 0;
         while self.all[index].failure.is_none()
             && next < self.batch.events.len()
@@ -139,9 +139,9 @@ impl ViewSet {
             let computed = self.dictionary.computed() - before;
             if computed > 0 {
                 let bytes = self.all[index].bytes + computed;
-                let most = self.budget.bytes();
-                let over = OverBudget::Memory { bytes: most };
-                self.account(index, if bytes > most { Err(over) } else { Ok(bytes) });
+                let max_bytes = self.budget.bytes();
+                let over = OverBudget::Memory { bytes: max_bytes };
+                self.account(index, if bytes > max_bytes { Err(over) } else { Ok(bytes) });
             }
             next = number + 1;
         }
@@ -311,7 +311,11 @@ impl ViewSet {
             }
             let Ok([view, source]) = all.get_disjoint_mut([index, source]) else { break };
             if let ViewState { fold: FoldStrategy::Query { query, .. }, table, .. } = view {
-                query.take(input, &source.table, &mut QueryOutput { table, dictionary, budget })?;
+                query.take(
+                    input,
+                    &source.table,
+                    &mut DataflowOutput { table, dictionary, budget },
+                )?;
                 has_taken = true;
             }
         }
@@ -320,7 +324,7 @@ impl ViewSet {
         else {
             return Ok(None);
         };
-        query.finish(&mut QueryOutput { table, dictionary, budget }).map(Some)
+        query.finish(&mut DataflowOutput { table, dictionary, budget }).map(Some)
     }
 }
 

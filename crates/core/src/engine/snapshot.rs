@@ -40,7 +40,7 @@ const VERSION: u64 = 3;
 
 /// The highest position that is accepted. It is far below the point where counting on would
 /// overflow.
-const LAST: u64 = 1 << 53;
+const MAX_POSITION: u64 = 1 << 53;
 
 /// The reason why a snapshot cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -109,8 +109,8 @@ pub enum RestoreError {
 }
 
 impl From<DecompressError> for RestoreError {
-    fn from(flaw: DecompressError) -> Self {
-        match flaw {
+    fn from(cause: DecompressError) -> Self {
+        match cause {
             DecompressError::Foreign => Self::Foreign,
             DecompressError::Version { found } => Self::Version { found },
             DecompressError::Damaged { offset, detail } => Self::Damaged { offset, detail },
@@ -122,9 +122,9 @@ impl From<DecompressError> for RestoreError {
 /// Writes the limits of the retention and the rows to which it applies, in the order in which they
 /// will expire. Each row has its index among the rows and the moment of its last change.
 fn write_retention(out: &mut BlobWriter, retention: Option<&RetentionQueue>, rows: &[Slot]) {
-    let (micros, most) = retention.map_or((None, None), RetentionQueue::limits);
+    let (micros, max_rows) = retention.map_or((None, None), RetentionQueue::limits);
     out.option(micros.map(i64::cast_unsigned));
-    out.option(most);
+    out.option(max_rows);
     let by_slot = sort::order(rows.len(), &mut |a, b| rows[a].cmp(&rows[b]));
     let waiting = retention.into_iter().flat_map(RetentionQueue::waiting);
     out.list(waiting, |out, (slot, RetentionMoment { position, clock })| {
@@ -215,7 +215,7 @@ impl Engine {
         out.list(self.log.event_keys().into_iter(), |out, key| {
             out.bytes(&key.bits().to_le_bytes());
         });
-        out.signed(self.views.retaining.clock().micros());
+        out.signed(self.views.retention_sweep.clock().micros());
         let is_folded = |view: &&ViewState| !matches!(view.fold, FoldStrategy::Query { .. });
         let folded = self.views.all.iter().filter(is_folded);
         out.list(folded, |out, view| self.write_view(out, view));
@@ -379,23 +379,23 @@ impl Engine {
 
     /// Returns an engine with the same views and no events.
     pub(super) fn emptied(&self) -> Result<Self, DefineError> {
-        self.emptied_with(self.definitions.clone(), self.program.clone())
+        self.emptied_with(self.definitions.clone(), self.rust_code.clone())
     }
 
     /// Does the same with other definitions.
     pub(super) fn emptied_for(&self, definitions: Definitions) -> Result<Self, DefineError> {
         let interpreter = Some(&super::INTERPRETER);
-        self.emptied_with(definitions, super::RustCode { interpreter, ..self.program.clone() })
+        self.emptied_with(definitions, super::RustCode { interpreter, ..self.rust_code.clone() })
     }
 
     fn emptied_with(
         &self,
         definitions: Definitions,
-        program: super::RustCode,
+        rust_code: super::RustCode,
     ) -> Result<Self, DefineError> {
-        let mut engine = Self { definitions, program, ..Self::new(self.limits) };
+        let mut engine = Self { definitions, rust_code, ..Self::new(self.limits) };
         engine.views.budget = ViewBudget { events: 0, ..self.views.budget };
-        engine.views.compile(&engine.definitions, &engine.program)?;
+        engine.views.compile(&engine.definitions, &engine.rust_code)?;
         Ok(engine)
     }
 
@@ -414,7 +414,7 @@ impl Engine {
         let digest = Digest::from_u128(u128::from_le_bytes(blob.array()?));
         let streams = blob.list(|blob| Ok((blob.text()?.to_string(), blob.number()?)))?;
         let events = streams.iter().try_fold(0_u64, |sum, (_, version)| sum.checked_add(*version));
-        if events != Some(head.get()) || head.get() > LAST {
+        if events != Some(head.get()) || head.get() > MAX_POSITION {
             return Err(blob.damaged("streams with more or fewer events than the log"));
         }
         let mut sequences = blob.list(|blob| Ok((blob.text()?.to_string(), blob.option()?)))?;
@@ -429,7 +429,7 @@ impl Engine {
         let mut engine = self.emptied()?;
         engine.log = Log::resumed(head, epoch, seen, streams, sequences);
         engine.timeline = Timeline::new(head);
-        engine.views.retaining.restore(head, EventTimeClock::from_micros(blob.signed()?));
+        engine.views.retention_sweep.restore(head, EventTimeClock::from_micros(blob.signed()?));
         let restored = blob.list(|blob| engine.restore_view(blob))?;
         let events = if version >= 3 { engine.restore_commands(&mut blob)? } else { &[] };
         blob.end()?;

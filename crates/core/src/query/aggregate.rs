@@ -70,7 +70,7 @@ pub(crate) fn aggregate(
     rows.settle(dictionary);
     let mut result = Table::new(columns, 0);
     query.begin(&mut result, dictionary);
-    let output = &mut dataflow::QueryOutput { table: &mut result, dictionary, budget: u64::MAX };
+    let output = &mut dataflow::DataflowOutput { table: &mut result, dictionary, budget: u64::MAX };
     // Without a join, it takes no more than the rows do.
     let _ = query.take(0, &rows, output).and_then(|()| query.finish(output));
     result.settle(dictionary);

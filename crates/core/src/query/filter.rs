@@ -357,7 +357,7 @@ fn like(
     is_known: fn(char) -> bool,
     dictionary: &mut Dictionary,
 ) -> Option<ColumnFilter> {
-    const MOST: usize = 64;
+    const MAX_PREFIXES: usize = 64;
     let [column, pattern] = arguments else { return None };
     let column = column_of(column)?;
     let pattern = constant(pattern, dictionary)?;
@@ -369,7 +369,7 @@ fn like(
         let lower = letter.to_ascii_lowercase();
         let upper = letter.to_ascii_uppercase();
         let cases = if lower == upper { &[lower][..] } else { &[lower, upper] };
-        if prefixes.len() * cases.len() > MOST {
+        if prefixes.len() * cases.len() > MAX_PREFIXES {
             break;
         }
         let with = |prefix: &String, letter: char| alloc::format!("{prefix}{letter}");

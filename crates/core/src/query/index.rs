@@ -88,7 +88,7 @@ impl SecondaryIndex {
     }
 
     /// Returns true if it was read. It is kept up to date since then.
-    pub(crate) const fn is_made(&self) -> bool {
+    pub(crate) const fn is_built(&self) -> bool {
         self.made.is_some()
     }
 

@@ -34,7 +34,7 @@ struct IndexChunk {
 }
 
 /// The size at which a chunk is split. A change of a half-full chunk moves a few kilobytes.
-const CHUNK: usize = 256;
+const MAX_CHUNK_ENTRIES: usize = 256;
 
 impl IndexChunk {
     fn cells(&self, at: usize, width: usize) -> &[Cell] {
@@ -67,7 +67,7 @@ impl SortedEntries {
         let mut chunks: Vec<IndexChunk> = Vec::new();
         for (cells, slot) in entries {
             // Leave room for entries that come later.
-            if chunks.last().is_none_or(|last| last.slots.len() == CHUNK / 4 * 3) {
+            if chunks.last().is_none_or(|last| last.slots.len() == MAX_CHUNK_ENTRIES / 4 * 3) {
                 chunks.push(IndexChunk::default());
             }
             if let Some(last) = chunks.last_mut() {
@@ -133,8 +133,8 @@ impl SortedEntries {
         let start = at * self.width;
         found.cells.splice(start..start, cells.iter().copied());
         found.slots.insert(at, slot);
-        if found.slots.len() == CHUNK {
-            let rest = found.split(CHUNK / 2, self.width);
+        if found.slots.len() == MAX_CHUNK_ENTRIES {
+            let rest = found.split(MAX_CHUNK_ENTRIES / 2, self.width);
             self.chunks.insert(chunk + 1, rest);
         }
     }
@@ -150,7 +150,7 @@ impl SortedEntries {
         if len == 0 {
             self.chunks.remove(chunk);
         } else if let Some(next) = self.chunks.get(chunk + 1)
-            && len + next.slots.len() < CHUNK / 4
+            && len + next.slots.len() < MAX_CHUNK_ENTRIES / 4
         {
             let next = self.chunks.remove(chunk + 1);
             self.chunks[chunk].cells.extend(next.cells);

@@ -45,7 +45,7 @@ pub(crate) struct ListState {
     backlog: Option<BTreeMap<Slot, bool>>,
     /// The number of the view's moves that the backlog includes.
     moves: u64,
-    told: DeliveredRows,
+    delivered: DeliveredRows,
     /// The number of rows that it has looked at so far.
     pub(crate) examined: usize,
 }
@@ -83,9 +83,9 @@ impl ListState {
 
     /// Lets go of a table that is about to be replaced. The reader's rows are found again by their keys.
     pub(crate) fn detach(&mut self, table: &Table, dictionary: &Dictionary) {
-        self.told.detach(&self.cells, table, dictionary);
-        let told = core::mem::take(&mut self.told);
-        *self = Self { told, examined: self.examined, ..Self::default() };
+        self.delivered.detach(&self.cells, table, dictionary);
+        let delivered = core::mem::take(&mut self.delivered);
+        *self = Self { delivered, examined: self.examined, ..Self::default() };
     }
 
     /// Brings the rows up to date with the view.
@@ -122,8 +122,8 @@ impl ListState {
         table: &Table,
         dictionary: &Dictionary,
     ) -> Option<Vec<SlotEdit>> {
-        let slots = self.told.may_differ().then(|| self.slots(query, 0..usize::MAX))?;
-        self.told.tell(slots, table, dictionary)
+        let slots = self.delivered.may_differ().then(|| self.slots(query, 0..usize::MAX))?;
+        self.delivered.deliver(slots, table, dictionary)
     }
 
     /// Returns its memory in bytes, roughly.
@@ -155,7 +155,7 @@ impl ListState {
             if let Some(kept) = self.remove(slot, order) {
                 let shown = ..table.columns.len();
                 let is_same = cells.is_some_and(|cells| cells[shown] == kept[shown]);
-                self.told.note(slot, is_same);
+                self.delivered.note(slot, is_same);
             }
             arriving.extend(cells.map(|cells| (slot, cells)));
         }
@@ -195,16 +195,16 @@ impl ListState {
         let place = self.place(slot, cells, order).unwrap_or_else(|place| place);
         // Rows that are not kept may lie between the last kept one and this one.
         if !self.is_whole && self.kept.get(place).is_none() {
-            return self.told.note(slot, false);
+            return self.delivered.note(slot, false);
         }
         self.kept.insert(place, slot);
         self.cells.insert(slot, cells.into());
-        self.told.note(slot, true);
+        self.delivered.note(slot, true);
         if self.kept.len() > capacity(order.query)
             && let Some(last) = self.kept.pop()
         {
             self.cells.remove(&last);
-            self.told.note(last, false);
+            self.delivered.note(last, false);
             self.is_whole = false;
         }
     }
@@ -227,7 +227,7 @@ impl ListState {
         let found = query.run_for(0..capacity(query), source, None, dictionary);
         let row = |slot: &Slot| Some((*slot, query.sorted_cells(source, *slot)?.into()));
         let cells: CachedCells = found.slots.iter().filter_map(row).collect();
-        self.told.compare(&self.cells, &cells, source.table.columns.len());
+        self.delivered.compare(&self.cells, &cells, source.table.columns.len());
         self.cells = cells;
         self.kept = found.slots.into_iter().collect();
         self.is_whole = found.following.is_none();

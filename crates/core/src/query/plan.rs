@@ -158,7 +158,7 @@ impl IndexRequest<'_> {
         table: &Table,
         dictionary: &mut Dictionary,
     ) -> Option<(Vec<Slot>, Vec<usize>)> {
-        const MOST: usize = 1_024;
+        const MAX_KEYS: usize = 1_024;
         if self.key.is_empty() {
             return None;
         }
@@ -167,7 +167,7 @@ impl IndexRequest<'_> {
             let points = self.filter.of_column(*column, dictionary)?;
             let values: Option<Vec<Cell>> =
                 points.0.iter().map(|interval| interval.value()).collect();
-            let values = values.filter(|values| keys.len() * values.len() <= MOST)?;
+            let values = values.filter(|values| keys.len() * values.len() <= MAX_KEYS)?;
             let values: Vec<Cell> =
                 values.into_iter().map(|cell| dictionary.canonical(cell)).collect();
             let with = |key: &Vec<Cell>, cell: &Cell| {

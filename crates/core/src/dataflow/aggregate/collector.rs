@@ -26,7 +26,7 @@ pub(super) struct Collector {
 #[derive(Debug, Clone)]
 pub(super) struct CollectorState {
     /// The values of a percentile, or the numbers of a list's entries.
-    pub(super) bag: Multiset,
+    pub(super) multiset: Multiset,
     /// For each group, the counts of a percentile or the sums of a spread.
     pub(super) totals: PagedRows<u32>,
     /// For each group, the value at its percentile.
@@ -35,13 +35,14 @@ pub(super) struct CollectorState {
 
 impl CollectorState {
     pub(super) fn new(aggregate: Aggregation) -> Self {
-        let is_spread = matches!(aggregate, Aggregation::Spread(_));
-        let totals = PagedRows::new(if is_spread { variance::TOTALS } else { percentile::TOTALS });
-        Self { bag: Multiset::default(), totals, marks: PagedRows::new(1) }
+        let is_variance = matches!(aggregate, Aggregation::Spread(_));
+        let totals =
+            PagedRows::new(if is_variance { variance::TOTALS } else { percentile::TOTALS });
+        Self { multiset: Multiset::default(), totals, marks: PagedRows::new(1) }
     }
 
     pub(super) fn share(&mut self, other: &Self) {
-        self.bag.share(&other.bag);
+        self.multiset.share(&other.multiset);
         self.totals.share(&other.totals);
         self.marks.share(&other.marks);
     }
@@ -52,10 +53,10 @@ impl Collector {
         Self { aggregate, argument, cells: Vec::new(), entries: ListEntries::default() }
     }
 
-    pub(super) fn bytes(&self, held: &CollectorState) -> usize {
-        2 * held.bag.len() * size_of::<CountedValue>()
-            + held.totals.memory()
-            + held.marks.memory()
+    pub(super) fn bytes(&self, state: &CollectorState) -> usize {
+        2 * state.multiset.len() * size_of::<CountedValue>()
+            + state.totals.memory()
+            + state.marks.memory()
             + self.entries.bytes()
     }
 
@@ -106,7 +107,7 @@ impl Collector {
     #[inline(never)]
     pub(super) fn add(
         &mut self,
-        held: &mut CollectorState,
+        state: &mut CollectorState,
         group: Slot,
         sign: i64,
         key: &[Cell],
@@ -115,28 +116,28 @@ impl Collector {
         let Some(cell) = self.value() else { return };
         match self.aggregate {
             Aggregation::List(list) => {
-                let bag = &mut held.bag;
-                self.entries.add(list, bag, group, sign, [&self.cells, key], dictionary);
+                let multiset = &mut state.multiset;
+                self.entries.add(list, multiset, group, sign, [&self.cells, key], dictionary);
             }
-            Aggregation::Percentile(at) => held.add_ranked(at, group, cell, sign, dictionary),
-            _ => held.add_squared(group, cell, sign, dictionary),
+            Aggregation::Percentile(at) => state.add_ranked(at, group, cell, sign, dictionary),
+            _ => state.add_squared(group, cell, sign, dictionary),
         }
     }
 
     #[inline(never)]
     pub(super) fn result(
         &self,
-        held: &CollectorState,
+        state: &CollectorState,
         group: Slot,
         dictionary: &mut Dictionary,
     ) -> Result<Cell, EvaluateError> {
         let result = match self.aggregate {
             Aggregation::List(list) => {
                 let is_json = entry(&self.argument).0;
-                return self.entries.result(list, is_json, &held.bag, group, dictionary);
+                return self.entries.result(list, is_json, &state.multiset, group, dictionary);
             }
-            Aggregation::Percentile(at) => held.percentile(at, group, dictionary),
-            Aggregation::Spread(spread) => held.spread(spread, group, dictionary),
+            Aggregation::Percentile(at) => state.percentile(at, group, dictionary),
+            Aggregation::Spread(spread) => state.spread(spread, group, dictionary),
             _ => None,
         };
         result.ok_or(EvaluateError::Overflow { operation: self.aggregate.name() })

@@ -28,7 +28,7 @@ impl ListEntries {
     pub(super) fn add(
         &mut self,
         list: ListAggregate,
-        bag: &mut Multiset,
+        multiset: &mut Multiset,
         group: Slot,
         sign: i64,
         [cells, key]: [&[Cell]; 2],
@@ -55,9 +55,9 @@ impl ListEntries {
             });
             orders.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
         };
-        let place =
-            bag.find(|held| held.group.cmp(&group).then_with(|| by_cells(of(numbers, held.cell))));
-        bag.count(place, group, number, sign);
+        let place = multiset
+            .find(|held| held.group.cmp(&group).then_with(|| by_cells(of(numbers, held.cell))));
+        multiset.count(place, group, number, sign);
     }
 
     /// Returns the list of a group. `is_json` is true if its values are JSON.
@@ -65,11 +65,11 @@ impl ListEntries {
         &self,
         list: ListAggregate,
         is_json: bool,
-        bag: &Multiset,
+        multiset: &Multiset,
         group: Slot,
         dictionary: &mut Dictionary,
     ) -> Result<Cell, EvaluateError> {
-        let held = bag.iter_from(bag.edge(group, Ordering::Greater));
+        let held = multiset.iter_from(multiset.edge(group, Ordering::Greater));
         let mut held = held.take_while(|held| held.group == group).peekable();
         let (Some(numbers), Some(_)) = (&self.numbers, held.peek()) else {
             return Ok(list.empty().map_or(Cell::NULL, |empty| dictionary.text(empty)));

@@ -21,8 +21,8 @@ impl CollectorState {
         sign: i64,
         dictionary: &Dictionary,
     ) {
-        let Self { bag, totals, marks } = self;
-        bag.count(bag.place(group, cell, dictionary), group, cell, sign);
+        let Self { multiset, totals, marks } = self;
+        multiset.count(multiset.place(group, cell, dictionary), group, cell, sign);
         let ([count, below], [mark]) =
             (totals.get_mut(group as usize), marks.get_mut(group as usize))
         else {
@@ -40,19 +40,20 @@ impl CollectorState {
         let (rank, _) = position(percentile, *count);
         loop {
             // The marked value may be gone. The next one has as many below it.
-            let place = bag.place(group, *mark, dictionary).unwrap_or_else(|place| place);
+            let place = multiset.place(group, *mark, dictionary).unwrap_or_else(|place| place);
             if rank < *below {
-                let Some(before) = bag.before(place) else { return };
+                let Some(before) = multiset.before(place) else { return };
                 *mark = before.cell;
                 *below = *below - before.times;
                 continue;
             }
-            let Some(here) = bag.get(place) else { return };
+            let Some(here) = multiset.get(place) else { return };
             *mark = here.cell;
             if rank < *below + here.times {
                 return;
             }
-            let next = bag.place(group, here.cell, dictionary).ok().and_then(|at| bag.after(at));
+            let next =
+                multiset.place(group, here.cell, dictionary).ok().and_then(|at| multiset.after(at));
             let Some(next) = next else { return };
             *mark = next.cell;
             *below = *below + here.times;
@@ -75,10 +76,10 @@ impl CollectorState {
             return Some(mark);
         }
         let (rank, rest) = position(percentile, count);
-        let place = self.bag.place(group, mark, dictionary).ok()?;
+        let place = self.multiset.place(group, mark, dictionary).ok()?;
         let mut result = dictionary.value(mark).as_decimal()?;
-        if rest > 0 && rank + 1 == below + self.bag.get(place)?.times {
-            let next = dictionary.value(self.bag.after(place)?.cell).as_decimal()?;
+        if rest > 0 && rank + 1 == below + self.multiset.get(place)?.times {
+            let next = dictionary.value(self.multiset.after(place)?.cell).as_decimal()?;
             let rest = Decimal::new(rest.into(), Percentile::DIGITS)?;
             result = result.checked_add(next.checked_sub(result)?.checked_mul(rest)?)?;
         }

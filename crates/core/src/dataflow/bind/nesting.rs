@@ -7,8 +7,8 @@ use super::{SelectNames, SourceShape};
 use crate::dataflow::Operand;
 use crate::dataflow::unnest::Unnest;
 use crate::sql::{
-    Expr, Function, JsonFunction, JsonNesting, Leaf, ListAggregate, OverFunction, QualifiedName,
-    Select, SqlError, VALUE_AS_JSON,
+    Expr, Function, JsonFunction, JsonNesting, Leaf, ListAggregate, QualifiedName, Select,
+    SqlError, VALUE_AS_JSON, WindowFunction,
 };
 
 impl<'a> SelectNames<'a> {
@@ -34,7 +34,7 @@ impl<'a> SelectNames<'a> {
         };
         let is_chosen = matches!(
             over.function,
-            OverFunction::Lag(..) | OverFunction::First | OverFunction::Last
+            WindowFunction::Lag(..) | WindowFunction::First | WindowFunction::Last
         );
         let chosen = over.argument.as_ref().filter(|_| is_chosen);
         chosen.map_or(JsonNesting::Plain, |chosen| chosen.nesting(&|name| self.nesting_of(name)))

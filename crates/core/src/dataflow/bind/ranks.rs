@@ -23,8 +23,8 @@ impl Dataflow {
         inner: usize,
         columns: &[String],
     ) {
-        if let Some(overs) = self.result.window_fns_mut() {
-            overs.limit_ranks(&|column| {
+        if let Some(window_fns) = self.result.window_fns_mut() {
+            window_fns.limit_ranks(&|column| {
                 RankColumn { inner, name: &columns[column], columns }.highest(selects, MAX_BETWEEN)
             });
         }

@@ -2,10 +2,10 @@
 
 use alloc::vec::Vec;
 
-use super::{Operand, SqlError, TopK, WideRowPlan, WindowFunctions};
+use super::{Operand, SqlError, TopK, WideRowPlan, WindowOperator};
 use crate::dataflow::top_k::TopKSortKey;
-use crate::dataflow::window_fn::OverColumn;
-use crate::sql::{Expr, Leaf, OverCall, Select, first_over};
+use crate::dataflow::window_fn::WindowColumn;
+use crate::sql::{Expr, Leaf, Select, WindowCall, first_window_fn};
 
 /// The number of the first function's value, until the width of a row is known.
 const VALUES: usize = 1 << 30;
@@ -16,34 +16,34 @@ pub(super) fn bind(
     wide: &mut WideRowPlan<'_>,
     select: &Select,
     items: &[Expr<Leaf>],
-) -> Result<Option<(WindowFunctions, usize)>, SqlError> {
-    if select.overs.is_empty() {
+) -> Result<Option<(WindowOperator, usize)>, SqlError> {
+    if select.window_fns.is_empty() {
         return Ok(None);
     }
     let mut bound = Vec::new();
-    for (number, call) in select.overs.iter().enumerate() {
+    for (number, call) in select.window_fns.iter().enumerate() {
         let argument = call.argument.as_ref().map(|argument| {
             let argument = wide.names.over_row(argument)?;
             Ok::<_, SqlError>(wide.column(argument))
         });
-        let OverCall { function, frame, .. } = *call;
+        let WindowCall { function, frame, .. } = *call;
         let is_it = |item: &Expr<Leaf>| matches!(item, Expr::Leaf(Leaf::Name(name)) if name.over() == Some(call.number));
         let argument = argument.transpose()?;
         let column = items.iter().position(is_it);
-        let column = OverColumn { function, argument, frame, number, column, most: i64::MAX };
+        let column = WindowColumn { function, argument, frame, number, column, max_rank: i64::MAX };
         bound.push((order(wide, call)?, column));
     }
     let mut computed = Vec::new();
     for (column, item) in items.iter().enumerate() {
-        if first_over(item).is_some() {
+        if first_window_fn(item).is_some() {
             computed.push((column, over_values(wide, select, item)?));
         }
     }
     let partitions = wide.exprs.len();
-    let mut orders: Vec<(TopK, Vec<OverColumn>)> = Vec::new();
-    for (call, (terms, column)) in select.overs.iter().zip(bound) {
+    let mut orders: Vec<(TopK, Vec<WindowColumn>)> = Vec::new();
+    for (call, (terms, column)) in select.window_fns.iter().zip(bound) {
         let known = orders.iter_mut().find(|(top, columns)| {
-            top.terms() == terms && select.overs[columns[0].number].partition == call.partition
+            top.terms() == terms && select.window_fns[columns[0].number].partition == call.partition
         });
         if let Some((_, columns)) = known {
             columns.push(column);
@@ -65,11 +65,11 @@ pub(super) fn bind(
             }
         });
     }
-    Ok(Some((WindowFunctions::new(orders, computed), partitions)))
+    Ok(Some((WindowOperator::new(orders, computed), partitions)))
 }
 
 /// Returns the terms of ORDER BY. Names in it mean columns of the sources first.
-fn order(wide: &mut WideRowPlan<'_>, call: &OverCall) -> Result<Vec<TopKSortKey>, SqlError> {
+fn order(wide: &mut WideRowPlan<'_>, call: &WindowCall) -> Result<Vec<TopKSortKey>, SqlError> {
     let mut terms = Vec::new();
     for term in &call.order {
         let expr = wide.names.over_row(&term.expr)?;
@@ -88,10 +88,10 @@ fn over_values(
         if let Expr::Leaf(Leaf::Name(name)) = node
             && let Some(number) = name.over()
         {
-            let place = select.overs.iter().position(|call| call.number == number);
+            let place = select.window_fns.iter().position(|call| call.number == number);
             return Ok(Some(Expr::Leaf(Operand::Column(VALUES + place.unwrap_or(0)))));
         }
-        if first_over(node).is_some() {
+        if first_window_fn(node).is_some() {
             return Ok(None);
         }
         let expr = wide.names.over_row(node)?;

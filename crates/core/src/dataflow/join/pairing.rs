@@ -8,7 +8,7 @@ use hashbrown::HashMap;
 use super::NO_PARTNER;
 use super::side::{JoinSide, SideParts};
 use crate::dataflow::delta_batch::DeltaBatch;
-use crate::dataflow::{Operand, QueryContext, RowScope};
+use crate::dataflow::{Operand, OperatorContext, RowScope};
 use crate::sql::Expr;
 use crate::table::Slot;
 use crate::value::cell::Cell;
@@ -91,7 +91,7 @@ impl PairMatcher {
         &mut self,
         left: PairHalf<'_>,
         right: PairHalf<'_>,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) -> PairTransition {
         context.work += 1;
         let was = self.holds(left.before, right.before, context);
@@ -115,7 +115,7 @@ impl PairMatcher {
         &mut self,
         left: Option<&[Cell]>,
         right: Option<&[Cell]>,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) -> Result<PairVerdict, crate::EvaluateError> {
         let (Some(left), Some(right)) = (left, right) else { return Ok(PairVerdict::NoPair) };
         let Some(residual) = &self.residual else { return Ok(PairVerdict::Pair) };
@@ -128,7 +128,7 @@ impl PairMatcher {
     }
 
     /// Adds the change of a pair to `out`, if there is one.
-    pub(super) fn tell(
+    pub(super) fn emit(
         &mut self,
         left: PairHalf<'_>,
         right: PairHalf<'_>,
@@ -148,13 +148,13 @@ impl PairMatcher {
     }
 
     /// Adds the change of a left row without partners. The columns of the right side are NULL.
-    pub(super) fn tell_alone(
+    pub(super) fn emit_left_unmatched(
         &mut self,
         left: PairHalf<'_>,
         right: &JoinSide,
         out: &mut DeltaBatch,
     ) {
-        let (key, row) = right.nobody();
+        let (key, row) = right.null_row();
         let slot = self.number(left.slot, NO_PARTNER);
         out.push(
             slot,
@@ -166,13 +166,13 @@ impl PairMatcher {
 
     /// Adds the coming or going of a right row without partners.
     #[inline(never)]
-    pub(super) fn tell_right_alone(
+    pub(super) fn emit_right_unmatched(
         &mut self,
         left: &JoinSide,
         right: PairHalf<'_>,
         out: &mut DeltaBatch,
     ) {
-        let (key, row) = left.nobody();
+        let (key, row) = left.null_row();
         let slot = self.number(NO_PARTNER, right.slot);
         let [before, after] = [right.before, right.after].map(|it| it.map(|right| [row, right]));
         if before.is_some() || after.is_some() {

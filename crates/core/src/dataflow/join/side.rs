@@ -11,8 +11,8 @@ use hashbrown::HashTable;
 use super::pairing::PairHalf;
 use super::ranges::{IntervalTrees, JoinRange, RangeExprs};
 use crate::collections::paged::PagedRows;
-use crate::dataflow::delta_batch::StreamChange;
-use crate::dataflow::{Operand, QueryContext, RowScope};
+use crate::dataflow::delta_batch::RowDelta;
+use crate::dataflow::{Operand, OperatorContext, RowScope};
 use crate::sql::{EvaluateError, Expr};
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
@@ -59,7 +59,7 @@ pub(super) struct JoinSide {
     /// The presence of the changed row after the change.
     presence: RowPresence,
     /// A key and a row of NULLs, which stand for a missing partner.
-    nobody: Vec<Cell>,
+    null_row: Vec<Cell>,
 }
 
 /// The part of [`JoinSide`] that depends on the rows.
@@ -133,7 +133,7 @@ impl JoinSide {
             is_quiet: false,
             arriving: Vec::new(),
             presence: RowPresence::Absent,
-            nobody: vec![Cell::NULL; key_width + width],
+            null_row: vec![Cell::NULL; key_width + width],
         }
     }
 
@@ -162,7 +162,7 @@ impl JoinSide {
 
     /// Returns the key and the cells of a row.
     pub(super) fn stored(&self, slot: Slot) -> (&[Cell], &[Cell]) {
-        self.state.cells.get(slot as usize).unwrap_or(&self.nobody).split_at(self.key_width)
+        self.state.cells.get(slot as usize).unwrap_or(&self.null_row).split_at(self.key_width)
     }
 
     /// Returns the join values with this number.
@@ -171,17 +171,17 @@ impl JoinSide {
     }
 
     /// Returns the key and the cells that stand for a missing partner.
-    pub(super) fn nobody(&self) -> (&[Cell], &[Cell]) {
-        self.nobody.split_at(self.key_width)
+    pub(super) fn null_row(&self) -> (&[Cell], &[Cell]) {
+        self.null_row.split_at(self.key_width)
     }
 
     /// Computes the join values of a changed row. The stored row stays as it was until
     /// [`JoinSide::settle`].
     pub(super) fn arrive(
         &mut self,
-        change: StreamChange<'_>,
+        change: RowDelta<'_>,
         stage: u16,
-        context: &mut QueryContext<'_>,
+        context: &mut OperatorContext<'_>,
     ) {
         self.is_quiet = false;
         let computed = change.after.map_or(Ok(RowPresence::Absent), |row| {
@@ -234,7 +234,7 @@ impl JoinSide {
     }
 
     /// Returns the new row of a change, unless it cannot be joined.
-    pub(super) fn arriving<'c>(&self, change: StreamChange<'c>) -> Option<&'c [Cell]> {
+    pub(super) fn arriving<'c>(&self, change: RowDelta<'c>) -> Option<&'c [Cell]> {
         change.after.filter(|_| self.presence != RowPresence::Absent)
     }
 
@@ -251,14 +251,10 @@ impl JoinSide {
     }
 
     /// Returns the changed row as it is in a meeting.
-    pub(super) fn half<'a>(
-        &'a self,
-        change: StreamChange<'a>,
-        meeting: PartnerRow,
-    ) -> PairHalf<'a> {
-        let StreamChange { slot, key, after, .. } = change;
-        let before = meeting.was.then(|| self.stored(slot).1);
-        PairHalf { slot, key, before, after: after.filter(|_| meeting.is) }
+    pub(super) fn half<'a>(&'a self, change: RowDelta<'a>, candidate: PartnerRow) -> PairHalf<'a> {
+        let RowDelta { slot, key, after, .. } = change;
+        let before = candidate.was.then(|| self.stored(slot).1);
+        PairHalf { slot, key, before, after: after.filter(|_| candidate.is) }
     }
 
     /// Returns true if the changed row changes none of its pairs.
@@ -274,12 +270,12 @@ impl JoinSide {
         slot: Slot,
         needs_all: bool,
         other: &Self,
-        meetings: &mut Vec<PartnerRow>,
-        context: &mut QueryContext<'_>,
+        candidates: &mut Vec<PartnerRow>,
+        context: &mut OperatorContext<'_>,
     ) {
         let was = self.link_of(slot).presence.number();
         let is = self.presence.number();
-        meetings.clear();
+        candidates.clear();
         if let ([bounds @ ([None, _] | [_, None])], true) =
             (&*self.parts.bounds, self.is_quiet && !needs_all)
             && let Some(number) = is.and_then(|is| other.find(self.common(is)))
@@ -293,13 +289,13 @@ impl JoinSide {
             for partner in found {
                 let meets =
                     |own: JoinRange| own.meets(bounds, ranges.range(partner), context.dictionary);
-                meetings.push(PartnerRow { partner, was: meets(old), is: meets(new) });
+                candidates.push(PartnerRow { partner, was: meets(old), is: meets(new) });
             }
             return;
         }
-        self.search(slot, was == is, true, other, meetings, context);
+        self.search(slot, was == is, true, other, candidates, context);
         if was != is || !self.ranges.is_empty() {
-            self.search(slot, was == is, false, other, meetings, context);
+            self.search(slot, was == is, false, other, candidates, context);
         }
     }
 
@@ -312,8 +308,8 @@ impl JoinSide {
         stays: bool,
         is_old: bool,
         other: &Self,
-        meetings: &mut Vec<PartnerRow>,
-        context: &mut QueryContext<'_>,
+        candidates: &mut Vec<PartnerRow>,
+        context: &mut OperatorContext<'_>,
     ) {
         let number = if is_old { self.link_of(slot).presence } else { self.presence }.number();
         let Some(number) = number.and_then(|number| other.find(self.common(number))) else {
@@ -324,7 +320,7 @@ impl JoinSide {
             let rows = core::iter::successors(other.first(number), |at| other.link_of(*at).next);
             let was = is_old;
             let is = stays || !is_old;
-            meetings.extend(rows.map(|partner| PartnerRow { partner, was, is }));
+            candidates.extend(rows.map(|partner| PartnerRow { partner, was, is }));
         }
         let dictionary = &*context.dictionary;
         let own = |index: usize, is_old| {
@@ -345,7 +341,7 @@ impl JoinSide {
                 let is_both = stays && meets(partner, all.len(), !is_old);
                 // A partner is listed once: for the first range in which it is met.
                 if (is_old || !is_both) && !meets(partner, index, is_old) {
-                    meetings.push(PartnerRow { partner, was: is_old, is: is_both || !is_old });
+                    candidates.push(PartnerRow { partner, was: is_old, is: is_both || !is_old });
                 }
             }
         }
@@ -398,7 +394,7 @@ impl JoinSide {
     }
 
     /// Replaces the stored row with the changed one.
-    pub(super) fn settle(&mut self, change: StreamChange<'_>, dictionary: &Dictionary) {
+    pub(super) fn settle(&mut self, change: RowDelta<'_>, dictionary: &Dictionary) {
         let slot = change.slot;
         let is = self.presence;
         let was = self.link_of(slot).presence;

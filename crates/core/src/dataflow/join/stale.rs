@@ -18,7 +18,7 @@ impl JoinOperator {
     pub(in crate::dataflow) fn note_reads(&self, joined: &mut WantedRows) {
         joined.read(&self.left.parts.equal, 0);
         joined.read(&self.right.parts.equal, self.left.width);
-        joined.read(self.pairing.residual.as_slice(), 0);
+        joined.read(self.matcher.residual.as_slice(), 0);
     }
 
     /// Returns the stale pairs, from the stale rows of the left and the right side.
@@ -30,7 +30,7 @@ impl JoinOperator {
     ) -> Vec<StaleRow> {
         let sides = [&self.left, &self.right];
         let mut pairs = Vec::new();
-        for pair in failed(self.pairing.stage + 2, search) {
+        for pair in failed(self.matcher.stage + 2, search) {
             let keys = pair.key.split_at(self.left.key_width);
             let cells = pair.cells.split_at(self.left.width);
             pairs.extend(self.alone(0, &pair.with(keys.0.into(), cells.0.into()), search));
@@ -39,7 +39,7 @@ impl JoinOperator {
         }
         let mut missing_left: Vec<(ValuePattern, StaleRow)> = Vec::new();
         for (side, mut rows) in rows.into_iter().enumerate() {
-            rows.extend(failed(self.pairing.stage + u16::from(side == 1), search));
+            rows.extend(failed(self.matcher.stage + u16::from(side == 1), search));
             for row in rows {
                 if search.is_exhausted() {
                     let key_width = self.left.key_width + self.right.key_width;
@@ -66,7 +66,7 @@ impl JoinOperator {
                 search.work += ROW_WORK * (1 + partners.len());
                 for partner in partners {
                     let pair = paired(side, &row, &partner);
-                    if search.may_hold(self.pairing.residual.as_slice(), &pair.cells) {
+                    if search.may_hold(self.matcher.residual.as_slice(), &pair.cells) {
                         pairs.push(pair);
                         pairs.extend(self.alone(1 - side, &partner.opposite(), search));
                     }
@@ -85,7 +85,7 @@ impl JoinOperator {
     /// Returns a row of a side without a partner, if the join keeps such rows.
     fn alone(&self, side: usize, row: &StaleRow, search: &StaleSearch<'_>) -> Option<StaleRow> {
         [&self.partners, &self.right_partners][side].as_ref()?;
-        let (key, cells) = [&self.right, &self.left][side].nobody();
+        let (key, cells) = [&self.right, &self.left][side].null_row();
         Some(paired(side, row, &row.with(search.pattern(key), search.pattern(cells))))
     }
 }

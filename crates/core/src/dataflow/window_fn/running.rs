@@ -9,7 +9,7 @@ use super::pass::WindowPass;
 use super::values::RunningState;
 use crate::dataflow::aggregate::part;
 use crate::dataflow::top_k::RowAt;
-use crate::sql::{Aggregation, EvaluateError, OverFunction, WindowFrame};
+use crate::sql::{Aggregation, EvaluateError, WindowFrame, WindowFunction};
 use crate::table::Slot;
 use crate::value::cell::Cell;
 
@@ -20,7 +20,7 @@ impl WindowPass<'_> {
         let function = self.function;
         let order = self.order;
         let reads_peers = function.frame == WindowFrame::ToEqual
-            && matches!(function.function, OverFunction::Last | OverFunction::Aggregate(_));
+            && matches!(function.function, WindowFunction::Last | WindowFunction::Aggregate(_));
         let mut marks = marks.iter().copied().peekable();
         let mut passed = Vec::new();
         let mut resumed: Option<RowAt> = None;
@@ -35,8 +35,8 @@ impl WindowPass<'_> {
                 let differs = self.values.set_running(row.slot, function.number, running);
                 if marks.next_if_eq(&row).is_none() && !differs {
                     // Peers keep their rank when their number changes, but the rows after them do not.
-                    if function.function == OverFunction::Rank && self.is_peer(before, row) {
-                        resumed = order.after(order.outer_peer(row, true, self.ground()));
+                    if function.function == WindowFunction::Rank && self.is_peer(before, row) {
+                        resumed = order.after(order.outer_peer(row, true, self.sort_context()));
                     }
                     break;
                 }
@@ -57,7 +57,8 @@ impl WindowPass<'_> {
     fn set_peers(&mut self, mut rows: &[RowAt], marked: &BTreeSet<Slot>) {
         let order = self.order;
         while let Some(row) = rows.first() {
-            let [first, last] = [false, true].map(|is| order.outer_peer(*row, is, self.ground()));
+            let [first, last] =
+                [false, true].map(|is| order.outer_peer(*row, is, self.sort_context()));
             let value = self.value(self.values.running(last.slot, self.function.number));
             let mut next = Some(first);
             while let Some(peer) = next.filter(|peer| peer.place <= last.place) {
@@ -77,7 +78,7 @@ impl WindowPass<'_> {
     }
 
     fn is_peer(&self, before: Option<RowAt>, row: RowAt) -> bool {
-        before.is_some_and(|before| self.order.is_equal(before.slot, row.slot, self.ground()))
+        before.is_some_and(|before| self.order.is_equal(before.slot, row.slot, self.sort_context()))
     }
 
     /// Returns the state in a row, from that in the row before it.
@@ -86,13 +87,13 @@ impl WindowPass<'_> {
         let RunningState { mut cell, mut sum } = earlier.unwrap_or_default();
         let own = self.argument(row.slot);
         match self.function.function {
-            OverFunction::RowNumber | OverFunction::Rank | OverFunction::DenseRank => {
+            WindowFunction::RowNumber | WindowFunction::Rank | WindowFunction::DenseRank => {
                 let rank = self.rank(cell.small_integer().unwrap_or(0), before, row);
-                cell = self.dictionary.integer(rank.min(self.function.most.saturating_add(1)));
+                cell = self.dictionary.integer(rank.min(self.function.max_rank.saturating_add(1)));
             }
-            OverFunction::First if before.is_some() => {}
-            OverFunction::First | OverFunction::Last | OverFunction::Lag(_) => cell = own,
-            OverFunction::Aggregate(aggregate @ (Aggregation::Min | Aggregation::Max)) => {
+            WindowFunction::First if before.is_some() => {}
+            WindowFunction::First | WindowFunction::Last | WindowFunction::Lag(_) => cell = own,
+            WindowFunction::Aggregate(aggregate @ (Aggregation::Min | Aggregation::Max)) => {
                 let is_least = aggregate == Aggregation::Min;
                 let better = if is_least { Ordering::Less } else { Ordering::Greater };
                 if cell.is_null() || !own.is_null() && self.dictionary.compare(own, cell) == better
@@ -100,7 +101,7 @@ impl WindowPass<'_> {
                     cell = own;
                 }
             }
-            OverFunction::Aggregate(aggregate) => {
+            WindowFunction::Aggregate(aggregate) => {
                 match part(own, aggregate != Aggregation::Count, self.dictionary) {
                     Ok(part) => sum.add(1, part),
                     Err(_) => cell = own,
@@ -113,10 +114,10 @@ impl WindowPass<'_> {
     /// Returns the rank of a row, from the `earlier` one of the row before it.
     fn rank(&self, earlier: i64, before: Option<RowAt>, row: RowAt) -> i64 {
         match (self.function.function, before) {
-            (OverFunction::RowNumber, _) => earlier + 1,
-            _ if earlier > self.function.most || self.is_peer(before, row) => earlier,
-            (OverFunction::Rank, Some(before)) => {
-                let first = self.order.outer_peer(before, false, self.ground());
+            (WindowFunction::RowNumber, _) => earlier + 1,
+            _ if earlier > self.function.max_rank || self.is_peer(before, row) => earlier,
+            (WindowFunction::Rank, Some(before)) => {
+                let first = self.order.outer_peer(before, false, self.sort_context());
                 earlier + i64::try_from(self.order.distance(first, row)).unwrap_or(0)
             }
             _ => earlier + 1,
@@ -125,8 +126,8 @@ impl WindowPass<'_> {
 
     fn value(&mut self, RunningState { cell, sum }: RunningState) -> Result<Cell, EvaluateError> {
         match self.function.function {
-            OverFunction::Aggregate(Aggregation::Min | Aggregation::Max) => Ok(cell),
-            OverFunction::Aggregate(aggregate) => {
+            WindowFunction::Aggregate(Aggregation::Min | Aggregation::Max) => Ok(cell),
+            WindowFunction::Aggregate(aggregate) => {
                 part(cell, true, self.dictionary)?;
                 sum.result(aggregate, self.dictionary)
             }

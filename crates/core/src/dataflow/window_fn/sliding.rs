@@ -8,7 +8,7 @@ use core::ops::Range;
 use super::pass::WindowPass;
 use crate::dataflow::aggregate::{ExactSum, part};
 use crate::dataflow::top_k::RowAt;
-use crate::sql::{Aggregation, EvaluateError, OverFunction};
+use crate::sql::{Aggregation, EvaluateError, WindowFunction};
 use crate::value::cell::{Cell, Dictionary};
 
 impl WindowPass<'_> {
@@ -40,11 +40,11 @@ impl WindowPass<'_> {
                 cells.push(self.argument(row.slot));
                 next = self.order.after(row);
             }
-            let mut moving = SlidingAggregate::default();
+            let mut sliding = SlidingAggregate::default();
             for place in if reach < 0 { 0..last + 1 } else { first..slots.len() } {
                 let frame = place.saturating_sub(rows)..place + 1;
                 let value = match self.function.function {
-                    OverFunction::Lag(_) => {
+                    WindowFunction::Lag(_) => {
                         let read = if reach < 0 {
                             place.checked_add(rows)
                         } else {
@@ -52,13 +52,15 @@ impl WindowPass<'_> {
                         };
                         Ok(read.and_then(|read| cells.get(read)).copied().unwrap_or_default())
                     }
-                    OverFunction::First => Ok(cells[frame.start]),
-                    OverFunction::Aggregate(aggregate @ (Aggregation::Min | Aggregation::Max)) => {
+                    WindowFunction::First => Ok(cells[frame.start]),
+                    WindowFunction::Aggregate(
+                        aggregate @ (Aggregation::Min | Aggregation::Max),
+                    ) => {
                         let is_least = aggregate == Aggregation::Min;
-                        Ok(moving.extreme(frame, is_least, &cells, self.dictionary))
+                        Ok(sliding.extreme(frame, is_least, &cells, self.dictionary))
                     }
-                    OverFunction::Aggregate(aggregate) => {
-                        moving.sum(frame, aggregate, &cells, self.dictionary)
+                    WindowFunction::Aggregate(aggregate) => {
+                        sliding.sum(frame, aggregate, &cells, self.dictionary)
                     }
                     _ => Ok(cells[place]),
                 };

@@ -12,7 +12,7 @@ use crate::table::Slot;
 use crate::value::cell::Cell;
 
 #[derive(Debug, Clone)]
-pub(super) struct OverValues {
+pub(super) struct WindowValues {
     /// The value of each function, and then the cell of its [`RunningState`].
     cells: PagedRows<Cell>,
     /// The sums of each function. Those that sum nothing have no pages.
@@ -30,7 +30,7 @@ pub(super) struct RunningState {
     pub(super) sum: ExactSum,
 }
 
-impl OverValues {
+impl WindowValues {
     pub(super) fn new(functions: usize) -> Self {
         let cells = PagedRows::new(2 * functions);
         let sums = vec![PagedRows::new(1); functions];

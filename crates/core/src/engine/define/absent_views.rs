@@ -14,8 +14,8 @@ impl Engine {
     pub fn expect_server_views(&mut self, definitions: &Definitions) {
         let read = definitions.views.iter().flat_map(|(_, view)| sources(view));
         for name in read.chain(definitions.indexes.iter().map(|index| index.view.clone())) {
-            if definitions.view(&name).is_none() && !self.program.server_views.contains(&name) {
-                self.program.server_views.push(name);
+            if definitions.view(&name).is_none() && !self.rust_code.server_views.contains(&name) {
+                self.rust_code.server_views.push(name);
             }
         }
     }

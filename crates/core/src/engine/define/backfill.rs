@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 
 use crate::OverBudget;
-use crate::dataflow::{Dataflow, QueryOutput};
+use crate::dataflow::{Dataflow, DataflowOutput};
 use crate::engine::{FoldStrategy, ViewSet, ViewState};
 use crate::table::{FrozenRows, Slot, Table};
 
@@ -66,8 +66,8 @@ impl Backfill {
 }
 
 /// A change of a query, from one of its sources.
-type QueryUpdate<'a> =
-    dyn FnMut(&mut Dataflow, &Table, &mut QueryOutput<'_>) -> Result<(), OverBudget> + 'a;
+type DataflowUpdate<'a> =
+    dyn FnMut(&mut Dataflow, &Table, &mut DataflowOutput<'_>) -> Result<(), OverBudget> + 'a;
 
 impl ViewSet {
     /// Returns each new derived view with the number of each of its sources, sources first.
@@ -105,7 +105,7 @@ impl ViewSet {
         index: usize,
         input: usize,
         current: &[ViewState],
-        run: &mut QueryUpdate<'_>,
+        run: &mut DataflowUpdate<'_>,
     ) {
         let source = self.source_index(index, input);
         let budget = self.budget.bytes();
@@ -115,7 +115,7 @@ impl ViewSet {
         };
         let source = source.with_rows(current);
         let mut output =
-            QueryOutput { table: &mut view.table, dictionary: &mut self.dictionary, budget };
+            DataflowOutput { table: &mut view.table, dictionary: &mut self.dictionary, budget };
         let result = match source.failure {
             Some(_) => Err(OverBudget::Source),
             None => run(query, &source.table, &mut output),

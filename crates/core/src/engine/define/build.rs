@@ -54,7 +54,7 @@ pub(crate) struct ViewBuild {
     pub(crate) timeline: Timeline,
     /// True if these views were in use before.
     is_previous: bool,
-    deriving: Backfill,
+    backfill: Backfill,
 }
 
 impl Engine {
@@ -65,8 +65,8 @@ impl Engine {
     ///
     /// Returns an error if a definition is invalid. Nothing is changed then.
     pub fn begin_define(&mut self, definitions: &Definitions) -> Result<(), DefineError> {
-        self.program.interpreter = Some(&INTERPRETER);
-        let build = self.prepare(definitions, &self.program.clone())?;
+        self.rust_code.interpreter = Some(&INTERPRETER);
+        let build = self.prepare(definitions, &self.rust_code.clone())?;
         self.cancel_define();
         self.building = Some(build);
         self.build_error = None;
@@ -77,9 +77,9 @@ impl Engine {
     fn prepare(
         &mut self,
         definitions: &Definitions,
-        program: &RustCode,
+        rust_code: &RustCode,
     ) -> Result<Box<ViewBuild>, DefineError> {
-        let mut build = self.compile(definitions, program)?;
+        let mut build = self.compile(definitions, rust_code)?;
         let base = self.log.base();
         let is_folded = |view: &&ViewState| !view.is_elsewhere && !view.is_derived();
         match build.views.all.iter().find(is_folded) {
@@ -99,28 +99,28 @@ impl Engine {
     fn compile(
         &mut self,
         definitions: &Definitions,
-        program: &RustCode,
+        rust_code: &RustCode,
     ) -> Result<Box<ViewBuild>, DefineError> {
         let mut build = ViewBuild {
             definitions: definitions.clone(),
             views: ViewSet::new(self.limits),
             timeline: Timeline::new(self.log.base()),
             is_previous: false,
-            deriving: Backfill::default(),
+            backfill: Backfill::default(),
         };
         build.views.budget = self.views.budget;
         // Definitions that were accepted once stay valid whatever events there are.
         if *definitions != self.definitions {
             build.views.paths.known_attributes = Some(self.log.attributes());
         }
-        self.views.lend_to(&mut build.views, |views| views.compile(definitions, program))?;
-        self.find_unchanged(&mut build, program);
+        self.views.lend_to(&mut build.views, |views| views.compile(definitions, rust_code))?;
+        self.find_unchanged(&mut build, rust_code);
         Ok(Box::new(build))
     }
 
     /// Marks the new views that are the same as a current one.
-    fn find_unchanged(&self, build: &mut ViewBuild, program: &RustCode) {
-        let lifted = self.lifted_otherwise(build, program);
+    fn find_unchanged(&self, build: &mut ViewBuild, rust_code: &RustCode) {
+        let lifted = self.types_with_changed_upcasters(build, rust_code);
         let ViewBuild { definitions, views, .. } = build;
         let is_table = |index: &usize| !views.all[*index].is_derived();
         let tables: Vec<usize> = (0..views.all.len()).filter(is_table).collect();
@@ -150,14 +150,14 @@ impl Engine {
     }
 
     /// Returns the event types whose upcasters differ between the current and the new views.
-    fn lifted_otherwise(&self, build: &ViewBuild, program: &RustCode) -> Vec<String> {
+    fn types_with_changed_upcasters(&self, build: &ViewBuild, rust_code: &RustCode) -> Vec<String> {
         let now = &self.definitions.upcasters;
         let then = &build.definitions.upcasters;
         let changed = |these: &[(String, Upcaster)], those: &[(String, Upcaster)]| -> Vec<String> {
             let changed = these.iter().filter(|upcaster| !those.contains(upcaster));
             changed.map(|(from, _)| from.clone()).collect()
         };
-        let new = program.upcasters.iter().skip(self.program.upcasters.len());
+        let new = rust_code.upcasters.iter().skip(self.rust_code.upcasters.len());
         let mut types = changed(now, then);
         types.extend(changed(then, now));
         types.extend(new.map(|coded| coded.from.clone()));
@@ -221,7 +221,7 @@ impl Engine {
         if is_last && (may_fail || build.views.error().is_none()) {
             swap(&mut self.views.dictionary, &mut build.views.dictionary);
             is_done = build.views.interpreter.is_none_or(|it| {
-                (it.derive)(&mut build.deriving, &mut build.views, &self.views.all, work)
+                (it.derive)(&mut build.backfill, &mut build.views, &self.views.all, work)
             });
             swap(&mut self.views.dictionary, &mut build.views.dictionary);
         }
@@ -254,8 +254,8 @@ impl Engine {
     /// Keeps the replaced views, so that the definition can be undone. Their derived views would be
     /// computed again.
     fn keep_for_undo(&mut self, mut before: ViewBuild) {
-        let program = self.program.clone();
-        self.previous = self.compile(&before.definitions, &program).ok().map(|mut build| {
+        let rust_code = self.rust_code.clone();
+        self.previous = self.compile(&before.definitions, &rust_code).ok().map(|mut build| {
             let is_own = |view: &ViewState| !view.is_elsewhere && !view.is_derived();
             build.views.take_over(&mut before.views, is_own);
             build.go_on(&before.timeline, &before.views);
@@ -265,9 +265,9 @@ impl Engine {
     }
 
     /// Rebuilds the views after something was registered.
-    pub(super) fn rebuild(&mut self, program: RustCode) -> Result<(), DefineError> {
-        let build = self.prepare(&self.definitions.clone(), &program)?;
-        self.program = program;
+    pub(super) fn rebuild(&mut self, rust_code: RustCode) -> Result<(), DefineError> {
+        let build = self.prepare(&self.definitions.clone(), &rust_code)?;
+        self.rust_code = rust_code;
         let beside = [self.building.replace(build), self.previous.take()];
         self.build(usize::MAX);
         self.check_defined()?;
@@ -280,7 +280,7 @@ impl Engine {
 
     /// Starts a build again. Returns `None` if its views conflict with the registered ones.
     fn begin_again(&mut self, build: &ViewBuild) -> Option<Box<ViewBuild>> {
-        let mut again = self.prepare(&build.definitions, &self.program.clone()).ok()?;
+        let mut again = self.prepare(&build.definitions, &self.rust_code.clone()).ok()?;
         again.is_previous = build.is_previous;
         Some(again)
     }
@@ -320,8 +320,8 @@ impl Engine {
     /// Returns an error if a definition is invalid.
     pub fn rehearse(&mut self, definitions: &Definitions) -> Result<Rehearsal, DefineError> {
         let mark = self.views.dictionary.mark();
-        self.program.interpreter = Some(&INTERPRETER);
-        let rehearsal = self.prepare(definitions, &self.program.clone()).map(|mut build| {
+        self.rust_code.interpreter = Some(&INTERPRETER);
+        let rehearsal = self.prepare(definitions, &self.rust_code.clone()).map(|mut build| {
             let ViewBuild { views, timeline, .. } = &mut *build;
             let log = &self.log;
             let last = self.timeline.folded;
@@ -352,7 +352,7 @@ impl ViewBuild {
     /// Starts at the position of other views that have the same tables.
     fn go_on(&mut self, timeline: &Timeline, views: &ViewSet) {
         self.timeline = timeline.clone();
-        self.views.retaining.go_on(&views.retaining);
+        self.views.retention_sweep.go_on(&views.retention_sweep);
     }
 }
 

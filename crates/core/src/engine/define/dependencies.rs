@@ -20,7 +20,7 @@ pub struct Dependencies<'a> {
 impl Engine {
     /// Returns the views with these names and all that they read. Unknown names are left out.
     pub fn basis(&self, views: &[&str]) -> Dependencies<'_> {
-        Dependencies { engine: self, is_in: self.views.basis_of(views) }
+        Dependencies { engine: self, is_in: self.views.dependencies_of(views) }
     }
 
     /// Returns an engine with the same views, also those written in Rust, and no events.
@@ -41,7 +41,7 @@ impl Engine {
         let seen = DedupWindow::new(self.limits.duplicate_window);
         engine.log = Log::resumed(position, Epoch::default(), seen, [(stream.into(), version)], []);
         engine.timeline = Timeline::new(position);
-        engine.views.retaining.restore(position, EventTimeClock::default());
+        engine.views.retention_sweep.restore(position, EventTimeClock::default());
         Some(engine)
     }
 
@@ -57,28 +57,31 @@ impl Engine {
     /// Returns the types from and to which each upcaster of [`Engine::upcast`] converts, in their order.
     #[doc(hidden)]
     pub fn rust_upcasters(&self) -> Vec<(String, String)> {
-        self.program.upcasters.iter().map(|it| (it.from.clone(), it.to.clone())).collect()
+        self.rust_code.upcasters.iter().map(|it| (it.from.clone(), it.to.clone())).collect()
     }
 
     /// Returns the result of the upcaster of [`Engine::upcast`] that starts from an event's type.
     #[doc(hidden)]
     pub fn run_rust_upcaster(&self, event: &Event<'_>) -> Option<Result<String, String>> {
-        let upcaster = self.program.upcasters.iter().find(|it| it.from == event.event_type)?;
+        let upcaster = self.rust_code.upcasters.iter().find(|it| it.from == event.event_type)?;
         Some(crate::upcast::run_code(&upcaster.code, event))
     }
 
     /// Returns true if it has views or upcasters beside those of its definitions.
     pub fn has_code(&self) -> bool {
-        !self.program.projectors.is_empty() || !self.program.upcasters.is_empty()
+        !self.rust_code.projectors.is_empty() || !self.rust_code.upcasters.is_empty()
     }
 }
 
 impl ViewSet {
     /// Returns true for each view with one of these names, and for each view that they read.
-    pub(crate) fn basis_of(&self, names: &[&str]) -> Vec<bool> {
+    pub(crate) fn dependencies_of(&self, names: &[&str]) -> Vec<bool> {
         let mut is_in = vec![false; self.all.len()];
         for view in names.iter().filter_map(|name| self.index(name)) {
-            is_in.iter_mut().zip(self.basis(view)).for_each(|(is_in, is_read)| *is_in |= is_read);
+            is_in
+                .iter_mut()
+                .zip(self.dependencies(view))
+                .for_each(|(is_in, is_read)| *is_in |= is_read);
         }
         is_in
     }

@@ -52,11 +52,11 @@ pub(crate) fn for_each_in_select(sql: &str, see: &mut dyn FnMut(&Expr<Leaf>)) {
     for inner in parse_select(sql).unwrap_or_default() {
         let order = inner.statement.order.iter().map(|term| &term.expr);
         for select in &inner.statement.selects {
-            let overs = select.overs.iter().flat_map(|over| {
+            let window_fns = select.window_fns.iter().flat_map(|over| {
                 let order = over.order.iter().map(|term| &term.expr);
                 over.argument.iter().chain(&over.partition).chain(order)
             });
-            for expr in select.exprs().chain(overs).chain(order.clone()) {
+            for expr in select.exprs().chain(window_fns).chain(order.clone()) {
                 expr.for_each_node(&mut |node| see(node));
             }
         }

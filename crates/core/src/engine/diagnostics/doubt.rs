@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use crate::dataflow::{Dataflow, QueryOutput};
+use crate::dataflow::{Dataflow, DataflowOutput};
 use crate::engine::{Engine, FoldStrategy, ViewSet, ViewState};
 use crate::table::{ChangedRow, FrozenRows, Slot, Table};
 use crate::value::cell::Cell;
@@ -150,7 +150,7 @@ fn replacements(views: &mut ViewSet, keys: &BTreeSet<(String, Key)>) -> [Vec<Rep
 
 impl ViewVariant {
     fn new(views: &ViewSet, names: &[&str]) -> Self {
-        let is_in = views.basis_of(names);
+        let is_in = views.dependencies_of(names);
         let needed = || views.all.iter().zip(&is_in).map(|(view, is_in)| is_in.then_some(view));
         let copy = |view: &ViewState| match &view.fold {
             FoldStrategy::Query { query, .. } => Some(((**query).clone(), view.table.clone())),
@@ -191,7 +191,8 @@ impl ViewVariant {
             else {
                 continue;
             };
-            let mut output = QueryOutput { table: &mut table, dictionary, budget: budget.bytes() };
+            let mut output =
+                DataflowOutput { table: &mut table, dictionary, budget: budget.bytes() };
             for (input, &source) in sources.iter().enumerate() {
                 if let Some((_, source)) = &derived[source] {
                     query.take(input, source, &mut output)?;

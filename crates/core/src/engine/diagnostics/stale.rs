@@ -10,7 +10,7 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::dataflow::QueryView;
+use crate::dataflow::DataflowView;
 use crate::engine::query::row_range::RowRange;
 use crate::engine::{Engine, FoldStrategy, ViewState};
 use crate::stale::{ROW_WORK, StaleSearch, WantedRows, exactly, known};
@@ -75,29 +75,30 @@ impl Engine {
     ) -> Vec<StaleRow> {
         let all = &self.views.all;
         let view = &all[index];
-        let mut basis = all.iter().zip(self.views.basis(index));
-        let Some((troubled, _)) = basis.find(|(view, is_read)| *is_read && view.has_failure())
+        let mut dependencies = all.iter().zip(self.views.dependencies(index));
+        let Some((failing, _)) =
+            dependencies.find(|(view, is_read)| *is_read && view.has_failure())
         else {
             return Vec::new();
         };
         search.work += ROW_WORK + all.len();
         if search.is_exhausted() {
             return view
-                .everything(troubled.cause(troubled.table.held.keys.first().map(HeldKey::first)));
+                .everything(failing.cause(failing.table.held.keys.first().map(HeldKey::first)));
         }
         let mut rows = Vec::new();
         if let (FoldStrategy::Query { sources, query, .. }, Some(interpreter)) =
             (&view.fold, self.views.interpreter)
         {
             let tables: Vec<_> = sources.iter().map(|source| &all[*source].table).collect();
-            let questions = query.questions(wanted, &tables);
-            let answers = questions
+            let source_requests = query.source_requests(wanted, &tables);
+            let source_results = source_requests
                 .iter()
                 .zip(sources)
                 .map(|(it, source)| self.stale_in(*source, it, search));
-            let answers = answers.collect();
-            let own = QueryView { name: view.definition(), table: &view.table };
-            rows = (interpreter.stale)(query, own, wanted, answers, search);
+            let source_results = source_results.collect();
+            let own = DataflowView { name: view.definition(), table: &view.table };
+            rows = (interpreter.stale)(query, own, wanted, source_results, search);
         } else {
             for held in view.held_for(wanted, search.dictionary) {
                 let Some(effect) = held.effect_at(self.position()) else { continue };

@@ -76,7 +76,7 @@ impl Engine {
         }
         // A window still knows the types and shapes of the events that it has forgotten.
         let has_snapshot = Position::START < self.log.base() && !self.log.is_window();
-        if has_snapshot || self.program.is_partial {
+        if has_snapshot || self.rust_code.is_partial {
             unmatched.retain(|it| it.closest.as_ref().is_some_and(|own| is_alike(own, &it.name)));
         }
         unmatched
@@ -84,14 +84,14 @@ impl Engine {
 
     /// Tells the engine whether it gets only some events of a log, as from a slice or a filter.
     pub const fn set_partial(&mut self, is_partial: bool) {
-        self.program.is_partial = is_partial;
+        self.rust_code.is_partial = is_partial;
     }
 
     fn check_table(&self, view: &str, table: &TableDefinition, unmatched: &mut Vec<Unmatched>) {
         let types: Vec<&str> =
             self.log.types().filter(|(_, count)| *count > 0).map(|(name, _)| name).collect();
         // Upcasters produce other types and fields.
-        let lifted: Vec<&str> = self.lifted_types().collect();
+        let lifted: Vec<&str> = self.upcast_types().collect();
         let mentioned: Vec<&str> =
             table.on.iter().flat_map(|(names, _)| names.split(',').map(str::trim)).collect();
         let others = || types.iter().copied().filter(|name| !mentioned.contains(name));
@@ -154,10 +154,10 @@ impl Engine {
     }
 
     /// Returns the event types from which or to which upcasters convert.
-    fn lifted_types(&self) -> impl Iterator<Item = &str> {
+    fn upcast_types(&self) -> impl Iterator<Item = &str> {
         let declared = self.definitions.upcasters.iter();
         let declared = declared.flat_map(|(from, upcaster)| [from.as_str(), &upcaster.to]);
-        let coded = self.program.upcasters.iter();
+        let coded = self.rust_code.upcasters.iter();
         declared.chain(coded.flat_map(|coded| [coded.from.as_str(), &coded.to]))
     }
 

@@ -14,7 +14,7 @@ use crate::engine::{Engine, FoldStrategy, ViewState};
 use crate::{OverBudget, Position, Timestamp, Value};
 
 /// The number of rows that are looked at.
-const SAMPLE: usize = 1_000;
+const SAMPLED_ROWS: usize = 1_000;
 
 /// A warning about a view.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -186,7 +186,7 @@ impl Engine {
         view: &'a ViewState,
         column: usize,
     ) -> impl Iterator<Item = Value> {
-        let rows = view.table.rows().take(SAMPLE).filter_map(|(.., row)| row);
+        let rows = view.table.rows().take(SAMPLED_ROWS).filter_map(|(.., row)| row);
         rows.map(move |row| self.views.dictionary.value(row[column]))
     }
 
@@ -207,7 +207,7 @@ impl Engine {
 
     fn far_ahead(&self, view: &ViewState) -> Option<WarningKind> {
         let micros = view.table.retention.as_ref()?.limits().0?;
-        let (position, time) = self.views.retaining.far_ahead(micros, &self.log)?;
+        let (position, time) = self.views.retention_sweep.far_ahead(micros, &self.log)?;
         let id = self.log.get(position).map(|event| event.id.into_owned());
         Some(WarningKind::FarAhead { position, id, time })
     }

@@ -21,11 +21,11 @@ pub(crate) struct EventKind {
 }
 
 impl EventTypes {
-    /// Returns the number of an event type. `look` is called for a new one.
-    pub(crate) fn named(&mut self, name: &str, look: impl FnOnce() -> EventKind) -> u32 {
+    /// Returns the number of an event type. `classify` is called for a new one.
+    pub(crate) fn named(&mut self, name: &str, classify: impl FnOnce() -> EventKind) -> u32 {
         let number = self.names.add(name, 0);
         if self.all.len() <= number as usize {
-            self.all.push(look());
+            self.all.push(classify());
         }
         number
     }

@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 
 use super::FoldSource;
-use crate::dataflow::{Dataflow, QueryState, QueryView};
+use crate::dataflow::{Dataflow, DataflowState, DataflowView};
 use crate::engine::define::backfill::Backfill;
 use crate::engine::{RustCode, Subscriptions, ViewSet, ViewState};
 use crate::projection::{DeclaredProjection, EventScope, HeldEvent, ScratchBuffers};
@@ -29,11 +29,11 @@ pub(crate) struct SqlInterpreter {
     pub(crate) hold: fn(&DeclaredProjection, HeldEvent, Option<&mut EventScope<'_>>, &mut Table),
     pub(crate) derive: fn(&mut Backfill, &mut ViewSet, &[ViewState], u64) -> bool,
     pub(super) update_derived: fn(&mut ViewSet, usize) -> Result<Option<u64>, OverBudget>,
-    pub(crate) checkpoint: fn(&Dataflow) -> QueryState,
-    pub(crate) restore: fn(&mut Dataflow, &QueryState),
+    pub(crate) checkpoint: fn(&Dataflow) -> DataflowState,
+    pub(crate) restore: fn(&mut Dataflow, &DataflowState),
     pub(crate) stale: fn(
         &Dataflow,
-        QueryView<'_>,
+        DataflowView<'_>,
         &WantedRows,
         Vec<Vec<StaleRow>>,
         &mut StaleSearch<'_>,

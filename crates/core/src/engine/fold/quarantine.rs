@@ -158,23 +158,23 @@ impl Engine {
     }
 
     /// Returns the positions after `after` at which views set events aside, wherever the playhead
-    /// is: in order, and at most `most` of them.
+    /// is: in order, and at most `max_count` of them.
     ///
     /// ```
     /// # use everview_core::{Engine, Limits, Position};
     /// let engine = Engine::new(Limits::default());
     /// assert!(engine.set_aside(Position::START, 100).is_empty());
     /// ```
-    pub fn set_aside(&self, after: Position, most: usize) -> Vec<Position> {
+    pub fn set_aside(&self, after: Position, max_count: usize) -> Vec<Position> {
         let mut all = Vec::new();
         for view in &self.views.all {
             let positions = view.quarantine.positions();
             let first = positions.partition_point(|position| *position <= after);
-            all.extend(positions.iter().skip(first).take(most));
+            all.extend(positions.iter().skip(first).take(max_count));
         }
         sort::sort(&mut all, Position::cmp);
         all.dedup();
-        all.truncate(most);
+        all.truncate(max_count);
         all
     }
 

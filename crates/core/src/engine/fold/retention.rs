@@ -25,7 +25,7 @@ pub(crate) struct RetentionSweep {
 }
 
 /// The number of latest leaps among which one that is too far ahead is looked for.
-const LEAPS: usize = 16;
+const MAX_LEAPS: usize = 16;
 
 /// A year in microseconds. A leap of that length is told even if no event contradicts it.
 const YEAR: i64 = 365 * 86_400_000_000;
@@ -58,13 +58,13 @@ impl RetentionSweep {
 
     /// Drops the leaps that are no longer looked at.
     pub(crate) fn forget_leaps(&mut self) {
-        self.leaps.drain(..self.leaps.len().saturating_sub(LEAPS));
+        self.leaps.drain(..self.leaps.len().saturating_sub(MAX_LEAPS));
     }
 
     /// Writes the clock and its latest leaps for an image.
     pub(crate) fn write(&self, out: &mut BlobWriter) {
         out.signed(self.clock.micros());
-        let latest = self.leaps.iter().skip(self.leaps.len().saturating_sub(LEAPS));
+        let latest = self.leaps.iter().skip(self.leaps.len().saturating_sub(MAX_LEAPS));
         out.list(latest, |out, (leap, before)| {
             out.number(leap.position.get());
             out.signed(leap.clock.micros());
@@ -133,7 +133,7 @@ impl RetentionSweep {
                     *before != EventTimeClock::default() && self.clock.micros() - time <= micros;
                 leap > micros && (leap > YEAR && is_latest || is_contradicted())
             };
-        let latest = &self.leaps[self.leaps.len().saturating_sub(LEAPS)..];
+        let latest = &self.leaps[self.leaps.len().saturating_sub(MAX_LEAPS)..];
         let (RetentionMoment { position, clock }, _) = latest.iter().find(is_far)?;
         Some((*position, Timestamp::from_micros(clock.micros())))
     }
@@ -164,7 +164,7 @@ impl ViewSet {
         for view in &mut self.all {
             view.table.truncate(last);
         }
-        let RetentionSweep { views, clock, base, leaps, .. } = &mut self.retaining;
+        let RetentionSweep { views, clock, base, leaps, .. } = &mut self.retention_sweep;
         leaps.truncate(leaps.partition_point(|(leap, _)| leap.position <= last));
         if views.is_empty() {
             return;

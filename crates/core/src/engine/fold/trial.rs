@@ -25,7 +25,7 @@ pub struct Trial<'a> {
 struct TrialSavepoint {
     head: Position,
     /// A rewind would read events to set this clock back.
-    retaining: RetentionSweep,
+    retention_sweep: RetentionSweep,
 }
 
 /// An error that events would cause in a view.
@@ -48,8 +48,8 @@ impl Engine {
         if !self.follows() || self.failure().is_some() {
             return None;
         }
-        let is_in = self.views.basis_of(views);
-        self.views.is_resting = is_in.iter().map(|is_in| !is_in).collect();
+        let is_in = self.views.dependencies_of(views);
+        self.views.is_outside_trial = is_in.iter().map(|is_in| !is_in).collect();
         // The reason is needed however many events are in quarantine.
         self.views.kept = usize::MAX;
         let start = TrialSavepoint::of(self);
@@ -59,7 +59,7 @@ impl Engine {
 
 impl TrialSavepoint {
     fn of(engine: &Engine) -> Self {
-        Self { head: engine.head(), retaining: engine.views.retaining.clone() }
+        Self { head: engine.head(), retention_sweep: engine.views.retention_sweep.clone() }
     }
 }
 
@@ -112,9 +112,9 @@ impl Trial<'_> {
     /// Takes the last fold back.
     pub fn undo(&mut self) {
         let Engine { log, views, timeline, .. } = &mut *self.engine;
-        views.retaining = RetentionSweep::default();
+        views.retention_sweep = RetentionSweep::default();
         views.rewind(self.last.head, log, timeline);
-        views.retaining = self.last.retaining.clone();
+        views.retention_sweep = self.last.retention_sweep.clone();
         log.truncate(self.last.head);
         views.settle_among(|view| self.is_in[view]);
     }
@@ -161,7 +161,7 @@ impl Drop for Trial<'_> {
     fn drop(&mut self) {
         core::mem::swap(&mut self.last, &mut self.start);
         self.undo();
-        self.engine.views.is_resting.clear();
+        self.engine.views.is_outside_trial.clear();
         self.engine.views.kept = self.engine.limits.kept;
         // This drops the changes of the way back, before anything follows them.
         self.engine.settle();

@@ -9,7 +9,7 @@ use crate::{Limits, Notice, Position, Reader};
 
 /// The number of events after which derived views are updated. Until then, a row that changes
 /// again costs them nothing.
-const SETTLED_TOGETHER: u64 = if cfg!(test) { 40 } else { 1 << 18 };
+const SETTLE_INTERVAL: u64 = if cfg!(test) { 40 } else { 1 << 18 };
 
 /// The half of an engine that reads inputs. [`FoldStage`] has an example.
 #[derive(Debug)]
@@ -130,7 +130,7 @@ impl FoldStage {
         self.engine.log.take_stretch(stretch);
         let head = self.engine.head();
         self.engine.seek_unsettled(head);
-        if self.settled.get() + SETTLED_TOGETHER <= head.get() {
+        if self.settled.get() + SETTLE_INTERVAL <= head.get() {
             self.engine.settle();
             self.settled = head;
         }

@@ -39,12 +39,12 @@ impl Engine {
             all.iter().flat_map(|(views, _)| &views.all).filter(|it| !it.has_declared_keys());
         let mut kept: Vec<u32> =
             in_rust.flat_map(|view| view.table.aside.iter()).map(|(_, stream)| stream).collect();
-        kept.extend(self.program.kept_streams(&self.log).map(|(code, _)| code));
+        kept.extend(self.rust_code.kept_streams(&self.log).map(|(code, _)| code));
         let codes = self.log.forget_up_to(cut, &kept);
         for (views, timeline) in &mut all {
             let event = timeline.event(cut);
             views.checkpoints.forget_before(event);
-            views.retaining.forget_leaps();
+            views.retention_sweep.forget_leaps();
             views.streams = StreamCells::default();
             for view in &mut views.all {
                 view.table.history.forget_up_to(event);
@@ -58,7 +58,7 @@ impl Engine {
 
     /// Makes a window remember the streams whose names begin with a text.
     pub fn keep_streams(&mut self, beginning: &str) {
-        self.program.kept_streams = Some(beginning.into());
+        self.rust_code.kept_streams = Some(beginning.into());
     }
 
     /// Tells a [window](crate::Log::is_window) the versions that the events after a position give

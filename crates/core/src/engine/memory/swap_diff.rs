@@ -62,9 +62,9 @@ impl SwapDiff {
         Self { compares_all: true, ..Self::default() }
     }
 
-    /// Compares the rows that have changed since the last step, and at most `most` others. Returns
+    /// Compares the rows that have changed since the last step, and at most `max_rows` others. Returns
     /// true if all views with subscribers are compared.
-    pub fn step(&mut self, present: &Engine, next: &Engine, mut most: u32) -> bool {
+    pub fn step(&mut self, present: &Engine, next: &Engine, mut max_rows: u32) -> bool {
         let mut known = core::mem::take(&mut self.views);
         for (number, view) in present.views.all.iter().enumerate() {
             // A view that has lost its subscribers may soon have others.
@@ -81,7 +81,7 @@ impl SwapDiff {
             };
             let compared = known.remove(&view.name).filter(|it| it.is_of([old, new]));
             let mut compared = compared.unwrap_or_else(|| ComparedView::new([old, new]));
-            compared.step([old, new], &mut most);
+            compared.step([old, new], &mut max_rows);
             self.views.insert(view.name.clone(), compared);
         }
         self.views.values().all(ComparedView::is_complete)
@@ -112,16 +112,16 @@ impl ComparedView {
         self.tables.iter().all(|table| table.left == 0)
     }
 
-    fn step(&mut self, sides: [ViewRows<'_>; 2], most: &mut u32) {
+    fn step(&mut self, sides: [ViewRows<'_>; 2], max_rows: &mut u32) {
         for (compared, ViewRows { table, dictionary, .. }) in self.tables.iter_mut().zip(sides) {
             let mut slots: Vec<Slot> = table.changes_since(&compared.seen).map(|it| it.0).collect();
             if !slots.is_empty() {
                 compared.seen = table.frozen();
             }
-            let count = compared.left.min(*most);
+            let count = compared.left.min(*max_rows);
             slots.extend(compared.left - count..compared.left);
             compared.left -= count;
-            *most -= count;
+            *max_rows -= count;
             for slot in slots {
                 let key: Key = dictionary.values(table.key(slot));
                 let [before, after] = sides.map(|side| side.get(&key));
@@ -141,8 +141,8 @@ impl Engine {
     /// views and upcasters.
     pub fn folds_like(&self, blank: &Self) -> bool {
         self.definitions == blank.definitions
-            && self.program.projectors.len() == blank.program.projectors.len()
-            && self.program.upcasters.len() == blank.program.upcasters.len()
+            && self.rust_code.projectors.len() == blank.rust_code.projectors.len()
+            && self.rust_code.upcasters.len() == blank.rust_code.upcasters.len()
     }
 
     /// Computes the digests, and the orders and indexes that another engine's readers have needed.
@@ -160,7 +160,7 @@ impl Engine {
                 drop(view.table.ordered(dictionary));
             }
             for index in &mut view.indexes {
-                if used.indexes.iter().any(|it| it.is_made() && it.is_same(index)) {
+                if used.indexes.iter().any(|it| it.is_built() && it.is_same(index)) {
                     index.make(&view.table, dictionary);
                 }
             }

@@ -88,7 +88,7 @@ struct OpenList {
     failure: Option<OverBudget>,
     rows: ListState,
     /// The summary that the last poll returned. None if the reader has nothing.
-    told: Option<ListSummary>,
+    delivered: Option<ListSummary>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -128,7 +128,7 @@ impl Engine {
             bound: None,
             failure: None,
             rows: ListState::default(),
-            told: None,
+            delivered: None,
         };
         list.bound = Some(list.bind(&mut self.views)?);
         lists.drop_closed();
@@ -197,7 +197,7 @@ impl Engine {
         self.subscriptions.lists.get(list)?.advance(&mut self.views, &self.log, max_rows.max(1))
     }
 
-    /// Returns the [contributions](crate::Why::contributions) to a cell of a list, at most `most`, and
+    /// Returns the [contributions](crate::Why::contributions) to a cell of a list, at most `max_count`, and
     /// the number of the others. [`Engine::why`] explains their rows in turn. A `SELECT` must be
     /// [explained](Selection::explained).
     ///
@@ -209,7 +209,7 @@ impl Engine {
         list: &LiveList,
         key: &[Value],
         column: &str,
-        most: usize,
+        max_count: usize,
     ) -> Result<(Vec<Contribution>, usize), WhyError> {
         let position = self.position();
         let CurrentList { views, view, selection, .. } =
@@ -218,7 +218,7 @@ impl Engine {
             let problem = SqlError::unsupported("explaining this SELECT; open it `explained()`", 0);
             return Err(ReadError::Sql { place: "sql", problem }.into());
         }
-        Ok(views.contributions(views.locate(view, key, column, position)?, most))
+        Ok(views.contributions(views.locate(view, key, column, position)?, max_count))
     }
 }
 
@@ -313,7 +313,7 @@ impl OpenList {
     /// Starts again with a reader who has no rows.
     fn forget(&mut self) {
         self.rows = ListState::default();
-        self.told = None;
+        self.delivered = None;
     }
 
     /// Takes a step towards the rows at the playhead. Returns true if it has them.
@@ -374,7 +374,7 @@ impl OpenList {
         position: Position,
         stale: usize,
     ) -> Result<Option<ListUpdate>, ReadError> {
-        let before = self.told.take();
+        let before = self.delivered.take();
         let CurrentList { views, view, query, selection, rows } = self.refresh(engine, log)?;
         let summary = ListSummary {
             columns: views.all[view].columns(),
@@ -408,7 +408,7 @@ impl OpenList {
             left_out: summary.left_out.clone(),
             stale,
         });
-        self.told = Some(summary);
+        self.delivered = Some(summary);
         Ok(update)
     }
 }

@@ -31,7 +31,7 @@ impl Engine {
     /// Returns the reason if no decision may rest on the answer.
     pub fn row_with(&self, name: &str, key: &[Value]) -> Result<Option<FoundRow>, LookupError> {
         let view = self.view(name).ok_or_else(|| LookupError::UnknownView(name.into()))?;
-        self.check_basis(name)?;
+        self.check_dependencies(name)?;
         let expected = view.key_width();
         if expected != key.len() {
             return Err(LookupError::KeyWidth { view: name.into(), expected, found: key.len() });
@@ -131,7 +131,7 @@ impl Engine {
     fn typed(&self, range: &RowRange) -> Result<RowRange, LookupError> {
         let name = range.view();
         let view = self.view(name).ok_or_else(|| LookupError::UnknownView(name.into()))?;
-        self.check_basis(name)?;
+        self.check_dependencies(name)?;
         let mut range = range.clone();
         for bound in &mut range.bounds {
             let kind = bound.place_in(view.columns()).and_then(|at| view.column_types().nth(at)?);
@@ -147,7 +147,7 @@ impl Engine {
         Ok(range)
     }
 
-    fn check_basis(&self, view: &str) -> Result<(), LookupError> {
+    fn check_dependencies(&self, view: &str) -> Result<(), LookupError> {
         let basis = self.basis(&[view]);
         basis.failed().map_or(Ok(()), |failed| Err(LookupError::OverBudget(failed.into())))
     }

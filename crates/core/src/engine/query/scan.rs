@@ -36,14 +36,14 @@ pub enum ScanStep {
 }
 
 impl Engine {
-    /// Begins a query that would look at more than `most` rows. Returns none for any other one, which
+    /// Begins a query that would look at more than `max_rows` rows. Returns none for any other one, which
     /// [`Engine::query`] answers quickly, and for one that keeps an order that no columns show.
     ///
     /// # Errors
     ///
     /// Returns the errors of [`Engine::query`].
-    pub fn begin_scan(&mut self, read: &Read, most: usize) -> Result<Option<Scan>, ReadError> {
-        self.begin_find(&read.clone().into(), most)
+    pub fn begin_scan(&mut self, read: &Read, max_rows: usize) -> Result<Option<Scan>, ReadError> {
+        self.begin_find(&read.clone().into(), max_rows)
     }
 
     /// Does the same for a selection. Returns none for a `SELECT`.
@@ -54,20 +54,20 @@ impl Engine {
     pub fn begin_find(
         &mut self,
         selection: &Selection,
-        most: usize,
+        max_rows: usize,
     ) -> Result<Option<Scan>, ReadError> {
         if selection.select.is_some() {
             return Ok(None);
         }
         let view = self.views.number(selection.view())?;
-        if self.views.all[view].table.len() <= most {
+        if self.views.all[view].table.len() <= max_rows {
             return Ok(None);
         }
         let selection = &*self.resolve_cursor(selection)?;
         let state = self.views.with_source(view, |source, dictionary| {
             let compiled = CompiledQuery::new(selection, source, dictionary)?;
             let has_cursor = selection.read.after.is_some();
-            let is_long = compiled.is_long(source, has_cursor, most, dictionary);
+            let is_long = compiled.is_long(source, has_cursor, max_rows, dictionary);
             Ok::<_, ReadError>(is_long.then(|| ScanState::new(source.table)))
         })?;
         Ok(state.map(|state| Scan {

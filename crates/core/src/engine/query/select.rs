@@ -21,7 +21,7 @@ use copy::CopiedSource;
 const RESULT: &str = "";
 
 /// The bytes of texts that are never worth a new start.
-const FEW_BYTES: usize = 4 << 20;
+const MIN_GARBAGE_BYTES: usize = 4 << 20;
 
 /// A `SELECT` with its rows as of the last step.
 #[derive(Debug, Clone)]
@@ -71,8 +71,8 @@ impl PrivateSelect {
     }
 
     /// Returns each view of the engine that it reads, with the columns in which stale values would matter.
-    pub(super) fn questions(&self, engine: &ViewSet) -> Vec<(usize, WantedRows)> {
-        let question = |source: &CopiedSource| {
+    pub(super) fn source_requests(&self, engine: &ViewSet) -> Vec<(usize, WantedRows)> {
+        let request = |source: &CopiedSource| {
             let table = &engine.all[source.view].table;
             let mut wanted = WantedRows::new(table.key_width(), table.columns.len(), false);
             for (column, is_read) in wanted.is_read.iter_mut().enumerate() {
@@ -80,7 +80,7 @@ impl PrivateSelect {
             }
             (source.view, wanted)
         };
-        self.sources.iter().map(question).collect()
+        self.sources.iter().map(request).collect()
     }
 
     /// Returns true if it has read changes by events that the engine's views do not include.
@@ -121,7 +121,8 @@ impl PrivateSelect {
 
     /// Returns true if a new start may free much, since a dictionary drops no text.
     pub(super) fn is_wasteful(&self) -> bool {
-        self.first_bytes.is_some_and(|first| self.views.dictionary.memory() > 2 * first + FEW_BYTES)
+        self.first_bytes
+            .is_some_and(|first| self.views.dictionary.memory() > 2 * first + MIN_GARBAGE_BYTES)
     }
 
     /// Returns its memory in bytes, roughly.

@@ -119,39 +119,42 @@ impl Engine {
             let table = &self.views.all[view].table;
             WantedRows::new(table.key_width(), table.columns.len(), true)
         };
-        let questions = match counted {
+        let source_requests = match counted {
             CountedRows::SourcesOfView(view) => alloc::vec![(*view, all_rows(*view))],
             CountedRows::SourcesOfSelect(sql) => {
                 let select = PrivateSelect::new(sql, &Selection::default(), &self.views);
-                select.map(|select| select.questions(&self.views)).unwrap_or_default()
+                select.map(|select| select.source_requests(&self.views)).unwrap_or_default()
             }
             CountedRows::OwnRows { view, group_column } => {
                 let rows = self.stale_in(*view, &all_rows(*view), &mut search);
                 return count_rows(rows, &self.views.all[*view].table, *group_column, &mut search);
             }
         };
-        StaleCount { total: self.count_source_rows(&questions, &mut search), by_group: Vec::new() }
+        StaleCount {
+            total: self.count_source_rows(&source_requests, &mut search),
+            by_group: Vec::new(),
+        }
     }
 
     fn count_source_rows(
         &self,
-        questions: &[(usize, WantedRows)],
+        source_requests: &[(usize, WantedRows)],
         search: &mut StaleSearch<'_>,
     ) -> usize {
         let mut is_stale = false;
-        for (view, wanted) in questions {
+        for (view, wanted) in source_requests {
             is_stale |= !self.stale_in(*view, wanted, search).is_empty();
         }
         if !is_stale {
             return 0;
         }
         // A table view is asked once for each way on which it is read.
-        let mut answers = search.table_rows.take().unwrap_or_default();
+        let mut source_results = search.table_rows.take().unwrap_or_default();
         let mut total = 0;
         for (index, view) in self.views.all.iter().enumerate() {
             let mut rows = Vec::new();
-            for (_, answer) in answers.iter_mut().filter(|(table, _)| *table == index) {
-                rows.append(answer);
+            for (_, result) in source_results.iter_mut().filter(|(table, _)| *table == index) {
+                rows.append(result);
             }
             total += count_rows(rows, &view.table, None, search).total;
         }

@@ -98,8 +98,8 @@ pub enum CapsuleError {
 }
 
 impl From<DecompressError> for CapsuleError {
-    fn from(flaw: DecompressError) -> Self {
-        match flaw {
+    fn from(cause: DecompressError) -> Self {
+        match cause {
             DecompressError::Foreign => Self::Foreign,
             DecompressError::Version { found } => Self::Version { found },
             DecompressError::Damaged { offset, detail } => Self::Damaged { offset, detail },

@@ -75,8 +75,8 @@ impl Engine {
         let mut out = BlobWriter::default();
         write_log(&mut out, &self.log.image());
         out.text(&self.coded_upcasters());
-        self.views.retaining.write(&mut out);
-        out.list(self.program.kept_streams(&self.log), |out, (_, (name, version))| {
+        self.views.retention_sweep.write(&mut out);
+        out.list(self.rust_code.kept_streams(&self.log), |out, (_, (name, version))| {
             out.text(name);
             out.number(version);
         });
@@ -99,7 +99,7 @@ impl Engine {
     }
 
     fn coded_upcasters(&self) -> String {
-        self.program.upcasters.iter().flat_map(|it| [&it.from, "\n", &it.to, "\n"]).collect()
+        self.rust_code.upcasters.iter().flat_map(|it| [&it.from, "\n", &it.to, "\n"]).collect()
     }
 
     /// Writes all of a view but its rows.
@@ -210,7 +210,7 @@ impl TableDumpReader {
 
     /// Returns true if the rows so far take more than the [`Engine::memory_budget`].
     pub fn is_over_budget(&self) -> bool {
-        self.engine.memory_budget().is_some_and(|most| most < self.engine.views_bytes())
+        self.engine.memory_budget().is_some_and(|max_bytes| max_bytes < self.engine.views_bytes())
     }
 
     /// Takes the next piece.
@@ -218,15 +218,15 @@ impl TableDumpReader {
     /// # Errors
     ///
     /// Returns an error if the bytes are no piece, or the image lacks a view of the engine.
-    pub fn take(&mut self, piece: &[u8]) -> Result<(), RestoreError> {
-        let mut piece = BlobReader::new(piece);
+    pub fn take(&mut self, chunk: &[u8]) -> Result<(), RestoreError> {
+        let mut chunk = BlobReader::new(chunk);
         let Some((left, _)) = &mut self.expected else {
-            self.expected = Some(self.engine.take_description(&mut piece)?);
-            return piece.end();
+            self.expected = Some(self.engine.take_description(&mut chunk)?);
+            return chunk.end();
         };
-        let name = piece.text()?;
+        let name = chunk.text()?;
         let views = &mut self.engine.views;
-        let texts = piece.list(BlobReader::short_text)?;
+        let texts = chunk.list(BlobReader::short_text)?;
         for texts in texts.chunks(TOUCHED_TOGETHER) {
             views.dictionary.expect(texts.iter().copied());
             self.texts.extend(texts.iter().map(|text| views.dictionary.text(text)));
@@ -235,24 +235,24 @@ impl TableDumpReader {
         let shares_lists = matches!(views.all[view].fold, FoldStrategy::Projector(_));
         let table = &mut views.all[view].table;
         let mut cells = vec![Cell::NULL; table.key_width() + table.columns.len()];
-        for _ in 0..piece.number()? {
+        for _ in 0..chunk.number()? {
             for cell in &mut cells {
                 *cell =
-                    read_cell(&mut piece, *cell, &self.texts, &mut views.dictionary, shares_lists)?;
+                    read_cell(&mut chunk, *cell, &self.texts, &mut views.dictionary, shares_lists)?;
             }
             let (key, row) = cells.split_at(table.key_width());
-            let slot = table.load(key, row).ok_or_else(|| piece.damaged("a row that is there"))?;
+            let slot = table.load(key, row).ok_or_else(|| chunk.damaged("a row that is there"))?;
             if let Some(retention) = &mut table.retention {
-                let position = Position::new(piece.short()?);
+                let position = Position::new(chunk.short()?);
                 retention.begin(RetentionMoment {
                     position,
-                    clock: EventTimeClock::from_micros(piece.signed()?),
+                    clock: EventTimeClock::from_micros(chunk.signed()?),
                 });
                 retention.touch(slot, true);
             }
-            *left = left.checked_sub(1).ok_or_else(|| piece.damaged("a row too many"))?;
+            *left = left.checked_sub(1).ok_or_else(|| chunk.damaged("a row too many"))?;
         }
-        piece.end()
+        chunk.end()
     }
 
     /// Returns the engine, a [window](Log::is_window) without events. Returns none if pieces are
@@ -267,60 +267,60 @@ impl TableDumpReader {
 
 #[inline]
 fn read_cell(
-    piece: &mut DumpChunk<'_>,
+    chunk: &mut DumpChunk<'_>,
     before: Cell,
     texts: &[Cell],
     dictionary: &mut Dictionary,
     shares_lists: bool,
 ) -> Result<Cell, RestoreError> {
-    let cell = match piece.short()? {
+    let cell = match chunk.short()? {
         SAME => Some(before),
         DIFFERENCE => {
-            let difference = unfold_sign(piece.short()?);
+            let difference = unfold_sign(chunk.short()?);
             Some(plain_or_null(before).plus(difference)).filter(|cell| cell.is_plain())
         }
-        VALUE => Some(match piece.value()? {
+        VALUE => Some(match chunk.value()? {
             // As plain texts, the lists of a view in Rust could take far more memory than they did before.
             Value::Text(text) if shares_lists => dictionary.version(&text),
             other => dictionary.cell(&other),
         }),
         text => usize::try_from(text - FIRST_TEXT).ok().and_then(|text| texts.get(text).copied()),
     };
-    cell.ok_or_else(|| piece.damaged("an unknown cell"))
+    cell.ok_or_else(|| chunk.damaged("an unknown cell"))
 }
 
 impl Engine {
     /// Reads the first piece of an image. Returns the number of rows to come, and the digests.
     fn take_description(
         &mut self,
-        piece: &mut DumpChunk<'_>,
+        chunk: &mut DumpChunk<'_>,
     ) -> Result<(u64, Vec<(usize, Digest)>), RestoreError> {
-        let image = read_log(piece)?;
-        if piece.text()? != self.coded_upcasters() {
-            return Err(piece.damaged("other upcasters"));
+        let image = read_log(chunk)?;
+        if chunk.text()? != self.coded_upcasters() {
+            return Err(chunk.damaged("other upcasters"));
         }
         self.log = Log::of_image(&image, DedupWindow::new(self.limits.duplicate_window));
         self.timeline = Timeline::new(image.head);
         self.views.budget.events = image.head.get();
-        self.views.retaining.read(piece, image.head)?;
-        piece.list(|piece| Ok(self.log.add_stream(piece.text()?, piece.number()?)))?;
+        self.views.retention_sweep.read(chunk, image.head)?;
+        chunk.list(|chunk| Ok(self.log.add_stream(chunk.text()?, chunk.number()?)))?;
         let mut rows = 0_u64;
         let mut digests = Vec::new();
         let mut found = Vec::new();
-        piece.list(|piece| {
-            let name = piece.text()?;
-            let columns = piece.list(BlobReader::text)?;
-            let count = piece.number()?;
-            let digest = piece.list(BlobReader::array)?.pop();
+        chunk.list(|chunk| {
+            let name = chunk.text()?;
+            let columns = chunk.list(BlobReader::text)?;
+            let count = chunk.number()?;
+            let digest = chunk.list(BlobReader::array)?.pop();
             let aside =
-                piece.list(|piece| Ok((piece.number()?, piece.list(BlobReader::value)?)))?;
-            let quarantine = Quarantine::read(piece, name, image.head)?;
-            let held = QuarantineEffects::read(piece, &mut self.views.dictionary)?;
+                chunk.list(|chunk| Ok((chunk.number()?, chunk.list(BlobReader::value)?)))?;
+            let quarantine = Quarantine::read(chunk, name, image.head)?;
+            let held = QuarantineEffects::read(chunk, &mut self.views.dictionary)?;
             let Some(index) = self.views.index(name) else { return Ok(()) };
             let view = &mut self.views.all[index];
             if *view.table.columns != *columns || !held.fits(view.table.key_width(), columns.len())
             {
-                return Err(piece.damaged("other columns"));
+                return Err(chunk.damaged("other columns"));
             }
             view.table.held = held;
             for (position, key) in aside {
@@ -333,7 +333,7 @@ impl Engine {
                     (false, [Value::Text(stream), Value::Int(version)]) => {
                         self.log.add_stream(stream, version.cast_unsigned())
                     }
-                    _ => return Err(piece.damaged("a key of another width")),
+                    _ => return Err(chunk.damaged("a key of another width")),
                 };
                 view.table.aside.add(key, Position::new(position));
             }
@@ -345,7 +345,7 @@ impl Engine {
             Ok(())
         })?;
         self.check_restored(&found)?;
-        let texts = piece.number()?.min(rows).min(MAX_RESERVED);
+        let texts = chunk.number()?.min(rows).min(MAX_RESERVED);
         self.views.dictionary.reserve(usize::try_from(texts).unwrap_or_default());
         Ok((rows, digests))
     }
@@ -373,24 +373,24 @@ fn write_log(out: &mut BlobWriter, image: &LogImage) {
     });
 }
 
-fn read_log(piece: &mut DumpChunk<'_>) -> Result<LogImage, RestoreError> {
-    let text = |piece: &mut DumpChunk<'_>| piece.text().map(String::from);
+fn read_log(chunk: &mut DumpChunk<'_>) -> Result<LogImage, RestoreError> {
+    let text = |chunk: &mut DumpChunk<'_>| chunk.text().map(String::from);
     Ok(LogImage {
-        head: Position::new(piece.number()?),
-        epoch: Epoch::new(piece.number()?),
-        time: piece.option()?.map(|micros| Timestamp::from_micros(micros.cast_signed())),
-        types: piece.list(|piece| Ok((text(piece)?, piece.number()?)))?,
-        kinds: piece.list(|piece| {
+        head: Position::new(chunk.number()?),
+        epoch: Epoch::new(chunk.number()?),
+        time: chunk.option()?.map(|micros| Timestamp::from_micros(micros.cast_signed())),
+        types: chunk.list(|chunk| Ok((text(chunk)?, chunk.number()?)))?,
+        kinds: chunk.list(|chunk| {
             let mut paths = EnvelopePaths::default();
             for path in &mut paths {
-                *path = piece.list(|piece| piece.list(text))?.pop();
+                *path = chunk.list(|chunk| chunk.list(text))?.pop();
             }
-            Ok((paths, text(piece)?))
+            Ok((paths, text(chunk)?))
         })?,
-        examples: piece.list(|piece| {
-            let kind = usize::try_from(piece.number()?).unwrap_or(usize::MAX);
-            let texts = [text(piece)?, text(piece)?, text(piece)?];
-            Json::parse(&texts[2]).map_err(|_| piece.damaged("an example that is not JSON"))?;
+        examples: chunk.list(|chunk| {
+            let kind = usize::try_from(chunk.number()?).unwrap_or(usize::MAX);
+            let texts = [text(chunk)?, text(chunk)?, text(chunk)?];
+            Json::parse(&texts[2]).map_err(|_| chunk.damaged("an example that is not JSON"))?;
             Ok((kind, texts))
         })?,
     })

@@ -15,14 +15,14 @@ fn views() -> Definitions {
     ])
 }
 
-fn pieces(engine: &Engine) -> Vec<Vec<u8>> {
+fn chunks(engine: &Engine) -> Vec<Vec<u8>> {
     let mut writer = engine.image().unwrap();
     core::iter::from_fn(|| writer.next_piece(engine)).collect()
 }
 
-fn read(engine: &Engine, pieces: &[Vec<u8>]) -> Option<Engine> {
+fn read(engine: &Engine, chunks: &[Vec<u8>]) -> Option<Engine> {
     let mut reader = TableDumpReader::new(engine.blank_tables(&views()).unwrap());
-    pieces.iter().try_for_each(|piece| reader.take(piece)).ok()?;
+    chunks.iter().try_for_each(|chunk| reader.take(chunk)).ok()?;
     let mut engine = reader.finish()?;
     engine.begin_derive(&views()).unwrap();
     engine.build(usize::MAX);
@@ -75,7 +75,7 @@ fn a_window_has_the_rows_the_events_and_the_histories_of_its_positions() {
             window.set_versions(after, [whole.log().version(&event.subject)].into_iter());
             window.seek(window.head());
             match rng.below(400) {
-                0 => drop(window.hand_over(read(&window, &pieces(&window)).unwrap())),
+                0 => drop(window.hand_over(read(&window, &chunks(&window)).unwrap())),
                 1..5 => {
                     window.forget_up_to(Position::new(number.saturating_sub(rng.below(300))));
                 }
@@ -92,13 +92,13 @@ fn an_image_that_lacks_a_chunk_is_refused_and_changed_bytes_cause_no_panic() {
     let events: Vec<_> = (0..30).map(|number| format!("s-{number}")).collect();
     let events: Vec<_> = events.iter().map(|stream| ("Set", &**stream, r#"{"n":1}"#)).collect();
     let engine = super::engine(&views(), &events);
-    let pieces = pieces(&engine);
-    assert_eq!(read(&engine, &pieces).unwrap().digest(), engine.digest());
+    let chunks = chunks(&engine);
+    assert_eq!(read(&engine, &chunks).unwrap().digest(), engine.digest());
 
-    for (number, piece) in pieces.iter().enumerate() {
-        assert!(read(&engine, &[&pieces[..number], &pieces[number + 1..]].concat()).is_none());
-        for place in 0..piece.len() {
-            let mut changed = pieces.clone();
+    for (number, chunk) in chunks.iter().enumerate() {
+        assert!(read(&engine, &[&chunks[..number], &chunks[number + 1..]].concat()).is_none());
+        for place in 0..chunk.len() {
+            let mut changed = chunks.clone();
             changed[number][place] ^= 0x41;
             read(&engine, &changed);
         }

@@ -208,15 +208,15 @@ proptest! {
         prop_assert_eq!(&back.store(Position::START), &whole);
 
         // In pieces that overlap, after events that the log already has.
-        let mut pieces = engine_of(&given[..known.min(given.len())]);
+        let mut chunks = engine_of(&given[..known.min(given.len())]);
         for cut in cuts {
-            pieces.read_stored(&engine.store(Position::new(cut).min(pieces.head()))).unwrap();
+            chunks.read_stored(&engine.store(Position::new(cut).min(chunks.head()))).unwrap();
         }
-        pieces.read_stored(&whole).unwrap();
-        prop_assert_eq!(events(&pieces), events(&engine));
-        prop_assert_eq!(pieces.digest(), engine.digest());
+        chunks.read_stored(&whole).unwrap();
+        prop_assert_eq!(events(&chunks), events(&engine));
+        prop_assert_eq!(chunks.digest(), engine.digest());
         let mut again = empty();
-        again.read_stored(&pieces.store(Position::START)).unwrap();
+        again.read_stored(&chunks.store(Position::START)).unwrap();
         prop_assert_eq!(events(&again), events(&engine));
 
         let restored = Engine::restore(&engine.snapshot(), &views(), Limits::default()).unwrap();

@@ -8,31 +8,31 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use crate::Position;
-use crate::dataflow::QueryState;
+use crate::dataflow::DataflowState;
 use crate::engine::{Engine, FoldStrategy, SecondaryIndex, Timeline, ViewSet, ViewState};
 use crate::table::TableState;
 use crate::value::cell::Dictionary;
 
 /// The most checkpoints that are kept. Beyond it, every other one is dropped.
-const MOST: usize = 96;
+const MAX_CHECKPOINTS: usize = 96;
 
 /// The checkpoints of some views, by the number of the last event that they include.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Checkpoints {
     all: BTreeMap<u32, Vec<ViewCheckpoint>>,
     /// The number of events between two checkpoints.
-    apart: u32,
+    interval: u32,
 }
 
 #[derive(Debug, Clone)]
 pub(crate) struct ViewCheckpoint {
     table: TableState,
-    query: Option<QueryState>,
+    query: Option<DataflowState>,
 }
 
 impl Checkpoints {
-    pub(crate) fn new(apart: u32) -> Self {
-        Self { all: BTreeMap::new(), apart: apart.max(1) }
+    pub(crate) fn new(interval: u32) -> Self {
+        Self { all: BTreeMap::new(), interval: interval.max(1) }
     }
 
     pub(crate) fn clear(&mut self) {
@@ -41,7 +41,7 @@ impl Checkpoints {
 
     /// Returns the checkpoints, and keeps only their distance.
     pub(crate) fn take(&mut self) -> Self {
-        core::mem::replace(self, Self::new(self.apart))
+        core::mem::replace(self, Self::new(self.interval))
     }
 
     /// Adds later checkpoints, whose histories lacked so many earlier changes of each view.
@@ -64,11 +64,11 @@ impl Checkpoints {
 
     pub(crate) fn add(&mut self, event: u32, views: Vec<ViewCheckpoint>) {
         self.all.insert(event, views);
-        if self.all.len() > MOST {
-            self.apart = self.apart.saturating_mul(2);
-            let apart = self.apart;
+        if self.all.len() > MAX_CHECKPOINTS {
+            self.interval = self.interval.saturating_mul(2);
+            let interval = self.interval;
             let head = event;
-            self.all.retain(|place, _| place.is_multiple_of(apart) || *place == head);
+            self.all.retain(|place, _| place.is_multiple_of(interval) || *place == head);
         }
     }
 
@@ -93,7 +93,7 @@ impl Checkpoints {
 
     /// Returns the checkpoint nearest to an event, if it is clearly nearer than `here`.
     pub(super) fn nearest(&self, event: u32, here: u32) -> Option<u32> {
-        let farthest = here.abs_diff(event).checked_sub(self.apart / 32 + 1)?;
+        let farthest = here.abs_diff(event).checked_sub(self.interval / 32 + 1)?;
         let closest = self.around(event).min_by_key(|place| place.abs_diff(event));
         closest.filter(|nearest| nearest.abs_diff(event) <= farthest)
     }
@@ -101,13 +101,13 @@ impl Checkpoints {
     /// Returns the first place on the way between two events that should have a checkpoint and has
     /// none.
     pub(crate) fn missing(&self, from: u32, to: u32) -> Option<u32> {
-        let first = from.min(to) / self.apart;
-        let last = from.max(to) / self.apart;
+        let first = from.min(to) / self.interval;
+        let last = from.max(to) / self.interval;
         let on_the_way = |place: &u32| {
             let between = if from < to { from < *place } else { *place < from };
             between && (from.min(to)..=from.max(to)).contains(place)
         };
-        let mut places = (first..=last).map(|number| number * self.apart);
+        let mut places = (first..=last).map(|number| number * self.interval);
         let is_missing = |place: &u32| on_the_way(place) && !self.all.contains_key(place);
         if from < to { places.find(is_missing) } else { places.rev().find(is_missing) }
     }
@@ -124,9 +124,9 @@ impl Checkpoints {
     /// was dropped.
     pub(crate) fn thin(&mut self) -> bool {
         let before = self.all.len();
-        while self.all.len() == before && self.apart < u32::MAX {
-            self.apart = self.apart.saturating_mul(2);
-            self.all.retain(|place, _| place.is_multiple_of(self.apart));
+        while self.all.len() == before && self.interval < u32::MAX {
+            self.interval = self.interval.saturating_mul(2);
+            self.all.retain(|place, _| place.is_multiple_of(self.interval));
         }
         self.all.len() < before
     }
@@ -155,7 +155,7 @@ impl Checkpoints {
     /// place.
     fn drop_irregular_head(&mut self) {
         if let Some(entry) = self.all.last_entry()
-            && !entry.key().is_multiple_of(self.apart)
+            && !entry.key().is_multiple_of(self.interval)
         {
             entry.remove();
         }
@@ -240,7 +240,7 @@ impl ViewSet {
         let Some(checkpoint) = self.checkpoints.all.get(&event) else { return };
         for (index, (view, kept)) in self.all.iter_mut().zip(checkpoint).enumerate() {
             let is_followed =
-                is_followed(index) || view.indexes.iter().any(SecondaryIndex::is_made);
+                is_followed(index) || view.indexes.iter().any(SecondaryIndex::is_built);
             view.restore(kept, is_followed);
             if is_followed {
                 view.table.settle(&self.dictionary);

@@ -41,7 +41,7 @@ pub(crate) struct DeferredPast {
     rows: Vec<ViewCheckpoint>,
     /// Everything else that folding writes, as it was there. During a step, the views have it.
     journals: Vec<(TableJournal, Quarantine)>,
-    retaining: RetentionSweep,
+    retention_sweep: RetentionSweep,
     pub(crate) checkpoints: Checkpoints,
     /// It is [`ViewSet::build_past`]. A program that loads nothing does not link that.
     build: fn(&mut ViewSet, &Log, u64),
@@ -122,7 +122,7 @@ impl ViewSet {
             timeline: timeline.clone(),
             rows: self.checkpoint(),
             journals: self.all.iter().map(journal).collect(),
-            retaining: self.retaining.clone(),
+            retention_sweep: self.retention_sweep.clone(),
             checkpoints: self.checkpoints.take(),
             build: Self::build_past,
         })
@@ -190,7 +190,7 @@ impl ViewSet {
                 swap(&mut view.quarantine, quarantine);
             }
         }
-        swap(&mut self.retaining, &mut deferred.retaining);
+        swap(&mut self.retention_sweep, &mut deferred.retention_sweep);
         swap(&mut self.checkpoints, &mut deferred.checkpoints);
     }
 

@@ -217,7 +217,7 @@ impl Engine {
             intake: self.intake.clone(),
             notices: self.notices.clone(),
             definitions: self.definitions.clone(),
-            program: self.program.clone(),
+            rust_code: self.rust_code.clone(),
             views: self.views.clone(),
             timeline: self.timeline.clone(),
             building: None,

@@ -73,7 +73,7 @@ impl Engine {
     ) -> T {
         self.require_past(earliest);
         let Self { views, timeline, .. } = self;
-        let is_away = views.basis(view);
+        let is_away = views.dependencies(view);
         let present = views.leave_playhead(&|view| is_away[view]);
         let at = timeline.event(timeline.position);
         let result = run(&mut ScopedSeek { views, timeline, view, is_away, at });
@@ -118,7 +118,7 @@ impl ViewSet {
     }
 
     /// Returns true for the view itself and for each view that it reads, directly or not.
-    pub(crate) fn basis(&self, view: usize) -> Vec<bool> {
+    pub(crate) fn dependencies(&self, view: usize) -> Vec<bool> {
         let mut is_in = vec![false; self.all.len()];
         is_in[view] = true;
         // A derived view comes after the views that it reads.

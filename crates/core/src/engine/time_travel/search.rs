@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The number of events that [`Engine::next_event`] looks at together.
-const WINDOW: u64 = 4_096;
+const CHUNK_EVENTS: u64 = 4_096;
 
 impl Engine {
     /// Returns the first position on the way from `from` to `to`, both included, at which a row of
@@ -74,8 +74,8 @@ impl Engine {
         to: Position,
     ) -> Result<Option<Position>, ReadError> {
         let number = self.views.number(view)?;
-        let mut holds = self.holding(number, condition)?;
-        self.walk(number, from, to, |views, is_first| holds.look(views, is_first))
+        let mut holds = self.condition_counter(number, condition)?;
+        self.walk(number, from, to, |views, is_first| holds.poll(views, is_first))
     }
 
     /// Returns the events after `after` and up to `to` with which a condition begins to hold:
@@ -129,7 +129,7 @@ impl Engine {
         to: Position,
     ) -> Result<Vec<Position>, ReadError> {
         let number = self.views.number(view)?;
-        let mut holds = self.holding(number, condition)?;
+        let mut holds = self.condition_counter(number, condition)?;
         let mut onsets = Vec::new();
         let mut held = true;
         let mut position = self.within_log(after);
@@ -137,7 +137,7 @@ impl Engine {
             return Ok(onsets);
         }
         self.walk(number, position, to, |views, is_first| {
-            let holds_now = holds.look(views, is_first);
+            let holds_now = holds.poll(views, is_first);
             if !is_first {
                 position = position.next();
                 if holds_now && !held {
@@ -150,7 +150,11 @@ impl Engine {
         Ok(onsets)
     }
 
-    fn holding(&mut self, view: usize, condition: &str) -> Result<ConditionCounter, ReadError> {
+    fn condition_counter(
+        &mut self,
+        view: usize,
+        condition: &str,
+    ) -> Result<ConditionCounter, ReadError> {
         let name = self.views.all[view].name.clone();
         let read = Read { view: name, filter: Some(condition.to_string()), ..Read::default() };
         let condition = self.views.compile_selection(view, &read.into())?;
@@ -310,7 +314,7 @@ struct ConditionCounter {
 impl ConditionCounter {
     /// Returns true if any row meets the condition. Looks at all rows first, and then at the
     /// changed ones.
-    fn look(&mut self, views: &mut ViewSet, is_first: bool) -> bool {
+    fn poll(&mut self, views: &mut ViewSet, is_first: bool) -> bool {
         let ViewSet { all, dictionary, .. } = views;
         let passes = |row: Option<&[Cell]>, dictionary: &mut Dictionary| {
             i64::from(row.is_some_and(|row| self.condition.passes(row, dictionary)))
@@ -337,11 +341,11 @@ fn windows(from: Position, to: Position) -> impl Iterator<Item = (Position, Posi
     core::iter::from_fn(move || {
         if is_back {
             let last = at;
-            at = last.saturating_sub(WINDOW).max(end);
+            at = last.saturating_sub(CHUNK_EVENTS).max(end);
             (at < last).then_some((Position::new(at), Position::new(last)))
         } else {
             let after = at;
-            at = after.saturating_add(WINDOW).min(end);
+            at = after.saturating_add(CHUNK_EVENTS).min(end);
             (after < at).then_some((Position::new(after), Position::new(at)))
         }
     })

@@ -108,7 +108,7 @@ pub(crate) struct CellLocation {
 
 impl Engine {
     /// Explains the value of a cell at the playhead: returns the events that wrote it. In a derived
-    /// view, it also returns the rows that the cell is computed from, at most `most`, and the
+    /// view, it also returns the rows that the cell is computed from, at most `max_count`, and the
     /// number of the others.
     ///
     /// ```
@@ -167,7 +167,7 @@ impl Engine {
         view: &str,
         key: &[Value],
         column: &str,
-        most: usize,
+        max_count: usize,
     ) -> Result<Why, WhyError> {
         let number = self.views.number(view)?;
         self.require_past(Position::START);
@@ -182,11 +182,11 @@ impl Engine {
             rest: 0,
         };
         if self.views.all[number].is_derived() {
-            let (origins, rest) = self.views.origins(place, most);
+            let (origins, rest) = self.views.origins(place, max_count);
             why.rest = rest;
             let contribution = |origin: &CellOrigin| self.views.contribution(number, origin);
             why.contributions = origins.iter().map(contribution).collect();
-            self.trace(number, &origins, most, &mut why.causes);
+            self.trace(number, &origins, max_count, &mut why.causes);
         } else {
             self.causes(place, &mut why.causes);
         }
@@ -200,7 +200,13 @@ impl Engine {
     }
 
     /// Finds the events that wrote the source cells of a derived view.
-    fn trace(&mut self, view: usize, origins: &[CellOrigin], most: usize, causes: &mut Vec<Cause>) {
+    fn trace(
+        &mut self,
+        view: usize,
+        origins: &[CellOrigin],
+        max_count: usize,
+        causes: &mut Vec<Cause>,
+    ) {
         for OriginRow { input, key, columns } in origins.iter().flat_map(|origin| &origin.rows) {
             let Some(view) = self.views.source_of(view, *input) else { continue };
             let Some(slot) = self.views.all[view].table.find(key) else { continue };
@@ -208,8 +214,8 @@ impl Engine {
             for column in columns.iter().map(|column| Some(*column)).chain(whole) {
                 let place = CellLocation { view, slot, column };
                 if self.views.all[view].is_derived() {
-                    let (origins, _) = self.views.origins(place, most);
-                    self.trace(view, &origins, most, causes);
+                    let (origins, _) = self.views.origins(place, max_count);
+                    self.trace(view, &origins, max_count, causes);
                 } else {
                     self.causes(place, causes);
                 }
@@ -277,13 +283,13 @@ impl ViewSet {
         Ok(CellLocation { view, slot, column: Some(column) })
     }
 
-    /// Returns the contributions to a cell, at most `most`, and the number of the others.
+    /// Returns the contributions to a cell, at most `max_count`, and the number of the others.
     pub(crate) fn contributions(
         &mut self,
         place: CellLocation,
-        most: usize,
+        max_count: usize,
     ) -> (Vec<Contribution>, usize) {
-        let (origins, rest) = self.origins(place, most);
+        let (origins, rest) = self.origins(place, max_count);
         (origins.iter().map(|origin| self.contribution(place.view, origin)).collect(), rest)
     }
 
@@ -298,9 +304,9 @@ impl ViewSet {
         }
     }
 
-    /// Returns the sources of a cell in a derived view, at most `most`, and the number of the
+    /// Returns the sources of a cell in a derived view, at most `max_count`, and the number of the
     /// others.
-    fn origins(&mut self, place: CellLocation, most: usize) -> (Vec<CellOrigin>, usize) {
+    fn origins(&mut self, place: CellLocation, max_count: usize) -> (Vec<CellOrigin>, usize) {
         let mut asked: Option<&mut ViewState> = None;
         let mut tables = Vec::new();
         for (index, view) in self.all.iter_mut().enumerate() {
@@ -321,7 +327,7 @@ impl ViewSet {
         let sources: Vec<&Table> = sources.iter().filter_map(table_of).collect();
         let key = table.key(place.slot).to_vec();
         let dictionary = &mut self.dictionary;
-        query.origins(&key, place.column, &sources, most, table, dictionary)
+        query.origins(&key, place.column, &sources, max_count, table, dictionary)
     }
 
     fn contribution(&self, view: usize, origin: &CellOrigin) -> Contribution {

@@ -68,7 +68,7 @@ impl DeliveredRows {
     }
 
     /// Returns the edits that lead to these rows, unless the reader has them.
-    pub(super) fn tell(
+    pub(super) fn deliver(
         &mut self,
         slots: Vec<Slot>,
         table: &Table,

@@ -47,18 +47,18 @@ impl ScanState {
 }
 
 impl CompiledQuery {
-    /// Returns true if the query would look at more than `most` rows, and can do that in steps.
+    /// Returns true if the query would look at more than `max_rows` rows, and can do that in steps.
     pub(crate) fn is_long(
         &self,
         source: &mut ReadSource<'_>,
         has_cursor: bool,
-        most: usize,
+        max_rows: usize,
         dictionary: &mut Dictionary,
     ) -> bool {
         let key = source.key();
         let table = source.table;
         let wanted = IndexRequest { filter: &self.filter, order: &self.order, key: &key };
-        if table.len() <= most
+        if table.len() <= max_rows
             || self.order == ReadOrder::View
             || wanted.by_key(table, dictionary).is_some()
         {
@@ -66,7 +66,7 @@ impl CompiledQuery {
         }
         // Counting looks at all rows that may match, however few are wanted.
         let counts = self.is_counted && self.is_filtered();
-        let is_page = self.range.len() < most && !counts;
+        let is_page = self.range.len() < max_rows && !counts;
         let is_kept = self.is_natural && source.query.and_then(Dataflow::ordered).is_some();
         if is_page && is_kept && self.filter.parts.is_empty() && !has_cursor {
             return false;
@@ -78,33 +78,34 @@ impl CompiledQuery {
             return false;
         }
         let index = &mut source.indexes[found.index];
-        if !index.is_made() && !found.narrows() {
+        if !index.is_built() && !found.narrows() {
             return true;
         }
         let mut slots = Vec::new();
         index.open(table, dictionary).read(&found.levels, None, &mut |slot| {
             slots.push(slot);
-            if slots.len() <= most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            if slots.len() <= max_rows { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });
         let rows = slots.iter().filter_map(|slot| table.row(*slot));
         let mut passing = rows.filter(|row| self.passes(row, dictionary));
-        most < slots.len() && (counts || !found.is_sorted || passing.nth(self.range.end).is_none())
+        max_rows < slots.len()
+            && (counts || !found.is_sorted || passing.nth(self.range.end).is_none())
     }
 
-    /// Looks at up to `most` more rows. Returns true when the scan has all rows of the answer.
+    /// Looks at up to `max_rows` more rows. Returns true when the scan has all rows of the answer.
     pub(crate) fn scan(
         &self,
         scan: &mut ScanState,
         table: &Table,
         after: Option<&PageCursor>,
-        most: usize,
+        max_rows: usize,
         dictionary: &mut Dictionary,
     ) -> bool {
         let ScanState { frozen, next, examined, best, last, keys, rows, matching, errors } = scan;
         let terms = &self.sort_terms;
         let place = |slot: Slot| (frozen.row(slot).unwrap_or_default(), table.key(slot));
         let after = after.map(|cursor| CursorRow::of(cursor, dictionary));
-        let count = Slot::try_from(most).unwrap_or(Slot::MAX).min(frozen.slots() - *next);
+        let count = Slot::try_from(max_rows).unwrap_or(Slot::MAX).min(frozen.slots() - *next);
         let slots = *next..*next + count;
         *next = slots.end;
         for (slot, row) in slots.filter_map(|slot| Some((slot, frozen.row(slot)?))) {
@@ -142,8 +143,9 @@ impl CompiledQuery {
             return false;
         }
         let wanted = self.range.start..best.len().min(self.range.end);
-        let left =
-            best.iter_after(wanted.start + rows.len()).take(most.min(wanted.len() - rows.len()));
+        let left = best
+            .iter_after(wanted.start + rows.len())
+            .take(max_rows.min(wanted.len() - rows.len()));
         for slot in left {
             keys.push(dictionary.values(table.key(slot)));
             rows.push(dictionary.values(place(slot).0));

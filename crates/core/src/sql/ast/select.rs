@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::expr::{Expr, Leaf, QualifiedName, SortTerm};
-use super::window_fn::OverCall;
+use super::window_fn::WindowCall;
 use crate::sql::error::{SqlError, SqlProblem};
 
 /// The most columns of a view.
@@ -44,7 +44,7 @@ pub(crate) struct Select {
     pub(crate) having: Option<Expr<Leaf>>,
     pub(crate) qualify: Option<Qualify>,
     /// The window functions in its columns.
-    pub(crate) overs: Vec<OverCall>,
+    pub(crate) window_fns: Vec<WindowCall>,
 }
 
 /// An entry of FROM or JOIN.
@@ -149,7 +149,7 @@ impl Select {
             group: Vec::new(),
             having: None,
             qualify: None,
-            overs: Vec::new(),
+            window_fns: Vec::new(),
         }
     }
 
@@ -162,7 +162,7 @@ impl Select {
     /// Returns true if the SELECT groups rows, or has QUALIFY or a window function, so that it does
     /// more than filter rows.
     pub(crate) fn is_more(&self) -> bool {
-        self.is_grouped() || self.qualify.is_some() || !self.overs.is_empty()
+        self.is_grouped() || self.qualify.is_some() || !self.window_fns.is_empty()
     }
 
     pub(crate) fn sources(&self) -> impl Iterator<Item = &FromItem> {
@@ -202,7 +202,7 @@ impl Select {
     }
 
     /// Returns the window function with this number.
-    pub(crate) fn over(&self, number: usize) -> Option<&OverCall> {
-        self.overs.iter().find(|call| call.number == number)
+    pub(crate) fn over(&self, number: usize) -> Option<&WindowCall> {
+        self.window_fns.iter().find(|call| call.number == number)
     }
 }

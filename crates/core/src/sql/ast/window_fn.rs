@@ -10,10 +10,10 @@ const OVER: &str = "(OVER";
 
 /// A window function in the columns of a SELECT. Its value in a row depends on other rows.
 #[derive(Debug, Clone)]
-pub(crate) struct OverCall {
+pub(crate) struct WindowCall {
     /// The number of the name that stands for it in the columns.
     pub(crate) number: usize,
-    pub(crate) function: OverFunction,
+    pub(crate) function: WindowFunction,
     /// The expression that it reads. `COUNT(*)` and the ranks have none.
     pub(crate) argument: Option<Expr<Leaf>>,
     pub(crate) partition: Vec<Expr<Leaf>>,
@@ -23,7 +23,7 @@ pub(crate) struct OverCall {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OverFunction {
+pub(crate) enum WindowFunction {
     RowNumber,
     Rank,
     DenseRank,
@@ -44,7 +44,7 @@ pub(crate) enum WindowFrame {
 }
 
 /// Returns the window function that a column reads, if it reads one.
-pub(crate) fn first_over(expr: &Expr<Leaf>) -> Option<usize> {
+pub(crate) fn first_window_fn(expr: &Expr<Leaf>) -> Option<usize> {
     let mut found = None;
     expr.for_each_leaf(&mut |leaf| {
         if let Leaf::Name(name) = leaf {
@@ -54,7 +54,7 @@ pub(crate) fn first_over(expr: &Expr<Leaf>) -> Option<usize> {
     found
 }
 
-impl OverCall {
+impl WindowCall {
     /// Returns the expression that says most about its value: what it reads, or sorts by.
     pub(crate) fn read(&self) -> Option<&Expr<Leaf>> {
         let order = self.order.first().map(|term| &term.expr);

@@ -96,8 +96,8 @@ impl Parser<'_> {
         self.refuse(&["DISTINCT"])?;
         let place = self.offset();
         let arguments = if self.take_symbol(")") { Vec::new() } else { self.list()? };
-        let (fewest, most, expected) = function.arguments();
-        if !(fewest..=most).contains(&arguments.len()) {
+        let (min_count, max_count, expected) = function.arguments();
+        if !(min_count..=max_count).contains(&arguments.len()) {
             return Err(miscounted(function.name(), expected, arguments.len(), offset));
         }
         if function.takes_modifiers() {
@@ -161,8 +161,8 @@ impl Parser<'_> {
             return Ok(Expr::Leaf(Leaf::Aggregate(aggregate, argument, offset)));
         }
         let function = if is_least { Function::Least } else { Function::Greatest };
-        let (_, most, expected) = function.arguments();
-        if arguments.len() > most {
+        let (_, max_count, expected) = function.arguments();
+        if arguments.len() > max_count {
             return Err(miscounted(function.name(), expected, arguments.len(), offset));
         }
         Ok(Expr::Call(function, arguments))
@@ -238,8 +238,8 @@ impl Parser<'_> {
             arguments.push(self.expr()?);
         }
         self.expect_symbol(")", "`,` or `)`")?;
-        let (fewest, most, expected) = function.arguments();
-        if !(fewest..=most).contains(&arguments.len()) {
+        let (min_count, max_count, expected) = function.arguments();
+        if !(min_count..=max_count).contains(&arguments.len()) {
             return Err(miscounted(function.name(), expected, arguments.len(), offset));
         }
         Ok(Expr::Call(function, arguments))

@@ -9,7 +9,7 @@ use super::state::{Parser, binary};
 use crate::Value;
 use crate::sql::ast::expr::{Aggregation, Expr, Leaf, Operator, PathStep, QualifiedName};
 use crate::sql::ast::select::{HIDDEN, Select, SelectItem, Statement};
-use crate::sql::ast::window_fn::{OverCall, OverFunction, WindowFrame};
+use crate::sql::ast::window_fn::{WindowCall, WindowFrame, WindowFunction};
 use crate::sql::error::{SqlError, SqlProblem};
 
 impl Parser<'_> {
@@ -75,9 +75,9 @@ impl Parser<'_> {
             let side = self.renamed(Statement::new(selects), &names, false)?;
             let mut all = self.all_of(side, offset);
             let number = self.nested.next_number();
-            all.overs.push(OverCall {
+            all.window_fns.push(WindowCall {
                 number,
-                function: OverFunction::RowNumber,
+                function: WindowFunction::RowNumber,
                 argument: None,
                 partition: columns.iter().filter_map(SelectItem::expr).cloned().collect(),
                 order: Vec::new(),
@@ -145,7 +145,7 @@ impl Parser<'_> {
 fn is_renamable(statement: &Statement, names: &[String], sees_them: bool) -> bool {
     let first = &statement.selects[0];
     let is_new = |word: &str| names.iter().any(|name| name.eq_ignore_ascii_case(word));
-    let mut is_safe = first.overs.is_empty() || statement.order.is_empty();
+    let mut is_safe = first.window_fns.is_empty() || statement.order.is_empty();
     let mut see = |word: &str, is_order: bool| {
         let mut is_kept = false;
         for (item, new) in first.items.iter().zip(names) {

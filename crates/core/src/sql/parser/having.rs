@@ -23,7 +23,7 @@ impl Parser<'_> {
             && !select.group.is_empty()
             && !select.is_distinct
             && select.qualify.is_none()
-            && select.overs.is_empty()
+            && select.window_fns.is_empty()
             && select.items.iter().all(|item| item.expr().is_some())
             && self.nested.foreign_names(select, &statement.order).is_empty()
         {

@@ -96,7 +96,7 @@ impl Parser<'_> {
     /// Moves a SELECT with window functions into an outer SELECT, which can sort and combine their
     /// values.
     pub(super) fn without_window_fns(&mut self, select: Select) -> Select {
-        if select.overs.is_empty() {
+        if select.window_fns.is_empty() {
             return select;
         }
         let offset = select.offset;

@@ -8,7 +8,7 @@ use crate::sql::error::{SqlError, SqlProblem};
 
 /// The most operators in a row that are computed one after the other. The tree of a longer row is
 /// balanced, so that its height does not limit its length.
-const SHORT: usize = 64;
+const MAX_UNBALANCED: usize = 64;
 
 /// The greatest height of a tree. It bounds the stack, since functions recurse over trees.
 const MAX_HEIGHT: usize = 256;
@@ -31,7 +31,7 @@ impl Parser<'_> {
         let is_ordered = |(operator, _): &(Operator, _)| {
             matches!(operator, Operator::Divide | Operator::Multiply | Operator::Remainder)
         };
-        if rest.len() > SHORT && !rest.iter().any(is_ordered) {
+        if rest.len() > MAX_UNBALANCED && !rest.iter().any(is_ordered) {
             while rest.len() > 1 {
                 rest = in_pairs(rest);
             }

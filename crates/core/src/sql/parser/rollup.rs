@@ -78,7 +78,7 @@ impl Rollup {
         };
         // With `hop`, a row counts in several groups.
         let is_plain =
-            select.joins.is_empty() && select.overs.is_empty() && word("hop", 0).is_none();
+            select.joins.is_empty() && select.window_fns.is_empty() && word("hop", 0).is_none();
         if !select.is_grouped() || !has_all_groups || !is_plain {
             return None;
         }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use crate::sql::ast::expr::{Expr, Leaf};
 use crate::sql::ast::select::{InnerSelect, Statement};
-use crate::sql::ast::window_fn::OverCall;
+use crate::sql::ast::window_fn::WindowCall;
 
 /// The state of nested SELECTs while a text is parsed.
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ pub(super) struct NestedSelects {
     /// The SELECTs within expressions that are not joined yet.
     pub(super) subqueries: Vec<Subquery>,
     /// The window functions in the columns of the SELECT that is parsed.
-    pub(super) overs: Vec<OverCall>,
+    pub(super) window_fns: Vec<WindowCall>,
     /// The index in `made` of the one row that SELECTs without FROM read.
     pub(super) one_row: Option<usize>,
     /// The views that the text reads with their columns, as far as they are known.

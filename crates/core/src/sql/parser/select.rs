@@ -44,7 +44,7 @@ pub(crate) fn parse_select_over(
         let problem = SqlProblem::TooMany { limit: MAX_NESTED, parts: "nested SELECTs" };
         return Err(SqlError { offset: inner.statement.selects[0].offset, problem });
     }
-    if let Some(over) = parser.nested.overs.first() {
+    if let Some(over) = parser.nested.window_fns.first() {
         let construct = "a window function outside of the columns; name it there, and use the name in \
                          an outer SELECT";
         return Err(SqlError::unsupported(construct, over.offset));
@@ -91,7 +91,7 @@ fn with(parser: &mut Parser<'_>) -> Result<(), SqlError> {
 fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
     let first = select(parser)?;
     let items = first.items.clone();
-    let mut is_apart = !first.overs.is_empty() || (first.is_distinct && first.is_more());
+    let mut is_apart = !first.window_fns.is_empty() || (first.is_distinct && first.is_more());
     is_apart |= parser.is_word("INTERSECT");
     let mut selects = vec![intersection(parser, first)?];
     while parser.is_word("UNION") || parser.is_word("EXCEPT") {
@@ -219,7 +219,7 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
         return Ok(parser.all_of(rows, offset));
     }
     let subqueries = parser.nested.subqueries.len();
-    let overs = parser.nested.overs.len();
+    let window_fns = parser.nested.window_fns.len();
     let unnestings = parser.nested.unnestings.len();
     parser.expect_word("SELECT")?;
     let mut is_distinct = parser.take_word("DISTINCT");
@@ -242,7 +242,7 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
             break;
         }
     }
-    let overs = parser.nested.overs.split_off(overs);
+    let window_fns = parser.nested.window_fns.split_off(window_fns);
     let is_end = matches!(parser.peek(), TokenKind::End | TokenKind::Symbol(")" | ";"))
         || AFTER_COLUMNS.iter().any(|word| parser.is_word(word));
     let from = if is_end && items.iter().all(|item| item.expr().is_some()) {
@@ -262,7 +262,7 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
     } else {
         qualified
     };
-    if let (Some(_), Some(over)) = (&qualify, overs.first()) {
+    if let (Some(_), Some(over)) = (&qualify, window_fns.first()) {
         let construct =
             "a window function beside QUALIFY or DISTINCT ON; write that in an outer SELECT";
         return Err(SqlError::unsupported(construct, over.offset));
@@ -274,7 +274,7 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
         group,
         having,
         qualify,
-        overs,
+        window_fns,
         ..Select::new(items, from, offset)
     };
     parser.join_elements(&mut select, unnestings)?;

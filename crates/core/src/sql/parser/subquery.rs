@@ -306,7 +306,7 @@ impl Parser<'_> {
             SubqueryKind::Holds(_) => statement.limit.is_some(),
             SubqueryKind::Exists | SubqueryKind::Value => statement.limit == Some(0),
         };
-        let is_more = |select: &Select| select.qualify.is_some() || !select.overs.is_empty();
+        let is_more = |select: &Select| select.qualify.is_some() || !select.window_fns.is_empty();
         if statement.skipped == 0
             && !is_cut
             && matches!(&*statement.selects, [select] if !is_more(select))

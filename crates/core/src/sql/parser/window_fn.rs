@@ -8,10 +8,10 @@ use super::terms::partition_and_order;
 use crate::Value;
 use crate::sql::ast::expr::{Aggregation, Expr, Leaf, QualifiedName};
 use crate::sql::ast::function::Function;
-use crate::sql::ast::window_fn::{OverCall, OverFunction, WindowFrame};
+use crate::sql::ast::window_fn::{WindowCall, WindowFrame, WindowFunction};
 use crate::sql::error::SqlError;
 
-impl OverFunction {
+impl WindowFunction {
     /// Returns the function with this name, and the fewest and most arguments that it takes.
     fn find(word: &str) -> Option<(Self, (usize, usize))> {
         Some(match word.to_ascii_lowercase().as_str() {
@@ -34,17 +34,17 @@ impl Parser<'_> {
         word: &str,
         offset: usize,
     ) -> Result<Option<Expr<Leaf>>, SqlError> {
-        let Some((mut function, (fewest, most))) = OverFunction::find(word) else {
+        let Some((mut function, (min_count, max_count))) = WindowFunction::find(word) else {
             return Ok(None);
         };
         let mut arguments = if self.take_symbol(")") { Vec::new() } else { self.list()? };
-        if !(fewest..=most).contains(&arguments.len()) {
+        if !(min_count..=max_count).contains(&arguments.len()) {
             let construct = "this number of arguments before OVER; ranks take none, FIRST_VALUE and \
                              LAST_VALUE one, LAG and LEAD a value, a distance and a default";
             return Err(SqlError::unsupported(construct, offset));
         }
         let default = if arguments.len() == 3 { arguments.pop() } else { None };
-        if let OverFunction::Lag(distance) = &mut function
+        if let WindowFunction::Lag(distance) = &mut function
             && arguments.len() == 2
         {
             let Some(Expr::Literal(Value::Int(rows @ 0..))) = arguments.pop() else {
@@ -55,7 +55,7 @@ impl Parser<'_> {
         }
         self.expect_word("OVER")?;
         let value = self.over(function, arguments.pop(), offset)?;
-        let (Some(default), Some(call)) = (default, self.nested.overs.last().cloned()) else {
+        let (Some(default), Some(call)) = (default, self.nested.window_fns.last().cloned()) else {
             return Ok(Some(value));
         };
         require_plain(&default, offset)?;
@@ -63,7 +63,7 @@ impl Parser<'_> {
         // constant, tells them apart.
         let number = self.nested.next_number();
         let argument = Some(Expr::Literal(true.into()));
-        self.nested.overs.push(OverCall { number, argument, ..call });
+        self.nested.window_fns.push(WindowCall { number, argument, ..call });
         let is_missing =
             Expr::IsNull(Expr::Leaf(Leaf::Name(QualifiedName::of_over(number, offset))).into());
         let default = Expr::Case([(is_missing, default)].into(), Expr::Literal(Value::Null).into());
@@ -91,12 +91,12 @@ impl Parser<'_> {
         {
             return Err(SqlError::unsupported("DISTINCT before OVER", offset));
         }
-        self.over(OverFunction::Aggregate(aggregate), argument.map(|argument| *argument), offset)
+        self.over(WindowFunction::Aggregate(aggregate), argument.map(|argument| *argument), offset)
     }
 
     fn over(
         &mut self,
-        function: OverFunction,
+        function: WindowFunction,
         argument: Option<Expr<Leaf>>,
         offset: usize,
     ) -> Result<Expr<Leaf>, SqlError> {
@@ -113,7 +113,7 @@ impl Parser<'_> {
             require_plain(expr, offset)?;
         }
         let number = self.nested.next_number();
-        self.nested.overs.push(OverCall {
+        self.nested.window_fns.push(WindowCall {
             number,
             function,
             argument,

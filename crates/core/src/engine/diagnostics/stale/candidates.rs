@@ -29,7 +29,7 @@ impl Engine {
     /// Lets a [window](crate::Log::is_window) find the rows that a quarantined event without a key
     /// may mean. Without the events of its stream, all rows of the view are stale.
     pub fn set_stream_reader(&mut self, reader: impl StreamReader + 'static) {
-        self.program.streams = Some(Rc::new(reader));
+        self.rust_code.streams = Some(Rc::new(reader));
     }
 
     pub(super) fn add_candidates(&self, found: &mut HeldRows<'_, '_>) {
@@ -81,7 +81,7 @@ impl Engine {
             let has_all = kept.peek().is_some_and(|event| event.version == 1);
             let mut events = Vec::new();
             if !has_all && candidates.until < self.log.base() {
-                events = self.program.streams.as_ref()?.read(stream, candidates.until)?;
+                events = self.rust_code.streams.as_ref()?.read(stream, candidates.until)?;
                 events.retain(|(position, _)| *position <= self.log.base());
             }
             for event in kept.filter(|it| candidates.until < it.position && it.position <= folded) {

@@ -94,8 +94,8 @@ impl Engine {
         let sampler = OperandSampler { engine: self, views };
         let selects = parse_select(sql).unwrap_or_default();
         let mut terms = selects.iter().flat_map(|inner| {
-            let overs = inner.statement.selects.iter().flat_map(|select| &select.overs);
-            inner.statement.order.iter().chain(overs.flat_map(|over| &over.order))
+            let window_fns = inner.statement.selects.iter().flat_map(|select| &select.window_fns);
+            inner.statement.order.iter().chain(window_fns.flat_map(|over| &over.order))
         });
         terms
             .any(|term| sampler.kind(&term.expr) == Some(OperandKind::JsonScalar))

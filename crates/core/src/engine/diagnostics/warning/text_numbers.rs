@@ -88,7 +88,7 @@ fn uses_in_select(sql: &str) -> Vec<(String, ColumnUse)> {
         }
         for select in &inner.statement.selects {
             let qualified = select.qualify.iter().flat_map(|qualify| &qualify.order);
-            for term in select.overs.iter().flat_map(|over| &over.order).chain(qualified) {
+            for term in select.window_fns.iter().flat_map(|over| &over.order).chain(qualified) {
                 note(&term.expr, ColumnUse::Sorted);
             }
             for expr in select.exprs() {
