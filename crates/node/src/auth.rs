@@ -153,7 +153,7 @@ impl AccessControl {
     }
 
     /// Asks the other services that the file names. Returns each with true if it answers.
-    pub(crate) async fn ask_services(&self) -> Vec<(&'static str, bool)> {
+    pub(crate) async fn probe_services(&self) -> Vec<(&'static str, bool)> {
         let policy = self.policy.get();
         let mut services = Vec::new();
         if let Some(issuer) = policy.tokens.as_ref().and_then(TokenRules::issuer) {

@@ -438,17 +438,17 @@ pub(crate) fn frames(records: &[Record], history: &History, wanted: &EventFilter
 }
 
 /// Returns the same as pieces, for a log that ends at `head`.
-pub(crate) fn pieces(
+pub(crate) fn chunk_frames(
     records: &[Record],
     history: &History,
     head: Position,
     wanted: &EventFilter,
 ) -> Bytes {
-    let mut pieces = PieceWriter::new(head);
+    let mut chunks = PieceWriter::new(head);
     for Record { position, json, .. } in records.iter().filter(|it| wanted.has_record(it)) {
-        pieces.add(lineage_at(history, *position), *position, &for_followers(*position, json));
+        chunks.add(lineage_at(history, *position), *position, &for_followers(*position, json));
     }
-    pieces.finish().into()
+    chunks.finish().into()
 }
 
 /// Returns the cursor of a position, from which a client continues.

@@ -42,7 +42,7 @@ pub(crate) use definitions::{
     DefinitionsFileError, DefinitionsText, ReplaceError, check_for_regions, for_viewers,
     hides_parts,
 };
-pub(crate) use definitions_versions::{KEPT_BYTES, Publication};
+pub(crate) use definitions_versions::{MAX_STORED_TEXT_BYTES, Publication};
 use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
 pub(crate) use health::NodeFailure;
@@ -67,7 +67,7 @@ pub(crate) struct Node {
     pub(crate) views: ViewsHandle,
     pub(crate) lists: SharedLists,
     pub(crate) replay_budget: ReplayBudget,
-    pub(crate) snapshot_turns: SnapshotPermits,
+    pub(crate) snapshot_permits: SnapshotPermits,
     /// Locked while a board is computed, so that only one takes memory.
     pub(crate) computing_tiles: tokio::sync::Mutex<()>,
     pub(crate) readers: ReaderPool,
@@ -180,7 +180,7 @@ impl Node {
             computing_tiles: tokio::sync::Mutex::default(),
             lists: SharedLists::default(),
             replay_budget: ReplayBudget::default(),
-            snapshot_turns: SnapshotPermits::default(),
+            snapshot_permits: SnapshotPermits::default(),
             readers,
             response_memory: ResponseMemory::new(budget),
             metrics,
@@ -199,7 +199,7 @@ impl Node {
     }
 
     /// Returns the state of the node, for heartbeats and `/cluster`.
-    pub(crate) fn pulse(&self) -> NodeHeartbeat {
+    pub(crate) fn node_heartbeat(&self) -> NodeHeartbeat {
         let (position, digest) =
             self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).views;
         let history = self.feed.history();
@@ -219,10 +219,11 @@ impl Node {
     }
 
     /// Returns what a heartbeat says besides the state, for a follower that is limited or not.
-    pub(crate) fn pulse_notes(&self, is_limited: bool) -> PulseNotes {
+    pub(crate) fn heartbeat_notes(&self, is_limited: bool) -> PulseNotes {
         let mut notes = PulseNotes::default();
         // While they are replaced, a later heartbeat tells.
-        notes.definitions = self.definitions.try_lock().ok().map(|it| it.told(is_limited).1);
+        notes.definitions =
+            self.definitions.try_lock().ok().map(|it| it.for_followers(is_limited).1);
         notes.is_source_current = self.is_source_current();
         notes.followers = Some(self.metrics.followers.get().unsigned_abs());
         notes
@@ -236,7 +237,7 @@ impl Node {
             last.text
         } else {
             self.keep_heartbeat(
-                self.pulse(),
+                self.node_heartbeat(),
                 None,
                 last.has_projectors.then(ViewDigests::default).as_ref(),
             )
@@ -255,7 +256,7 @@ impl Node {
             ((engine.position(), engine.digest()), ViewDigests::of(engine))
         });
         let (latest, digests) = latest.await.ok().unzip();
-        let mut pulse = self.pulse();
+        let mut pulse = self.node_heartbeat();
         if let Some(views) = latest {
             (pulse.position, pulse.digest) = views;
         }
@@ -277,7 +278,7 @@ impl Node {
             digests = None;
         }
         let mut text = String::new();
-        write_heartbeat(&pulse, &self.pulse_notes(false), digests, &mut text);
+        write_heartbeat(&pulse, &self.heartbeat_notes(false), digests, &mut text);
         let text = Bytes::from(text);
         let last =
             LastHeartbeat { views, lineage: pulse.lineage, has_projectors, text: text.clone() };

@@ -45,7 +45,7 @@ pub(crate) use state_cache::LastFoldedEvent;
 use state_cache::StateCache;
 
 /// The time in rules after which a group is written, and a leader renews its lease.
-pub(crate) const GROUP_TIME: Duration = Duration::from_millis(50);
+pub(crate) const MAX_BATCH_TIME: Duration = Duration::from_millis(50);
 
 /// How long a call is waited for on a busy machine: in a cluster, whose lease lasts 1.5 s, and alone.
 const SHARED_TIMEOUT: Duration = Duration::from_millis(650);
@@ -296,7 +296,7 @@ impl Rules {
 
     /// Begins a group after `head`. States go if they have events of a group that was not written, or
     /// if the log has another lineage, as after an erasure.
-    pub(crate) fn begin_group(&mut self, lineage: Lineage, head: Position, bus: &CommandBus) {
+    pub(crate) fn begin_batch(&mut self, lineage: Lineage, head: Position, bus: &CommandBus) {
         if self.lineage.replace(lineage) != Some(lineage) {
             self.forget(bus);
         }
@@ -328,14 +328,14 @@ impl Rules {
     }
 
     /// Returns true if the rules have had their time in this group.
-    pub(crate) fn is_group_over(&self) -> bool {
-        self.loaded().is_some_and(|loaded| GROUP_TIME <= loaded.borrow().spent)
+    pub(crate) fn is_batch_over(&self) -> bool {
+        self.loaded().is_some_and(|loaded| MAX_BATCH_TIME <= loaded.borrow().spent)
     }
 
     /// Counts the group's time as used up.
-    pub(crate) fn end_group(&self) {
+    pub(crate) fn end_batch(&self) {
         if let Some(loaded) = self.loaded() {
-            loaded.borrow_mut().spent = GROUP_TIME;
+            loaded.borrow_mut().spent = MAX_BATCH_TIME;
         }
     }
 

@@ -92,9 +92,9 @@ impl Slices {
     }
 
     /// Returns the slice of a key or token. The views have an index for it from their next task on.
-    pub(crate) fn of(self: &Arc<Self>, reach: AccessScope) -> Slice {
+    pub(crate) fn of(self: &Arc<Self>, scope: AccessScope) -> Slice {
         self.is_wanted.store(true, Ordering::Release);
-        Slice { slices: Arc::clone(self), reach: Arc::new(reach) }
+        Slice { slices: Arc::clone(self), scope: Arc::new(scope) }
     }
 
     /// Returns a sentence for each view whose rows were found to differ in the slice of a user.
@@ -112,7 +112,7 @@ impl Slices {
 #[derive(Debug, Clone)]
 pub(crate) struct Slice {
     pub(crate) slices: Arc<Slices>,
-    pub(crate) reach: Arc<AccessScope>,
+    pub(crate) scope: Arc<AccessScope>,
 }
 
 impl Slice {
@@ -124,7 +124,7 @@ impl Slice {
     /// Returns true if a stream is in the slice.
     pub(crate) fn has(&self, stream: &str) -> bool {
         let has = |it: &SliceIndex| {
-            it.may_write(&self.reach, stream) || it.is_reader(&self.reach, stream)
+            it.may_write(&self.scope, stream) || it.is_reader(&self.scope, stream)
         };
         self.slices.state().index.as_ref().is_some_and(has)
     }
@@ -132,7 +132,7 @@ impl Slice {
     /// Returns true if a stream is in the slice, but takes no commands of its user.
     pub(crate) fn is_read_only(&self, stream: &str) -> bool {
         let is = |it: &SliceIndex| {
-            it.is_reader(&self.reach, stream) && !it.may_write(&self.reach, stream)
+            it.is_reader(&self.scope, stream) && !it.may_write(&self.scope, stream)
         };
         self.slices.state().index.as_ref().is_some_and(is)
     }
@@ -140,7 +140,7 @@ impl Slice {
     /// Returns the groups of its user.
     pub(crate) fn groups(&self) -> BTreeSet<String> {
         let state = self.slices.state();
-        state.index.as_ref().map(|index| index.groups_of(&self.reach)).unwrap_or_default()
+        state.index.as_ref().map(|index| index.groups_of(&self.scope)).unwrap_or_default()
     }
 
     /// Returns true if its user may send a command to a stream, with the rights at `head`. Returns
@@ -157,14 +157,14 @@ impl Slice {
             return None;
         }
         let index = state.index.as_ref()?;
-        Some(index.may_write(&self.reach, stream) || is_new && index.may_begin(&self.reach, stream))
+        Some(index.may_write(&self.scope, stream) || is_new && index.may_begin(&self.scope, stream))
     }
 
     /// Returns true if a stream takes no commands of its user only because rights are closed, or has
     /// come to take them just now.
     pub(crate) fn may_open(&self, stream: &str, crosses_groups: bool) -> bool {
         self.slices.state().index.as_ref().is_none_or(|index| {
-            index.may_open(&self.reach, stream) || crosses_groups && index.is_closed_stream(stream)
+            index.may_open(&self.scope, stream) || crosses_groups && index.is_closed_stream(stream)
         })
     }
 
@@ -174,7 +174,7 @@ impl Slice {
             .state()
             .index
             .as_ref()
-            .is_some_and(|index| index.may_cross_to(&self.reach, stream))
+            .is_some_and(|index| index.may_cross_to(&self.scope, stream))
     }
 
     /// Returns true if events of some types may change the groups of users, or if events of the
@@ -193,8 +193,8 @@ impl Slice {
     /// Begins to follow the slice. Returns the first change, or none without an index that has
     /// [loaded](Self::load_patterns) its patterns.
     pub(crate) fn follow(&self, held: &ClaimedEvents) -> Option<(SliceSubscription, SliceChange)> {
-        if self.reach.user.is_some() {
-            self.slices.state().samples.add(&self.reach);
+        if self.scope.user.is_some() {
+            self.slices.state().samples.add(&self.scope);
             self.slices.joined.notify_one();
         }
         self.add_follower(held)
@@ -209,8 +209,8 @@ impl Slice {
         state.followers += 1;
         let number = state.followers;
         let index = state.index.as_mut()?;
-        let lease = index.lease_loaded(&self.reach.streams)?;
-        let change = index.follow(number, Arc::clone(&self.reach), Arc::clone(&signal), held);
+        let lease = index.lease_loaded(&self.scope.streams)?;
+        let change = index.follow(number, Arc::clone(&self.scope), Arc::clone(&signal), held);
         Some((
             SliceSubscription { slices: Arc::clone(&self.slices), number, signal, _lease: lease },
             change,

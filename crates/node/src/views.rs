@@ -44,7 +44,7 @@ pub use admission::FullBudget;
 pub(crate) use admission::{AdmissionRequest, AdmissionTicket, LimitedWrite};
 pub(crate) use archive::ViewArchive;
 use bounded_engine::MemoryPressure;
-pub(crate) use budget::{MemoryBudget, ReactionMemory, WORK_BYTES};
+pub(crate) use budget::{JOB_BYTES, MemoryBudget, ReactionMemory};
 use dry_run::DryRunRequest;
 pub(crate) use dry_run::{DryRunError, ReactionForecast};
 use erasure::ErasureStep;

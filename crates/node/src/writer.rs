@@ -345,7 +345,7 @@ impl Writer {
         let reader = log.as_mut().reader()?;
         let (status, rules) = watch::channel(RulesStatus::default());
         let is_shared = cluster.is_some();
-        let answers = Arc::clone(&metrics.answers);
+        let answers = Arc::clone(&metrics.write_latency);
         let writer = Self {
             jobs,
             trouble,
@@ -563,7 +563,7 @@ impl Writer {
     }
 
     /// Returns why the log accepts no events, or None if it does.
-    pub(crate) fn trouble(&self) -> Option<String> {
+    pub(crate) fn failure(&self) -> Option<String> {
         self.trouble.borrow().clone()
     }
 }

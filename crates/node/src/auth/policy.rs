@@ -297,7 +297,7 @@ impl Identity {
     }
 
     /// Returns the sources of its slice, or none if it may read the whole log or no stream.
-    pub(crate) fn reach(&self) -> Option<AccessScope> {
+    pub(crate) fn scope(&self) -> Option<AccessScope> {
         let [streams, views] = self.grant.limits()?.map(<[String]>::to_vec);
         let user = (self.grant.role == Role::User).then(|| self.name.clone());
         let groups = user.as_ref().map(|_| self.grant.groups.clone()).unwrap_or_default();
@@ -332,13 +332,13 @@ impl Identity {
             RequestTarget::Everything | RequestTarget::Views if is_user => {
                 return Err(AccessRefusal::OnlySlice { name });
             }
-            _ if is_user => return Ok(self.reach()),
+            _ if is_user => return Ok(self.scope()),
             RequestTarget::Views if streams.is_empty() && !views.is_empty() => {
                 return Ok(Some(AccessScope { views: views.to_vec(), ..AccessScope::default() }));
             }
-            RequestTarget::Slice if !streams.is_empty() => return Ok(self.reach()),
+            RequestTarget::Slice if !streams.is_empty() => return Ok(self.scope()),
             // Its rules may name other streams.
-            RequestTarget::Command(stream) if matches(streams, stream) => return Ok(self.reach()),
+            RequestTarget::Command(stream) if matches(streams, stream) => return Ok(self.scope()),
             RequestTarget::Stream(stream) if matches(streams, stream) => {
                 return Ok(None);
             }

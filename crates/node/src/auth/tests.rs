@@ -149,8 +149,8 @@ fn an_end_user_is_marked_if_the_file_takes_groups_from_tokens() {
             open(&format!("{key}streams = ['a']\n{TOKENS}keys = 'secret'\n{line}")).1.unwrap();
         let claims = json!({ "role": role, "streams": "a" });
         for proof in ["everview_1".into(), token(&claims, "", SECRET)] {
-            let reach = access.identify(&proof).unwrap().reach().unwrap();
-            assert_eq!(reach.has_token_groups, expected, "{line} {role}");
+            let scope = access.identify(&proof).unwrap().scope().unwrap();
+            assert_eq!(scope.has_token_groups, expected, "{line} {role}");
         }
     }
 }

@@ -39,7 +39,7 @@ pub(crate) struct ClusterErasures {
     /// The last notice of each other node. Earlier releases send none.
     pub(super) others: BTreeMap<String, ErasureNotice>,
     /// The slots that the log has erased, and whose secrets are still to be destroyed in the store.
-    pub(crate) doomed: BTreeSet<u32>,
+    pub(crate) slots_to_destroy: BTreeSet<u32>,
 }
 
 impl PeerState {
@@ -52,7 +52,7 @@ impl PeerState {
 impl ClusterMembers {
     /// Returns the names of the other nodes that can be reached.
     fn reachable(&self, now: Instant) -> impl Iterator<Item = String> {
-        self.heard_nodes(now)
+        self.peer_states(now)
             .into_iter()
             .filter(move |it| it.is_reachable(now))
             .map(|it| it.report.node)

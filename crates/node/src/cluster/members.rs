@@ -190,7 +190,7 @@ impl ClusterMembers {
     }
 
     /// Returns the other nodes by name. One is down only if it was silent while the store answered.
-    pub(crate) fn heard_nodes(&self, now: Instant) -> Vec<PeerState> {
+    pub(crate) fn peer_states(&self, now: Instant) -> Vec<PeerState> {
         let touched = self.touched.filter(|_| self.store_silence(now).is_none());
         let heard = |(report, at): &(MemberReport, Instant)| {
             let state = match touched {
@@ -278,7 +278,7 @@ impl ClusterMembers {
     }
 
     /// Returns true if this node had the whole log a moment ago.
-    pub(crate) fn is_in_touch(&self, now: Instant) -> bool {
+    pub(crate) fn is_in_sync(&self, now: Instant) -> bool {
         self.staleness(now) < OUT_OF_TOUCH
     }
 
@@ -350,7 +350,7 @@ impl ClusterMembers {
     pub(crate) fn report(&self, now: Instant) -> ClusterReport {
         let mut own = self.own.clone();
         own.role = self.role();
-        own.is_down = !self.is_in_touch(now);
+        own.is_down = !self.is_in_sync(now);
         let others = self.known(now).cloned().map(|(mut node, heard)| {
             node.silent_ms = millis(now - heard);
             node.is_down =
@@ -475,7 +475,7 @@ mod tests {
             for touch in touches {
                 members.touch(at(*touch));
             }
-            members.heard_nodes(at(now))[0].state
+            members.peer_states(at(now))[0].state
         };
 
         assert_eq!(state_after(&[250], 1_200), Liveness::Running);

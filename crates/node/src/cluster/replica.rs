@@ -248,7 +248,7 @@ impl Replica {
     }
 
     /// Waits for this node's turn. Returns false if another node was faster all the same.
-    pub(crate) fn take_turn(&mut self) -> Result<bool, LogError> {
+    pub(crate) fn wait_for_write_turn(&mut self) -> Result<bool, LogError> {
         let since = self.waiting_since.unwrap_or(self.mark.number);
         while !self.cluster.members().is_own_turn(since, Instant::now()) {
             if self.waiting_since.is_none() {
@@ -289,7 +289,7 @@ impl Replica {
     ) -> Result<EntryChange, LogError> {
         let mut next = self.mark.slots;
         self.copy
-            .prepare(drafts, answers, &mut |keys| self.store.allot(keys, &mut next))
+            .prepare(drafts, answers, &mut |keys| self.store.allocate_slot(keys, &mut next))
             .map(EntryChange::Group)
     }
 
@@ -324,7 +324,7 @@ impl Replica {
             // on as many replicas as the term.
             self.needs_term = true;
             result = self.catch_up().and_then(|()| {
-                while !self.take_turn()? {}
+                while !self.wait_for_write_turn()? {}
                 Ok(())
             });
         }

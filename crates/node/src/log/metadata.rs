@@ -94,7 +94,7 @@ pub(crate) fn module_of(definitions: &str) -> Option<String> {
 }
 
 /// Reads one of the [`VERSIONS`].
-pub(crate) fn read_release(memo: &str) -> Result<DefinitionsVersion, LogError> {
+pub(crate) fn read_definitions_version(memo: &str) -> Result<DefinitionsVersion, LogError> {
     let corrupt = |error| LogError::Corrupt {
         detail: format!("a version of the definitions cannot be read: {error}"),
     };
@@ -102,10 +102,10 @@ pub(crate) fn read_release(memo: &str) -> Result<DefinitionsVersion, LogError> {
 }
 
 /// Returns the last version of the definitions that is recorded.
-pub(crate) fn last_release(
+pub(crate) fn last_definitions_version(
     memo: &mut MetadataReader<'_>,
 ) -> Result<Option<DefinitionsVersion>, LogError> {
-    VERSIONS.last(memo)?.map(|(_, text)| read_release(&text)).transpose()
+    VERSIONS.last(memo)?.map(|(_, text)| read_definitions_version(&text)).transpose()
 }
 
 #[cfg(test)]

@@ -464,7 +464,7 @@ impl EventLog for SqliteLog {
 
     fn append(&mut self, events: &[Draft], answers: &[IdempotencyRecord]) -> Result<(), LogError> {
         self.write(|log, connection| {
-            log.rows(connection, events, answers, &mut |keys| keys.subjects.allot())
+            log.rows(connection, events, answers, &mut |keys| keys.subjects.allocate_slot())
         })
     }
 

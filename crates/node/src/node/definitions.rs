@@ -140,7 +140,7 @@ impl DefinitionsText {
 
     /// Returns the text for followers, and its digest, by which they notice other definitions. A
     /// limited one is told neither the comments nor who sees what.
-    pub(crate) fn told(&self, is_limited: bool) -> &(String, Digest) {
+    pub(crate) fn for_followers(&self, is_limited: bool) -> &(String, Digest) {
         &self.told[usize::from(is_limited)]
     }
 
@@ -217,8 +217,8 @@ impl Node {
     }
 
     /// Returns the definitions as followers get them.
-    pub(crate) async fn told_definitions(&self, is_limited: bool) -> String {
-        self.definitions.lock().await.told(is_limited).0.clone()
+    pub(crate) async fn definitions_for_followers(&self, is_limited: bool) -> String {
+        self.definitions.lock().await.for_followers(is_limited).0.clone()
     }
 
     /// Returns the definitions as they were sent or else as followers get them, and their version.
@@ -230,7 +230,7 @@ impl Node {
     ) -> (String, Option<u64>) {
         let mut current = self.definitions.lock().await;
         let version = if is_limited { None } else { self.version_of(&mut current).await };
-        let told = &current.told(is_limited).0;
+        let told = &current.for_followers(is_limited).0;
         (if is_original && !is_limited { &current.text } else { told }.clone(), version)
     }
 

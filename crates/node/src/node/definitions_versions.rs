@@ -11,12 +11,14 @@ use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::release::{DefinitionsVersion, Releases, check_keeps_hidden, removed_parts};
 
 use super::{DefinitionsText, Node, ReplaceError};
-use crate::log::metadata::{VERSIONS, last_release, read_release, text_metadata};
+use crate::log::metadata::{
+    VERSIONS, last_definitions_version, read_definitions_version, text_metadata,
+};
 use crate::platform::{clock, logging};
 use crate::writer::{ClusterJob, VersionSet, WriteError};
 
 /// The most bytes of a text that is kept. A longer one is listed, but cannot be rolled back to.
-pub(crate) const KEPT_BYTES: usize = 1 << 20;
+pub(crate) const MAX_STORED_TEXT_BYTES: usize = 1 << 20;
 
 /// The most versions in an answer.
 const PAGE: u64 = 100;
@@ -103,7 +105,7 @@ impl Node {
         let looking = self.writer.with_metadata_records(move |memo| {
             // The writer's thread also copies the shared log, so both are of the same entry.
             let text = cluster.map_or(own, |cluster| cluster.definitions.borrow().clone());
-            let release = last_release(memo)?;
+            let release = last_definitions_version(memo)?;
             let last = release.as_ref().map_or(0, |release| release.version);
             let hash = release.map(|release| release.hash);
             let version = text.as_deref().map(hash_of);
@@ -205,7 +207,7 @@ impl Node {
     }
 
     /// Records the definitions that a node on its own has started with, after those that they replace.
-    pub(crate) async fn record_first_release(
+    pub(crate) async fn record_first_version(
         &self,
         replaced: Option<&str>,
         publication: Publication,
@@ -229,8 +231,8 @@ impl Node {
     async fn add_release(&self, release: DefinitionsVersion, text: &str) {
         let memo = serde_json::to_string(&release).unwrap_or_default();
         let memo = (VERSIONS.name(release.version), memo);
-        let text =
-            (text.len() <= KEPT_BYTES).then(|| (text_metadata(&release.hash), text.to_owned()));
+        let text = (text.len() <= MAX_STORED_TEXT_BYTES)
+            .then(|| (text_metadata(&release.hash), text.to_owned()));
         let adding = async {
             let both = text.into_iter().chain([memo.clone()]).collect();
             // An earlier version may have the same text.
@@ -248,7 +250,7 @@ impl Node {
     async fn release(&self, version: u64) -> Result<Option<DefinitionsVersion>, WriteError> {
         let memo =
             self.writer.metadata_records(vec![VERSIONS.name(version)]).await?.pop().flatten();
-        Ok(memo.as_deref().map(read_release).transpose()?)
+        Ok(memo.as_deref().map(read_definitions_version).transpose()?)
     }
 
     async fn now_in_use(&self) -> Result<InUse, WriteError> {
@@ -257,7 +259,7 @@ impl Node {
     }
 
     /// Returns the latest versions before one, as far as this node has the log.
-    pub(crate) async fn releases(&self, before: u64) -> Result<Releases, WriteError> {
+    pub(crate) async fn definitions_versions(&self, before: u64) -> Result<Releases, WriteError> {
         let in_use = self.now_in_use().await?;
         let end = before.min(in_use.last + 1);
         let names =
@@ -265,7 +267,7 @@ impl Node {
         let metadata_records = self.writer.metadata_records(names).await?;
         let unrecorded = in_use.unrecorded().filter(|_| in_use.version < before);
         let unrecorded = unrecorded.map(|text| Ok(anonymous(in_use.version, text)));
-        let recorded = metadata_records.iter().flatten().map(|memo| read_release(memo));
+        let recorded = metadata_records.iter().flatten().map(|memo| read_definitions_version(memo));
         let mut releases = Releases::default();
         releases.in_use = in_use.version;
         releases.versions = unrecorded.into_iter().chain(recorded).collect::<Result<_, _>>()?;

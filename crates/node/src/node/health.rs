@@ -52,13 +52,13 @@ impl NodeHealth {
     }
 
     /// Returns why the node is not ready.
-    pub(crate) fn gravest(&self) -> Option<&NodeFailure> {
+    pub(crate) fn worst_failure(&self) -> Option<&NodeFailure> {
         self.0.first()
     }
 
     /// Does the same, unless the node only has events to fold.
     pub(crate) fn fault(&self) -> Option<&NodeFailure> {
-        self.gravest().filter(|trouble| !matches!(trouble, NodeFailure::Folding { .. }))
+        self.worst_failure().filter(|trouble| !matches!(trouble, NodeFailure::Folding { .. }))
     }
 
     /// Returns why the views may lack events, and cannot get them now.
@@ -80,8 +80,8 @@ impl Node {
             views.closing_cause == Some(ClosingCause::Resources) && !self.others_close_slices();
         let troubles = [
             self.ended_part().map(NodeFailure::Ended),
-            self.writer.trouble().map(NodeFailure::Writes),
-            (!self.is_in_touch()).then_some(NodeFailure::OutOfTouch),
+            self.writer.failure().map(NodeFailure::Writes),
+            (!self.is_in_sync()).then_some(NodeFailure::OutOfTouch),
             self.writer.rules.borrow().trouble.clone().map(NodeFailure::Rules),
             self.readers.damage().map(NodeFailure::Damage),
             views.failure.clone().map(NodeFailure::Views),
@@ -95,7 +95,7 @@ impl Node {
     /// balancer then, nobody could send the definitions that repair them.
     fn others_close_slices(&self) -> bool {
         let Some(cluster) = &self.cluster else { return false };
-        let others = cluster.members().heard_nodes(Instant::now());
+        let others = cluster.members().peer_states(Instant::now());
         let closes =
             |other: &PeerState| other.gossip.as_ref().is_some_and(|(it, _)| it.has_no_slices);
         others.iter().any(closes)

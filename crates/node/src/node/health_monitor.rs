@@ -59,7 +59,7 @@ fn turn(looks: &mut u32, is_wrong: bool) -> Option<bool> {
 
 impl Node {
     /// Runs until its runtime ends.
-    pub(crate) async fn watch_vitals(self: Arc<Self>) {
+    pub(crate) async fn monitor_health(self: Arc<Self>) {
         let mut suspicions = DivergenceDetector::default();
         let mut was_faulty = false;
         let mut known = 0;
@@ -81,7 +81,7 @@ impl Node {
                 let differing = suspicions.look(own, others);
                 self.metrics.differing.set(differing.try_into().unwrap_or(i64::MAX));
             }
-            self.metrics.requests.tell_left_out();
+            self.metrics.requests.log_suppressed();
             tokio::time::sleep(PAUSE).await;
         }
     }

@@ -13,8 +13,8 @@ const MOMENTS: u32 = 20;
 
 impl Node {
     /// Returns false if a shared log may have events that this node has been missing for seconds.
-    pub(crate) fn is_in_touch(&self) -> bool {
-        self.cluster.as_ref().is_none_or(|cluster| cluster.members().is_in_touch(Instant::now()))
+    pub(crate) fn is_in_sync(&self) -> bool {
+        self.cluster.as_ref().is_none_or(|cluster| cluster.members().is_in_sync(Instant::now()))
     }
 
     /// Returns the nodes that this one knows.
@@ -28,7 +28,7 @@ impl Node {
     }
 
     fn own_report(&self) -> MemberReport {
-        let pulse = self.pulse();
+        let pulse = self.node_heartbeat();
         let mut own = MemberReport::default();
         own.node = pulse.node;
         own.epoch = pulse.epoch.get();

@@ -112,7 +112,7 @@ impl Pager {
         let node = &self.node;
         // The log's index has an erased stream by its earlier name, and may lack damaged events.
         let is_indexed =
-            |stream: &String| !stream.starts_with(ERASED_STREAM) && node.writer.trouble().is_none();
+            |stream: &String| !stream.starts_with(ERASED_STREAM) && node.writer.failure().is_none();
         let stream = wanted.stream.clone().filter(is_indexed);
         let (records, last) = node.readers.page(stream, after, until, self.max_events).await?;
         let (records, last) = shortened(records, last);

@@ -88,6 +88,9 @@ mod tests {
             assert!(tokio::spawn(task).await.is_err());
         }
 
-        assert_eq!(node.health().gravest(), Some(&NodeFailure::Ended(EndedPart::Task("first"))));
+        assert_eq!(
+            node.health().worst_failure(),
+            Some(&NodeFailure::Ended(EndedPart::Task("first")))
+        );
     }
 }

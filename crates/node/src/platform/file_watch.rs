@@ -9,7 +9,7 @@ use std::{fs, io};
 use super::logging;
 
 /// How often watched files, and the rights of running responses, are checked.
-pub(crate) const CHECK_PAUSE: Duration = Duration::from_secs(2);
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A value that is read from some files.
 #[derive(Debug)]

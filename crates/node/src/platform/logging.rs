@@ -43,7 +43,7 @@ impl LogRateLimiter {
     }
 
     /// Returns the number of lines that were left out, if there are some and a line may say so.
-    pub(crate) fn owed(&mut self, now: Instant) -> Option<u64> {
+    pub(crate) fn take_suppressed(&mut self, now: Instant) -> Option<u64> {
         if self.left_out == 0 { None } else { self.take(now) }
     }
 
@@ -147,10 +147,10 @@ mod tests {
         let start = Instant::now();
         let admitted: Vec<_> = (0..1_000).filter_map(|_| pace.admit(start)).collect();
         assert_eq!(admitted, [0, 0, 0]);
-        assert_eq!(pace.owed(start + PAUSE / 2), None);
+        assert_eq!(pace.take_suppressed(start + PAUSE / 2), None);
 
         assert_eq!([0; 2].map(|_| pace.admit(start + PAUSE)), [Some(997), None]);
-        assert_eq!([0; 2].map(|_| pace.owed(start + 9 * PAUSE)), [Some(1), None]);
+        assert_eq!([0; 2].map(|_| pace.take_suppressed(start + 9 * PAUSE)), [Some(1), None]);
         assert_eq!((0..9).filter_map(|_| pace.admit(start + 99 * PAUSE)).count(), 3);
     }
 }

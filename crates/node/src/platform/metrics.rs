@@ -33,7 +33,7 @@ pub(crate) struct Metrics {
     pub(crate) followers: Gauge,
     /// 1 if rates are counted in Redis.
     pub(crate) shared_rates: Gauge,
-    pub(crate) answers: Arc<WriteLatency>,
+    pub(crate) write_latency: Arc<WriteLatency>,
     /// The other nodes whose views had another digest at the same position.
     pub(crate) differing: Gauge,
     /// The end of the node's certificate in seconds since 1970, or 0.
@@ -53,7 +53,7 @@ impl Default for Metrics {
             unadmitted: Counter::default(),
             followers,
             shared_rates,
-            answers: Arc::default(),
+            write_latency: Arc::default(),
             differing: Gauge::default(),
             certificate_end: Gauge::default(),
             requests: Arc::default(),

@@ -124,7 +124,7 @@ impl Server {
         }
         if let Some((file, access)) = self.access.as_ref().zip(listener_setup.access.as_ref()) {
             report.pass(format!("{} says who may do what", file.display()));
-            let services = Runtime::new().map(|runtime| runtime.block_on(access.ask_services()));
+            let services = Runtime::new().map(|runtime| runtime.block_on(access.probe_services()));
             for (service, answers) in report.unless_failed(services).unwrap_or_default() {
                 if answers {
                     report.pass(format!("{service} answers"));

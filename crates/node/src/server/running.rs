@@ -18,7 +18,7 @@ use crate::http::{
     self, AccessGuard, AllowedOrigins, Forwarder, Listener, NodeService, ServiceOwner,
 };
 use crate::node::{AuditAction, EndedPart, Node};
-use crate::platform::file_watch::CHECK_PAUSE;
+use crate::platform::file_watch::CHECK_INTERVAL;
 use crate::platform::logging;
 use crate::platform::os::stop_signal;
 use crate::platform::tls::{Certificate, ReloadingAcceptor};
@@ -149,7 +149,7 @@ impl ListenerSetup {
         let digest = access.as_deref().map(AccessControl::digest);
         let recording = runtime.spawn(async move { starting.record_start(digest).await });
         // Reads must not wait for a store that is away.
-        if node.is_in_touch() {
+        if node.is_in_sync() {
             drop(runtime.block_on(recording));
         }
         spawn_regular_tasks(&runtime, services);
@@ -186,7 +186,7 @@ impl ListenerSetup {
 fn spawn_regular_tasks(runtime: &NodeRuntime, services: &Arc<Services>) {
     let node = &services.node;
     let supervisor = &node.supervisor;
-    runtime.spawn(supervisor.watch("vitals", Arc::clone(node).watch_vitals()));
+    runtime.spawn(supervisor.watch("vitals", Arc::clone(node).monitor_health()));
     let beating = Arc::clone(node);
     runtime.spawn(supervisor.watch("heartbeat", async move {
         loop {
@@ -244,7 +244,7 @@ async fn read_again(
             node.metrics.certificate_end.set(tls.own.validity().map_or(0, |[_, last]| last));
         }
         node.audit.flush(false).await;
-        if let Ok(Err(_)) = tokio::time::timeout(CHECK_PAUSE, reloads.changed()).await {
+        if let Ok(Err(_)) = tokio::time::timeout(CHECK_INTERVAL, reloads.changed()).await {
             return;
         }
     }
@@ -319,8 +319,8 @@ impl Running {
 
     /// Returns the head and the epoch of the node, as its heartbeats have them.
     #[doc(hidden)]
-    pub fn pulse(&self) -> NodeHeartbeat {
-        self.everview.node().pulse()
+    pub fn node_heartbeat(&self) -> NodeHeartbeat {
+        self.everview.node().node_heartbeat()
     }
 
     /// Reads the files of the node again, as the command does at SIGHUP: the definitions, the keys of
@@ -354,7 +354,7 @@ impl Running {
             self.working.stop().await;
             self.everview.services().record_shutdown().await;
             // If this fails, a standby takes over when the lease has expired.
-            if node.is_in_touch() {
+            if node.is_in_sync() {
                 let _ = node.writer.in_cluster(ClusterJob::HandOver).await;
             }
             node.set_stopping(true);
@@ -376,7 +376,7 @@ impl Running {
 /// would kill it meanwhile.
 async fn finish_audit(node: &Node) {
     let flushed = node.audit.flush(true);
-    if node.is_in_touch() {
+    if node.is_in_sync() {
         flushed.await;
     } else if tokio::time::timeout(Duration::from_secs(1), flushed).await.is_err() {
         logging::warn!("the last events of the audit may be lost, since the shared log is away");

@@ -218,7 +218,7 @@ pub(super) fn keep_definitions(
     let can_wait = node.cluster.is_none() && file.is_some() && !is_slow;
     let (shared, is_shared) = oneshot::channel::<()>();
     let has_module =
-        file.as_ref().is_some_and(|file| file.module.is_some()) && !is_slow && node.is_in_touch();
+        file.as_ref().is_some_and(|file| file.module.is_some()) && !is_slow && node.is_in_sync();
     let writer = node.writer.clone();
     let supervisor = node.supervisor.clone();
     let keeping = runtime.spawn(supervisor.watch("definitions", async move {
@@ -236,7 +236,7 @@ pub(super) fn keep_definitions(
         let publication = file.as_ref().map_or_else(at_start, |file| file.publication(&node));
         if let Some(cluster) = &node.cluster {
             // Sharing locks the definitions, which clients read while the store is away.
-            while !node.is_in_touch() {
+            while !node.is_in_sync() {
                 tokio::time::sleep(STORE_PAUSE).await;
             }
             let is_changed = file.as_ref().is_some_and(|file| file.replaced.is_some());
@@ -251,7 +251,7 @@ pub(super) fn keep_definitions(
         } else if let Some(file) = file {
             match node.store_definitions().await {
                 Ok(()) => {
-                    node.record_first_release(file.replaced.as_deref(), publication).await;
+                    node.record_first_version(file.replaced.as_deref(), publication).await;
                     file.record(&node).await;
                 }
                 // A full disk must not keep the node from starting.
@@ -262,7 +262,7 @@ pub(super) fn keep_definitions(
         } else if are_proposed {
             node.propose_views().await;
         } else {
-            node.record_first_release(None, publication).await;
+            node.record_first_version(None, publication).await;
         }
     }));
     // So a node that is stopped at once has stored them.

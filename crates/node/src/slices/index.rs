@@ -138,7 +138,7 @@ type RelationRows = Vec<(Arc<str>, usize)>;
 
 #[derive(Debug)]
 struct SliceFollower {
-    reach: Arc<AccessScope>,
+    scope: Arc<AccessScope>,
     groups: BTreeSet<String>,
     /// The streams that may have changed.
     noted: BTreeMap<Arc<str>, PendingChanges>,
@@ -168,7 +168,7 @@ impl PendingChanges {
 
 impl SliceFollower {
     fn is_user(&self) -> bool {
-        self.reach.user.is_some()
+        self.scope.user.is_some()
     }
 
     fn has_by_catalogue(&self, stream: &IndexedStream) -> bool {
@@ -178,7 +178,7 @@ impl SliceFollower {
     fn has(&self, stream: &IndexedStream) -> bool {
         stream.group.as_ref().is_some_and(|group| self.groups.contains(&**group))
             || self.is_user() && stream.is_read_by(&self.groups)
-            || matches(&self.reach.streams, &stream.name)
+            || matches(&self.scope.streams, &stream.name)
     }
 
     /// Notes a stream that is about to change, or whose right is.
@@ -345,7 +345,7 @@ impl SliceIndex {
     }
 
     fn settle_follower(&mut self, number: usize) {
-        let Some(groups) = self.followers.get(&number).map(|it| self.groups_of(&it.reach)) else {
+        let Some(groups) = self.followers.get(&number).map(|it| self.groups_of(&it.scope)) else {
             return;
         };
         let Some(follower) = self.followers.get_mut(&number) else { return };
@@ -368,13 +368,13 @@ impl SliceIndex {
 /// Questions about rights.
 impl SliceIndex {
     /// Returns the groups of a user that are not closed.
-    pub(crate) fn groups_of(&self, reach: &AccessScope) -> BTreeSet<String> {
-        let Some(user) = reach.user.as_ref().filter(|_| !self.closed.is_all) else {
+    pub(crate) fn groups_of(&self, scope: &AccessScope) -> BTreeSet<String> {
+        let Some(user) = scope.user.as_ref().filter(|_| !self.closed.is_all) else {
             return BTreeSet::new();
         };
         let rows = self.members.get(user).into_iter().flatten().map(|(group, _)| group.to_string());
         let open = rows.filter(|group| !self.closed.has_member(user, group));
-        open.chain(reach.groups.iter().cloned()).collect()
+        open.chain(scope.groups.iter().cloned()).collect()
     }
 
     fn stream(&self, name: &str) -> Option<&IndexedStream> {
@@ -389,41 +389,41 @@ impl SliceIndex {
     /// unless they have events after a position. The patterns of the slice must be loaded.
     fn streams_of(
         &self,
-        reach: &AccessScope,
+        scope: &AccessScope,
         groups: &BTreeSet<String>,
         after: Position,
     ) -> impl Iterator<Item = usize> {
         let of_groups =
             groups.iter().flat_map(|it| self.in_group.get(it).chain(self.read_by.get(it)));
-        let of_patterns = reach.streams.iter().flat_map(|pattern| self.matching(pattern));
+        let of_patterns = scope.streams.iter().flat_map(|pattern| self.matching(pattern));
         of_groups
             .chain(of_patterns)
-            .chain(reach.user.iter().flat_map(move |_| self.catalogue.after(after)))
+            .chain(scope.user.iter().flat_map(move |_| self.catalogue.after(after)))
     }
 
     /// Returns true if a slice may have more than a number of events.
-    pub(crate) fn exceeds(&self, reach: &AccessScope, events: u64) -> bool {
+    pub(crate) fn exceeds(&self, scope: &AccessScope, events: u64) -> bool {
         let take = |left: u64, number: usize| left.checked_sub(self.streams[number].version);
-        self.streams_of(reach, &self.groups_of(reach), Position::START)
+        self.streams_of(scope, &self.groups_of(scope), Position::START)
             .try_fold(events, take)
             .is_none()
     }
 
     /// Returns true if a stream is in a slice by its own group or by a pattern, or will be with its
     /// first event.
-    pub(super) fn may_write(&self, reach: &AccessScope, name: &str) -> bool {
+    pub(super) fn may_write(&self, scope: &AccessScope, name: &str) -> bool {
         let group = self.stream(name).and_then(|stream| stream.group.as_ref());
-        matches(&reach.streams, name) && !is_reserved(name)
-            || group.is_some_and(|group| self.groups_of(reach).contains(&**group))
+        matches(&scope.streams, name) && !is_reserved(name)
+            || group.is_some_and(|group| self.groups_of(scope).contains(&**group))
     }
 
     /// Returns true if a user may begin a stream that is not in their slice. Patterns also say which
     /// names they may take.
-    pub(super) fn may_begin(&self, reach: &AccessScope, name: &str) -> bool {
+    pub(super) fn may_begin(&self, scope: &AccessScope, name: &str) -> bool {
         let is_free = self.numbers.get(name).is_none_or(|number| {
             self.streams[*number].rows.is_empty() && !self.reader_rows.contains_key(number)
         });
-        self.has_groups && reach.streams.is_empty() && is_free && !self.closed.may_lack_row(name)
+        self.has_groups && scope.streams.is_empty() && is_free && !self.closed.may_lack_row(name)
     }
 
     pub(crate) fn notices(&self) -> Vec<(String, String)> {
@@ -452,24 +452,24 @@ impl SliceIndex {
     pub(super) fn follow(
         &mut self,
         number: usize,
-        reach: Arc<AccessScope>,
+        scope: Arc<AccessScope>,
         signal: Arc<FollowerSignal>,
         held: &ClaimedEvents,
     ) -> SliceChange {
-        let groups = self.groups_of(&reach);
+        let groups = self.groups_of(&scope);
         let cursor = if let ClaimedEvents::UpTo(cursor) = held { *cursor } else { Position::START };
-        let mut slice: Vec<usize> = self.streams_of(&reach, &groups, cursor).collect();
-        reach.streams.iter().for_each(|pattern| self.by_start.add(start_of(pattern), number));
+        let mut slice: Vec<usize> = self.streams_of(&scope, &groups, cursor).collect();
+        scope.streams.iter().for_each(|pattern| self.by_start.add(start_of(pattern), number));
         slice.sort_unstable();
         slice.dedup();
         for group in &groups {
             self.by_group.add(group, number);
         }
-        reach.user.iter().for_each(|user| self.by_user.add(user, number));
-        let sum = if reach.user.is_some() { self.catalogue.sum } else { SliceSum::default() };
+        scope.user.iter().for_each(|user| self.by_user.add(user, number));
+        let sum = if scope.user.is_some() { self.catalogue.sum } else { SliceSum::default() };
         let journaled = self.catalogue.changes;
         let mut follower =
-            SliceFollower { reach, groups, noted: BTreeMap::new(), journaled, sum, signal };
+            SliceFollower { scope, groups, noted: BTreeMap::new(), journaled, sum, signal };
         let mut change = SliceChange { position: self.position, ..SliceChange::default() };
         for stream in slice.into_iter().map(|it| &self.streams[it]) {
             let IndexedStream { name, version, last, .. } = stream;
@@ -538,14 +538,14 @@ impl SliceIndex {
     }
 
     pub(super) fn unfollow(&mut self, number: usize) {
-        let Some(SliceFollower { reach, groups, .. }) = self.followers.remove(&number) else {
+        let Some(SliceFollower { scope, groups, .. }) = self.followers.remove(&number) else {
             return;
         };
         for group in &groups {
             self.by_group.remove(group, number);
         }
-        reach.user.iter().for_each(|user| self.by_user.remove(user, number));
-        reach.streams.iter().for_each(|pattern| self.by_start.remove(start_of(pattern), number));
+        scope.user.iter().for_each(|user| self.by_user.remove(user, number));
+        scope.streams.iter().for_each(|pattern| self.by_start.remove(start_of(pattern), number));
     }
 }
 

@@ -18,19 +18,19 @@ pub(super) struct RecentLogins {
 impl Slice {
     /// Records that its user has made a request with these rights.
     pub(crate) fn note_login(&self) {
-        let Some(user) = &self.reach.user else { return };
+        let Some(user) = &self.scope.user else { return };
         let logins = &mut self.slices.state().logins;
         if LOGINS <= logins.newer.len() {
             logins.older = std::mem::take(&mut logins.newer);
         }
-        logins.newer.insert(user.clone(), Arc::clone(&self.reach));
+        logins.newer.insert(user.clone(), Arc::clone(&self.scope));
     }
 }
 
 impl Slices {
     pub(crate) fn last_login(&self, user: &str) -> Option<AccessScope> {
         let RecentLogins { newer, older } = &self.state().logins;
-        newer.get(user).or(older.get(user)).map(|reach| (**reach).clone())
+        newer.get(user).or(older.get(user)).map(|scope| (**scope).clone())
     }
 
     /// Forgets the names of users, since one of them may have been erased.

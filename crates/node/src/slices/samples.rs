@@ -17,34 +17,34 @@ pub(crate) struct SampledUsers {
 }
 
 impl SampledUsers {
-    pub(crate) fn add(&mut self, reach: &Arc<AccessScope>) {
-        self.users.retain(|known| known.user != reach.user);
+    pub(crate) fn add(&mut self, scope: &Arc<AccessScope>) {
+        self.users.retain(|known| known.user != scope.user);
         self.users.truncate(MAX_USERS - 1);
-        self.users.push_front(Arc::clone(reach));
+        self.users.push_front(Arc::clone(scope));
     }
 
     pub(crate) fn notices(&self) -> Vec<String> {
         self.found.values().map(|(notice, _)| notice.clone()).collect()
     }
 
-    pub(crate) fn has_notice(&self, reach: &AccessScope) -> bool {
-        self.found.values().any(|(_, known)| known.user == reach.user)
+    pub(crate) fn has_notice(&self, scope: &AccessScope) -> bool {
+        self.found.values().any(|(_, known)| known.user == scope.user)
     }
 
     pub(crate) fn round(&self) -> VecDeque<Arc<AccessScope>> {
         let mut users = self.users.clone();
-        for (_, reach) in self.found.values() {
-            if users.iter().all(|known| known.user != reach.user) {
-                users.push_front(Arc::clone(reach));
+        for (_, scope) in self.found.values() {
+            if users.iter().all(|known| known.user != scope.user) {
+                users.push_front(Arc::clone(scope));
             }
         }
         users
     }
 
-    pub(crate) fn record(&mut self, reach: &Arc<AccessScope>, notices: BTreeMap<String, String>) {
-        self.found.retain(|_, (_, known)| known.user != reach.user);
+    pub(crate) fn record(&mut self, scope: &Arc<AccessScope>, notices: BTreeMap<String, String>) {
+        self.found.retain(|_, (_, known)| known.user != scope.user);
         for (view, notice) in notices {
-            self.found.entry(view).or_insert((notice, Arc::clone(reach)));
+            self.found.entry(view).or_insert((notice, Arc::clone(scope)));
         }
     }
 }

@@ -17,7 +17,7 @@ const IDLE_BYTES: u64 = 96 << 20;
 const MIN_BOUNDED_BYTES: u64 = 384 << 20;
 
 /// The estimated bytes of one item of a reaction's open work, with its place in the worker's plan.
-pub(crate) const WORK_BYTES: u64 = 1_200;
+pub(crate) const JOB_BYTES: u64 = 1_200;
 
 /// The bytes of the open work of reactions, by the view that they read.
 pub(crate) type ReactionMemory = BTreeMap<String, u64>;

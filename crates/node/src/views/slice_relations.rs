@@ -72,7 +72,7 @@ impl SliceRelations {
     }
 
     /// Returns a right that an erasure would add. The changeover has compared all relations.
-    pub(crate) fn gained_right(
+    pub(crate) fn gained_permission(
         &self,
         plan: &ErasurePlan,
         swap_diff: &SwapDiff,
@@ -86,7 +86,7 @@ impl SliceRelations {
             .state()
             .index
             .as_ref()?
-            .gained_right(&after, |name| plan.slots.contains_key(name))
+            .gained_permission(&after, |name| plan.slots.contains_key(name))
     }
 
     /// Takes erased streams out of all slices.

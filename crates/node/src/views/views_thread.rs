@@ -69,7 +69,7 @@ pub(super) struct ViewsThread {
     /// The label of the snapshots of `current`.
     label: String,
     /// The seconds that the chore of `current` has to work to keep up with the commits.
-    owed: f64,
+    take_suppressed: f64,
     /// The time of the last events, until the pause after them was used.
     last_events: Option<Instant>,
     /// True while new definitions wait until the log is folded again.
@@ -119,7 +119,7 @@ impl ViewsThread {
             erasures: 0,
             archive,
             label,
-            owed: 0.0,
+            take_suppressed: 0.0,
             last_events: None,
             is_defining: false,
             state,
@@ -194,13 +194,13 @@ impl ViewsThread {
         self.limit_patterns();
         self.current.tend(&self.archive);
         self.current.relieve(&self.archive);
-        self.owed += 2.0 * start.elapsed().as_secs_f64();
-        while 0.0 < self.owed && self.current.has_maintenance() && self.goes_on() {
+        self.take_suppressed += 2.0 * start.elapsed().as_secs_f64();
+        while 0.0 < self.take_suppressed && self.current.has_maintenance() && self.goes_on() {
             let start = Instant::now();
             self.work_on_maintenance();
-            self.owed -= start.elapsed().as_secs_f64();
+            self.take_suppressed -= start.elapsed().as_secs_f64();
         }
-        self.owed = self.owed.min(0.0);
+        self.take_suppressed = self.take_suppressed.min(0.0);
         self.last_events = Some(Instant::now());
         self.pace_erasure();
     }

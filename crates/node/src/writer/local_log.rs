@@ -34,7 +34,7 @@ impl WriterThread<OwnLog> {
         while let Some(first) = queue.pop_front().or_else(|| self.next(jobs)) {
             let mut group = self.new_group();
             queue.push_front(first);
-            while !group.is_full() && !self.rules.is_group_over() {
+            while !group.is_full() && !self.rules.is_batch_over() {
                 if queue.is_empty() {
                     queue.extend(jobs.try_iter());
                     self.sort_for_trial(queue.make_contiguous(), |(_, job, _)| job);

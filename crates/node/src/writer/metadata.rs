@@ -37,7 +37,7 @@ impl Writer {
     }
 
     /// Returns true if a command with this idempotency key has been decided.
-    pub(crate) async fn has_answer(&self, key: String) -> Result<bool, WriteError> {
+    pub(crate) async fn has_receipt(&self, key: String) -> Result<bool, WriteError> {
         Ok(self.aside(move |_, log| log.answer(&key)).await??.is_some())
     }
 

@@ -11,7 +11,9 @@ use super::trial::UntriedWrite;
 use super::{CommandJob, DispatchRequest, WriteError, WriterThread, metadata};
 use crate::log::EventLog;
 use crate::platform::{clock, logging};
-use crate::rules::{FEW_EVENTS, FOLD_PAGE, GROUP_TIME, RulesAdmission, RulesStatus, development};
+use crate::rules::{
+    FEW_EVENTS, FOLD_PAGE, MAX_BATCH_TIME, RulesAdmission, RulesStatus, development,
+};
 
 /// Tells a developer of a command that was not accepted.
 pub(super) fn log_outcome(
@@ -48,7 +50,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     pub(super) fn new_group(&mut self) -> CommitBatch {
         let log = self.log.as_mut();
         let head = log.head();
-        self.rules.begin_group(log.history().lineage(), head, &self.bus);
+        self.rules.begin_batch(log.history().lineage(), head, &self.bus);
         CommitBatch::new(head)
     }
 
@@ -134,8 +136,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             // A repeated command needs no state.
             && self.first_answer(group, dispatch).is_none()
         {
-            if GROUP_TIME < start.elapsed() {
-                self.rules.end_group();
+            if MAX_BATCH_TIME < start.elapsed() {
+                self.rules.end_batch();
                 return Err(WriteError::RulesLate);
             }
             let records = self.reader.stream(stream, folded.position, FOLD_PAGE)?;

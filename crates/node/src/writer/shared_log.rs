@@ -121,7 +121,7 @@ impl WriterThread<Replica> {
         refuse(queue, LogError::Unavailable(format!("no node took the write within {TIMEOUT:?}")));
         queue.make_contiguous().sort_by_key(is_for_other);
         let count = queue.partition_point(|pending| !is_for_other(pending));
-        if count == 0 || !self.log.take_turn()? || self.takes_writes() != takes_writes {
+        if count == 0 || !self.log.wait_for_write_turn()? || self.takes_writes() != takes_writes {
             return Ok(0 < count);
         }
         let results = self.attempt(&queue.make_contiguous()[..count])?;
@@ -141,7 +141,7 @@ impl WriterThread<Replica> {
             }
         }
         self.advance_rules();
-        self.rules.begin_group(self.log.copy.history().lineage(), self.log.copy.head(), &self.bus);
+        self.rules.begin_batch(self.log.copy.history().lineage(), self.log.copy.head(), &self.bus);
     }
 
     fn takes_writes(&self) -> bool {
@@ -228,7 +228,7 @@ impl WriterThread<Replica> {
                 self.end_trial(&mut group, &mut results);
             }
             results.push(match job {
-                _ if group.is_full() || self.rules.is_group_over() => break,
+                _ if group.is_full() || self.rules.is_batch_over() => break,
                 WriterJob::Append(append, _) => {
                     self.append(&mut group, append.clone()).map(JobResult::Append)
                 }

@@ -184,10 +184,10 @@ async fn a_disk_error_is_reported_to_clients_until_the_disk_works_again() {
         let refused = writer.append(events(number..number + 1)).await.unwrap_err();
 
         assert!(refused.to_string().contains(reason), "{refused}");
-        assert!(writer.trouble().unwrap().contains(reason));
+        assert!(writer.failure().unwrap().contains(reason));
         // A repeated event is answered from the log, without writing.
         assert!(writer.append(events(0..1)).await.unwrap().is_repeated);
-        assert!(writer.trouble().unwrap().contains(reason));
+        assert!(writer.failure().unwrap().contains(reason));
         *disk.lock().unwrap() = Disk::Sound;
         writer.trouble.clone().wait_for(Option::is_none).await.unwrap();
         let appended = writer.append(events(number..number + 1)).await.unwrap();

@@ -178,7 +178,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         &self,
         DispatchRequest { envelope, slice, .. }: &DispatchRequest,
     ) -> Option<TenantSlice> {
-        let slice = slice.as_ref().filter(|slice| slice.reach.has_token_groups)?;
+        let slice = slice.as_ref().filter(|slice| slice.scope.has_token_groups)?;
         let is_bound = !self.bus.crosses_groups(&envelope.command.command_type);
         is_bound.then(|| TenantSlice(slice.clone()))
     }

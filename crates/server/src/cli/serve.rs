@@ -207,7 +207,7 @@ fn serve(
     let running = extend(server(options)).start()?;
     let begin = || {
         let address = running.address();
-        let pulse = running.pulse();
+        let pulse = running.node_heartbeat();
         let events = pulse.head.get();
         let epoch = pulse.epoch.get();
         logging::info!(%address, scheme, events, epoch, "the node has started");

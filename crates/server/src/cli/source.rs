@@ -52,7 +52,7 @@ pub(super) fn moment(
             Some(RestorePoint::of_event(position))
         }
         PointInTime::Time(time) => {
-            log.moment_at(time, |note| eprint_line(&format!("everview: note: {note}")))?
+            log.restore_point_at(time, |note| eprint_line(&format!("everview: note: {note}")))?
         }
     };
     // A log can be restored without its keys, and up to its damage.

@@ -59,7 +59,7 @@ impl ClusterMembers {
             ListedMember { role, silent_since_ms: None, url }
         };
         roster.insert(self.own.node.clone(), running(self.role(), self.own.address.clone()));
-        for node in self.heard_nodes(now) {
+        for node in self.peer_states(now) {
             if node.state == Liveness::Running {
                 roster.insert(node.report.node, running(node.report.role, node.report.address));
             } else if let Some(member) = roster.get_mut(&node.report.node)

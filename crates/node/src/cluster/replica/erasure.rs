@@ -33,18 +33,18 @@ impl Replica {
         self.publish_erasures(slots);
         slots.iter().try_for_each(|slot| self.copy.note_erasure(*slot))?;
         self.keep_erasures(slots)?;
-        self.cluster.members().erasures.doomed.extend(slots);
+        self.cluster.members().erasures.slots_to_destroy.extend(slots);
         self.destroy_secrets().map(drop)
     }
 
     /// Destroys the erased secrets of one block in the store, so that writes go on between the
     /// blocks. Returns true if there are more.
     pub(crate) fn destroy_secrets(&mut self) -> Result<bool, LogError> {
-        let doomed = self.cluster.members().erasures.doomed.clone();
-        self.store.destroy_secrets(&doomed)?;
-        let doomed = &mut self.cluster.members().erasures.doomed;
-        doomed.retain(|slot| self.store.undestroyed.contains(slot));
-        Ok(!doomed.is_empty())
+        let slots_to_destroy = self.cluster.members().erasures.slots_to_destroy.clone();
+        self.store.destroy_secrets(&slots_to_destroy)?;
+        let slots_to_destroy = &mut self.cluster.members().erasures.slots_to_destroy;
+        slots_to_destroy.retain(|slot| self.store.undestroyed.contains(slot));
+        Ok(!slots_to_destroy.is_empty())
     }
 
     /// Gets the secrets for the next group, except those of streams that were erased before.
@@ -62,7 +62,7 @@ impl Replica {
     /// Appends the erasures whose secrets the store has again.
     pub(crate) fn erase_again(&mut self) -> Result<(), LogError> {
         while self.lost_erasure().is_some()
-            && self.take_turn()?
+            && self.wait_for_write_turn()?
             && let Some(slot) = self.lost_erasure()
         {
             if self.send(&self.entry(EntryChange::Erasure(slot))?)? {
@@ -75,7 +75,11 @@ impl Replica {
     }
 
     fn lost_erasure(&self) -> Option<u32> {
-        self.store.undestroyed.difference(&self.cluster.members().erasures.doomed).next().copied()
+        self.store
+            .undestroyed
+            .difference(&self.cluster.members().erasures.slots_to_destroy)
+            .next()
+            .copied()
     }
 
     /// Tells the node if more is erased now. `slots` are those of an entry, if that is the reason.

@@ -26,7 +26,7 @@ impl Replica {
         mut prepare: impl FnMut(&mut Self) -> Result<(Option<EntryChange>, T), LogError>,
     ) -> Result<T, LogError> {
         loop {
-            if !StartTimeout::ToStart.run(|| self.take_turn())? {
+            if !StartTimeout::ToStart.run(|| self.wait_for_write_turn())? {
                 continue;
             }
             let (change, made) = prepare(self)?;
@@ -47,7 +47,7 @@ impl Replica {
             let mut next = mark.slots;
             let mut made = copy.prepare_events(events, after, &mut |keys, kept| {
                 let Some(slot) = kept.filter(|slot| next <= *slot) else {
-                    return store.allot(keys, &mut next);
+                    return store.allocate_slot(keys, &mut next);
                 };
                 next = slot.saturating_add(1);
                 store.provide_secret(keys, slot).map(|()| slot)
@@ -58,9 +58,9 @@ impl Replica {
     }
 
     /// Appends answers. If a node gives one of them meanwhile, that one stays.
-    pub fn import_answers(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
+    pub fn import_receipts(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
         self.import(|replica| {
-            Ok((Some(EntryChange::Group(replica.copy.prepare_answers(answers)?)), ()))
+            Ok((Some(EntryChange::Group(replica.copy.prepare_receipts(answers)?)), ()))
         })
     }
 

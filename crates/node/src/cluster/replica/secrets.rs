@@ -43,7 +43,11 @@ impl StoreConnection {
     }
 
     /// Returns the slot for a new subject, which is `next` or a later one, and moves `next` on.
-    pub(super) fn allot(&mut self, keys: &LogKeys, next: &mut u32) -> Result<u32, LogError> {
+    pub(super) fn allocate_slot(
+        &mut self,
+        keys: &LogKeys,
+        next: &mut u32,
+    ) -> Result<u32, LogError> {
         loop {
             let slot = *next;
             self.provide_secret(keys, slot)?;

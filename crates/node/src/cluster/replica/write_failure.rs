@@ -29,7 +29,7 @@ pub(crate) struct WriteFailures {
     /// The lines that were written since the trouble began.
     lines: Vec<String>,
     /// The bytes that the store has to take before the node is ready. Answering reads is not enough.
-    owed: Option<usize>,
+    take_suppressed: Option<usize>,
     /// The store's limit for an entry, once it is told.
     limit: Option<usize>,
 }
@@ -48,7 +48,7 @@ impl WriteFailures {
 
     /// Records that the node has kept up with the log.
     pub(crate) fn pass(&mut self) {
-        if self.owed.is_none() {
+        if self.take_suppressed.is_none() {
             self.reason.send_replace(None);
             if self.latest.take_if(|latest| CALM <= latest.elapsed()).is_some() {
                 logging::info!("the shared log works again");
@@ -61,16 +61,16 @@ impl WriteFailures {
     pub(super) fn record_append(&mut self, bytes: usize, answer: &Result<bool, LogError>) {
         match answer {
             // If another entry came first, the store has taken that.
-            Ok(_) => self.owed = None,
+            Ok(_) => self.take_suppressed = None,
             Err(LogError::TooLarge { most, .. }) => {
-                self.owed = self.owed.map(|_| 0);
+                self.take_suppressed = self.take_suppressed.map(|_| 0);
                 if self.limit.replace(*most) != Some(*most) {
                     logging::warn!("the shared log refuses writes of more than {most} bytes");
                 }
             }
             Err(error) => {
                 let is_full = matches!(error, LogError::Refused(_));
-                self.owed = Some(if is_full { bytes.min(ROOM) } else { 0 });
+                self.take_suppressed = Some(if is_full { bytes.min(ROOM) } else { 0 });
                 self.fail(error);
             }
         }
@@ -82,7 +82,7 @@ impl Replica {
     /// find out whether it does by now, since they may wait for `/readyz`.
     pub(crate) fn try_store(&mut self) {
         let is_due = self.trouble.latest.is_some_and(|latest| CALM <= latest.elapsed());
-        if let Some(bytes) = self.trouble.owed.filter(|_| is_due) {
+        if let Some(bytes) = self.trouble.take_suppressed.filter(|_| is_due) {
             let blank = |bytes| self.entry(EntryChange::Incident(" ".repeat(bytes)));
             let blank = blank(bytes).or_else(|_| blank(0));
             // An error of the store is recorded, and fails no request.

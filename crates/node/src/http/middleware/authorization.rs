@@ -26,7 +26,7 @@ use crate::http::problem::DiscreetBody;
 use crate::http::routes::{application, slice};
 use crate::http::{Problem, event_stream};
 use crate::node::{Node, RefusedRequest};
-use crate::platform::file_watch::CHECK_PAUSE;
+use crate::platform::file_watch::CHECK_INTERVAL;
 use crate::slices::{AccessScope, Slice};
 
 /// The cookie with the API key of a browser. Scripts cannot read it.
@@ -134,7 +134,7 @@ impl<S: Sync> FromRequestParts<S> for WithinScope {
 impl WithinScope {
     /// Returns the slice, if there is one.
     pub(crate) fn slice(self, node: &Node) -> Result<Option<Slice>, Problem> {
-        self.0.map(|reach| slice::of(node, reach).inspect(Slice::note_login)).transpose()
+        self.0.map(|scope| slice::of(node, scope).inspect(Slice::note_login)).transpose()
     }
 }
 
@@ -146,12 +146,12 @@ pub(crate) fn tag_of(user: &str) -> String {
 /// Returns the headers by which a client learns whose key it has, its rights, and when it expires.
 fn introduce(identity: &Identity) -> HeaderMap {
     let name = utf8_percent_encode(&identity.name, NON_ALPHANUMERIC).to_string();
-    let tag = identity.reach().map(|reach| reach.user.as_deref().map_or(NO_TAG.into(), tag_of));
+    let tag = identity.scope().map(|scope| scope.user.as_deref().map_or(NO_TAG.into(), tag_of));
     let header = |(name, value): (_, Option<String>)| {
         Some((HeaderName::from_static(name), value?.try_into().ok()?))
     };
     let role = Some(identity.role_name().to_owned());
-    let permissions = Some(tag_of(&format!("{:?}", identity.reach())));
+    let permissions = Some(tag_of(&format!("{:?}", identity.scope())));
     let expiry = Expiry::of(identity).map(|expiry| expiry.left().as_millis().to_string());
     [
         (USER_HEADER, Some(name)),
@@ -293,7 +293,8 @@ fn while_allowed(
         let expiry = Expiry::of(&identity);
         let ended = async move {
             while access.knows(&identity) {
-                let pause = expiry.map_or(CHECK_PAUSE, |expiry| expiry.left().min(CHECK_PAUSE));
+                let pause =
+                    expiry.map_or(CHECK_INTERVAL, |expiry| expiry.left().min(CHECK_INTERVAL));
                 tokio::time::sleep(pause).await;
             }
         };

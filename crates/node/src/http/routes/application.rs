@@ -66,7 +66,7 @@ pub(super) async fn commands(
     });
     // A node that is cut off may have missed an erasure, so only those that run are asked.
     let cluster = node.cluster.as_ref().filter(|_| !request.headers.contains_key(FORWARDED));
-    let others = cluster.map(|it| it.members().heard_nodes(Instant::now())).unwrap_or_default();
+    let others = cluster.map(|it| it.members().peer_states(Instant::now())).unwrap_or_default();
     let asked = others.iter().map(|other| async {
         let url = other.report.address.as_ref().filter(|_| other.state == Liveness::Running)?;
         serde_json::from_slice::<CommandsReport>(&forwarder.repeat(url, &request).await?).ok()
@@ -133,7 +133,7 @@ pub(crate) async fn view_as(
     let key = guard.access.as_ref().and_then(|access| access.key_named(&user));
     // A token may have the name of a key.
     let is_ambiguous =
-        key.as_ref().is_some_and(|key| last_login.is_some() && last_login != key.reach());
+        key.as_ref().is_some_and(|key| last_login.is_some() && last_login != key.scope());
     let key = key.filter(|_| !is_ambiguous);
     if let Some(key) = key.as_ref().filter(|key| !key.is_limited()) {
         let mut view = UserView::default();
@@ -144,7 +144,7 @@ pub(crate) async fn view_as(
         ));
         return Ok(Json(view));
     }
-    let known = key.map(|key| key.reach().unwrap_or_default()).or(last_login);
+    let known = key.map(|key| key.scope().unwrap_or_default()).or(last_login);
     let caveat = match (&guard.access, &known) {
         (None, _) => Some("This node asks for no keys, so everybody reads everything. This is what a user would see.".into()),
         (_, None) => Some(format!(

@@ -29,7 +29,7 @@ use crate::views::NodeStopped;
 use crate::writer::ClusterJob;
 
 /// How often a response checks that the views still follow the log.
-const CHECK_PAUSE: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The query of an address that follows a view.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -128,7 +128,7 @@ pub(crate) async fn changes(
         let mut changes = changes?;
         changes.connected.wait();
         let next = changes.next().await;
-        changes.connected.reach(changes.node.views.state().position);
+        changes.connected.record_position(changes.node.views.state().position);
         Some(match next.transpose()? {
             Ok(text) => (text, Some(changes)),
             Err(problem) => (event_stream::problem(problem, limited).into(), None),
@@ -184,7 +184,7 @@ impl ChangeStream {
                     }
                 }
                 () = sleep_until(self.check) => {
-                    self.check = Instant::now() + CHECK_PAUSE;
+                    self.check = Instant::now() + CHECK_INTERVAL;
                     check_current(&self.node)?;
                     if let Some(event) = self.news_of_source() {
                         return Ok(Some(event));

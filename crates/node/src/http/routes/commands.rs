@@ -122,13 +122,13 @@ pub(crate) async fn dispatch(
     let key = key.transpose().map_err(|_| {
         Problem::bad_request("header-invalid", "expected text in the header Idempotency-Key")
     })?;
-    let patterns = within.0.take_if(|reach| reach.user.is_none()).map(|reach| reach.streams);
+    let patterns = within.0.take_if(|scope| scope.user.is_none()).map(|scope| scope.streams);
     let slice = within.slice(&node)?;
     // The writer would wait for the rights too, but all other writes would wait with it.
     if slice.as_ref().is_some_and(|slice| !slice.is_at(node.feed.head())) {
         slice::wait_for_permissions(&node).await?;
     }
-    let user = slice.as_ref().and_then(|slice| slice.reach.user.as_deref());
+    let user = slice.as_ref().and_then(|slice| slice.scope.user.as_deref());
     let own = |key: &str| match user {
         Some(user) if !key.is_empty() => own_key(&tag_of(user), key),
         _ => key.to_owned(),

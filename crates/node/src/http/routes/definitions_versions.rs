@@ -14,7 +14,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::definitions::{DefinitionsFile, as_file, placed};
 use crate::http::Problem;
 use crate::http::middleware::authorization::NoOperator;
-use crate::node::{KEPT_BYTES, Node, ReplaceError, for_viewers};
+use crate::node::{MAX_STORED_TEXT_BYTES, Node, ReplaceError, for_viewers};
 use crate::rules::{AppModule, CommandChange};
 use crate::services::Services;
 use crate::views::DryRunError;
@@ -52,9 +52,11 @@ pub(crate) async fn dry_run(
     NoOperator(is_no_operator): NoOperator,
     text: String,
 ) -> Result<Json<DryRun>, Problem> {
-    if KEPT_BYTES < text.len() {
-        let detail =
-            format!("expected a draft of at most {KEPT_BYTES} bytes, found {}", text.len());
+    if MAX_STORED_TEXT_BYTES < text.len() {
+        let detail = format!(
+            "expected a draft of at most {MAX_STORED_TEXT_BYTES} bytes, found {}",
+            text.len()
+        );
         return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "draft-too-large", detail));
     }
     // Others are told neither the module nor the reactions, so their drafts lack both.
@@ -157,7 +159,7 @@ pub(crate) async fn versions(
     State(node): State<Arc<Node>>,
     Query(VersionsQuery { before }): Query<VersionsQuery>,
 ) -> Result<Json<Releases>, Problem> {
-    Ok(Json(node.releases(before.unwrap_or(u64::MAX)).await?))
+    Ok(Json(node.definitions_versions(before.unwrap_or(u64::MAX)).await?))
 }
 
 /// Returns the text of a version. To roll back, send it to `PUT /definitions`.

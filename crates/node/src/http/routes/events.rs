@@ -194,7 +194,7 @@ pub(super) async fn place_of(
     let history = node.feed.history_of(followed);
     let head = node.feed.head();
     let shared = resume.shared(&history, head);
-    if shared == head && !node.is_in_touch() {
+    if shared == head && !node.is_in_sync() {
         return Err(LogError::Unavailable("follow another node".into()).into());
     }
     Ok((history, head, shared))

@@ -19,7 +19,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::slice;
-use crate::feed::{EventFilter, FollowerKind, NextEvents, frames, pieces};
+use crate::feed::{EventFilter, FollowerKind, NextEvents, chunk_frames, frames};
 use crate::http::event_stream;
 use crate::http::middleware::authorization::IsLimited;
 use crate::http::routes::status::NewFollower;
@@ -117,9 +117,9 @@ impl FollowerStream {
         let node = Arc::clone(&self.node);
         let history = self.history.clone();
         let limited = self.limited;
-        let pieces = stream::unfold(self, |mut following| async {
+        let chunks = stream::unfold(self, |mut following| async {
             let mut bytes = following.next().await?;
-            following.connected.reach(following.position);
+            following.connected.record_position(following.position);
             if let (Some(slice), Some(stream)) = (&following.slice, &following.wanted.stream)
                 && let Err(problem) = slice::check(&following.node, slice, stream).await
             {
@@ -128,7 +128,7 @@ impl FollowerStream {
             }
             Some((bytes, following))
         });
-        until_next_history(node, FollowerKind::Log, &history, limited, pieces)
+        until_next_history(node, FollowerKind::Log, &history, limited, chunks)
     }
 
     /// Returns the next bytes to send, or None to end the connection.
@@ -142,7 +142,7 @@ impl FollowerStream {
         loop {
             self.pager.release();
             if self.heartbeat <= Instant::now() {
-                if self.node.feed.head() <= self.position && !self.node.is_in_touch() {
+                if self.node.feed.head() <= self.position && !self.node.is_in_sync() {
                     return None;
                 }
                 self.heartbeat = Instant::now() + spread(self.pause);
@@ -231,7 +231,7 @@ impl FollowerStream {
             return Ok(Bytes::new());
         }
         Ok(if self.takes_chunks {
-            self.tell_end(pieces(&records, &self.history, head, &self.wanted), is_end)
+            self.tell_end(chunk_frames(&records, &self.history, head, &self.wanted), is_end)
         } else {
             frames(&records, &self.history, &self.wanted)
         })
@@ -244,7 +244,7 @@ pub(super) fn until_next_history(
     followed: FollowerKind,
     history: &History,
     limited: IsLimited,
-    pieces: impl Stream<Item = Bytes> + Send + 'static,
+    chunks: impl Stream<Item = Bytes> + Send + 'static,
 ) -> Body {
     let lineage = history.lineage();
     let ended = node.feed.until_other_than(followed, lineage);
@@ -253,8 +253,8 @@ pub(super) fn until_next_history(
         (node.feed.lineage(followed) != lineage)
             .then(|| heartbeat(&node, followed, limited, PulseNotes::default()))
     };
-    let pieces = pieces.take_until(ended).chain(stream::iter(iter::once_with(last).flatten()));
-    Body::new(StreamBody::new(pieces.map(|bytes| Ok::<_, Infallible>(Piece::data(bytes)))))
+    let chunks = chunks.take_until(ended).chain(stream::iter(iter::once_with(last).flatten()));
+    Body::new(StreamBody::new(chunks.map(|bytes| Ok::<_, Infallible>(Piece::data(bytes)))))
 }
 
 /// Returns the next heartbeat. That of a limited follower has no digest of the views, against which
@@ -268,10 +268,10 @@ pub(super) fn heartbeat(
     if !is_limited && own.sent.is_none() {
         return node.heartbeat();
     }
-    let mut pulse = node.pulse();
+    let mut pulse = node.node_heartbeat();
     let mut text = String::new();
     pulse.lineage = node.feed.lineage(followed);
-    let mut notes = node.pulse_notes(is_limited);
+    let mut notes = node.heartbeat_notes(is_limited);
     if is_limited {
         pulse.position = Position::START;
         pulse.digest = Digest::default();

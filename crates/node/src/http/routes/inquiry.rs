@@ -63,16 +63,16 @@ pub(super) struct InquiryQuery {
 pub(crate) async fn inquire(
     State(node): State<Arc<Node>>,
     Query(InquiryQuery { question, at }): Query<InquiryQuery>,
-    WithinScope(reach): WithinScope,
+    WithinScope(scope): WithinScope,
 ) -> Result<Json<Finding>, Problem> {
     let question = serde_json::from_str(&question).map_err(|error| {
         let detail = format!("expected a question of this version's dashboard: {error}");
         Problem::bad_request("question-invalid", detail)
     })?;
     let at = at.map(|at| PointInTime::Position(Position::new(at)));
-    let asked = InquiryTarget { node, at, past_engine: PastEngine::for_caller(reach.is_some()) };
-    Ok(Json(match reach {
-        Some(reach) => asked.answer_within(question, &reach.views).await?,
+    let asked = InquiryTarget { node, at, past_engine: PastEngine::for_caller(scope.is_some()) };
+    Ok(Json(match scope {
+        Some(scope) => asked.answer_within(question, &scope.views).await?,
         None => asked.answer(question).await?,
     }))
 }
@@ -97,7 +97,9 @@ impl InquiryTarget {
                 self.add_event(&mut playhead).await?;
                 Finding::Playhead(playhead)
             }
-            Question::Definitions => Finding::Definitions(self.node.told_definitions(false).await),
+            Question::Definitions => {
+                Finding::Definitions(self.node.definitions_for_followers(false).await)
+            }
             Question::View(query) => Finding::View(self.page(query).await?),
             Question::Chart(query) => {
                 Finding::Chart(self.run(move |engine| chart(engine, &query)).await?)
@@ -171,8 +173,8 @@ impl InquiryTarget {
             () = node.stopping() => {}
         }
         // Read before the rows, which are then at least as new.
-        let pulse = node.pulse();
-        let definitions = node.pulse_notes(false).definitions;
+        let pulse = node.node_heartbeat();
+        let definitions = node.heartbeat_notes(false).definitions;
         let latest = node.views.run_on_latest(|it| (playhead(it), types(it.log()), bytes(it)));
         let (playhead, types, bytes) = latest.await?;
         Ok(LogHead {

@@ -101,7 +101,7 @@ async fn resolve(
         let detail = "expected `skipped` with the name of a `reaction`, and without `work`";
         return Err(Problem::bad_request("query-invalid", detail));
     }
-    let resolved = services.resolve_work(&selection, decision).await?;
+    let resolved = services.resolve_jobs(&selection, decision).await?;
     let reaction = selection.reaction;
     let work = resolved.ok_or_else(|| unknown(reaction.as_deref()))?;
     if 0 < work {

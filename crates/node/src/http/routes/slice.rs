@@ -91,7 +91,7 @@ async fn answer(
     query: SliceQuery,
     new_follower: NewFollower,
     headers: &HeaderMap,
-    WithinScope(reach): WithinScope,
+    WithinScope(scope): WithinScope,
     counts: Option<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
     let resume = events::resume(query.after.as_deref())?;
@@ -99,7 +99,7 @@ async fn answer(
     let sum = sum.ok_or_else(|| {
         Problem::bad_request("sum-invalid", "expected 32 hexadecimal digits as `sum`")
     })?;
-    let slice = of(&node, reach.unwrap_or_else(all_streams))?;
+    let slice = of(&node, scope.unwrap_or_else(all_streams))?;
     slice.note_login();
     // The history is read first. If a term follows, the answer ends with that history.
     let (history, _, shared) = events::place_of(&node, &resume, FollowerKind::Slice).await?;
@@ -139,12 +139,12 @@ fn all_streams() -> AccessScope {
 }
 
 /// Returns the slice of a key or token.
-pub(crate) fn of(node: &Node, reach: AccessScope) -> Result<Slice, Problem> {
+pub(crate) fn of(node: &Node, scope: AccessScope) -> Result<Slice, Problem> {
     if node.region.is_some() {
         let detail = "a node of two regions has no slices: their orders of events differ";
         return Err(Problem::new(StatusCode::CONFLICT, "slices-unavailable", detail));
     }
-    Ok(node.views.slices.of(reach))
+    Ok(node.views.slices.of(scope))
 }
 
 /// Waits until slices have the rights of all events that the node has now.

@@ -44,7 +44,7 @@ fn needs_restart(part: EndedPart) -> Problem {
     responses((status = 200, description = "The node is ready", body = String), (status = 503, description = "The node is not ready: `detail` says why"))
 )]
 pub(crate) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static str, Problem> {
-    match node.health().gravest() {
+    match node.health().worst_failure() {
         None => Ok("ready\n"),
         Some(NodeFailure::Ended(part)) => Err(needs_restart(*part)),
         Some(trouble) => {
@@ -122,7 +122,7 @@ pub(crate) async fn lead(
     Query(LeaderQuery { to }): Query<LeaderQuery>,
     CallerName(by): CallerName,
 ) -> Result<StatusCode, Problem> {
-    let own = node.pulse().node;
+    let own = node.node_heartbeat().node;
     let to = to.unwrap_or_else(|| own.clone());
     let role = match &node.cluster {
         Some(cluster) => cluster.members().role_of(&to, Instant::now()),
@@ -168,7 +168,9 @@ pub(crate) async fn remove_member(
     CallerName(by): CallerName,
 ) -> Result<Json<ClusterReport>, Problem> {
     let member = services.node.report().nodes.into_iter().find(|member| member.node == name);
-    if name == services.node.pulse().node || member.as_ref().is_some_and(|member| !member.is_down) {
+    if name == services.node.node_heartbeat().node
+        || member.as_ref().is_some_and(|member| !member.is_down)
+    {
         let detail = format!("expected a node that is down, found `{name}` running: stop it first");
         return Err(Problem::new(StatusCode::CONFLICT, "member-runs", detail));
     }

@@ -34,11 +34,11 @@ impl FromRequestParts<RouteState> for NewFollower {
 
     async fn from_request_parts(parts: &mut Parts, state: &RouteState) -> Result<Self, Infallible> {
         let name = parts.extensions.get().and_then(|CallerName(name)| name.as_deref());
-        let reach = parts.extensions.get().and_then(|WithinScope(reach)| reach.as_ref());
+        let scope = parts.extensions.get().and_then(|WithinScope(scope)| scope.as_ref());
         let agent = parts.headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok());
         let visitor = ClientIdentity::new(
             name,
-            reach.map_or(&[], |reach| &reach.groups),
+            scope.map_or(&[], |scope| &scope.groups),
             agent.unwrap_or_default(),
         );
         Ok(Self { visitor, services: Arc::clone(&state.0) })

@@ -149,7 +149,7 @@ pub(super) struct ViewListQuery {
 pub(super) async fn list(
     State(services): State<Arc<Services>>,
     Query(query): Query<ViewListQuery>,
-    WithinScope(reach): WithinScope,
+    WithinScope(scope): WithinScope,
 ) -> Result<Response, Problem> {
     if query.source == Some(true) && !services.sync_with_source().await {
         let detail = "the node lacks the latest changes of its database: /status says why";
@@ -160,9 +160,9 @@ pub(super) async fn list(
     let of_source = source.problem.into_iter().chain(source.notices);
     let slices = Arc::clone(&services.node.views.slices);
     // Asking for a slice makes the node keep an index, which a key for views alone does not need.
-    let with_streams = reach.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());
+    let with_streams = scope.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());
     let slice =
-        with_streams.filter(|_| services.node.region.is_none()).map(|reach| slices.of(reach));
+        with_streams.filter(|_| services.node.region.is_none()).map(|scope| slices.of(scope));
     let of_reactions = services.reactions.summary().notices().into_iter().map(|(_, text)| text);
     let ambiguities = services.node.writer.rules.borrow().ambiguities.clone();
     let views = services.node.views.run_on_latest(move |engine| {
@@ -172,10 +172,10 @@ pub(super) async fn list(
             columns: view.columns().to_vec(),
             ..ListedView::default()
         };
-        if let Some(reach) = reach {
+        if let Some(scope) = scope {
             let open = engine.views().filter(|view| {
-                matches(&reach.views, view.name())
-                    || reach.user.is_some() && group_column(engine, view.name()).is_some()
+                matches(&scope.views, view.name())
+                    || scope.user.is_some() && group_column(engine, view.name()).is_some()
             });
             return ViewList { position, views: open.map(named).collect(), ..ViewList::default() };
         }
@@ -275,7 +275,7 @@ pub(super) async fn read(
     let slice = within.slice(&node)?;
     let form = RowFormat::requested(query.format.as_deref(), &headers)?;
     if let Some(position) = query.after {
-        reach(&node, Position::new(position)).await?;
+        wait_for_position(&node, Position::new(position)).await?;
     }
     let read = Read {
         view,
@@ -293,7 +293,7 @@ pub(super) async fn read(
     let selection = paged(read, query.offset, query.count, limited);
     // The previous page may have come from a node that is ahead of this one.
     if let Some(position) = selection.cursor_position() {
-        reach(&node, position).await?;
+        wait_for_position(&node, position).await?;
     }
     let find = |selection| reads::find(&node.views, selection, at, slice.clone(), past_engine);
     let found = find_within_memory(&node, &selection, find).await;
@@ -360,7 +360,7 @@ impl From<NotInLog> for Problem {
 }
 
 /// Waits until the views have reached a position.
-async fn reach(node: &Node, position: Position) -> Result<(), Problem> {
+async fn wait_for_position(node: &Node, position: Position) -> Result<(), Problem> {
     let mut states = node.views.states();
     let reached = states.wait_for(|state| position <= state.position);
     match tokio::time::timeout(POSITION_TIMEOUT, reached).await {

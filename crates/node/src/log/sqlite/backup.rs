@@ -300,7 +300,8 @@ fn encrypt(
 ) -> Result<Vec<StoredEvent>, LogError> {
     let encrypt = |event: StoredEvent| {
         let names = [event.stream, event.identity].map(|name| keys.hide(name));
-        let slot = slots.get(&event.stream).copied().map_or_else(|| keys.subjects.allot(), Ok)?;
+        let slot =
+            slots.get(&event.stream).copied().map_or_else(|| keys.subjects.allocate_slot(), Ok)?;
         slots.insert(event.stream, slot);
         let record = event.into_record()?;
         let position = record.position;

@@ -35,10 +35,10 @@ impl SqliteLog {
         &mut self,
         drafts: &[Draft],
         answers: &[IdempotencyRecord],
-        allot: AllocateSlot<'_>,
+        allocate_slot: AllocateSlot<'_>,
     ) -> Result<BatchRows, LogError> {
         self.with_connection(|log, connection| {
-            log.rows(&*connection.transaction()?, drafts, answers, allot)
+            log.rows(&*connection.transaction()?, drafts, answers, allocate_slot)
         })
     }
 

@@ -13,7 +13,7 @@ use everview_protocol::release::DefinitionsVersion;
 use super::definitions::{CHOSEN, REPLACED, StoredDefinitions};
 use super::{LogKeys, RestorePoint, file, receipts};
 use crate::log::LogError;
-use crate::log::metadata::{last_release, metadata_key, text_metadata};
+use crate::log::metadata::{last_definitions_version, metadata_key, text_metadata};
 use crate::platform::logging;
 
 /// A file of definitions that is not the last version in the log.
@@ -42,7 +42,9 @@ impl DefinitionsMismatch {
             return Ok(None);
         }
         let mut memo = |name: &str| receipts::find(&connection, &metadata_key(name), keys);
-        let Some(DefinitionsVersion { version, hash, via, .. }) = last_release(&mut memo)? else {
+        let Some(DefinitionsVersion { version, hash, via, .. }) =
+            last_definitions_version(&mut memo)?
+        else {
             return Ok(None);
         };
         let stored = StoredDefinitions::in_folder(folder)?.filter(|it| it.are_chosen);

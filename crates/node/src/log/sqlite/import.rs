@@ -52,7 +52,7 @@ pub struct MovedReceipt {
 
 impl MovedReceipt {
     /// Creates a memo for a log that ends at a position.
-    pub fn memo(name: &str, text: String, position: Position) -> Self {
+    pub fn metadata_record(name: &str, text: String, position: Position) -> Self {
         Self { name: receipts::name_of(&metadata_key(name), None), hidings: 0, position, text }
     }
 }
@@ -279,7 +279,7 @@ impl SqliteLog {
     }
 
     /// Returns a group for the shared log with answers. It gives them all the position of the head.
-    pub(crate) fn prepare_answers(&self, answers: &[MovedReceipt]) -> Result<BatchRows, LogError> {
+    pub(crate) fn prepare_receipts(&self, answers: &[MovedReceipt]) -> Result<BatchRows, LogError> {
         let mut rows = BatchRows::default();
         for moved in answers {
             rows.answers.push(self.answer_at(moved, self.end.position)?.row());
@@ -289,7 +289,7 @@ impl SqliteLog {
 
     /// Writes answers, each with its own position.
     #[doc(hidden)]
-    pub fn write_answers(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
+    pub fn write_receipts(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
         self.check_whole()?;
         self.with_connection(|log, connection| {
             let transaction = connection.transaction()?;

@@ -85,7 +85,7 @@ impl SqliteLog {
         connection: &Connection,
         drafts: &[Draft],
         answers: &[IdempotencyRecord],
-        allot: AllocateSlot<'_>,
+        allocate_slot: AllocateSlot<'_>,
     ) -> Result<BatchRows, LogError> {
         let mut position = self.end.position;
         let keys = self.shared.keys.as_deref();
@@ -113,7 +113,7 @@ impl SqliteLog {
             }
             position = position.next();
             let seal = |keys: &LogKeys| {
-                let slot = slot.map_or_else(|| allot(keys), Ok)?;
+                let slot = slot.map_or_else(|| allocate_slot(keys), Ok)?;
                 let sealed = keys.seal_event(position.get(), slot, &draft.event, &draft.json);
                 sealed.map(|sealed| (slot, sealed))
             };

@@ -109,7 +109,7 @@ impl SourceLog {
         Ok(())
     }
 
-    pub fn memo(&self, name: &str) -> Result<Option<String>, LogError> {
+    pub fn metadata_record(&self, name: &str) -> Result<Option<String>, LogError> {
         self.metadata_records().text(name)
     }
 
@@ -212,13 +212,13 @@ impl SourceLog {
     }
 
     /// Returns the number of answers and memos, also of those after the head.
-    pub fn answer_count(&self) -> Result<u64, LogError> {
+    pub fn receipt_count(&self) -> Result<u64, LogError> {
         let count = "SELECT count(*) FROM answers";
         Ok(self.reader.connection.query_row(count, [], |row| row.get(0).map(i64::cast_unsigned))?)
     }
 
     /// Passes each whole answer and memo to `take`, decrypted.
-    pub fn answers(
+    pub fn receipts(
         &self,
         mut take: impl FnMut(MovedReceipt) -> Result<(), LogError>,
     ) -> Result<SalvageReport, LogError> {

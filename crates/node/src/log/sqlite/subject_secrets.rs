@@ -200,7 +200,7 @@ impl SubjectSecrets {
 
     /// Returns the slot for a new subject. Its secret is on disk.
     #[doc(hidden)]
-    pub fn allot(&self) -> Result<u32, LogError> {
+    pub fn allocate_slot(&self) -> Result<u32, LogError> {
         let mut slots = self.slots();
         if slots.free.is_empty() {
             self.grow(&mut slots).map_err(|error| self.failed(error))?;
@@ -327,7 +327,7 @@ mod tests {
         let mut given = std::collections::BTreeMap::new();
 
         for secrets in [read(), read()].iter().cycle().take(500) {
-            let slot = secrets.allot().unwrap();
+            let slot = secrets.allocate_slot().unwrap();
             assert_eq!(given.insert(slot, secrets.get(slot).unwrap()), None);
         }
 
@@ -340,8 +340,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let read = || SubjectSecrets::read(&folder.path().join("keys")).unwrap();
         let secrets = read();
-        let allot = |_| secrets.get(secrets.allot().unwrap()).unwrap();
-        let mut expected: Vec<_> = (0..5 * PAGE_SLOTS).map(allot).collect();
+        let allocate_slot = |_| secrets.get(secrets.allocate_slot().unwrap()).unwrap();
+        let mut expected: Vec<_> = (0..5 * PAGE_SLOTS).map(allocate_slot).collect();
 
         for slot in [0, 130, 130, 639] {
             secrets.lock().unwrap().destroy(&[slot]).unwrap();
@@ -359,7 +359,7 @@ mod tests {
     fn a_file_that_has_become_shorter_is_neither_read_nor_changed() {
         let folder = tempfile::tempdir().unwrap();
         let secrets = SubjectSecrets::read(&folder.path().join("keys")).unwrap();
-        let last = (0..500).map(|_| secrets.allot().unwrap()).last().unwrap();
+        let last = (0..500).map(|_| secrets.allocate_slot().unwrap()).last().unwrap();
         secrets.get(last).unwrap();
         let file = folder.path().join("keys.subjects");
         fs::write(&file, [7; SLOT_BYTES]).unwrap();

@@ -179,9 +179,9 @@ impl LatestWrite {
             return Ok(Some(format!("expected the {head} events that it had, found others")));
         }
         let mut answer = connection.prepare("SELECT 1 FROM answers WHERE key = ?1")?;
-        let has_answer = self.answer == Fingerprint::default() || answer.exists([self.answer])?;
+        let has_receipt = self.answer == Fingerprint::default() || answer.exists([self.answer])?;
         let loss = "it has all events, but not the latest answers to commands or memos";
-        Ok((!has_answer).then(|| loss.into()))
+        Ok((!has_receipt).then(|| loss.into()))
     }
 }
 

@@ -146,7 +146,7 @@ impl Node {
     /// names of the nodes that cannot be reached.
     pub(super) async fn wait_for_other_nodes(&self) -> Result<Vec<String>, WriteError> {
         let Some(cluster) = &self.cluster else { return Ok(Vec::new()) };
-        while !cluster.members().erasures.doomed.is_empty() {
+        while !cluster.members().erasures.slots_to_destroy.is_empty() {
             // This fails if the store stays away.
             self.writer.in_cluster(ClusterJob::CatchUp).await?;
         }
@@ -155,7 +155,7 @@ impl Node {
         let deadline = Instant::now() + CONFIRM_TIMEOUT;
         loop {
             lineages.insert(self.feed.history().lineage().to_string());
-            let mut behind = cluster.members().heard_nodes(Instant::now());
+            let mut behind = cluster.members().peer_states(Instant::now());
             behind.retain(|node| !lineages.contains(&node.report.lineage));
             let now = Instant::now();
             if deadline < now || behind.iter().all(|node| !node.is_reachable(now)) {

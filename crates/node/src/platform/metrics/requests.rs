@@ -88,12 +88,13 @@ impl RequestMetrics {
     }
 
     /// Tells the numbers of failures that have had no line, as at the end of a flood.
-    pub(crate) fn tell_left_out(&self) {
+    pub(crate) fn log_suppressed(&self) {
         let now = Instant::now();
-        let owed =
-            |(kind, pace): (&FailureKind, &mut LogRateLimiter)| Some((*kind, pace.owed(now)?));
-        let owed: Vec<_> = self.paces().iter_mut().filter_map(owed).collect();
-        for ((status, code), left_out) in owed {
+        let take_suppressed = |(kind, pace): (&FailureKind, &mut LogRateLimiter)| {
+            Some((*kind, pace.take_suppressed(now)?))
+        };
+        let take_suppressed: Vec<_> = self.paces().iter_mut().filter_map(take_suppressed).collect();
+        for ((status, code), left_out) in take_suppressed {
             logging::unpaced!(WARN, status, code, left_out, "more requests got this answer");
         }
     }

@@ -15,7 +15,7 @@ use tokio_rustls::rustls::version::TLS13;
 use tokio_rustls::server::TlsStream;
 
 use super::{Certificate, CertificateError, TrustStore, content};
-use crate::platform::file_watch::{CHECK_PAUSE, WatchedFiles, WatchedValue};
+use crate::platform::file_watch::{CHECK_INTERVAL, WatchedFiles, WatchedValue};
 
 /// Accepts encrypted connections.
 #[derive(Debug)]
@@ -67,7 +67,7 @@ impl ReloadingAcceptor {
                 return std::future::pending().await;
             };
             loop {
-                tokio::time::sleep(CHECK_PAUSE).await;
+                tokio::time::sleep(CHECK_INTERVAL).await;
                 let current = self.settings.get();
                 let trusts = |settings: &AcceptorSettings| {
                     settings.verifier.verify_client_cert(client, signers, UnixTime::now()).is_ok()

@@ -12,7 +12,7 @@ impl Slice {
         &self,
         views: &ViewsHandle,
     ) -> Result<PatternLease, PatternError> {
-        self.load(self.reach.streams.clone(), views).await
+        self.load(self.scope.streams.clone(), views).await
     }
 
     pub(crate) async fn load(

@@ -22,7 +22,7 @@ pub(crate) async fn preview(
     stream: Option<String>,
 ) -> Result<UserView, NodeStopped> {
     // The index must also have the stream that is asked about, to tell whether that has events.
-    let patterns = slice.reach.streams.iter().chain(&stream).cloned().collect();
+    let patterns = slice.scope.streams.iter().chain(&stream).cloned().collect();
     let lease = slice.load(patterns, views).await;
     let failure =
         lease.as_ref().err().map(|error| format!("Their streams are not listed: {error}."));
@@ -34,9 +34,9 @@ pub(crate) async fn preview(
         view.sees_stream = stream.as_ref().map(|stream| slice.has(stream));
         let mut is_small = false;
         if let (Some(index), Ok(_)) = (&slice.slices.state().index, &lease) {
-            view.reasons = stream.map(|it| index.reasons(&slice.reach, &it)).unwrap_or_default();
-            view.streams = Some(index.count_streams(&slice.reach));
-            is_small = !index.exceeds(&slice.reach, MAX_EVENTS);
+            view.reasons = stream.map(|it| index.reasons(&slice.scope, &it)).unwrap_or_default();
+            view.streams = Some(index.count_streams(&slice.scope));
+            is_small = !index.exceeds(&slice.scope, MAX_EVENTS);
         }
         if engine.has_code() {
             view.caveats.push("Views and upcasters that are written in Rust are left out.".into());

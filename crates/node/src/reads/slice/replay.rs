@@ -88,7 +88,7 @@ impl Slice {
         sum: SliceSum,
         readers: &ReaderPool,
     ) -> Option<Vec<Record>> {
-        self.slices.state().index.as_ref().filter(|it| !it.exceeds(&self.reach, MAX_EVENTS))?;
+        self.slices.state().index.as_ref().filter(|it| !it.exceeds(&self.scope, MAX_EVENTS))?;
         let (_, whole) = self.add_follower(&ClaimedEvents::UpTo(Position::START))?;
         let mut events = events_of(&whole, readers).await.ok()?;
         events.retain(|(position, _)| *position <= last);

@@ -39,11 +39,11 @@ pub(crate) async fn sample_slices(views: ViewsHandle, readers: ReaderPool) {
         }
         sleep(PAUSE).await;
         let round = slices.state().samples.round();
-        for reach in round {
+        for scope in round {
             let start = Instant::now();
-            let slice = Slice { slices: Arc::clone(slices), reach: Arc::clone(&reach) };
+            let slice = Slice { slices: Arc::clone(slices), scope: Arc::clone(&scope) };
             if let Some(notices) = compare(&views, &readers, slice).await {
-                slices.state().samples.record(&reach, notices);
+                slices.state().samples.record(&scope, notices);
             }
             paid_until = paid_until.max(start) + start.elapsed() * PAUSE_FACTOR;
             sleep_until(paid_until.checked_sub(CREDIT).unwrap_or(start)).await;
@@ -64,7 +64,7 @@ impl SliceSample {
         if !has_permissions(engine) || engine.has_code() || !slice.slices.notices().is_empty() {
             return None;
         }
-        slice.slices.state().index.as_ref().filter(|it| !it.exceeds(&slice.reach, MAX_EVENTS))?;
+        slice.slices.state().index.as_ref().filter(|it| !it.exceeds(&slice.scope, MAX_EVENTS))?;
         let (following, whole) = slice.add_follower(&ClaimedEvents::UpTo(Position::START))?;
         Some(Self { definitions: engine.definitions().clone(), following, whole })
     }
@@ -105,7 +105,7 @@ async fn compare(
     slice: Slice,
 ) -> Option<BTreeMap<String, String>> {
     // The patterns of a user who has left are loaded again only to learn whether a notice still holds.
-    let has_notice = slice.slices.state().samples.has_notice(&slice.reach);
+    let has_notice = slice.slices.state().samples.has_notice(&slice.scope);
     let _lease = if has_notice { Some(slice.load_patterns(views).await.ok()?) } else { None };
     let sampled = slice.clone();
     let sample = views.run_on_latest(move |engine| SliceSample::take(engine, &sampled));

@@ -76,7 +76,7 @@ impl Slice {
     }
 
     fn exceeds(&self, events: u64) -> bool {
-        self.slices.state().index.as_ref().is_some_and(|index| index.exceeds(&self.reach, events))
+        self.slices.state().index.as_ref().is_some_and(|index| index.exceeds(&self.scope, events))
     }
 
     /// Returns a snapshot of the table views of some definitions.

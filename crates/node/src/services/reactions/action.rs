@@ -169,7 +169,7 @@ impl DueWork {
         let needs_body = !commands_of(&self.reaction).is_empty();
         // A node may have failed between the command and its record in the journal.
         if needs_body
-            && sender.services.node.writer.has_answer(self.work.chain.key(self.id)).await?
+            && sender.services.node.writer.has_receipt(self.work.chain.key(self.id)).await?
         {
             return Err(AttemptResult::Done);
         }

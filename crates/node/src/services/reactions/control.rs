@@ -39,7 +39,7 @@ pub(crate) struct WorkSelection {
 impl Services {
     /// Tries failed work or skipped rows, or gives them up. Returns their number, or none if there is no
     /// such reaction.
-    pub(crate) async fn resolve_work(
+    pub(crate) async fn resolve_jobs(
         &self,
         selection: &WorkSelection,
         decision: OperatorDecision,

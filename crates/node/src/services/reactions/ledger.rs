@@ -10,7 +10,7 @@ use super::chain::CausationChain;
 use super::id::{HashedId, ShortId, ShortIds};
 use super::receiver_backoff::ReceiverBackoff;
 use super::skipped_rows::{KnownRows, SkippedRows};
-use crate::views::WORK_BYTES;
+use crate::views::JOB_BYTES;
 
 /// The most characters of a reason that are kept.
 const REASON_CHARS: usize = 240;
@@ -203,7 +203,7 @@ impl JobLedger {
 
     /// Returns the memory that it takes on the node that does the work. Any node may come to do so.
     pub(super) fn bytes(&self) -> u64 {
-        self.open.len() as u64 * WORK_BYTES + self.known.len() as u64 * KNOWN_ROW_BYTES
+        self.open.len() as u64 * JOB_BYTES + self.known.len() as u64 * KNOWN_ROW_BYTES
     }
 
     /// Returns about the number of changes that restate it.

@@ -264,7 +264,7 @@ impl ReactionWorker {
         if !self.settle(journal).await? {
             return Ok(false);
         }
-        let name = services.node.pulse().node;
+        let name = services.node.node_heartbeat().node;
         let is_wanted = !self.declared.reactions.is_empty() || !self.landed.is_empty();
         if !is_wanted || !may_work(&services, journal.worker.as_deref()) {
             self.rest();

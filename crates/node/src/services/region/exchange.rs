@@ -102,7 +102,7 @@ impl RegionExchange {
 
     fn fetch(&mut self, node: &Weak<Node>) -> Result<(), Box<dyn Error>> {
         let held = || node.upgrade().ok_or(WriteError::Stopped);
-        if held()?.pulse().role != Role::Leader {
+        if held()?.node_heartbeat().role != Role::Leader {
             return Ok(());
         }
         if std::mem::replace(&mut self.rewrites, held()?.feed.rewrites()) != self.rewrites {

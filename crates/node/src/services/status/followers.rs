@@ -99,7 +99,7 @@ impl Services {
 
 impl FollowerRegistration {
     /// Records that the connection has taken the events up to a position.
-    pub(crate) fn reach(&self, position: Position) {
+    pub(crate) fn record_position(&self, position: Position) {
         self.follower.position.store(position.get(), Relaxed);
     }
 

@@ -51,7 +51,7 @@ pub(crate) async fn metrics_text(services: &Arc<Services>) -> String {
         (
             "leader",
             "1 if this node takes writes",
-            u64::from(services.node.pulse().role == everview_cluster::Role::Leader),
+            u64::from(services.node.node_heartbeat().role == everview_cluster::Role::Leader),
         ),
         (
             "region_apart",
@@ -103,7 +103,7 @@ fn register_cluster(services: &Services, registry: &mut Registry) {
     let down = nodes.iter().skip(1).filter(|other| other.is_down).count();
     let files = services.node.folder.as_deref().map_or(0, cluster::count_lost_files);
     for (name, help, value) in [
-        ("store_up", "0 while the shared log does not answer", services.node.is_in_touch().into()),
+        ("store_up", "0 while the shared log does not answer", services.node.is_in_sync().into()),
         ("nodes", "Members of the cluster, with this node", nodes.len()),
         ("nodes_down", "Other nodes that have fallen silent", down),
         ("lost_files", "Backups with events that the shared log has lost", files),

@@ -117,14 +117,14 @@ impl Services {
     pub(super) fn saves_uptime(&self) -> bool {
         let peers = self.peers(Instant::now());
         let first = peers.iter().filter(|peer| peer.accepts()).min_by_key(|it| &it.status.node);
-        first.is_some_and(|first| first.is_own) && self.node.is_in_touch()
+        first.is_some_and(|first| first.is_own) && self.node.is_in_sync()
     }
 }
 
 impl StatusObserver {
     fn sample(&mut self, now: Instant, now_ms: u64) {
         let services = Arc::clone(&self.services);
-        let (mut answers, is_waiting) = services.node.metrics.answers.take();
+        let (mut answers, is_waiting) = services.node.metrics.write_latency.take();
         if !is_waiting || !answers.is_empty() {
             self.answered = now;
         }

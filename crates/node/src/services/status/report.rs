@@ -75,7 +75,7 @@ impl Services {
     /// Returns this node, and then the others by name.
     pub(super) fn peers(&self, now: Instant) -> Vec<ObservedPeer> {
         let mut own = NodeStatus::default();
-        own.node = self.node.pulse().node;
+        own.node = self.node.node_heartbeat().node;
         own.state = Liveness::Running;
         own.position = self.node.views.state().position.get();
         own.lag = lag(&self.node.feed, own.position, now);
@@ -83,13 +83,14 @@ impl Services {
         own.write_trouble = self
             .node
             .writer
-            .trouble()
+            .failure()
             .or_else(|| lock(&self.status.stall).clone())
             .or_else(|| self.unfinished_transaction());
         // These two have fields of their own.
         let is_other =
             |it: &&NodeFailure| !matches!(it, NodeFailure::Writes(_) | NodeFailure::OutOfTouch);
-        own.trouble = self.node.health().gravest().filter(is_other).map(NodeFailure::to_string);
+        own.trouble =
+            self.node.health().worst_failure().filter(is_other).map(NodeFailure::to_string);
         let mut heard = now;
         let mut others = Vec::new();
         if let Some(cluster) = &self.node.cluster {
@@ -97,7 +98,7 @@ impl Services {
             own.role = members.role();
             own.address = members.own.address.clone();
             heard = members.touched.unwrap_or(now);
-            others = members.heard_nodes(now);
+            others = members.peer_states(now);
         }
         let own = ObservedPeer { status: own, is_own: true, heard, gossip: None };
         let mut all = vec![own];
@@ -113,7 +114,7 @@ impl Services {
 
     /// Returns the source as the node that reads it has told it.
     pub(crate) fn source_of_others(&self) -> Option<SourceStatus> {
-        let heard = self.node.cluster.as_ref()?.members().heard_nodes(Instant::now());
+        let heard = self.node.cluster.as_ref()?.members().peer_states(Instant::now());
         let running = heard.into_iter().filter(|node| node.state == Liveness::Running);
         let gossips = running.filter_map(|node| node.gossip);
         gossips

@@ -18,18 +18,18 @@ impl SliceIndex {
     }
 
     /// Returns the groups of a user, with the closed ones.
-    fn all_groups<'a>(&'a self, user: &str, reach: &'a AccessScope) -> BTreeSet<&'a str> {
+    fn all_groups<'a>(&'a self, user: &str, scope: &'a AccessScope) -> BTreeSet<&'a str> {
         let rows = self.members.get(user).into_iter().flatten().map(|(group, _)| &**group);
-        rows.chain(reach.groups.iter().map(String::as_str)).collect()
+        rows.chain(scope.groups.iter().map(String::as_str)).collect()
     }
 
     /// Returns true if a repair of the views may let a user write a stream.
-    pub(in crate::slices) fn may_open(&self, reach: &AccessScope, name: &str) -> bool {
-        let Some(user) = &reach.user else { return false };
+    pub(in crate::slices) fn may_open(&self, scope: &AccessScope, name: &str) -> bool {
+        let Some(user) = &scope.user else { return false };
         let rows = self.stream(name).map_or(&[][..], |stream| &stream.rows);
         // With two groups that are certain, it is in no slice.
         let certain = rows.iter().filter(|(group, _)| !self.closed.has(STREAMS, name, group));
-        let own = self.all_groups(user, reach);
+        let own = self.all_groups(user, scope);
         let is_own = |group: &str| {
             own.contains(group)
                 || self.closed.missing(MEMBERS, user).any(|it| it.is_none_or(|it| it == group))
@@ -50,16 +50,16 @@ impl SliceIndex {
     /// Returns true if a part of a follower's slice is closed.
     pub(in crate::slices) fn is_closed_for(&self, follower: usize) -> bool {
         let follower = self.followers.get(&follower).filter(|_| !self.closed.notices.is_empty());
-        let Some(reach) = follower.map(|follower| &follower.reach) else { return false };
-        let Some(user) = &reach.user else { return false };
+        let Some(scope) = follower.map(|follower| &follower.scope) else { return false };
+        let Some(user) = &scope.user else { return false };
         let is_closed = |group: &&str| {
             self.closed_groups.contains(*group)
-                || self.closed.has_member(user, group) && reach.groups.iter().all(|it| it != group)
+                || self.closed.has_member(user, group) && scope.groups.iter().all(|it| it != group)
         };
         self.closed.is_all
             || self.closed_groups.contains(ALL_USERS)
             || self.closed.missing(MEMBERS, user).next().is_some()
-            || self.all_groups(user, reach).iter().any(is_closed)
+            || self.all_groups(user, scope).iter().any(is_closed)
     }
 
     /// Returns the groups that have closed streams, or may lack some.

@@ -47,7 +47,7 @@ impl SliceIndex {
 
     /// Returns a right that is new, or that is closed now and open afterwards. A new one counts also
     /// while it is closed, since it would show when the data is mended.
-    pub(crate) fn gained_right(
+    pub(crate) fn gained_permission(
         &self,
         after: &PermissionsAfter<'_>,
         is_erased: impl Fn(&str) -> bool,

@@ -255,7 +255,7 @@ impl SliceIndex {
         pattern.result.send_replace(Some(Err(error)));
         let has_pattern = |number: &usize| {
             let follower = self.followers.get(number);
-            follower.is_some_and(|it| it.reach.streams.iter().any(|own| own == text))
+            follower.is_some_and(|it| it.scope.streams.iter().any(|own| own == text))
         };
         for number in self.by_start.get(start_of(text)).filter(has_pattern).collect::<Vec<_>>() {
             self.end_follower(number);

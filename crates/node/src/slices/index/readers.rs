@@ -29,16 +29,16 @@ fn contains(sorted: &[Arc<str>], group: &str) -> bool {
 
 impl SliceIndex {
     /// Returns true if a user is among the readers of a stream.
-    pub(in crate::slices) fn is_reader(&self, reach: &AccessScope, name: &str) -> bool {
-        reach.user.is_some()
-            && self.stream(name).is_some_and(|it| it.is_read_by(&self.groups_of(reach)))
+    pub(in crate::slices) fn is_reader(&self, scope: &AccessScope, name: &str) -> bool {
+        scope.user.is_some()
+            && self.stream(name).is_some_and(|it| it.is_read_by(&self.groups_of(scope)))
     }
 
     /// Returns true if the group of a stream is all that keeps a user from writing to it.
-    pub(in crate::slices) fn may_cross_to(&self, reach: &AccessScope, name: &str) -> bool {
-        reach.streams.is_empty()
+    pub(in crate::slices) fn may_cross_to(&self, scope: &AccessScope, name: &str) -> bool {
+        scope.streams.is_empty()
             && self.stream(name).is_some_and(|stream| stream.group.is_some())
-            && !self.is_reader(reach, name)
+            && !self.is_reader(scope, name)
     }
 
     /// Adds or removes a row that lets a group read a stream. [`SliceIndex::settle`] must follow.

@@ -20,13 +20,13 @@ fn listed<'a>(groups: impl ExactSizeIterator<Item = &'a Arc<str>>) -> String {
 
 impl SliceIndex {
     /// Returns the number of streams with events in a slice.
-    pub(crate) fn count_streams(&self, reach: &AccessScope) -> u64 {
-        let groups = self.groups_of(reach);
-        let streams = self.streams_of(reach, &groups, Position::START);
+    pub(crate) fn count_streams(&self, scope: &AccessScope) -> u64 {
+        let groups = self.groups_of(scope);
+        let streams = self.streams_of(scope, &groups, Position::START);
         streams.filter(|it| 0 < self.streams[*it].version).collect::<BTreeSet<_>>().len() as u64
     }
 
-    pub(crate) fn reasons(&self, reach: &AccessScope, name: &str) -> Vec<String> {
+    pub(crate) fn reasons(&self, scope: &AccessScope, name: &str) -> Vec<String> {
         if is_reserved(name) {
             return vec!["The node's own streams are in no slice.".into()];
         }
@@ -35,23 +35,23 @@ impl SliceIndex {
         if stream.is_none_or(|stream| stream.version == 0) {
             reasons.push(format!("{name} has no events: it is misspelt, not begun or erased."));
         }
-        if !reach.streams.is_empty() || reach.user.is_none() {
-            let verb = if matches(&reach.streams, name) { "is" } else { "is not" };
+        if !scope.streams.is_empty() || scope.user.is_none() {
+            let verb = if matches(&scope.streams, name) { "is" } else { "is not" };
             reasons.push(format!(
                 "It {verb} among the streams of their key or token: [{}].",
-                reach.streams.join(", ")
+                scope.streams.join(", ")
             ));
         }
-        if let (Some(stream), Some(user)) = (stream, &reach.user) {
-            reasons.push(self.by_own_group(stream, user, reach));
-            reasons.extend(self.by_readers(stream, reach));
+        if let (Some(stream), Some(user)) = (stream, &scope.user) {
+            reasons.push(self.by_own_group(stream, user, scope));
+            reasons.extend(self.by_readers(stream, scope));
         }
-        if !self.may_write(reach, name)
-            && !self.is_reader(reach, name)
+        if !self.may_write(scope, name)
+            && !self.is_reader(scope, name)
             && !self.closed.notices.is_empty()
         {
             let verb =
-                if self.may_open(reach, name) { "Their right is" } else { "Some rights are" };
+                if self.may_open(scope, name) { "Their right is" } else { "Some rights are" };
             reasons.push(format!(
                 "{verb} closed until a view is repaired: {}.",
                 self.closed.notices[0]
@@ -64,7 +64,7 @@ impl SliceIndex {
         &self,
         IndexedStream { name, rows, .. }: &IndexedStream,
         user: &str,
-        reach: &AccessScope,
+        scope: &AccessScope,
     ) -> String {
         let is_member =
             |group| self.members.get(user).into_iter().flatten().any(|(it, _)| it == group);
@@ -73,7 +73,7 @@ impl SliceIndex {
                 "The definitions have no slices.streams, so no stream has a group.".into()
             }
             [] => format!("{name} is in no group: slices.streams has no row for it."),
-            [(group, _)] if reach.groups.iter().any(|own| **own == **group) => {
+            [(group, _)] if scope.groups.iter().any(|own| **own == **group) => {
                 format!("{name} is in the group {group}, which the last token of {user} named.")
             }
             [(group, _)] if is_member(group) => {
@@ -93,8 +93,8 @@ impl SliceIndex {
         }
     }
 
-    fn by_readers(&self, stream: &IndexedStream, reach: &AccessScope) -> Option<String> {
-        let groups = self.groups_of(reach);
+    fn by_readers(&self, stream: &IndexedStream, scope: &AccessScope) -> Option<String> {
+        let groups = self.groups_of(scope);
         Some(match stream.readers.iter().find(|group| groups.contains(&***group)) {
             _ if stream.is_for_everyone() => "slices.everyone lets all users read it.".into(),
             Some(group) => format!("slices.readers lets their group {group} read it."),

@@ -35,9 +35,9 @@ impl Model {
         self.events.get(stream).map_or(0, |events| events.len() as u64)
     }
 
-    fn slice(&self, reach: &AccessScope) -> Events {
+    fn slice(&self, scope: &AccessScope) -> Events {
         let has = |stream: &str| {
-            let Some(user) = reach.user.as_deref().filter(|_| !self.is_closed) else {
+            let Some(user) = scope.user.as_deref().filter(|_| !self.is_closed) else {
                 return false;
             };
             let own: Vec<_> = self.streams.iter().filter(|it| it.0 == stream).collect();
@@ -46,7 +46,7 @@ impl Model {
             rows.any(|it| it.1 == ALL_USERS || self.members.contains(&(user, it.1)))
         };
         let mut events = self.events.clone();
-        events.retain(|stream, _| has(stream) || matches(&reach.streams, stream));
+        events.retain(|stream, _| has(stream) || matches(&scope.streams, stream));
         events
     }
 
@@ -85,7 +85,7 @@ impl Model {
     }
 
     /// Applies a change to the events of a follower, and checks that they are its slice then.
-    fn apply(&self, change: SliceChange, reach: &AccessScope, held: &mut Events) {
+    fn apply(&self, change: SliceChange, scope: &AccessScope, held: &mut Events) {
         for stream in change.left {
             assert!(held.remove(&*stream).is_some());
         }
@@ -95,7 +95,7 @@ impl Model {
             own.extend(positions.unwrap_or_else(|| self.events[&*stream][own.len()..].to_vec()));
             own.sort();
         }
-        assert_eq!(*held, self.slice(reach));
+        assert_eq!(*held, self.slice(scope));
         let mut sum = SliceSum::default();
         for (stream, events) in held {
             sum.add(stream, events.len() as u64);
@@ -111,7 +111,7 @@ fn append(index: &mut SliceIndex, stream: &str, version: u64) {
     index.add_event(stream, index.position);
 }
 
-fn reach(user: Option<&str>, pattern: &str) -> Arc<AccessScope> {
+fn scope(user: Option<&str>, pattern: &str) -> Arc<AccessScope> {
     Arc::new(AccessScope {
         user: user.map(Into::into),
         streams: vec![pattern.into()],
@@ -122,23 +122,23 @@ fn reach(user: Option<&str>, pattern: &str) -> Arc<AccessScope> {
 #[test]
 fn slow_and_returning_followers_get_exactly_what_they_lack() {
     let reaches = [
-        reach(Some("ann"), "-"),
-        reach(Some("bob"), "-"),
-        reach(Some("cy"), "a*"),
-        reach(None, "b"),
+        scope(Some("ann"), "-"),
+        scope(Some("bob"), "-"),
+        scope(Some("cy"), "a*"),
+        scope(None, "b"),
     ];
     for seed in 0..300 {
         let mut rng = Rng::new(seed);
         let mut index = SliceIndex::default();
-        let _leases = reaches.each_ref().map(|reach| index.lease(&reach.streams));
+        let _leases = reaches.each_ref().map(|scope| index.lease(&scope.streams));
         let mut model = Model::default();
         let mut all_held = vec![Events::new(); reaches.len()];
         for _ in 0..60 {
             model.commit(&mut index, &mut rng);
             let number = pick(&mut rng, &[0, 0, 0, 1, 2, 2, 3]);
-            let reach = &reaches[number];
+            let scope = &reaches[number];
             let held = &mut all_held[number];
-            let slice = model.slice(reach);
+            let slice = model.slice(scope);
             if rng.below(8) == 0 {
                 index.unfollow(number);
             }
@@ -152,12 +152,12 @@ fn slow_and_returning_followers_get_exactly_what_they_lack() {
                 let counts = held.iter().map(|(stream, all)| (stream.clone(), all.len() as u64));
                 index.follow(
                     number,
-                    Arc::clone(reach),
+                    Arc::clone(scope),
                     Arc::default(),
                     &ClaimedEvents::Listed(counts.collect()),
                 )
             };
-            model.apply(change, reach, held);
+            model.apply(change, scope, held);
         }
     }
 }
@@ -179,7 +179,7 @@ fn a_large_catalogue_is_kept_once_for_all_followers() {
     for number in 0..10_000 {
         assert_eq!(
             index
-                .follow(number, reach(Some(&number.to_string()), "-"), Arc::default(), &held)
+                .follow(number, scope(Some(&number.to_string()), "-"), Arc::default(), &held)
                 .missing
                 .len(),
             1
@@ -203,7 +203,7 @@ fn a_follower_that_reads_nothing_is_ended_before_it_has_noted_all_closed_streams
     for number in 0..2 {
         index.follow(
             number,
-            reach(Some("ann"), "-"),
+            scope(Some("ann"), "-"),
             Arc::default(),
             &ClaimedEvents::UpTo(Position::START),
         );

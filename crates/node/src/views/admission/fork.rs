@@ -13,7 +13,7 @@ use crate::slices::ENTRY_BYTES;
 use crate::slices::closing::RELATIONS;
 use crate::views::bounded_engine::BoundedEngine;
 use crate::views::usage::ViewsUsage;
-use crate::views::{FoldError, LogEngine, WORK_BYTES};
+use crate::views::{FoldError, JOB_BYTES, LogEngine};
 
 /// The most events that a fork lives for, and the most [weight](WriteEffect::weight) of those.
 const MAX_EVENTS: u64 = 512;
@@ -115,7 +115,7 @@ impl TrialFork {
             added_rows += added;
             if !size.is_nested {
                 let reactions = reaction_views.iter().filter(|it| *it == size.view).count() as u64;
-                work_bytes += added * reactions * WORK_BYTES;
+                work_bytes += added * reactions * JOB_BYTES;
                 self.beside += if RELATIONS.contains(&size.view) { added * ENTRY_BYTES } else { 0 };
             }
         }

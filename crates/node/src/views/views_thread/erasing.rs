@@ -158,7 +158,7 @@ impl ViewsThread {
                 "the view `{view}` or a source of it has outgrown its budget"
             )));
         }
-        let gained = self.relations.gained_right(plan, &views.swap_diff, &views.closed);
+        let gained = self.relations.gained_permission(plan, &views.swap_diff, &views.closed);
         gained.map_or(Ok(()), |right| Err(ErasureObjection::Widens(right)))
     }
 

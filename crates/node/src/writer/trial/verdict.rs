@@ -136,13 +136,13 @@ impl TenantSlice {
         }
         // An earlier command of the group that could change members would have ended the group.
         let mut groups = self.0.groups();
-        let reach = &self.0.reach;
+        let scope = &self.0.scope;
         let mut memberships = net_changes(trial, MEMBERS);
-        memberships.retain(|(user, _), _| Some(user) == reach.user.as_ref());
+        memberships.retain(|(user, _), _| Some(user) == scope.user.as_ref());
         for ((_, group), count) in memberships {
             if 0 < count {
                 groups.insert(group);
-            } else if count < 0 && !reach.groups.contains(&group) {
+            } else if count < 0 && !scope.groups.contains(&group) {
                 groups.remove(&group);
             }
         }

@@ -173,8 +173,8 @@ fn move_whole(
     let definitions = definitions(source)?;
     let mut current = None;
     // Otherwise the journal of the source comes along, and tells which rows have had their work.
-    let has_own_reactions = match target.memo(SEED)? {
-        Some(own) => source.memo(SEED).is_ok_and(|seed| seed != Some(own)),
+    let has_own_reactions = match target.metadata_record(SEED)? {
+        Some(own) => source.metadata_record(SEED).is_ok_and(|seed| seed != Some(own)),
         None => false,
     };
     let term_of = |moved: &MovedEvent| {
@@ -239,7 +239,7 @@ fn move_answers(
     parted: Option<(Position, &NewPlaces)>,
     tally: &mut ImportTally,
 ) -> Result<u64, LogError> {
-    tally.bar.begin("answers and memos", source.answer_count().ok());
+    tally.bar.begin("answers and memos", source.receipt_count().ok());
     let mut batch = Vec::new();
     let mut bytes = 0;
     let mut seen = 0;
@@ -252,12 +252,12 @@ fn move_answers(
             lacking.retain_mut(|answer| renumber(answer, shared, places).is_some());
         }
         left_out += if parted.is_some() { (count - lacking.len()) as u64 } else { others };
-        target.write_answers(&lacking)?;
+        target.write_receipts(&lacking)?;
         tally.answers += lacking.len() as u64;
         tally.bar.show(seen);
         Ok::<_, LogError>(())
     };
-    let SalvageReport { damaged, has_gaps } = source.answers(|answer| {
+    let SalvageReport { damaged, has_gaps } = source.receipts(|answer| {
         bytes += answer.text.len() + 64;
         batch.push(answer);
         if BATCH_BYTES < bytes {

@@ -132,7 +132,7 @@ impl LogTarget {
         match self {
             Self::Folder { log, keeps_slots, .. } => {
                 let mut made = log.prepare_events(events, after, &mut |keys, kept| {
-                    kept.filter(|_| *keeps_slots).map_or_else(|| keys.subjects.allot(), Ok)
+                    kept.filter(|_| *keeps_slots).map_or_else(|| keys.subjects.allocate_slot(), Ok)
                 })?;
                 if 0 < made.rows.count() {
                     if !log.has_term() {
@@ -165,21 +165,21 @@ impl LogTarget {
     }
 
     /// Writes answers that the log lacks.
-    pub(super) fn write_answers(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
+    pub(super) fn write_receipts(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
         let written = match self {
             _ if answers.is_empty() => Ok(()),
-            Self::Folder { log, .. } => log.write_answers(answers),
-            Self::Store(store) => store.replica.import_answers(answers),
+            Self::Folder { log, .. } => log.write_receipts(answers),
+            Self::Store(store) => store.replica.import_receipts(answers),
         };
         match written {
             Err(LogError::TooLarge { .. }) if 1 < answers.len() => answers
                 .chunks(answers.len().div_ceil(2))
-                .try_for_each(|half| self.write_answers(half)),
+                .try_for_each(|half| self.write_receipts(half)),
             written => written,
         }
     }
 
-    pub(super) fn memo(&mut self, name: &str) -> Result<Option<String>, LogError> {
+    pub(super) fn metadata_record(&mut self, name: &str) -> Result<Option<String>, LogError> {
         self.log().answer(&metadata_key(name))
     }
 
@@ -214,11 +214,13 @@ impl EventTarget for LogTarget {
     }
 
     fn announce(&mut self, step: &ImportStep) -> Result<ImportReceipt, ImportError> {
-        if self.memo(&JOURNAL.name(1))?.is_none() {
+        if self.metadata_record(&JOURNAL.name(1))?.is_none() {
             return Ok(ImportReceipt::default());
         }
         loop {
-            let last = IMPORTS.last(&mut |name| self.memo(name))?.map_or(0, |(number, _)| number);
+            let last = IMPORTS
+                .last(&mut |name| self.metadata_record(name))?
+                .map_or(0, |(number, _)| number);
             let name = IMPORTS.name(last + 1);
             let head = self.log().head();
             let record = ImportRecord {
@@ -227,9 +229,9 @@ impl EventTarget for LogTarget {
                 step: step.clone(),
             };
             let text = serde_json::to_string(&record).map_err(|it| LogError::Other(it.into()))?;
-            self.write_answers(&[MovedReceipt::memo(&name, text.clone(), head)])?;
+            self.write_receipts(&[MovedReceipt::metadata_record(&name, text.clone(), head)])?;
             // Another import may have taken the number.
-            if self.memo(&name)? == Some(text) {
+            if self.metadata_record(&name)? == Some(text) {
                 return Ok(ImportReceipt { has_reactions: true, skipped: None });
             }
         }

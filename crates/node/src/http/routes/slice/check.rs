@@ -64,11 +64,11 @@ pub(in crate::http) struct SliceCheckResponse {
 pub(in crate::http) async fn check_slice(
     State(node): State<Arc<Node>>,
     IsLimited(is_limited): IsLimited,
-    WithinScope(reach): WithinScope,
+    WithinScope(scope): WithinScope,
     Json(request): Json<SliceCheckRequest>,
 ) -> Result<Json<SliceCheckResponse>, Problem> {
     let SliceCheckRequest { position, sum, definitions, types, mut views } = request;
-    let slice = super::of(&node, reach.unwrap_or_else(super::all_streams))?;
+    let slice = super::of(&node, scope.unwrap_or_else(super::all_streams))?;
     super::wait_for_permissions(&node).await?;
 
     let compare_signatures = move |engine: &mut Engine| {
@@ -109,7 +109,7 @@ pub(in crate::http) async fn check_slice(
     }
 
     // With other upcasters, equal projectors would differ.
-    let current = node.pulse_notes(is_limited).definitions.filter(|_| !is_building);
+    let current = node.heartbeat_notes(is_limited).definitions.filter(|_| !is_building);
     if definitions.is_some() && definitions != current.map(|digest| digest.to_string()) {
         let detail =
             "expected the digest of the node's definitions, found another: read them again";

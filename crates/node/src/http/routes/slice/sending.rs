@@ -131,7 +131,8 @@ impl SliceStream {
                 text = event_stream::problem(error.into(), IsLimited(true));
             }
         }
-        self.connected.reach(self.unsent.last().map_or(self.position, |(next, _)| next.previous()));
+        self.connected
+            .record_position(self.unsent.last().map_or(self.position, |(next, _)| next.previous()));
         // The events may be those of a term that this follower was not told.
         (!text.is_empty() && self.node.feed.lineage(FollowerKind::Slice) == self.history.lineage())
             .then(|| text.into())

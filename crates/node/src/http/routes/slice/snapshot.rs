@@ -48,23 +48,23 @@ pub(in crate::http) async fn slice_snapshot(
     State(node): State<Arc<Node>>,
     Query(query): Query<SnapshotQuery>,
     IsLimited(is_limited): IsLimited,
-    WithinScope(reach): WithinScope,
+    WithinScope(scope): WithinScope,
 ) -> Result<Response, Problem> {
-    let slice = super::of(&node, reach.unwrap_or_else(super::all_streams))?;
+    let slice = super::of(&node, scope.unwrap_or_else(super::all_streams))?;
     // Read first: after a failover in between, the cursor is outdated instead of the rows.
     let history = node.feed.history_of(FollowerKind::Slice);
     super::wait_for_permissions(&node).await?;
-    if !node.is_in_touch() {
+    if !node.is_in_sync() {
         return Err(super::not_ready("the node does not know the latest rights"));
     }
 
-    let text = node.told_definitions(is_limited).await;
+    let text = node.definitions_for_followers(is_limited).await;
     if query.definitions.is_some_and(|digest| digest != Digest::of(text.as_bytes()).to_string()) {
         return Err(NoSnapshot::OtherDefinitions.into());
     }
     let definitions = definitions::parse(&text).map_err(|_| NoSnapshot::Unfolded)?;
     let snapshot =
-        slice.snapshot(&definitions, &node.views, &node.readers, &node.snapshot_turns).await?;
+        slice.snapshot(&definitions, &node.views, &node.readers, &node.snapshot_permits).await?;
 
     let headers = snapshot_headers(cursor_at(&history, snapshot.position), snapshot.digest);
     let bytes = Bytes::from(snapshot.bytes);

@@ -9,7 +9,7 @@ use crate::log::{LogError, SourceLog};
 
 impl SourceLog {
     /// Returns the moment at a time, or none if nothing is later. `tell` gets what is in doubt.
-    pub fn moment_at(
+    pub fn restore_point_at(
         &self,
         time: Timestamp,
         mut tell: impl FnMut(String),

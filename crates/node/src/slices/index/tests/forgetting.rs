@@ -12,7 +12,7 @@ use everview_protocol::definitions;
 use tempfile::TempDir;
 
 use super::whole::WholeIndex;
-use super::{GROUPS, USERS, pick, reach};
+use super::{GROUPS, USERS, pick, scope};
 use crate::log::{Draft, EventLog as _, LogReader as _, MemoryLog};
 use crate::slices::closing::ClosedPermissions;
 use crate::slices::{
@@ -55,7 +55,7 @@ struct Node {
 
 #[derive(Default)]
 struct Client {
-    reach: Arc<AccessScope>,
+    scope: Arc<AccessScope>,
     lease: Option<PatternLease>,
     following: Option<SliceSubscription>,
     position: Position,
@@ -204,17 +204,17 @@ impl Node {
         let (found, expected) = if let Some(following) = &client.following {
             (following.next().unwrap(), self.oracle.take_change(number).unwrap())
         } else {
-            let reach = Arc::clone(&client.reach);
-            client.lease = self.slices.state().index.as_mut().map(|it| it.lease(&reach.streams));
+            let scope = Arc::clone(&client.scope);
+            client.lease = self.slices.state().index.as_mut().map(|it| it.lease(&scope.streams));
             cursor = (rng.below(2) == 0).then_some(client.position);
             let held = cursor.map_or_else(
                 || ClaimedEvents::Listed(client.versions.clone().into_iter().collect()),
                 ClaimedEvents::UpTo,
             );
-            let slice = self.slices.of((*reach).clone());
+            let slice = self.slices.of((*scope).clone());
             let Some((following, found)) = slice.follow(&held) else { return false };
             client.following = Some(following);
-            (found, self.oracle.follow(number, reach, Arc::default(), &held))
+            (found, self.oracle.follow(number, scope, Arc::default(), &held))
         };
         assert_eq!((found.position, found.sum), (expected.position, expected.sum));
         client.position = found.position;
@@ -247,14 +247,14 @@ fn run_seed(seed: u64) -> usize {
     let mut rng = Rng::new(seed);
     let mut node = Node::new();
     let mut clients = [
-        reach(Some("ann"), "-"),
-        reach(Some("bob"), "s-7"),
-        reach(Some("cy"), "s-1*"),
-        reach(None, "s-1*"),
-        reach(None, "s-12*"),
-        reach(None, "s-*"),
+        scope(Some("ann"), "-"),
+        scope(Some("bob"), "s-7"),
+        scope(Some("cy"), "s-1*"),
+        scope(None, "s-1*"),
+        scope(None, "s-12*"),
+        scope(None, "s-*"),
     ]
-    .map(|reach| Client { reach, ..Client::default() });
+    .map(|scope| Client { scope, ..Client::default() });
     let mut compared = 0;
     for step in 0..400 {
         // The outline then has several blocks, so that a scan takes several steps.

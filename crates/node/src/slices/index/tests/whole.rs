@@ -63,7 +63,7 @@ struct WholeStream {
 
 #[derive(Debug)]
 struct WholeFollower {
-    reach: Arc<AccessScope>,
+    scope: Arc<AccessScope>,
     groups: BTreeSet<String>,
     /// The streams that may have changed.
     noted: BTreeMap<usize, PendingChanges>,
@@ -75,7 +75,7 @@ struct WholeFollower {
 
 impl WholeFollower {
     fn is_user(&self) -> bool {
-        self.reach.user.is_some()
+        self.scope.user.is_some()
     }
 
     fn has_by_catalogue(&self, stream: &WholeStream) -> bool {
@@ -85,7 +85,7 @@ impl WholeFollower {
     fn has(&self, stream: &WholeStream) -> bool {
         stream.group.as_ref().is_some_and(|group| self.groups.contains(&**group))
             || self.is_user() && stream.is_read_by(&self.groups)
-            || matches(&self.reach.streams, &stream.name)
+            || matches(&self.scope.streams, &stream.name)
     }
 
     /// Notes a stream that is about to change, or whose right is.
@@ -209,7 +209,7 @@ impl WholeIndex {
     }
 
     fn settle_follower(&mut self, number: usize) {
-        let Some(groups) = self.followers.get(&number).map(|it| self.groups_of(&it.reach)) else {
+        let Some(groups) = self.followers.get(&number).map(|it| self.groups_of(&it.scope)) else {
             return;
         };
         let Some(follower) = self.followers.get_mut(&number) else { return };
@@ -232,13 +232,13 @@ impl WholeIndex {
 /// Questions about rights.
 impl WholeIndex {
     /// Returns the groups of a user that are not closed.
-    pub(super) fn groups_of(&self, reach: &AccessScope) -> BTreeSet<String> {
-        let Some(user) = reach.user.as_ref().filter(|_| !self.closed.is_all) else {
+    pub(super) fn groups_of(&self, scope: &AccessScope) -> BTreeSet<String> {
+        let Some(user) = scope.user.as_ref().filter(|_| !self.closed.is_all) else {
             return BTreeSet::new();
         };
         let rows = self.members.get(user).into_iter().flatten().map(|(group, _)| group.to_string());
         let open = rows.filter(|group| !self.closed.has_member(user, group));
-        open.chain(reach.groups.iter().cloned()).collect()
+        open.chain(scope.groups.iter().cloned()).collect()
     }
 
     fn stream(&self, name: &str) -> Option<&WholeStream> {
@@ -249,13 +249,13 @@ impl WholeIndex {
     /// unless they have events after a position.
     fn streams_of(
         &self,
-        reach: &AccessScope,
+        scope: &AccessScope,
         groups: &BTreeSet<String>,
         after: Position,
     ) -> impl Iterator<Item = usize> {
         let of_groups =
             groups.iter().flat_map(|it| self.in_group.get(it).chain(self.read_by.get(it)));
-        let of_patterns = reach.streams.iter().flat_map(|pattern| {
+        let of_patterns = scope.streams.iter().flat_map(|pattern| {
             let range = (Bound::Included(start_of(pattern)), Bound::Unbounded);
             let later = self.numbers.range::<str, _>(range);
             let pattern = std::slice::from_ref(pattern);
@@ -263,7 +263,7 @@ impl WholeIndex {
         });
         of_groups
             .chain(of_patterns)
-            .chain(reach.user.iter().flat_map(move |_| self.catalogue.after(after)))
+            .chain(scope.user.iter().flat_map(move |_| self.catalogue.after(after)))
     }
 }
 
@@ -273,24 +273,24 @@ impl WholeIndex {
     pub(super) fn follow(
         &mut self,
         number: usize,
-        reach: Arc<AccessScope>,
+        scope: Arc<AccessScope>,
         signal: Arc<FollowerSignal>,
         held: &ClaimedEvents,
     ) -> SliceChange {
-        let groups = self.groups_of(&reach);
+        let groups = self.groups_of(&scope);
         let cursor = if let ClaimedEvents::UpTo(cursor) = held { *cursor } else { Position::START };
-        let mut slice: Vec<usize> = self.streams_of(&reach, &groups, cursor).collect();
-        reach.streams.iter().for_each(|pattern| self.by_start.add(start_of(pattern), number));
+        let mut slice: Vec<usize> = self.streams_of(&scope, &groups, cursor).collect();
+        scope.streams.iter().for_each(|pattern| self.by_start.add(start_of(pattern), number));
         slice.sort_unstable();
         slice.dedup();
         for group in &groups {
             self.by_group.add(group, number);
         }
-        reach.user.iter().for_each(|user| self.by_user.add(user, number));
-        let sum = if reach.user.is_some() { self.catalogue.sum } else { SliceSum::default() };
+        scope.user.iter().for_each(|user| self.by_user.add(user, number));
+        let sum = if scope.user.is_some() { self.catalogue.sum } else { SliceSum::default() };
         let journaled = self.catalogue.changes;
         let mut follower =
-            WholeFollower { reach, groups, noted: BTreeMap::new(), journaled, sum, signal };
+            WholeFollower { scope, groups, noted: BTreeMap::new(), journaled, sum, signal };
         let mut change = SliceChange { position: self.position, ..SliceChange::default() };
         for stream in slice.into_iter().map(|it| &self.streams[it]) {
             let WholeStream { name, version, last, .. } = stream;
@@ -350,14 +350,14 @@ impl WholeIndex {
     }
 
     pub(super) fn unfollow(&mut self, number: usize) {
-        let Some(WholeFollower { reach, groups, .. }) = self.followers.remove(&number) else {
+        let Some(WholeFollower { scope, groups, .. }) = self.followers.remove(&number) else {
             return;
         };
         for group in &groups {
             self.by_group.remove(group, number);
         }
-        reach.user.iter().for_each(|user| self.by_user.remove(user, number));
-        reach.streams.iter().for_each(|pattern| self.by_start.remove(start_of(pattern), number));
+        scope.user.iter().for_each(|user| self.by_user.remove(user, number));
+        scope.streams.iter().for_each(|pattern| self.by_start.remove(start_of(pattern), number));
     }
 }
 
