@@ -1,9 +1,32 @@
-//! Derived views: a `SELECT` over views, updated from the changes of their rows.
+//! Incremental view maintenance: the operators that update a `SELECT` from changed rows.
 //!
-//! A query is a small tree of operators. Changes of rows enter at the sources and pass the joins.
-//! Then they become result rows: one for each row, or one for each group. These are sorted and
-//! limited if necessary, and written to the result's table. A change takes back what the old row
-//! contributed and adds what the new one does, so nothing is computed from scratch.
+//! A [`Dataflow`] computes one statement, with a [`SelectBranch`] for each part of its `UNION ALL`.
+//! Nested SELECTs are views with dataflows of their own, so the pipeline has a fixed shape:
+//!
+//! ```text
+//!  changed rows ─► joins ─► WHERE ─► GROUP BY, HAVING ─► top-k or window functions ─► table
+//! ```
+//!
+//! A [`RowDelta`] is a row before and after a change. An operator retracts the contribution of the
+//! old row and adds that of the new one. The engine calls [`Dataflow::take`] for each changed
+//! source, and then [`Dataflow::finish`], which computes each changed group and the window
+//! functions once.
+//!
+//! A row that cannot be computed is left out, and its error is recorded until the row changes. A
+//! [`BudgetMeter`] checks memory during an update, since one change can make a join very large.
+//!
+//! Invariants:
+//!
+//! - Derived views keep no undo history. They are computed from the tables that they read, so a
+//!   seek backwards is just another batch of changes. A [`DataflowState`] in a checkpoint only
+//!   saves time.
+//! - The result depends on the rows of the sources, not on the order in which they arrived. So sums
+//!   are exact, and keys break ties in every order.
+//! - `1` and `1.0` are one key and one group, but divide differently. So replacing one by the other
+//!   is a change.
+//! - Conditions that are pushed into a join only narrow it. Filters and ranges drop pairs early,
+//!   and `WHERE` is still computed for those that stay. A join skips a change of a cell that only
+//!   such a condition reads, so later operators may hold an old value with the same effect.
 
 mod aggregate;
 mod bind;
@@ -121,7 +144,8 @@ struct BranchState {
 /// The rows that could not be computed, by stage and key.
 type RowErrors = BTreeMap<(u16, Key), FailedRow>;
 
-/// An error, and the row that came to its stage. The key of a group says all that is known of it.
+/// An error, and the input row of the stage that failed. The row is empty for a group, which has
+/// only its key.
 #[derive(Debug, Clone)]
 struct FailedRow {
     error: EvaluateError,
@@ -231,7 +255,7 @@ impl Dataflow {
         self.result.terms()
     }
 
-    /// Does the same, but returns no columns if it does not sort.
+    /// Like [`Dataflow::terms`], but returns an empty list if the query does not sort.
     pub(crate) fn order(&self) -> Option<&[TopKSortKey]> {
         if self.ordered().is_some() { self.terms() } else { Some(&[]) }
     }
@@ -356,7 +380,8 @@ impl Dataflow {
         Ok(())
     }
 
-    /// Updates the result with the changes that were taken in. Returns the [bytes](Query::bytes) that it takes now.
+    /// Updates the result with the changes that were taken in. Returns the [bytes](Dataflow::bytes)
+    /// that the query takes now.
     pub(crate) fn finish(&mut self, output: &mut DataflowOutput<'_>) -> Result<u64, OverBudget> {
         let DataflowOutput { table, dictionary, budget } = output;
         let errors = Rc::make_mut(&mut self.errors);

@@ -1,4 +1,32 @@
-//! The engine: the event log, its views and the playhead.
+//! The engine: an event log, the views over it, and the playhead.
+//!
+//! A view is a fold over the log, and the fold can be undone. So seeks, late events, forks and
+//! failovers need no repair logic of their own: each goes back to a position and replays from
+//! there.
+//!
+//! An [`Engine`] owns a [`Log`], a [`Timeline`] with the playhead, and a [`ViewSet`]. That set has
+//! a [`ViewState`] for each view, and one dictionary for the texts of all their cells. Table views
+//! are folded from events and record an undo history. Derived views are `SELECT`s over other views.
+//!
+//! ```text
+//!         ingest        fold                 settle
+//!  bytes ───────► log ───────► table views ─────────► derived views, indexes, subscriptions
+//! ```
+//!
+//! To *settle* is to collect the net changes of each table and pass them on. Each folder adds
+//! methods to `Engine`:
+//!
+//! - [`ingest`] adds events to the log, and [`fold`] applies them to the views.
+//! - [`define`] compiles views and replaces them, and [`query`] reads them.
+//! - [`time_travel`] seeks, compares positions and forks.
+//! - [`snapshot`] serialises state, and [`memory`] spills or evicts it.
+//! - [`diagnostics`] explains why rows may be wrong.
+//!
+//! The engine starts no thread and reads no clock, so the same code runs in a node and in a
+//! browser. Long work is offered in steps, which the host schedules.
+//!
+//! The main invariant is the replay law: a snapshot and the events after it give the same state as
+//! all events, in any batches and after any rewinds.
 
 mod define;
 mod diagnostics;
@@ -143,7 +171,7 @@ pub struct Engine {
 struct RustCode {
     projectors: Vec<(String, RegisteredProjector)>,
     upcasters: Vec<RustUpcaster>,
-    /// The beginning of the names of streams that a window does not forget.
+    /// The prefix of the names of streams that are never evicted.
     kept_streams: Option<String>,
     streams: Option<Rc<dyn StreamReader>>,
     /// The views that a server's definitions read without declaring them.
@@ -157,7 +185,7 @@ struct RustCode {
 /// The views of one set of definitions.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ViewSet {
-    /// Tells these views from others, whose cells and slots mean something else.
+    /// Distinguishes this set from others, whose cells and slots mean something else.
     identity: Rc<()>,
     all: Vec<ViewState>,
     /// The indexes of the derived views, each after those of its sources.
@@ -184,7 +212,7 @@ pub(crate) struct ViewSet {
     deferred: Option<Box<DeferredPast>>,
     /// True once [`Engine::thin`] was called with a storage. No history is deferred then.
     is_spilling: bool,
-    /// The most refused events to keep for each view.
+    /// The maximum number of refused events to keep for each view.
     kept: usize,
     budget: ViewBudget,
     /// True for each view that takes no part in a [`Trial`]. Empty outside of one.

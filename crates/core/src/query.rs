@@ -1,8 +1,24 @@
-//! Reading views: queries over their rows, by key, index, order and page.
+//! Reads the rows of one view: filters, secondary indexes, pages and live results.
 //!
-//! A [`Selection`] is plain data. It is compiled against the columns of its view. The parts of its
-//! condition are matched with the indexes, and the rest is checked row by row. Indexes are updated
-//! from the same changes of rows as everything else, so they are right at any position.
+//! A [`Selection`] is plain data that describes the wanted rows; [`Read`] is its simpler form. It
+//! becomes a [`CompiledQuery`] over the columns of a view. This module knows only that one view, as
+//! a [`ReadSource`]. Joins and groups belong to `dataflow`, and the public calls to `engine/query`.
+//!
+//! 1. [`filter`] splits the condition into conjuncts, and finds the intervals that they allow.
+//! 2. [`plan`] chooses the access path: the key, an index, the view's own order, or a full scan.
+//! 3. [`run`] checks the remaining conjuncts row by row, sorts if necessary, and applies the limit.
+//! 4. [`serialize`] writes the [`Found`] rows as JSON or CSV.
+//!
+//! A live query is updated from changed rows. A [`Subscription`] reports net changes by key, and a
+//! [`ListState`] the edits to an ordered list.
+//!
+//! Invariants:
+//!
+//! - A [`SecondaryIndex`] is built at its first use, and then updated from the changes of its
+//!   table. So it is right at any position without a history of its own.
+//! - Keys break ties in every order, so the order of rows does not depend on the access path.
+//! - A cursor names the last row of a page instead of counting rows. So the next page starts in the
+//!   right place although rows were added or removed meanwhile.
 
 pub(crate) mod aggregate;
 mod cursor;
@@ -65,7 +81,7 @@ pub struct Read {
     /// The columns to sort by, as after `ORDER BY`. Without them, the rows are in the view's own
     /// order. Equal rows are in the order of their keys.
     pub order: Option<String>,
-    /// The most rows to return.
+    /// The maximum number of rows to return.
     pub limit: Option<usize>,
     /// [`Answer::next`] of the previous page.
     pub after: Option<String>,
@@ -96,7 +112,7 @@ impl Read {
 /// The rows that a query found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
-    /// The position that the answer reflects, and its age.
+    /// The position that the result reflects, and its age.
     pub as_of: AsOf,
     /// The names of the columns.
     pub columns: Arc<[String]>,
@@ -120,7 +136,7 @@ impl Answer {
     }
 }
 
-/// The position that an answer reflects, and its age.
+/// The position that a result reflects, and its age.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AsOf {
     /// The position of the last event in it.
@@ -129,7 +145,7 @@ pub struct AsOf {
     pub epoch: Epoch,
     /// The view's digest.
     pub digest: Digest,
-    /// The position of the last known event. The answer lacks those after `position`.
+    /// The position of the last known event. The result lacks those after `position`.
     pub head: Position,
     /// The time of the event at `position`, if it has one.
     pub time: Option<Timestamp>,

@@ -1,8 +1,27 @@
 //! The SQL subset in which views are written: scalar expressions and `SELECT`.
 //!
-//! [`syntax`] turns text into a [`tree`] whose leaves are names. The caller binds those names to
-//! columns, and [`evaluation`] computes the result. Both know the tree, and neither knows the other.
-//! A construct outside the subset is refused with its name and its position in the text.
+//! ```text
+//!  text ─► parser ─► AST with names ─► binder ─► AST with columns ─► eval ─► cell
+//! ```
+//!
+//! An [`Expr`] is generic over its leaves, which are names and aggregates after parsing. Binding
+//! them is left to the user of the expression: `dataflow/bind.rs` binds to the columns of views,
+//! and `projection/declared/compile/bind.rs` to events and rows. [`eval`] then reads each leaf from
+//! an [`EvalScope`]. So table views, derived views and filters share one meaning of SQL. A
+//! [`Statement`] is not executed here; `dataflow` turns it into operators.
+//!
+//! A construct outside the subset is a [`SqlError`] with its name and its position in the text. A
+//! value that cannot be computed is an [`EvaluateError`] of that row or event. The parser is the
+//! project's own, because the usual crate is larger than the whole engine.
+//!
+//! Invariants:
+//!
+//! - Imports go one way. The parser and the evaluator import the AST and the errors, but never each
+//!   other, and no file here is in a cycle of imports. `cargo xtask lint` checks this.
+//! - Evaluation is deterministic. No function reads a clock, since a replay must give the same
+//!   rows.
+//! - The height of a tree is limited, because the text is untrusted and functions recurse over
+//!   trees.
 
 mod ast;
 mod error;

@@ -1,4 +1,8 @@
-//! Keeps the aggregates of groups up to date. Each value that was added can be removed again.
+//! Keeps the aggregates of groups up to date. Each value that was added can be retracted.
+//!
+//! `SUM`, `AVG` and `COUNT` use exact sums, so a retraction leaves no rounding error. `MIN` and
+//! `MAX` need a sorted multiset of all values, since the extreme one may leave. `DISTINCT` counts
+//! the occurrences of each value. Lists, percentiles and variances are in [`collector`].
 
 mod collector;
 mod list;
@@ -103,7 +107,7 @@ enum AggregateFunction {
 #[derive(Debug, Clone, Default)]
 struct AggregateInput {
     sums: Vec<ExactSum>,
-    /// The values for the bags, followed by those for the sets.
+    /// The values for the multisets, followed by those for the distinct counts.
     cells: Vec<Cell>,
 }
 
@@ -130,7 +134,7 @@ struct GroupSums {
     fractions: PagedRows<SumFraction>,
 }
 
-/// Half of a [`ExactSum`]. It is packed because alignment would leave a gap.
+/// Half of an [`ExactSum`]. It is packed because alignment would leave a gap.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[repr(C, packed(8))]
 struct WholePart {
@@ -138,7 +142,7 @@ struct WholePart {
     whole: i128,
 }
 
-/// The other half of a [`ExactSum`].
+/// The other half of an [`ExactSum`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct SumFraction {
     decimals: i64,

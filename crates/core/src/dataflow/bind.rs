@@ -1,4 +1,8 @@
-//! Turns a parsed `SELECT` into a [`Dataflow`] over the columns of its sources.
+//! The binder and planner: turns a parsed `SELECT` into a [`Dataflow`].
+//!
+//! [`names`] resolves columns and collects aggregates. [`conditions`] splits `WHERE` and `ON` into
+//! conjuncts, [`join_order`] orders the sources, and [`join`] pushes each conjunct down. Planning
+//! uses no statistics of rows, so every engine makes the same plan.
 
 mod conditions;
 mod identity;
@@ -29,8 +33,8 @@ use crate::value::cell::Dictionary;
 use join::WrittenJoins;
 use names::{SelectInput, SelectNames};
 
-/// The most sources of a statement. Each of them takes up to three stages, and their numbers have
-/// 16 bits.
+/// The maximum number of sources of a statement. Each of them takes up to three stages, and their
+/// numbers have 16 bits.
 const MAX_SOURCES: usize = 21_845;
 
 /// The shape of a source.

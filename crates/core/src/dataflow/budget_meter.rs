@@ -16,9 +16,9 @@ const SLOT_BYTES: usize = 24;
 pub(super) struct BudgetMeter {
     budget: u64,
     row_bytes: u64,
-    /// The other branches, and the values computed before.
+    /// The bytes of the other branches, and of the values computed before.
     others: u64,
-    /// What the dictionary had computed before.
+    /// The bytes of computed values in the dictionary before the change.
     pub(super) computed: u64,
 }
 

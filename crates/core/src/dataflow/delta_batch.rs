@@ -1,4 +1,4 @@
-//! A stream of row changes from one operator to the next.
+//! Batches of row changes, which pass from one operator to the next.
 
 use alloc::vec::Vec;
 
@@ -43,7 +43,7 @@ impl DeltaBatch {
         self.sides.clear();
     }
 
-    /// Adds a change. Key and rows are given in two pieces, one after the other.
+    /// Adds a change. Key and rows are given in two parts, one after the other.
     pub(super) fn push(
         &mut self,
         slot: Slot,

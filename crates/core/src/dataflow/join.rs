@@ -1,4 +1,9 @@
-//! Joins: pairs of rows from two sides, found by the cells that must be equal.
+//! A symmetric hash join, for inner and outer joins.
+//!
+//! Each [`side`] stores its rows, indexed by the values that must be equal. A changed row probes
+//! the other side, where interval trees ([`ranges`]) narrow the search for inequalities.
+//! [`pairing`] checks the rest of the condition and emits the changed pairs. An outer join counts
+//! each row's partners, and pads the row with NULL while it has none.
 
 mod pairing;
 mod ranges;
@@ -110,7 +115,7 @@ impl JoinOperator {
         if self.right_partners.is_some() { &[Cell::TRUE] } else { &[] }
     }
 
-    /// Returns an empty stream for the changes of pairs.
+    /// Returns an empty batch for the changes of pairs.
     pub(super) fn empty_batch(&self) -> DeltaBatch {
         let left = &self.left;
         let right = &self.right;

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use crate::table::Slot;
 
-/// The most moves that are kept. A reader who has missed more reads all rows again.
+/// The maximum number of moves that are kept. A reader who has missed more reads all rows again.
 const MAX_MOVES: usize = 4_096;
 
 #[derive(Debug, Clone, Default)]

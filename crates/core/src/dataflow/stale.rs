@@ -61,7 +61,7 @@ impl Dataflow {
         all
     }
 
-    /// Returns the stale rows of its view, from the answers to [`Dataflow::source_requests`].
+    /// Returns the stale rows of its view, from the results of [`Dataflow::source_requests`].
     pub(crate) fn stale(
         &self,
         DataflowView { name, table }: DataflowView<'_>,
@@ -103,7 +103,8 @@ impl Dataflow {
         all
     }
 
-    /// Returns what is wanted of a branch before limits and window functions, which read other rows.
+    /// Returns the request for a branch's rows before limits and window functions, which read other
+    /// rows.
     fn before_ranks(&self, branch: &SelectBranch, wanted: &WantedRows) -> WantedRows {
         let mut cells = wanted.cells.clone();
         if self.result.widen(&branch.items, &mut cells) {
@@ -138,7 +139,7 @@ impl Dataflow {
 pub(super) type FailedRows<'a> = dyn Fn(u16, &StaleSearch<'_>) -> Vec<StaleRow> + 'a;
 
 impl SelectBranch {
-    /// Returns what is wanted of the joined rows, which have at most `width` columns.
+    /// Returns the request for the joined rows, which have at most `width` columns.
     fn request(&self, wanted: &WantedRows, width: usize) -> WantedRows {
         let mut joined = WantedRows::new(0, width, false);
         match &self.plan {
@@ -292,7 +293,8 @@ impl WantedRows {
         }
     }
 
-    /// Notes what follows from that which is wanted of the results of some expressions.
+    /// Translates a request for the results of some expressions into one for the columns that they
+    /// read.
     fn take(&mut self, exprs: &[Expr<Operand>], results: &Self) {
         for (at, expr) in exprs.iter().enumerate() {
             if results.is_read.get(at) == Some(&true) {

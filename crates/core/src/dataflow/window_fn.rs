@@ -25,7 +25,8 @@ use values::WindowValues;
 /// functions, so no other stage has this number.
 pub(super) const STAGE: u16 = u16::MAX;
 
-/// The most ranks of a SELECT for which a limit is looked for. Each search reads the whole statement.
+/// The maximum number of ranks of a SELECT for which a limit is looked for. Each search reads the
+/// whole statement.
 const MAX_RANKS: usize = 8;
 
 /// The window functions of a query.

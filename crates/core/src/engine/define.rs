@@ -1,4 +1,24 @@
-//! Defines the views of an engine.
+//! Compiles definitions into views, and replaces the views of a running engine.
+//!
+//! Folding a long log again takes time, so views are not changed in place. A second [`ViewSet`] is
+//! built in steps while the current one serves reads:
+//!
+//! 1. This file compiles the upcasters, the views in Rust, the table views, and then each derived
+//!    view after its sources. Each nested SELECT becomes a hidden view.
+//! 2. [`build`] folds the log into the table views that are new or changed.
+//! 3. [`backfill`] computes the new derived views from the rows of their sources.
+//! 4. The two sets are swapped at the same playhead. Replaced tables are retained for
+//!    [`Engine::undo_define`].
+//!
+//! [`dependencies`] finds all views that a view reads. On a follower, [`absent_views`] leaves out
+//! the views that need Rust code which only the server has.
+//!
+//! Invariants:
+//!
+//! - Invalid definitions change nothing.
+//! - Appends and rewinds during a build reach both sets, so the new views fit the log at the swap.
+//! - Both sets share one dictionary. So an unchanged view hands its table over, and is not folded
+//!   again.
 
 mod absent_views;
 pub(super) mod backfill;
@@ -463,12 +483,12 @@ struct PendingDerivedView<'a> {
     sql: &'a str,
     /// The views that it reads, with their positions in the text.
     sources: Vec<(String, usize)>,
-    /// The most derived views that a change passes up to this one, with itself. It is 0 if that is not
-    /// known, as in a cycle.
+    /// The length of the longest chain of derived views that ends with this one. It is 0 if that is
+    /// not known, as in a cycle.
     chain: usize,
 }
 
-/// The most derived views that a change may pass, one after the other.
+/// The maximum number of derived views that a change may pass, one after the other.
 const MAX_CHAIN: usize = 1_000;
 
 /// Sets the length of each view's chain, and returns an error if one is too long.

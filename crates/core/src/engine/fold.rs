@@ -1,7 +1,27 @@
-//! Folding: events into table views, and the changes of these into derived views.
+//! Folding: applies events to table views, and the changes of those to derived views.
+//!
+//! 1. [`ViewSet::fold`] reads a batch of events, upcasts them, and locates the fields that views
+//!    use.
+//! 2. Each table view folds the whole batch by its [`FoldStrategy`], and records the changed cells
+//!    in its undo history. Common clauses take a fast path, [`ViewSet::fold_flat`]. [`retention`]
+//!    removes expired rows as a part of the same events.
+//! 3. [`ViewSet::settle`] passes the net changes to the derived views, sources first, and to the
+//!    indexes. It may follow many batches, so a row that changed often is passed on once.
+//!
+//! A [`trial`] folds events into some views and undoes them, to find errors before a commit.
 //!
 //! Rows are folded one by one. Passes over whole columns would save 4 % in WebAssembly, which does
 //! not pay for a second way to fold.
+//!
+//! Invariants:
+//!
+//! - An event that a view cannot fold goes into that view's [`quarantine`]. Later events of the
+//!   same key wait behind it, since they build on it. Other keys and views go on.
+//! - A view that outgrows its budget fails with the views that read it ([`over_budget`]), so that
+//!   the others can go on.
+//! - Folding reaches SQL only through the function pointers in [`interpreter`], so the linker can
+//!   drop SQL from a program whose views are all in Rust. A Cargo feature could not do that, since
+//!   programs with `default-features = false` have SQL. `tests/small` checks the size.
 
 pub(super) mod event_types;
 pub(super) mod interpreter;
@@ -277,8 +297,8 @@ impl ViewSet {
         }
     }
 
-    /// Does the same for some views, without their indexes. All sources of these views must be
-    /// among them.
+    /// Settles only some views, without their indexes. All sources of these views must be among
+    /// them.
     pub(super) fn settle_among(&mut self, is_among: impl Fn(usize) -> bool) {
         for (index, view) in self.all.iter_mut().enumerate() {
             if !matches!(view.fold, FoldStrategy::Query { .. }) && is_among(index) {

@@ -1,4 +1,22 @@
-//! The memory of an engine: how much it is, and how to reduce it.
+//! Measures the memory of an engine, and reduces it by spilling or by eviction.
+//!
+//! The log and the undo histories grow with every event, even if the number of rows does not. The
+//! host watches their size ([`Memory`]), and has two ways to bound it:
+//!
+//! - [`Engine::thin`] spills old events and histories to a storage, and drops checkpoints. Every
+//!   position stays reachable.
+//! - A host that stores the log itself, as a node does, evicts old events with their history
+//!   ([`eviction`]). The engine is then called a *window*. When new definitions need evicted
+//!   events, the host folds them into a [`successor`], which replaces the engine. [`swap_diff`]
+//!   compares the two in steps beforehand, so the swap takes time only for the rows that differ.
+//!
+//! Invariants:
+//!
+//! - Undo history is spilled, never dropped to be computed again: folding the events again would
+//!   need the projectors, upcasters and retention of that time. Only a node drops it, and folds its
+//!   log again with the present ones.
+//! - Results do not depend on spilling. If spilled data cannot be read back, the engine stops at
+//!   its position and reports [`Engine::failure`], instead of showing wrong rows.
 
 mod eviction;
 pub(super) mod successor;

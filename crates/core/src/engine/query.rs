@@ -1,4 +1,22 @@
-//! Answers queries over the views, and updates subscriptions to them.
+//! The engine's calls for reading: single queries, subscriptions and live lists.
+//!
+//! [`crate::query`] runs a query on one view. This module finds that view ([`RowSource`]), resolves
+//! cursors that refer to earlier positions, and adds the position, the digest and the number of
+//! stale rows to the result. [`scan`] spreads a long query over steps. [`lookup`] serves deciders,
+//! which get an error instead of a row that may be wrong.
+//!
+//! [`Subscriptions`] has all live queries. Those on a view record its changed rows whenever the
+//! views settle, and a reader polls for the net change. Nothing is pushed, so a slow reader causes
+//! no queue of updates. When the views are replaced, each live query is detached and compiled
+//! again.
+//!
+//! Invariants:
+//!
+//! - A reader's own `SELECT` runs in a separate set of views ([`select`]), so it changes no digest
+//!   or snapshot, and its memory is freed with it.
+//! - A single query removes its constants from the dictionary afterwards
+//!   ([`ViewSet::with_source`]). Otherwise every read could make the engine grow.
+//! - A query at another position leaves the playhead where it is, and subscriptions see no change.
 
 mod cursors;
 mod lists;
@@ -33,8 +51,8 @@ use source::RowSource;
 pub(super) use stale::StaleCache;
 
 impl Engine {
-    /// Answers a query at the playhead. If `now` is given, the answer includes its age. [`Engine::find`] also
-    /// tells of stale rows.
+    /// Answers a query at the playhead. If `now` is given, the result includes its age.
+    /// [`Engine::find`] also reports stale rows.
     ///
     /// ```
     /// use everview_core::{Engine, Read, ReadError};
@@ -154,7 +172,7 @@ impl Engine {
     }
 
     /// Computes aggregates over the rows that a query finds, such as `COUNT(*) AS orders,
-    /// SUM(total) AS revenue`. The answer has one row, which is the one of a derived view with
+    /// SUM(total) AS revenue`. The result has one row, which is the one of a derived view with
     /// these aggregates.
     ///
     /// # Errors
@@ -170,11 +188,7 @@ impl Engine {
         Ok(self.find_aggregates(&read.clone().into(), aggregates, now)?.into())
     }
 
-    /// Does the same over the rows of a selection.
-    ///
-    /// # Errors
-    ///
-    /// Returns the errors of [`Engine::aggregate`].
+    /// Like [`Engine::aggregate`], but over the rows of a selection.
     pub fn find_aggregates(
         &mut self,
         selection: &Selection,
@@ -261,7 +275,8 @@ impl Engine {
         self.subscribe_to(&read.clone().into())
     }
 
-    /// Does the same for a selection of a view. [`Engine::open_list`] also follows the order of its rows.
+    /// Subscribes to a selection of a view. [`Engine::open_list`] also follows the order of its
+    /// rows.
     ///
     /// # Errors
     ///
@@ -284,7 +299,7 @@ impl Engine {
     }
 
     /// Returns the net changes to the rows of a subscription since the last poll. [`Engine::poll_list`] also
-    /// tells of stale rows.
+    /// reports stale rows.
     ///
     /// # Errors
     ///

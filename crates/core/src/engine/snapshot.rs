@@ -1,12 +1,24 @@
-//! Snapshots: the state of an engine as one checked block of bytes.
+//! Serialises the state of an engine, in three formats.
+//!
+//! - A snapshot (this file) is one checked block of bytes from which an engine resumes.
+//! - A [`table_dump`] is a host's cache of the table views. It is written in chunks while the
+//!   engine goes on, and is valid only for the same version of folding.
+//! - A [`capsule`] is a session to share. It has no rows, but digests by which a replay is checked.
 //!
 //! A snapshot holds what is needed to accept the next event: the versions of the streams, the
 //! sequence numbers of the sources, and the keys of the latest events. It also holds the rows of
-//! the table views, the keys that were set aside, and a digest of all views. Derived views are not
-//! stored, because they are computed from the table views.
+//! the table views, the quarantined keys, and a digest of all views. Derived views are not stored,
+//! because they are computed from the table views.
 //!
 //! Since version 3, it also holds what commands need: the receipts of the latest ones, and the
 //! events. All numbers are little endian. [`packed`] describes the frame around the content.
+//!
+//! Invariants:
+//!
+//! - The bytes of a snapshot are untrusted. They are restored into a new engine, which replaces the
+//!   current one only after all checks. So an error changes nothing.
+//! - Snapshots of earlier releases stay readable. If results were corrected since, the affected
+//!   views are folded again or get a warning ([`outdated`]).
 
 pub(super) mod blob;
 pub(super) mod capsule;
@@ -66,7 +78,7 @@ pub enum RestoreError {
     /// The snapshot would unpack to more than [`Limits::input_bytes`].
     #[error("expected at most {limit} bytes, the snapshot unpacks to {found}")]
     TooLarge {
-        /// The most bytes that are allowed.
+        /// The maximum number of bytes that are allowed.
         limit: u64,
         /// The number of bytes according to the snapshot.
         found: u64,
@@ -160,8 +172,8 @@ impl Engine {
     }
 
     /// Returns a snapshot like [`Engine::snapshot_of_views`] of a [window](Log::is_window), which
-    /// has to be told the streams of all events, each with a number of its events. A stream may come
-    /// several times. The result is empty if the numbers do not add up to the head.
+    /// has to be given the streams of all events, each with a number of its events. A stream may
+    /// come several times. The result is empty if the numbers do not add up to the head.
     pub fn snapshot_of_window(&mut self, counts: impl Iterator<Item = (String, u64)>) -> Vec<u8> {
         // Keys that are set aside refer to the codes that the window has for its streams.
         let mut streams = NameTable::default();
@@ -363,7 +375,7 @@ impl Engine {
         self.replace(engine);
     }
 
-    /// Does the same, and returns the engine that it was.
+    /// Like [`Engine::go_on_as`], but returns the replaced engine.
     pub(super) fn replace(&mut self, mut engine: Self) -> Self {
         self.subscriptions.detach(&mut self.views, |_| false);
         swap(&mut engine.subscriptions, &mut self.subscriptions);
@@ -382,7 +394,7 @@ impl Engine {
         self.emptied_with(self.definitions.clone(), self.rust_code.clone())
     }
 
-    /// Does the same with other definitions.
+    /// Like [`Engine::emptied`], but with other definitions.
     pub(super) fn emptied_for(&self, definitions: Definitions) -> Result<Self, DefineError> {
         let interpreter = Some(&super::INTERPRETER);
         self.emptied_with(definitions, super::RustCode { interpreter, ..self.rust_code.clone() })

@@ -92,7 +92,8 @@ pub(crate) struct RowValues {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RowReference {
     pub(super) key: u64,
-    /// Tells whether the row that has the key is still in the place where the cursor left it.
+    /// A hash that shows whether the row that has the key is still in the place where the cursor
+    /// left it.
     pub(super) check: u64,
 }
 

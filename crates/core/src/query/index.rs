@@ -297,7 +297,7 @@ impl OpenIndex<'_> {
         if !from_end {
             return (range.start..self.seek(prefix, IntervalCut::Above(cell)).min(range.end), cell);
         }
-        // Most groups have one entry. The one before it tells so.
+        // Most groups have one entry, which a comparison with the previous entry shows.
         let last = self.sorted.previous(range.end).unwrap_or(range.start);
         let is_same = |(cells, _): (&[Cell], Slot)| {
             self.order.dictionary.compare(cells[prefix.len()], cell).is_eq()

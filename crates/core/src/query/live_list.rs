@@ -23,7 +23,7 @@ use crate::{EvaluateError, Key};
 use edits::DeliveredRows;
 pub(crate) use edits::SlotEdit;
 
-/// The fewest rows of the reserve. A higher limit has a reserve of its own size.
+/// The minimum size of the reserve. A higher limit has a reserve of its own size.
 const RESERVE: usize = 256;
 
 /// The cells that a row is shown and sorted with, by its slot.
@@ -239,7 +239,7 @@ impl ListState {
     }
 }
 
-/// Returns the most rows that are kept for a query.
+/// Returns the maximum number of rows that are kept for a query.
 fn capacity(query: &CompiledQuery) -> usize {
     query.range.end.saturating_add(query.range.len().max(RESERVE))
 }

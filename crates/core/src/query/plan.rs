@@ -1,4 +1,4 @@
-//! Chooses the way to the rows of a query: the key, an index, the view's own order, or all rows.
+//! Chooses the access path of a query: the key, an index, the view's own order, or all rows.
 
 use alloc::string::String;
 use alloc::vec::Vec;

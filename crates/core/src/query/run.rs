@@ -1,4 +1,7 @@
-//! Runs a query on a view.
+//! Compiles a selection and runs it on a view.
+//!
+//! A query normally runs in one call. A long one can run in steps while the view changes:
+//! [`ScanState`] then gives the rows as of its first step, and [`TrackedQuery`] as of its last.
 
 mod reference;
 mod scan;
@@ -188,7 +191,7 @@ impl CompiledQuery {
         self.test(row, dictionary).unwrap_or(false)
     }
 
-    /// Does the same, but returns the error if the condition cannot be computed.
+    /// Like [`CompiledQuery::passes`], but returns the error if the condition cannot be computed.
     pub(super) fn test(
         &self,
         row: &[Cell],
@@ -226,7 +229,7 @@ impl CompiledQuery {
         self.run_for(self.range.clone(), source, after, dictionary)
     }
 
-    /// Does the same for the rows with other indexes.
+    /// Like [`CompiledQuery::run`], but for another range of the matching rows.
     pub(super) fn run_for(
         &self,
         range: Range<usize>,

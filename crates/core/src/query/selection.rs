@@ -23,7 +23,8 @@ use crate::{Position, Value};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Selection {
     pub(crate) read: Read,
-    /// The `SELECT` that is read in place of a view, and the most bytes that it may take.
+    /// The `SELECT` that is read in place of a view, and the maximum number of bytes that it may
+    /// take.
     pub(crate) select: Option<String>,
     pub(crate) budget: Option<u64>,
     pub(crate) is_explained: bool,
@@ -75,7 +76,7 @@ impl Selection {
     }
 
     /// Keeps the rows that have one of these values in a column. This is tested first, so neither the
-    /// other conditions nor their errors tell of further rows.
+    /// other conditions nor their errors reveal further rows.
     pub fn within(
         self,
         column: impl Into<String>,

@@ -1,4 +1,4 @@
-//! Subscriptions: the changes of a query's answer since the last poll.
+//! Subscriptions: the changes of a query's result since the last poll.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -13,17 +13,17 @@ use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Delta, Key, Row};
 
-/// The net changes to the answer of a query since the last poll.
+/// The net changes to the result of a query since the last poll.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Batch {
-    /// The position that the answer reflects with these changes.
+    /// The position that the result reflects with these changes.
     pub as_of: AsOf,
     /// The changes in the order of the keys. A row that now meets the condition is added, and one
     /// that no longer does is removed.
     pub deltas: Vec<Delta>,
 }
 
-/// A query, and what its subscriber knows of the answer.
+/// A query, and what its subscriber knows of the result.
 #[derive(Debug, Clone)]
 pub(crate) struct Subscription {
     pub(crate) selection: Selection,
@@ -32,7 +32,7 @@ pub(crate) struct Subscription {
     known: KnownRows,
     /// The rows that the subscriber knows from a replaced table, whatever [`KnownRows::Since`] says.
     carried: BTreeMap<Key, Option<Row>>,
-    /// The rows in order, if their values alone do not tell which are in the answer, or where.
+    /// The rows in order, if their values alone do not tell which are in the result, or where.
     list: Option<ListState>,
     order: ReadOrder,
     /// True if new definitions have given the rows another order since the last poll.
@@ -223,7 +223,7 @@ impl Subscription {
                 let deltas = between(known, &rows);
                 self.known = if compiled.is_limited() {
                     // With a limit, the changed rows alone do not tell which rows are in the
-                    // answer.
+                    // result.
                     KnownRows::Rows(rows, Freshness::Fresh)
                 } else {
                     KnownRows::Since(BTreeMap::new())
@@ -296,7 +296,7 @@ fn passing_row(
     query.passes(row, dictionary).then(|| dictionary.values(row))
 }
 
-/// Returns the changes from one answer to the other, in the order of the keys.
+/// Returns the changes from one result to the other, in the order of the keys.
 fn between(before: &BTreeMap<Key, Row>, after: &BTreeMap<Key, Row>) -> Vec<Delta> {
     let is_same =
         |a: &Row, b: &Row| a.len() == b.len() && a.iter().zip(&**b).all(|(a, b)| a.is_same(b));

@@ -1,4 +1,8 @@
-//! The trees that the parser makes, and that binding and evaluation read.
+//! The syntax trees that the parser makes, and that binders and the evaluator read.
+//!
+//! [`expr`] has expressions and [`select`] has statements. [`function`] lists the scalar functions
+//! with their names and numbers of arguments, and [`nesting`] decides which expressions are JSON.
+//! There is no node for a subquery, because the parser rewrites each into a join.
 
 pub(super) mod aggregate;
 pub(super) mod expr;

@@ -1,4 +1,8 @@
-//! Computes the values of expressions whose names are bound.
+//! A tree-walking evaluator for expressions whose names are bound.
+//!
+//! [`expr`] walks the tree, [`operator`] compares and calculates, and [`call`] dispatches the
+//! scalar functions. Numbers are integers or decimals, and an overflow is an error. Aggregates and
+//! window functions have state, so `dataflow` computes them.
 
 mod argument;
 mod call;

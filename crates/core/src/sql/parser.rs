@@ -1,4 +1,9 @@
-//! Turns text into trees. Many forms become simpler ones here, which is all that binding has to know.
+//! A recursive-descent parser that also rewrites SQL into the few forms that binders know.
+//!
+//! The result for a `SELECT` is a flat list of statements, each of which may read earlier ones and
+//! becomes a view. Subqueries become joins ([`subquery`], [`correlation`]), and `EXCEPT` and
+//! `INTERSECT` become groups ([`compound`]), so none of them needs an incremental operator.
+//! [`unsupported`] recognises forms of other databases, and suggests what to write instead.
 
 mod aggregate;
 mod call;

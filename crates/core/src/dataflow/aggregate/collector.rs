@@ -1,4 +1,4 @@
-//! The aggregates with a state of their own: lists, percentiles and spreads.
+//! The aggregates with a state of their own: lists, percentiles and variances.
 
 use alloc::vec::Vec;
 
@@ -27,7 +27,7 @@ pub(super) struct Collector {
 pub(super) struct CollectorState {
     /// The values of a percentile, or the numbers of a list's entries.
     pub(super) multiset: Multiset,
-    /// For each group, the counts of a percentile or the sums of a spread.
+    /// For each group, the counts of a percentile or the sums of a variance.
     pub(super) totals: PagedRows<u32>,
     /// For each group, the value at its percentile.
     pub(super) marks: PagedRows<Cell>,

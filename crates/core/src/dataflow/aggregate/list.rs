@@ -10,7 +10,7 @@ use crate::sql::{EvaluateError, ListAggregate, ListForm, fits};
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 
-/// A number for each entry that a list ever had. Its bag has these numbers.
+/// A number for each entry that a list ever had. The list's multiset has these numbers.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ListEntries {
     /// An entry is a key here: the value, the name or separator, the terms to sort by, and the key of

@@ -15,8 +15,8 @@ pub(super) struct CountedValue {
     pub(super) cell: Cell,
 }
 
-/// Returns the order of two values in a bag. An integer and a decimal that are equal are kept apart.
-/// Otherwise a result would depend on which came first.
+/// Returns the order of two values in a multiset. An integer and a decimal that are equal are kept
+/// apart. Otherwise a result would depend on which came first.
 #[inline]
 pub(super) fn compare(a: Cell, b: Cell, dictionary: &Dictionary) -> Ordering {
     let by_kind = || dictionary.is_decimal(a).cmp(&dictionary.is_decimal(b));

@@ -41,7 +41,7 @@ impl CollectorState {
         totals[2 * PARTS] = totals[2 * PARTS].wrapping_add_signed(if sign < 0 { -1 } else { 1 });
     }
 
-    /// Returns the spread of a group, or `None` if it overflows.
+    /// Returns the variance or standard deviation of a group, or `None` if it overflows.
     pub(super) fn spread(
         &self,
         VarianceKind { is_root, is_sample }: VarianceKind,

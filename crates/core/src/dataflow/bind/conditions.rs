@@ -9,10 +9,10 @@ use crate::dataflow::join::RangeExprs;
 use crate::sql::{Expr, Function, Operator};
 use crate::value::cell::Cell;
 
-/// The most operands of one `AND` that are compared with others.
+/// The maximum number of operands of one `AND` that are compared with others.
 const MAX_COMPARED: usize = 64;
 
-/// The most branches of an `OR` that each get an index.
+/// The maximum number of branches of an `OR` that each get an index.
 const MAX_BRANCHES: usize = 8;
 
 /// An operand of the ANDs in WHERE or ON, or something that follows from one.
@@ -87,7 +87,7 @@ impl SourceOffsets<'_> {
         a
     }
 
-    /// Returns what a condition demands of one source alone.
+    /// Returns the condition on one source alone that a condition implies.
     fn about(self, expr: &Expr<Operand>, source: usize) -> Option<Expr<Operand>> {
         let Expr::Binary(operator @ (Operator::And | Operator::Or), a, b) = expr else {
             return (self.sources(expr) == [source]).then(|| expr.clone());
@@ -144,7 +144,7 @@ impl SourceOffsets<'_> {
         }
     }
 
-    /// Returns the comparison of other sources with `source` that an expression is.
+    /// Returns an expression as a comparison of other sources with `source`, if it is one.
     pub(super) fn comparison(
         self,
         expr: &Expr<Operand>,

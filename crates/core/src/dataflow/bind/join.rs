@@ -184,7 +184,7 @@ fn assign<'a>(
         let Conjunct { sources, clause, is_written, .. } = condition;
         let last = sources.iter().map(|source| places[*source]).max().unwrap_or(0);
         let source = order[last];
-        // A row that is dropped before a right join would leave its partners there alone.
+        // Filtering a row out before a right join would make its partners there look unmatched.
         let before = graph.kept_right.partition_point(|(at, _)| clause.is_none_or(|it| *at < it));
         let floor = before.checked_sub(1).map_or(0, |last| graph.kept_right[last].0);
         let is_right = graph.kept_right.get(before).is_some_and(|(at, _)| *at == source);

@@ -10,7 +10,7 @@ use super::conditions::{ComparedPair, Conjunct, SourceOffsets, bounds};
 use crate::dataflow::Operand;
 use crate::sql::{Expr, Operator};
 
-/// The most sources for which an order is chosen. More are joined as they are written.
+/// The maximum number of sources for which an order is chosen. More are joined as they are written.
 const MAX_ORDERED: usize = 64;
 
 /// The sources of a SELECT and the conditions between them.

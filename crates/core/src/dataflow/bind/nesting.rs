@@ -12,7 +12,7 @@ use crate::sql::{
 };
 
 impl<'a> SelectNames<'a> {
-    /// Takes over what the sources tell about their columns and their order.
+    /// Records which columns of the sources are JSON, and the order of the first source.
     pub(super) fn learn(&mut self, shapes: &[SourceShape<'a>]) {
         self.order = shapes[0].order;
         for shape in shapes {
@@ -27,7 +27,8 @@ impl<'a> SelectNames<'a> {
         column.and_then(|column| self.nesting.get(column).copied()).unwrap_or_default()
     }
 
-    /// Does the same for a name in the columns of a SELECT, which may stand for a window function.
+    /// Returns the extent to which a name in the columns of a SELECT is JSON. The name may stand
+    /// for a window function.
     fn nesting_in(&self, select: &Select, name: &QualifiedName) -> JsonNesting {
         let Some(over) = name.over().and_then(|number| select.over(number)) else {
             return self.nesting_of(name);

@@ -11,11 +11,11 @@ use crate::sql::{
     SelectItem, SourceKind, Statement,
 };
 
-/// The most SELECTs that may hand a rank on before one limits it.
+/// The maximum number of SELECTs that may hand a rank on before one limits it.
 const MAX_BETWEEN: usize = 8;
 
 impl Dataflow {
-    /// Hides the rows whose ranks the later `selects` do not read. It is the query of the one with
+    /// Hides the rows whose ranks the later `selects` do not read. `self` computes the SELECT with
     /// the number `inner`, and has these columns.
     pub(crate) fn limit_ranks(
         &mut self,

@@ -250,7 +250,7 @@ impl JoinSide {
         Slot::try_from(self.state.links.rows().count()).unwrap_or(Slot::MAX)
     }
 
-    /// Returns the changed row as it is in a meeting.
+    /// Returns the changed row as its half of the pair with a candidate.
     pub(super) fn half<'a>(&'a self, change: RowDelta<'a>, candidate: PartnerRow) -> PairHalf<'a> {
         let RowDelta { slot, key, after, .. } = change;
         let before = candidate.was.then(|| self.stored(slot).1);

@@ -96,7 +96,8 @@ fn paired(side: usize, row: &StaleRow, partner: &StaleRow) -> StaleRow {
 }
 
 impl JoinSide {
-    /// Returns its rows with some join values, as stale as a row of the other side.
+    /// Returns the stored rows with some join values, each marked as stale like a row of the other
+    /// side.
     fn partners(
         &self,
         row: &StaleRow,

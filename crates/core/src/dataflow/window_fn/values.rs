@@ -17,7 +17,7 @@ pub(super) struct WindowValues {
     cells: PagedRows<Cell>,
     /// The sums of each function. Those that sum nothing have no pages.
     sums: Vec<PagedRows<ExactSum>>,
-    /// Why there is no value, by row and function.
+    /// The errors of missing values, by row and function.
     errors: Rc<BTreeMap<(Slot, usize), EvaluateError>>,
 }
 

@@ -10,7 +10,7 @@ use crate::dataflow::{Dataflow, DataflowOutput};
 use crate::engine::{FoldStrategy, ViewSet, ViewState};
 use crate::table::{FrozenRows, Slot, Table};
 
-/// The number of rows that are read between two looks at the work that is left.
+/// The number of rows that are read between two checks of the work that is left.
 const STEP_ROWS: Slot = 8;
 
 /// The sources that new derived views have begun to read, each with the slot of its next row.

@@ -1,4 +1,4 @@
-//! The views that some views rest on, and the rows of theirs that events and errors concern.
+//! The transitive dependencies of views, and the rows in them that events and errors affect.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec;

@@ -17,7 +17,7 @@ impl Engine {
         self.for_each_own_node(view, see);
     }
 
-    /// Does the same without the upcasters.
+    /// Like [`Engine::for_each_node`], but without the upcasters.
     pub(crate) fn for_each_own_node(&self, view: &str, see: &mut dyn FnMut(&Expr<Leaf>, &str)) {
         match self.definitions.view(view) {
             Some(ViewDefinition::Table(table)) => {

@@ -1,4 +1,4 @@
-//! Tells which columns hold objects and lists.
+//! Finds out which columns hold objects and lists.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -71,7 +71,8 @@ impl Engine {
         self.view(view).map(View::nested_columns).unwrap_or_default()
     }
 
-    /// Does the same for the answer of [`Engine::aggregate`]. Invalid aggregates have none.
+    /// Returns the nested columns in the result of [`Engine::aggregate`]. Invalid aggregates have
+    /// none.
     pub fn nested_aggregates(&self, view: &str, aggregates: &str) -> Vec<usize> {
         let bind = |view: View<'_>| {
             bind_aggregates(aggregates, view.state.shape(), &mut Dictionary::default()).ok()

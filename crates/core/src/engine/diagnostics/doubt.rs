@@ -27,7 +27,7 @@ use crate::{Key, OverBudget, Row};
 #[deprecated(note = "`Engine::stale_rows` tells which rows may be wrong")]
 pub struct Doubt {
     views: Vec<String>,
-    /// The doubtful keys, each after the name of its table view.
+    /// `(view, key)` of each suspect row.
     keys: BTreeSet<(String, Key)>,
     has_other_keys: bool,
     /// The views without the doubtful rows, and the views with the rows that may be missing.

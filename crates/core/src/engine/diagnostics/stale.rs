@@ -1,7 +1,7 @@
-//! Finds the stale rows of a view. Decisions, reactions and rights all ask here.
+//! Finds the stale rows of a view, for deciders, reactions and permissions.
 //!
-//! Only table views keep something for this. A question goes down to them with the values and
-//! columns that it is about, and their stale rows come up through the derived views.
+//! Only table views store state for this. A request goes down to them with the values and columns
+//! of interest, and their stale rows come up through the derived views.
 
 mod candidates;
 mod quarantine_effects;
@@ -134,7 +134,7 @@ impl ViewState {
         StaleRow::everything(cause, self.table.key_width(), self.table.columns.len())
     }
 
-    /// Returns the held keys that may be wanted.
+    /// Returns the keys with quarantined events that may match a request.
     fn held_for(&self, wanted: &WantedRows, dictionary: &Dictionary) -> Vec<&HeldKey> {
         let held = &self.table.held;
         let Some(key) = known(&wanted.key) else { return held.keys.iter().collect() };
@@ -159,7 +159,7 @@ impl ViewState {
     }
 }
 
-/// Collects the rows that the events of one held key make stale.
+/// Collects the rows that the quarantined events of one key make stale.
 struct HeldRows<'a, 's> {
     view: &'a ViewState,
     held: &'a HeldKey,

@@ -82,7 +82,7 @@ impl Engine {
         unmatched
     }
 
-    /// Tells the engine whether it gets only some events of a log, as from a slice or a filter.
+    /// Sets whether the engine gets only some events of a log, as from a slice or a filter.
     pub const fn set_partial(&mut self, is_partial: bool) {
         self.rust_code.is_partial = is_partial;
     }

@@ -1,4 +1,8 @@
 //! Warnings about views whose rows are missing, or may not be what their author meant.
+//!
+//! Most checks search the definitions for a pattern: numbers that are compared as texts, or
+//! spellings and operators that mean something else in `PostgreSQL`. Columns need not declare
+//! types, so a sample of rows or events shows which kinds of values the operands have.
 
 mod operands;
 mod operators;

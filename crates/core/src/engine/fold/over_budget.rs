@@ -85,7 +85,7 @@ impl ViewSet {
                 self.fail_definition(self.derived[number], OverBudget::Source);
             }
         }
-        // They still have the rows.
+        // The checkpoints still hold the rows of the failed view.
         self.checkpoints.clear();
         if let Some(deferred) = &mut self.deferred {
             deferred.checkpoints.clear();

@@ -84,7 +84,7 @@ impl Quarantine {
         &self.kept
     }
 
-    /// Writes the events for a snapshot or an image.
+    /// Writes the events for a snapshot or a table dump.
     pub(crate) fn write(&self, out: &mut BlobWriter) {
         out.list(self.all.iter(), |out, position| out.number(position.get()));
         out.list(self.kept.iter(), |out, refused| {

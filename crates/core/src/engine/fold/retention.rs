@@ -27,7 +27,7 @@ pub(crate) struct RetentionSweep {
 /// The number of latest leaps among which one that is too far ahead is looked for.
 const MAX_LEAPS: usize = 16;
 
-/// A year in microseconds. A leap of that length is told even if no event contradicts it.
+/// A year in microseconds. A leap of that length is reported even if no event contradicts it.
 const YEAR: i64 = 365 * 86_400_000_000;
 
 impl RetentionSweep {
@@ -61,7 +61,7 @@ impl RetentionSweep {
         self.leaps.drain(..self.leaps.len().saturating_sub(MAX_LEAPS));
     }
 
-    /// Writes the clock and its latest leaps for an image.
+    /// Writes the clock and its latest leaps for a table dump.
     pub(crate) fn write(&self, out: &mut BlobWriter) {
         out.signed(self.clock.micros());
         let latest = self.leaps.iter().skip(self.leaps.len().saturating_sub(MAX_LEAPS));
@@ -139,7 +139,7 @@ impl RetentionSweep {
     }
 }
 
-/// Tells a table that removes old rows about the next event.
+/// Advances the retention clock of a table to the next event.
 pub(crate) fn begin(table: &mut Table, event: &BatchEvent, clock: &mut EventTimeClock) {
     clock.tick(event.time);
     if let Some(retention) = &mut table.retention {

@@ -163,7 +163,7 @@ impl Drop for Trial<'_> {
         self.undo();
         self.engine.views.is_outside_trial.clear();
         self.engine.views.kept = self.engine.limits.kept;
-        // This drops the changes of the way back, before anything follows them.
+        // Settling discards the changes made by the undo, before any subscription sees them.
         self.engine.settle();
     }
 }

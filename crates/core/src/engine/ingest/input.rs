@@ -105,7 +105,7 @@ pub(super) struct RecordSink<'a> {
     epoch: Epoch,
     /// The prefix of ids that are numbers of records.
     prefix: Arc<str>,
-    /// The most refusals, gaps and notices to keep.
+    /// The maximum number of refusals, gaps and notices to keep.
     kept: usize,
 }
 

@@ -1,4 +1,4 @@
-//! An engine in two halves, so that one thread reads inputs while another folds their events.
+//! An engine in two stages, so that one thread reads inputs while another folds their events.
 //! A third thread for the file itself gains nothing on two cores.
 
 use alloc::vec::Vec;
@@ -11,7 +11,7 @@ use crate::{Limits, Notice, Position, Reader};
 /// again costs them nothing.
 const SETTLE_INTERVAL: u64 = if cfg!(test) { 40 } else { 1 << 18 };
 
-/// The half of an engine that reads inputs. [`FoldStage`] has an example.
+/// The stage of an engine that reads inputs. [`FoldStage`] has an example.
 #[derive(Debug)]
 pub struct IngestStage {
     engine: Engine,
@@ -19,7 +19,7 @@ pub struct IngestStage {
     drops: bool,
 }
 
-/// The complete log of a [`IngestStage`], on its way to [`FoldStage::join`].
+/// The complete log of an [`IngestStage`], on its way to [`FoldStage::join`].
 #[derive(Debug)]
 pub struct LogEnd {
     log: LogRemains,
@@ -27,7 +27,7 @@ pub struct LogEnd {
     notices: Vec<Notice>,
 }
 
-/// The half of an engine that folds events.
+/// The stage of an engine that folds events.
 ///
 /// ```
 /// use everview_core::{Engine, Format, Limits, IngestStage, Mapping, Reader, FoldStage};
@@ -54,7 +54,7 @@ pub struct FoldStage {
 }
 
 impl IngestStage {
-    /// Creates the half for an engine with these limits.
+    /// Creates the stage for an engine with these limits.
     pub fn new(limits: Limits) -> Self {
         Self { engine: Engine::new(limits), sent: TransferProgress::default(), drops: false }
     }
@@ -111,7 +111,7 @@ impl IngestStage {
 }
 
 impl FoldStage {
-    /// Creates the half from an engine with its views.
+    /// Creates the stage from an engine with its views.
     ///
     /// # Panics
     ///

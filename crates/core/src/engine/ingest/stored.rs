@@ -9,8 +9,8 @@ use crate::{Position, StoredError};
 impl Engine {
     /// Returns the events after a position in Everview's own format. It is a fraction of the size
     /// of their JSON, has a checksum, and is read back many times as fast by
-    /// [`Engine::read_stored`]. To store new events every now and then, go on where the last piece
-    /// ended. Pieces that begin after a multiple of 4,096 events fit together best.
+    /// [`Engine::read_stored`]. To store new events every now and then, go on where the last chunk
+    /// ended. Chunks that begin after a multiple of 4,096 events fit together best.
     ///
     /// ```
     /// use everview_core::{Engine, Epoch, NewEvent, Position};

@@ -1,7 +1,9 @@
-//! An engine whose memory follows its rows, for a host that keeps the events itself.
+//! Evicts old events, so that memory grows with the rows and not with the log. The host must store
+//! the events itself.
 //!
-//! The engine forgets its oldest events in place. Texts that no row has any more, and keys without
-//! rows, stay: the host measures them, and makes the engine anew from an [image](crate::engine::snapshot::table_dump).
+//! Eviction works in place, and leaves garbage: texts that no row has any more, and keys without
+//! rows. The host measures it, and collects it by rebuilding the engine from a [table
+//! dump](crate::engine::snapshot::table_dump).
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -56,18 +58,18 @@ impl Engine {
         true
     }
 
-    /// Makes a window remember the streams whose names begin with a text.
+    /// Exempts the streams whose names have this prefix from eviction.
     pub fn keep_streams(&mut self, beginning: &str) {
         self.rust_code.kept_streams = Some(beginning.into());
     }
 
-    /// Tells a [window](crate::Log::is_window) the versions that the events after a position give
-    /// their streams, up to the last event. Call it before they are folded.
+    /// Passes to a [window](crate::Log::is_window) the versions that the events after a position
+    /// give their streams, up to the last event. Call it before they are folded.
     pub fn set_versions(&mut self, after: Position, versions: impl Iterator<Item = u64>) {
         self.log.set_versions(after, versions);
     }
 
-    /// Returns the bytes of the events in memory, of their streams, and of the way to undo them.
+    /// Returns the bytes of the events in memory, of their streams, and of their undo history.
     pub fn window_bytes(&self) -> u64 {
         let histories = self.all_views().map(|view| view.table.history.blocks_memory());
         (self.log.window_memory() + histories.sum::<usize>()) as u64
@@ -82,7 +84,8 @@ impl Engine {
     }
 
     /// Returns the bytes that the constants of subscriptions and lists have added to the texts of the
-    /// views, roughly. They stay after these have ended, until the engine is made anew from an image.
+    /// views, roughly. They stay after these have ended, until the engine is made anew from a table
+    /// dump.
     pub const fn constants_bytes(&self) -> u64 {
         self.views.dictionary.constants_bytes as u64
     }
@@ -112,7 +115,8 @@ impl Engine {
         self.fail_largest_with(&|_| 0);
     }
 
-    /// Does the same if the host holds further bytes for some views, which it returns by their names.
+    /// Like [`Engine::fail_largest`], but adds the bytes that the host holds for each view, by its
+    /// name.
     pub fn fail_largest_with(&mut self, host_bytes: &dyn Fn(&str) -> u64) {
         let reason = OverBudget::Together { bytes: self.memory_budget().unwrap_or(u64::MAX) };
         let fail = |views: &mut ViewSet| {

@@ -10,7 +10,7 @@ use crate::budget::ViewBudget;
 use crate::engine::{Engine, Progress};
 use crate::{DefineError, DefineProblem, Definitions, ViewDefinition};
 
-/// New definitions that need events which the engine has forgotten.
+/// New definitions that need evicted events.
 #[derive(Debug, Clone)]
 pub(crate) struct PendingRebuild {
     definitions: Definitions,
@@ -135,7 +135,7 @@ impl Engine {
 
 impl Definitions {
     /// Returns the upcasters and the table views. Only they decide the rows of an engine's
-    /// [image](Engine::image).
+    /// [table dump](Engine::image).
     pub fn tables(&self) -> Self {
         let mut tables = self.clone();
         tables.views.retain(|(_, view)| matches!(view, ViewDefinition::Table(_)));

@@ -57,7 +57,7 @@ impl<'a> ViewRows<'a> {
 }
 
 impl SwapDiff {
-    /// Creates a changeover that also compares the views without subscribers.
+    /// Creates a diff that also compares the views without subscribers.
     pub fn of_all_views() -> Self {
         Self { compares_all: true, ..Self::default() }
     }
@@ -168,7 +168,7 @@ impl Engine {
     }
 
     /// Goes on as another engine like [`Engine::hand_over`], without reading the views that a
-    /// changeover has compared.
+    /// [`SwapDiff`] has compared.
     pub fn change_over(&mut self, next: Self, mut swap_diff: SwapDiff) -> Self {
         swap_diff.step(self, &next, 0);
         self.subscriptions.carry_over(&mut self.views, &swap_diff);

@@ -1,4 +1,4 @@
-//! Answers the questions of deciders: for the row with a key, and for the rows of a range.
+//! The reads of deciders: the row with a key, and the rows of a range.
 
 use alloc::rc::Rc;
 use alloc::string::ToString as _;
@@ -28,7 +28,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// Returns the reason if no decision may rest on the answer.
+    /// Returns the reason if no decision may rest on the result.
     pub fn row_with(&self, name: &str, key: &[Value]) -> Result<Option<FoundRow>, LookupError> {
         let view = self.view(name).ok_or_else(|| LookupError::UnknownView(name.into()))?;
         self.check_dependencies(name)?;
@@ -109,7 +109,7 @@ impl Engine {
         slots.map(|slots| self.checked_rows(view, range, &slots, None)).transpose()
     }
 
-    /// Returns the same without changing the engine, and reads the whole view for that.
+    /// Like [`Engine::rows_in`], but scans the whole view, so that it need not change the engine.
     pub(crate) fn scan_range(&self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
         let range = &self.typed(range)?;
         let view = self.views.number(range.view())?;

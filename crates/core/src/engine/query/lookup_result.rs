@@ -26,7 +26,7 @@ impl FoundRow {
     }
 }
 
-/// The row with a key, none if there is no such row, or the reason why nobody can tell.
+/// The row with a key, none if there is no such row, or the reason why the lookup failed.
 pub type RowAnswer = Result<Option<FoundRow>, String>;
 
 /// The reason why no decision may rest on a row or a range.

@@ -9,7 +9,7 @@ use crate::encoding::json::Json;
 use crate::value::amount_of;
 use crate::{Engine, Read, Value};
 
-/// The most rows of a range.
+/// The maximum number of rows of a range.
 pub(crate) const MAX_ROWS: usize = 1_000;
 
 /// The rows of a view whose columns pass some comparisons, for [`Context::rows`](crate::command::Context::rows).

@@ -27,9 +27,9 @@ pub struct Scan {
 pub enum ScanStep {
     /// More steps are needed.
     Partly,
-    /// The answer, which is that of [`Engine::query`] when the scan began.
+    /// The result, which is that of [`Engine::query`] when the scan began.
     Done(Box<Answer>),
-    /// The same as a step of [`Engine::find_step`] returns it.
+    /// The result, if the last step was one of [`Engine::find_step`].
     Found(Box<Found>),
     /// The views were replaced, so the query must begin again.
     Outdated,
@@ -46,7 +46,7 @@ impl Engine {
         self.begin_find(&read.clone().into(), max_rows)
     }
 
-    /// Does the same for a selection. Returns none for a `SELECT`.
+    /// Like [`Engine::begin_scan`], but for a selection. Returns none for a `SELECT`.
     ///
     /// # Errors
     ///
@@ -92,7 +92,7 @@ impl Engine {
         })
     }
 
-    /// Does the same, but ends with [`ScanStep::Found`].
+    /// Like [`Engine::scan`], but ends with [`ScanStep::Found`].
     ///
     /// # Errors
     ///

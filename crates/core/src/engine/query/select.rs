@@ -20,7 +20,7 @@ use copy::CopiedSource;
 /// The name of the result among its own views, which no definition can have.
 const RESULT: &str = "";
 
-/// The bytes of texts that are never worth a new start.
+/// The growth of the dictionary, in bytes, below which a `SELECT` is never rebuilt to free texts.
 const MIN_GARBAGE_BYTES: usize = 4 << 20;
 
 /// A `SELECT` with its rows as of the last step.

@@ -49,8 +49,8 @@ impl RowSource {
 }
 
 impl ViewSet {
-    /// Returns the rows that a view and its sources leave out. A reader of some groups is not told, since
-    /// nobody knows the group of a row that does not exist.
+    /// Returns the rows that a view and its sources leave out. A reader of some groups gets none,
+    /// since nobody knows the group of a row that does not exist.
     pub(super) fn left_out(&self, view: usize, selection: &Selection) -> Option<LeftOut> {
         if selection.within.is_some() { None } else { self.left_out_behind([view].into_iter()) }
     }

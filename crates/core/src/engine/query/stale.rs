@@ -19,7 +19,8 @@ use crate::table::Table;
 use crate::value::cell::Dictionary;
 use crate::{Engine, Selection, StaleRow, Value};
 
-/// The most results that are cached, since readers may send any number of different `SELECT`s.
+/// The maximum number of results that are cached, since readers may send any number of different
+/// `SELECT`s.
 const MAX_CACHED_COUNTS: usize = 256;
 
 /// The results of the searches since the views last changed.

@@ -21,7 +21,7 @@ const MAGIC: &[u8; 8] = b"evcapsul";
 const FIRST_VERSION: u64 = 1;
 const VERSION: u64 = 1;
 
-/// The most digests that a capsule may have: each one takes time to compare.
+/// The maximum number of digests that a capsule may have: each one takes time to compare.
 const MAX_DIGESTS: u64 = 1 << 12;
 
 /// A session to hand on: definitions, positions, forks, and maybe the events themselves.
@@ -90,7 +90,7 @@ pub enum CapsuleError {
     /// The unpacked capsule would exceed the limit.
     #[error("expected at most {limit} bytes, the capsule unpacks to {found}")]
     TooLarge {
-        /// The most bytes that are allowed.
+        /// The maximum number of bytes that are allowed.
         limit: u64,
         /// The number of bytes that the capsule announces.
         found: u64,

@@ -1,9 +1,10 @@
-//! Images: the table views of an engine, in pieces that are quick to write and to read.
+//! Table dumps, which [`Engine::image`] begins: the table views of an engine, in chunks that are
+//! quick to write and to read.
 //!
-//! An image is a cache. Unlike a snapshot it has no streams and no checksum, and only a program with
-//! the same [`TableDumpWriter::FOLDING_VERSION`] may read it.
-//! The first piece describes the log and the views. Each later one has
-//! some rows of one view, after the texts that they are the first to use.
+//! A table dump is a cache. Unlike a snapshot it has no streams and no checksum, and only a program
+//! with the same [`TableDumpWriter::FOLDING_VERSION`] may read it. The first chunk describes the
+//! log and the views. Each later one has some rows of one view, after the texts that they are the
+//! first to use.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -21,13 +22,13 @@ use crate::table::{EventTimeClock, FrozenRows, QuarantineEffects, RetentionMomen
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, Epoch, Position, Timestamp, Value};
 
-/// The bytes after which a piece takes no more rows.
+/// The bytes after which a chunk takes no more rows.
 const CHUNK_BYTES: usize = if cfg!(test) { 1 << 6 } else { 1 << 18 };
 
-/// The most texts for which a reader makes room before they come.
+/// The maximum number of texts for which a reader makes room before they come.
 const MAX_RESERVED: u64 = 1 << 22;
 
-/// The ways in which a cell is written. Higher numbers stand for the texts of the image.
+/// The ways in which a cell is written. Higher numbers stand for the texts of the dump.
 const SAME: u64 = 0;
 const DIFFERENCE: u64 = 1;
 const VALUE: u64 = 2;
@@ -40,7 +41,7 @@ type DumpChunk<'a> = BlobReader<'a, RestoreError>;
 pub struct TableDumpWriter {
     first: Option<Vec<u8>>,
     tables: VecDeque<FrozenTable>,
-    /// For each text of the dictionary, its number in the image plus 1, or 0.
+    /// For each text of the dictionary, its number in the dump plus 1, or 0.
     numbers: Vec<u32>,
     texts: u32,
 }
@@ -56,7 +57,7 @@ struct FrozenTable {
     next: usize,
 }
 
-/// Makes an engine from the pieces of an image.
+/// Makes an engine from the chunks of a table dump.
 #[derive(Debug)]
 pub struct TableDumpReader {
     engine: Engine,
@@ -66,7 +67,7 @@ pub struct TableDumpReader {
 }
 
 impl Engine {
-    /// Begins an image of the table views. Returns none unless the playhead is at the head.
+    /// Begins a dump of the table views. Returns none unless the playhead is at the head.
     pub fn image(&self) -> Option<TableDumpWriter> {
         if self.position() != self.head() || self.failure().is_some() {
             return None;
@@ -128,11 +129,11 @@ impl Engine {
 }
 
 impl TableDumpWriter {
-    /// A number that grows whenever the same events and declared table views may give another image:
+    /// A number that grows whenever the same events and declared table views may give another dump:
     /// by other rows, or by another layout.
     pub const FOLDING_VERSION: u32 = 3;
 
-    /// Returns the next piece, or none after the last. `engine` is the one that began the image,
+    /// Returns the next chunk, or none after the last. `engine` is the one that began the dump,
     /// and has not been replaced or cleared since.
     pub fn next_piece(&mut self, engine: &Engine) -> Option<Vec<u8>> {
         if let Some(first) = self.first.take() {
@@ -197,7 +198,7 @@ fn plain_or_null(cell: Cell) -> Cell {
 }
 
 impl TableDumpReader {
-    /// Creates a reader that fills an engine from [`Engine::blank_tables`]. Views of the image
+    /// Creates a reader that fills an engine from [`Engine::blank_tables`]. Views of the dump
     /// that the engine lacks are left out.
     pub const fn new(engine: Engine) -> Self {
         Self { engine, expected: None, texts: Vec::new() }
@@ -213,11 +214,11 @@ impl TableDumpReader {
         self.engine.memory_budget().is_some_and(|max_bytes| max_bytes < self.engine.views_bytes())
     }
 
-    /// Takes the next piece.
+    /// Takes the next chunk.
     ///
     /// # Errors
     ///
-    /// Returns an error if the bytes are no piece, or the image lacks a view of the engine.
+    /// Returns an error if the bytes are no chunk, or the dump lacks a view of the engine.
     pub fn take(&mut self, chunk: &[u8]) -> Result<(), RestoreError> {
         let mut chunk = BlobReader::new(chunk);
         let Some((left, _)) = &mut self.expected else {
@@ -255,7 +256,7 @@ impl TableDumpReader {
         chunk.end()
     }
 
-    /// Returns the engine, a [window](Log::is_window) without events. Returns none if pieces are
+    /// Returns the engine, a [window](Log::is_window) without events. Returns none if chunks are
     /// missing, or if it was returned before.
     pub fn finish(&mut self) -> Option<Engine> {
         for (view, digest) in self.expected.take().filter(|(left, _)| *left == 0)?.1 {
@@ -290,7 +291,7 @@ fn read_cell(
 }
 
 impl Engine {
-    /// Reads the first piece of an image. Returns the number of rows to come, and the digests.
+    /// Reads the first chunk of a table dump. Returns the number of rows to come, and the digests.
     fn take_description(
         &mut self,
         chunk: &mut DumpChunk<'_>,

@@ -13,7 +13,7 @@ use crate::engine::{Engine, FoldStrategy, SecondaryIndex, Timeline, ViewSet, Vie
 use crate::table::TableState;
 use crate::value::cell::Dictionary;
 
-/// The most checkpoints that are kept. Beyond it, every other one is dropped.
+/// The maximum number of checkpoints that are kept. Beyond it, every other one is dropped.
 const MAX_CHECKPOINTS: usize = 96;
 
 /// The checkpoints of some views, by the number of the last event that they include.
@@ -249,7 +249,8 @@ impl ViewSet {
         }
     }
 
-    /// Takes one view of an excursion to a checkpoint. It is not settled if its changes are needed.
+    /// Takes one view of a scoped seek to a checkpoint. It is not settled if its changes are
+    /// needed.
     pub(super) fn restore_alone(&mut self, view: usize, event: u32, is_followed: bool) {
         self.checkpoints.complete(&self.dictionary);
         if let Some(checkpoint) = self.checkpoints.all.get(&event) {

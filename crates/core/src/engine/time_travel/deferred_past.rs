@@ -12,7 +12,8 @@
 //! The last events of a load get their history as usual, because a follower rewinds these and a page shows what
 //! they changed. The others are folded a second time, in [steps](Engine::build_past) or when something needs them.
 //! A step works in the views themselves: it takes them to where the last step ended, folds on, and puts them back,
-//! like an [excursion](super::scoped_seek). Rows therefore keep their slots, and subscriptions notice nothing.
+//! like a [scoped seek](super::scoped_seek). Rows therefore keep their slots, and subscriptions
+//! notice nothing.
 //!
 //! Invariant: the second fold must see the same events and definitions as the first. Whatever reads a history
 //! before `end`, changes these events or replaces the views calls [`Engine::require_past`] first.

@@ -171,13 +171,14 @@ impl Engine {
 
     /// Returns a fork like [`Engine::fork`], but without the events after `last`.
     pub(super) fn fork_until(&mut self, last: Position, edits: &[Edit]) -> Result<Self, ForkError> {
-        // Otherwise the fork and the engine would each build it, and share none of it.
+        // Otherwise the fork and the engine would each build the deferred history, and share none
+        // of it.
         self.require_past(Position::START);
         let checked = self.check_edits(last, edits);
         self.log.check()?;
         checked?;
         if last < self.head() {
-            // Otherwise each fork would do it for itself.
+            // Otherwise each fork would compute the missing digests itself.
             self.views.checkpoints.complete(&self.views.dictionary);
         }
         let mut fork = self.shared_copy();

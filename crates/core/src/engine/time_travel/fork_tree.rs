@@ -119,7 +119,7 @@ impl Forks {
         self.all.get(&number)
     }
 
-    /// Returns a fork by its number, to ask it questions. Events that are added to its log are not
+    /// Returns a fork by its number, to query it. Events that are added to its log are not
     /// in its plan.
     pub fn get_mut(&mut self, number: u64) -> Option<&mut Fork> {
         self.all.get_mut(&number)

@@ -1,8 +1,7 @@
-//! Excursions: some views leave the playhead for a while.
+//! Scoped seeks: some views leave the playhead for a while.
 //!
-//! A question about other positions needs one view and the views that it reads. Only these move,
-//! and they are put back afterwards. Subscriptions notice nothing, because in the end nothing has
-//! changed.
+//! A read of other positions needs one view and the views that it reads. Only these move, and they
+//! are put back afterwards. Subscriptions notice nothing, because in the end nothing has changed.
 
 use alloc::vec;
 use alloc::vec::Vec;

@@ -2,7 +2,7 @@
 //!
 //! A search goes from one position to another, forwards or backwards, and stops at the first match.
 //! Backwards, that is the last one. It takes time for the events on the way, so a long log can be
-//! searched in pieces.
+//! searched in chunks.
 
 use alloc::string::ToString as _;
 use alloc::vec;
@@ -331,7 +331,7 @@ impl ConditionCounter {
     }
 }
 
-/// Splits the events on the way from one position to another into pieces. Each piece is given by
+/// Splits the events on the way from one position to another into chunks. Each chunk is given by
 /// the position before its first event and that of its last.
 fn windows(from: Position, to: Position) -> impl Iterator<Item = (Position, Position)> {
     let is_back = to < from;

@@ -17,10 +17,11 @@ use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, Position};
 
-/// The most characters of a cursor. It is also sent in a header, and proxies allow a few kilobytes for all.
+/// The maximum number of characters of a cursor. It is also sent in a header, and proxies allow a
+/// few kilobytes for all.
 const MAX_CURSOR_LENGTH: usize = 1_024;
 
-/// The most rows in the cache of a view.
+/// The maximum number of rows in the cache of a view.
 const MAX_CACHED_ROWS: usize = 1_024;
 
 /// The rows that the latest cursors of a view refer to, the oldest first.
@@ -49,7 +50,7 @@ impl ReferenceCache {
 /// The last row of a page.
 #[derive(Clone, Copy)]
 pub(super) struct PageEnd<'a> {
-    /// Its [sorted cells](Compiled::sorted_cells).
+    /// Its [sorted cells](CompiledQuery::sorted_cells).
     pub(super) cells: &'a [Cell],
     pub(super) key: &'a [Cell],
     /// The first row of the next page, which a hidden order needs.

@@ -92,7 +92,7 @@ impl CompiledQuery {
             && (counts || !found.is_sorted || passing.nth(self.range.end).is_none())
     }
 
-    /// Looks at up to `max_rows` more rows. Returns true when the scan has all rows of the answer.
+    /// Looks at up to `max_rows` more rows. Returns true when the scan has all rows of the result.
     pub(crate) fn scan(
         &self,
         scan: &mut ScanState,

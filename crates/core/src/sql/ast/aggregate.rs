@@ -24,7 +24,7 @@ impl ListAggregate {
     /// The number of arguments of an entry before the terms to sort by.
     pub(crate) const VALUES: usize = 2;
 
-    /// The most terms to sort by.
+    /// The maximum number of terms to sort by.
     pub(crate) const MAX_TERMS: usize = 64;
 
     pub(crate) fn is_json(self) -> bool {

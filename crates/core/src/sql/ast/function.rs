@@ -219,7 +219,7 @@ impl Function {
         }
     }
 
-    /// Returns the fewest and the most arguments, and both in words.
+    /// Returns the minimum and maximum number of arguments, and both in words.
     pub(in crate::sql) const fn arguments(self) -> (usize, usize, &'static str) {
         match self {
             Self::Contains

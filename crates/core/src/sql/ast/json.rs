@@ -22,7 +22,8 @@ pub(crate) enum JsonFunction {
     RowNumber,
 }
 
-/// The most values of one `json_array` or `json_object`. Each has a bit in [`Function::Json`].
+/// The maximum number of values of one `json_array` or `json_object`. Each has a bit in
+/// [`Function::Json`].
 const MAX_VALUES: usize = 64;
 
 impl JsonFunction {
@@ -48,7 +49,7 @@ impl JsonFunction {
         }
     }
 
-    /// Returns the fewest and the most arguments, and both in words.
+    /// Returns the minimum and maximum number of arguments, and both in words.
     pub(super) const fn arguments(self) -> (usize, usize, &'static str) {
         match self {
             Self::Array => (0, MAX_VALUES, "at most 64 arguments"),

@@ -1,4 +1,4 @@
-//! Tells which values are JSON.
+//! Decides which values are JSON.
 //!
 //! JSON is held as text. The expression decides if a text is JSON, never its content: a customer
 //! who is called `[1]` stays a string.
@@ -68,7 +68,7 @@ impl ListAggregate {
 }
 
 impl Expr<Leaf> {
-    /// Returns the extent to which the values are JSON. `of` tells that for names.
+    /// Returns the extent to which the values are JSON. `of` returns that for names.
     pub(crate) fn nesting(&self, of: &dyn Fn(&QualifiedName) -> JsonNesting) -> JsonNesting {
         let most = |exprs: &mut dyn Iterator<Item = &Self>| {
             exprs.map(|expr| expr.nesting(of)).max().unwrap_or_default()

@@ -7,7 +7,7 @@ use super::expr::{Expr, Leaf, QualifiedName, SortTerm};
 use super::window_fn::WindowCall;
 use crate::sql::error::{SqlError, SqlProblem};
 
-/// The most columns of a view.
+/// The maximum number of columns of a view.
 pub(crate) const MAX_COLUMNS: usize = 4_096;
 
 /// The name of a column that the parser adds for its own use. `*` leaves it out.

@@ -47,7 +47,7 @@ impl Parser<'_> {
         self.all_of(Statement::new(vec![groups]), offset)
     }
 
-    /// Does the same for `EXCEPT ALL` and `INTERSECT ALL`, which count equal rows. `items` are the
+    /// Rewrites `EXCEPT ALL` and `INTERSECT ALL`, which count equal rows. `items` are the
     /// columns of the first SELECT. Each row gets its number among its equals, which makes it distinct.
     #[inline(never)]
     pub(super) fn compared_with_copies(

@@ -1,4 +1,4 @@
-//! Frees a subquery of its outer names, so that it can be a view of its own.
+//! Decorrelation: removes the outer names from a subquery, so that it can be a view of its own.
 //!
 //! If it has them only in equalities of its WHERE, their other sides become its keys. Otherwise it
 //! is joined with its domain, a view that has each combination of the outer values once, and the

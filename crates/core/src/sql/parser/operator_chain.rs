@@ -6,8 +6,8 @@ use super::state::{Parser, binary};
 use crate::sql::ast::expr::{Expr, Leaf, Operator};
 use crate::sql::error::{SqlError, SqlProblem};
 
-/// The most operators in a row that are computed one after the other. The tree of a longer row is
-/// balanced, so that its height does not limit its length.
+/// The maximum number of operators in a row that are computed one after the other. The tree of a
+/// longer row is balanced, so that its height does not limit its length.
 const MAX_UNBALANCED: usize = 64;
 
 /// The greatest height of a tree. It bounds the stack, since functions recurse over trees.

@@ -11,7 +11,7 @@ use crate::sql::ast::select::{
 };
 use crate::sql::error::SqlError;
 
-/// The most outer names of a subquery. Further ones are refused as unknown columns.
+/// The maximum number of outer names of a subquery. Further ones are refused as unknown columns.
 const MAX_OUTER: usize = 256;
 
 /// The form that replaces a LIMIT for each outer row.

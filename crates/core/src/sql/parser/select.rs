@@ -17,7 +17,7 @@ use crate::sql::ast::select::{
 };
 use crate::sql::error::{SqlError, SqlProblem};
 
-/// The most SELECTs in a text that are kept as views of their own.
+/// The maximum number of SELECTs in a text that are kept as views of their own.
 const MAX_NESTED: usize = 4_096;
 
 /// The words that may follow the columns of a SELECT without FROM.

@@ -15,7 +15,7 @@ use crate::sql::error::{SqlError, SqlProblem};
 /// tree.
 const MAX_DEPTH: usize = 64;
 
-/// The most nodes that [`Parser::copy`] may add to the expressions of a text.
+/// The maximum number of nodes that [`Parser::copy`] may add to the expressions of a text.
 const MAX_COPIED: usize = 10_000;
 
 /// Keywords that cannot be names of columns unless they are quoted.

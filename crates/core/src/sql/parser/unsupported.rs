@@ -36,7 +36,7 @@ COLLATE: write it in ORDER BY, and compare with ILIKE
 MATCH_RECOGNIZE: write a table view with a clause for each step
 EMIT: a view is always up to date, so leave it out";
 
-/// The same for functions.
+/// Unsupported functions, in the format of [`FORMS`].
 const FUNCTIONS: &str = "\
 to_char date_format format_date format_timestamp: write strftime('%Y-%m-%d', moment)
 datediff date_diff julianday timestampdiff age: write later - earlier for days, or extract(epoch FROM later - earlier) for seconds
@@ -69,7 +69,7 @@ isnull: write IS NULL, or coalesce(a, b)
 pow power sqrt exp ln log log10 log2: numbers are exact, so write products, or compute it outside of the view
 random rand uuid gen_random_uuid: views follow from events alone, so put the value into the event";
 
-/// The same for signs.
+/// Unsupported signs, in the format of [`FORMS`].
 const SIGNS: &str = "\
 ~: write LIKE with % and _
 & |: write / and % for bits, AND and OR for conditions

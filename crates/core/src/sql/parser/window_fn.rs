@@ -12,7 +12,8 @@ use crate::sql::ast::window_fn::{WindowCall, WindowFrame, WindowFunction};
 use crate::sql::error::SqlError;
 
 impl WindowFunction {
-    /// Returns the function with this name, and the fewest and most arguments that it takes.
+    /// Returns the function with this name, and the minimum and maximum number of arguments that it
+    /// takes.
     fn find(word: &str) -> Option<(Self, (usize, usize))> {
         Some(match word.to_ascii_lowercase().as_str() {
             "row_number" => (Self::RowNumber, (0, 0)),

@@ -18,7 +18,7 @@ use crate::table::CandidateRows;
 use crate::value::cell::Cell;
 use crate::{Format, Limits, Mapping, Position, Reader, Value};
 
-/// Reads events that an engine has forgotten.
+/// Reads events that an engine has evicted.
 pub trait StreamReader: fmt::Debug {
     /// Returns the events of a stream after a position, as CloudEvents JSON in one line each. Returns
     /// none if they cannot be read.
@@ -60,7 +60,7 @@ impl Engine {
             };
             candidates.slots.extend(fits.then_some(slot));
         }
-        // A restored table has no slots for keys without rows, and must give the same answer.
+        // A restored table has no slots for keys without rows, and must give the same result.
         for &slot in candidates.slots.iter().filter(|slot| table.row(**slot).is_some()) {
             found.add(Some(slot), table.key(slot));
         }
@@ -96,7 +96,8 @@ impl Engine {
         Some(())
     }
 
-    /// Adds the keys that some events of a stream name. Only folding them tells.
+    /// Adds the keys that some events of a stream name. The events have to be folded to find these
+    /// keys.
     fn fold_alone(
         &self,
         view: &ViewState,
@@ -127,7 +128,7 @@ impl Engine {
             }
             if view.quarantine.has(*position) {
                 let mut values = vec![Value::text(event.subject)];
-                // An event that makes a row of a new key has told what it means.
+                // If the event creates a row with a new key, that is the row that it means.
                 if slots == table.slots() {
                     view.add_names("", Json::from_checked(data), &mut values, search);
                 }

@@ -1,4 +1,5 @@
-//! Notes what quarantined events would do: when they are refused, and after a snapshot or an image.
+//! Notes what quarantined events would do: when they are refused, and after a snapshot or a table
+//! dump.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -94,7 +95,7 @@ impl ViewState {
 }
 
 impl QuarantineEffects {
-    /// Writes the latest effects for an image.
+    /// Writes the latest effects for a table dump.
     pub(in crate::engine) fn write(&self, out: &mut BlobWriter, dictionary: &Dictionary) {
         let cell = |out: &mut BlobWriter, cell: &Cell| {
             let known = (*cell != Cell::UNREADABLE).then(|| dictionary.value(*cell));

@@ -25,7 +25,7 @@ const PRECISION_IS_IGNORED: &str =
     "::TIMESTAMP(0) keeps the fraction of a second; write date_trunc('second', …)";
 
 impl Engine {
-    /// Returns a concern for each kind of such spellings in a view.
+    /// Returns a warning for each kind of such spellings in a view.
     pub(super) fn other_meanings(&self, view: &ViewState) -> Vec<WarningKind> {
         let views = self.read_by(view);
         let mut concerns = Vec::new();
@@ -42,7 +42,7 @@ impl Engine {
         concerns
     }
 
-    /// Returns a concern for each kind of such spellings in each upcaster.
+    /// Returns a warning for each kind of such spellings in each upcaster.
     pub(super) fn other_meanings_in_upcasters(&self) -> Vec<WarningKind> {
         let mut concerns = Vec::new();
         for (from, upcaster) in &self.definitions.upcasters {

@@ -24,7 +24,7 @@ enum ColumnUse {
 }
 
 impl Engine {
-    /// Returns a concern for each such column of a view.
+    /// Returns a warning for each such column of a view.
     pub(super) fn text_numbers(&self, view: &ViewState) -> Vec<WarningKind> {
         let uses = match self.definitions.view(&view.name) {
             Some(ViewDefinition::Query(sql)) => uses_in_select(sql),

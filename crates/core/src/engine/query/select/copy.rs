@@ -16,7 +16,7 @@ use crate::{Log, Position, ReadError, SqlError};
 /// The columns of `changes(view)` after those of the view.
 const CHANGE_COLUMNS: [&str; 3] = ["change_position", "change_time", "change_sign"];
 
-/// The most rows of a step, if the copy only passes them on.
+/// The maximum number of rows of a step, if the copy only passes them on.
 const PASSED_ROWS: usize = 2_048;
 
 /// The properties of a copied view that a query needs beside its table.
