@@ -53,7 +53,7 @@ impl GuestEngine for Engine {
             Reader::new(Format::Ndjson, &Mapping::cloud_events(), "/", engine.limits())
                 .map_err(coded("argument-invalid"))?;
         let core::Intake { accepted, duplicates, refused, .. } = *engine.intake();
-        let told = engine.intake().refusals.len();
+        let reported = engine.intake().refusals.len();
         engine.read(&mut reader, events.as_bytes());
         engine.finish(&mut reader);
         let now = engine.intake();
@@ -64,7 +64,7 @@ impl GuestEngine for Engine {
             reasons: now
                 .refusals
                 .iter()
-                .skip(told)
+                .skip(reported)
                 .map(|it| format!("line {}: {}", it.line, it.reason))
                 .collect(),
         })

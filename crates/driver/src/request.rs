@@ -10,7 +10,7 @@ use crate::platform::{self, date, now};
 use crate::{Driver, NetworkError, Response, Token, TokenError};
 
 /// The time after which other tasks get a turn while a response is read, in milliseconds.
-const TURN_MS: i64 = 20;
+const TIME_SLICE_MS: i64 = 20;
 
 /// The headers that a client reads as they are.
 const HEADERS: [&str; 7] = [
@@ -62,15 +62,15 @@ impl Driver {
         self.step(ClientInput::Head { request, head: AnswerHead { status, headers: &headers } });
         let is_stream =
             response.header("content-type").is_some_and(|it| it.starts_with("text/event-stream"));
-        let mut turn = now();
+        let mut slice_start = now();
         while let Some(bytes) = response.next().await? {
             if is_stream && self.requests.borrow().contains_key(&request) {
                 self.share_connections(&url);
             }
             self.step(ClientInput::Bytes { request, bytes: &bytes });
-            if TURN_MS <= now().millis_since(turn) {
+            if TIME_SLICE_MS <= now().millis_since(slice_start) {
                 platform::sleep(0).await;
-                turn = now();
+                slice_start = now();
             }
         }
         Ok(())

@@ -7,8 +7,8 @@ use core::sync::atomic::{AtomicBool, Ordering};
 use dlmalloc::Dlmalloc;
 
 /// The bounds of what is asked from the host at once. Between them it is up to a quarter of the memory.
-const LEAST_STEP: usize = 4 << 20;
-const MOST_STEP: usize = 16 << 20;
+const MIN_STEP: usize = 4 << 20;
+const MAX_STEP: usize = 16 << 20;
 
 /// The size from which an allocation adjusts the step. Some come every few thousand events.
 const LARGE_BYTES: usize = 1 << 16;
@@ -20,14 +20,14 @@ static HEAP: Heap = Heap(UnsafeCell::new(stepping()));
 
 const fn stepping() -> Dlmalloc {
     let mut heap = Dlmalloc::new();
-    assert!(heap.set_granularity(LEAST_STEP), "steps are a power of two");
+    assert!(heap.set_granularity(MIN_STEP), "steps are a power of two");
     heap
 }
 
 fn step() -> usize {
     let eighth = core::arch::wasm32::memory_size(0) << 13;
-    let most = if IS_SLOW.load(Ordering::Relaxed) { LEAST_STEP } else { MOST_STEP };
-    eighth.clamp(LEAST_STEP, most).next_power_of_two()
+    let most = if IS_SLOW.load(Ordering::Relaxed) { MIN_STEP } else { MAX_STEP };
+    eighth.clamp(MIN_STEP, most).next_power_of_two()
 }
 
 struct Heap(UnsafeCell<Dlmalloc>);

@@ -36,7 +36,7 @@ const CARRIED: [&str; 4] = ["data", "position", "stream_version", "caused_by"];
 const COMPARING: [&str; 5] = ["is", "in", "like", "ilike", "between"];
 
 /// The most fields that a hint names.
-const OFFERED: usize = 5;
+const MAX_SUGGESTIONS: usize = 5;
 
 /// A valid condition.
 #[derive(Debug, Clone)]
@@ -159,8 +159,8 @@ fn closest(name: &str, paths: &BTreeSet<&str>) -> String {
         let other = field_name(path).to_lowercase();
         Reverse(other.chars().zip(name.chars()).take_while(|(one, other)| one == other).count())
     });
-    let more = if OFFERED < paths.len() { " and others" } else { "" };
-    paths.truncate(OFFERED);
+    let more = if MAX_SUGGESTIONS < paths.len() { " and others" } else { "" };
+    paths.truncate(MAX_SUGGESTIONS);
     paths.join(", ") + more
 }
 

@@ -60,7 +60,7 @@ const LATE_MS: i64 = 250;
 const STALE_MS: i64 = 2_000;
 
 /// The number of events by which a client that follows may lag before it counts as catching up.
-const BEHIND: u64 = 1_000;
+const CATCH_UP_LAG: u64 = 1_000;
 
 /// A client of a cluster, of a single node, or of any source of server-sent events.
 ///
@@ -86,7 +86,7 @@ pub struct Client {
     /// The time of the next step, if there is no input before.
     until: i64,
     /// The time at which the last bytes of events came.
-    heard: i64,
+    received_at: i64,
     /// The addresses of the nodes, without a slash at their ends.
     nodes: Vec<String>,
     /// The path of the events that pass a filter; none for the whole log.
@@ -98,13 +98,13 @@ pub struct Client {
     reloads: u32,
     /// The earliest time at which a slice may be loaded anew.
     next_slice_reload: i64,
-    exchanges: Vec<PendingRequest>,
+    in_flight: Vec<PendingRequest>,
     /// The number of the last request.
-    requests: u64,
-    line: Timeouts,
-    opening: Handshake,
-    feed: EventSubscription,
-    renewal: Resubscription,
+    last_request: u64,
+    timeouts: Timeouts,
+    handshake: Handshake,
+    subscription: EventSubscription,
+    resubscription: Resubscription,
     mirror: Option<Mirror>,
     agreement: ViewAgreement,
     slice_check: SliceCheck,
@@ -126,19 +126,19 @@ impl Client {
             phase: if is_unknown { Phase::Probing } else { Phase::Finding },
             now,
             until: now,
-            heard: now,
+            received_at: now,
             nodes: Vec::new(),
             filter: None,
             older_types: OlderTypes::default(),
             identity: Identity::default(),
             reloads: 0,
             next_slice_reload: now,
-            exchanges: Vec::new(),
-            requests: 0,
-            line: Timeouts::new(seed),
-            opening: Handshake::new(now),
-            feed: EventSubscription::default(),
-            renewal: Resubscription::default(),
+            in_flight: Vec::new(),
+            last_request: 0,
+            timeouts: Timeouts::new(seed),
+            handshake: Handshake::new(now),
+            subscription: EventSubscription::default(),
+            resubscription: Resubscription::default(),
             mirror: None,
             agreement: ViewAgreement::default(),
             slice_check: SliceCheck::default(),
@@ -149,14 +149,14 @@ impl Client {
             outputs: VecDeque::new(),
         };
         if !is_unknown {
-            client.read_addresses(false);
+            client.read_urls(false);
         }
         client
     }
 
     /// Keeps trying to reach the server however long that takes, unless it refuses.
     pub const fn be_patient(&mut self) {
-        self.opening.is_patient = true;
+        self.handshake.retries_forever = true;
     }
 
     /// Lets commands wait while the token is refused, for a driver that stores them for the next login.
@@ -170,26 +170,26 @@ impl Client {
         match input {
             ClientInput::Tick => {}
             ClientInput::Wake => self.wake(),
-            ClientInput::Renew => self.renew(0),
+            ClientInput::Renew => self.resubscribe(0),
             ClientInput::Pace(pace) => self.set_pace(pace),
-            ClientInput::Sent { request } => self.hear_sent(request),
-            ClientInput::Checked { request, head } => self.hear_checked(request, head),
-            ClientInput::Head { request, head } => self.hear_head(request, head),
-            ClientInput::Bytes { request, bytes } => self.hear_bytes(request, bytes),
-            ClientInput::End { request, error } => self.hear_end(request, error),
-            ClientInput::Resume { id, retry_ms } => self.opening.note_resume(id, retry_ms),
+            ClientInput::Sent { request } => self.note_sent(request),
+            ClientInput::Checked { request, head } => self.receive_user_check(request, head),
+            ClientInput::Head { request, head } => self.receive_head(request, head),
+            ClientInput::Bytes { request, bytes } => self.receive_bytes(request, bytes),
+            ClientInput::End { request, error } => self.receive_end(request, error),
+            ClientInput::Resume { id, retry_ms } => self.handshake.note_resume(id, retry_ms),
             ClientInput::Send { ticket, command } => self.enqueue(ticket, command.cloned()),
             ClientInput::Written { ticket } => self.release(ticket),
             ClientInput::Cancel { ticket } => self.cancel(ticket),
             ClientInput::Close { problem } => self.close(problem.map(Into::into)),
         }
         self.expire();
-        if self.renewal.pace == FeedPace::Away {
+        if self.resubscription.pace == FeedPace::Away {
             return;
         }
         self.open();
         if self.mirror.is_some() && self.phase != Phase::Closed {
-            self.go_on_from_kept();
+            self.continue_from_stored();
             self.repair_slice();
             self.repair_filter();
             self.follow();
@@ -241,12 +241,14 @@ impl Client {
 
     /// Returns how current the events are.
     pub fn status(&self) -> Status {
-        let is_followed = self.is_followed() || self.renewal.is_under_way;
+        let is_followed = self.is_followed() || self.resubscription.is_under_way;
         match self.phase {
             Phase::Closed => Status::Closed,
             // Other servers need not send heartbeats.
             Phase::Listening if self.is_streaming() => Status::Live,
-            Phase::Following if is_followed && self.now - self.heard > STALE_MS => Status::Stale,
+            Phase::Following if is_followed && self.now - self.received_at > STALE_MS => {
+                Status::Stale
+            }
             Phase::Following if is_followed => Status::Live,
             _ => Status::Reconnecting,
         }
@@ -258,8 +260,8 @@ impl Client {
         let loaded = link.received();
         let head = link.head;
         let total = match self.phase {
-            Phase::Loading | Phase::Reloading => head.max(self.opening.goal.unwrap_or_default()),
-            Phase::Following if head.get().saturating_sub(loaded.get()) >= BEHIND => head,
+            Phase::Loading | Phase::Reloading => head.max(self.handshake.goal.unwrap_or_default()),
+            Phase::Following if head.get().saturating_sub(loaded.get()) >= CATCH_UP_LAG => head,
             _ => return None,
         };
         (loaded < total).then_some(Progress { loaded, total })
@@ -267,7 +269,7 @@ impl Client {
 
     /// Returns the time at which the last bytes of events came.
     pub const fn heard(&self) -> Timestamp {
-        Timestamp::from_millis(self.heard)
+        Timestamp::from_millis(self.received_at)
     }
 
     /// Returns the cause of a wait, or what else is wrong.
@@ -307,7 +309,7 @@ impl Client {
 
     /// Returns the address of the node that is followed, or was followed last.
     pub fn node(&self) -> Option<&str> {
-        self.nodes.get(self.feed.node).map(String::as_str)
+        self.nodes.get(self.subscription.node).map(String::as_str)
     }
 
     fn set_time(&mut self, now: i64) {
@@ -315,8 +317,8 @@ impl Client {
         let late = now - self.until;
         if late > LATE_MS {
             // The device slept or was busy. That says nothing about the line.
-            self.exchanges.iter_mut().for_each(|exchange| exchange.alive += late);
-            self.opening.progress += late;
+            self.in_flight.iter_mut().for_each(|pending| pending.alive += late);
+            self.handshake.progress += late;
         }
         self.now = now;
         self.until = now + STEP_MS;
@@ -332,11 +334,11 @@ impl Client {
 
     /// Ends all pauses but those that a server asked for, and the requests that seem to be lost.
     fn wake(&mut self) {
-        self.line.forget_misses();
-        self.wake_opening();
+        self.timeouts.forget_misses();
+        self.wake_handshake();
         if self.mirror.is_some() && self.phase != Phase::Closed {
-            self.wake_feed();
-            self.hurry();
+            self.wake_subscription();
+            self.retry_commands_now();
         }
     }
 

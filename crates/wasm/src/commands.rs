@@ -18,7 +18,7 @@ use crate::error::{Code, message, with_code};
 use crate::values::out;
 
 /// The most confirmed commands that are kept for `drainConfirmed`.
-const MOST_CONFIRMED: usize = 1_000;
+const MAX_CONFIRMED: usize = 1_000;
 
 /// The pending commands of an engine, and their deciders.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ pub(crate) struct PendingCommands {
     pub(crate) decides: bool,
     /// The confirmed commands that `drainConfirmed` has not returned yet.
     confirmed: Vec<command::Pending>,
-    pub(crate) circumstances: Rc<DeciderEnvironment>,
+    pub(crate) environment: Rc<DeciderEnvironment>,
 }
 
 impl PendingCommands {
@@ -41,7 +41,7 @@ impl PendingCommands {
             predictions: Predictions::default(),
             decides: false,
             confirmed: Vec::new(),
-            circumstances: Rc::new(DeciderEnvironment::at(engine.head())),
+            environment: Rc::new(DeciderEnvironment::at(engine.head())),
         }
     }
 }
@@ -54,7 +54,7 @@ impl Engine {
     /// Throws `argument-invalid`, also if one of the types has a decider already.
     #[wasm_bindgen(js_name = registerDecider)]
     pub fn register_decider(&mut self, decider: &DeciderDefinition) -> Result<(), JsValue> {
-        let decider = Decider::new(decider, Rc::clone(&self.commands.circumstances))
+        let decider = Decider::new(decider, Rc::clone(&self.commands.environment))
             .map_err(|error| Code::ArgumentInvalid.error(message(&error)))?;
         self.commands.bus.register(decider).map_err(with_code(Code::ArgumentInvalid))?;
         self.commands.decides = true;
@@ -169,7 +169,7 @@ impl Engine {
         &mut self,
         change: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
-        self.commands.circumstances.forget_states();
+        self.commands.environment.forget_states();
         self.ask(change)
     }
 
@@ -187,16 +187,16 @@ impl Engine {
         &mut self,
         take: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
-        let (engine, PendingCommands { bus, outbox, predictions, confirmed, circumstances, .. }) =
+        let (engine, PendingCommands { bus, outbox, predictions, confirmed, environment, .. }) =
             self.parts();
         let (taken, more) = outbox.confirmed(engine, bus, |engine| {
             let taken = take(engine);
-            circumstances.confirmed.set(engine.head());
+            environment.confirmed.set(engine.head());
             taken
         });
         predictions.settle(&mut Ahead { engine, bus, outbox });
         confirmed.extend(more);
-        confirmed.drain(..confirmed.len().saturating_sub(MOST_CONFIRMED));
+        confirmed.drain(..confirmed.len().saturating_sub(MAX_CONFIRMED));
         self.check()?;
         Ok(taken)
     }

@@ -174,7 +174,7 @@ impl DeciderEnvironment {
 pub(crate) struct Decider {
     source: String,
     functions: Functions,
-    circumstances: Rc<DeciderEnvironment>,
+    environment: Rc<DeciderEnvironment>,
     /// True if it is of an application. Others see events as they were recorded.
     upcasts: bool,
 }
@@ -183,20 +183,20 @@ impl Decider {
     /// Checks the decider of a program.
     pub(crate) fn new(
         definition: &DeciderDefinition,
-        circumstances: Rc<DeciderEnvironment>,
+        environment: Rc<DeciderEnvironment>,
     ) -> Result<Self, JsValue> {
         let check = Reflect::get(definition, &CHECK.into()).unwrap_or_default();
         let functions = Functions::new(definition, &check)?;
         let source = functions.source();
         let upcasts = check.is_function();
-        Ok(Self { source, functions, circumstances, upcasts })
+        Ok(Self { source, functions, environment, upcasts })
     }
 
     /// Returns a digest of 53 bits for each beginning of a stream, from the empty one. A kept state
     /// is named by its digest, so no change of the log has to be reported to it.
     fn digests(&self, stream: &[Event<'_>]) -> Vec<f64> {
         let mut hasher = DefaultHasher::new();
-        self.circumstances.seed.get().hash(&mut hasher);
+        self.environment.seed.get().hash(&mut hasher);
         let later = stream.iter().map(|event| {
             let time = event.time.map(everview_core::Timestamp::millis);
             // The record has the user.
@@ -209,7 +209,7 @@ impl Decider {
     /// Returns a command as `decider.js` takes it.
     fn command(&self, context: &Context<'_>, command_type: &str, data: Json<'_>) -> String {
         let mut out = format!("{{\"time\":\"{}\",\"data\":{}", context.time, data.text());
-        let user = self.circumstances.user.borrow();
+        let user = self.environment.user.borrow();
         for (name, text) in [
             (",\"type\":", Some(command_type)),
             (",\"stream\":", Some(context.stream)),
@@ -286,7 +286,7 @@ impl AnyDecider for Decider {
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
         let digests = self.digests(context.events);
-        let head = self.circumstances.confirmed.get();
+        let head = self.environment.confirmed.get();
         let confirmed = context.events.partition_point(|event| event.position <= head);
         let events = self.events(context, self.functions.folded(context.stream, &digests))?;
         let command = self.command(context, command_type, data);
@@ -296,7 +296,7 @@ impl AnyDecider for Decider {
             |problem| DispatchError::Undecided { command_type: command_type.to_owned(), problem };
         let decided = self.functions.decide(&command, &events, &find, &digests, confirmed);
         let decided = decided
-            .inspect_err(|error| self.circumstances.note_exception(command_type, error))
+            .inspect_err(|error| self.environment.note_exception(command_type, error))
             .map_err(|error| undecided(message(&error)))?;
         read(Json::parse(&decided).map_err(|error| undecided(error.to_string()))?).map_err(
             |error| DispatchError::InvalidCommand { command_type: command_type.to_owned(), error },

@@ -20,7 +20,7 @@ use crate::error::{Code, message, with_code};
 use crate::values::out;
 
 /// The number of events that one step folds into new views.
-const BUILT: usize = 5_000;
+const BUILD_STEP_EVENTS: usize = 5_000;
 
 /// Decides what a connection does. Programs have no access to it.
 #[wasm_bindgen(skip_typescript)]
@@ -158,7 +158,7 @@ impl Follower {
                 report.push(&list(&["thrown".into(), 0.into(), error]));
             }
             let Some(output) = self.client.next_output() else { break };
-            done = self.carry_out(engine, output).map(|told| _ = told.map(|it| report.push(&it)));
+            done = self.carry_out(engine, output).map(|entry| _ = entry.map(|it| report.push(&it)));
         }
         if take(&mut self.is_unsettled) {
             let head = engine.inner.head();
@@ -207,7 +207,7 @@ impl Follower {
         if self.identity != *self.client.identity() {
             self.identity = self.client.identity().clone();
             let user = self.identity.name.as_deref().unwrap_or(ANONYMOUS);
-            engine.commands.circumstances.user.replace(Some(user.to_owned()));
+            engine.commands.environment.user.replace(Some(user.to_owned()));
             engine.predict(|all, ahead| all.set_identity(ahead, &self.identity));
         }
         let is_current = self.client.status() == Status::Live && self.client.progress().is_none();
@@ -222,7 +222,7 @@ impl Follower {
             self.rewinds += u32::from(mirrored.rewound.is_some());
         }
         if self.is_building {
-            engine.redefine(|engine| engine.build_step(BUILT))?;
+            engine.redefine(|engine| engine.build_step(BUILD_STEP_EVENTS))?;
             self.is_building = engine.inner.building().is_some();
             self.changes += u32::from(!self.is_building);
         }
@@ -253,12 +253,12 @@ impl Follower {
                         ("done", ticket, out(&Outcome::from(it))?.js_value(), JsValue::NULL)
                     }
                     (_, Err(error)) => {
-                        let told = list(&[
+                        let details = list(&[
                             error.message.into(),
                             error.field.into(),
                             error.breakage.into(),
                         ]);
-                        ("undecided", ticket, error.code.into(), told)
+                        ("undecided", ticket, error.code.into(), details)
                     }
                 }
             }
@@ -292,11 +292,11 @@ impl Follower {
     fn state(&self, now: Timestamp) -> JsValue {
         let Self { client, rewinds, changes, .. } = self;
         let millis = |time: i64| exact(time.unsigned_abs());
-        let pause = if self.is_building { 0 } else { client.until().millis_since(now) };
+        let delay = if self.is_building { 0 } else { client.until().millis_since(now) };
         let heard = (client.status() != Status::Live).then(|| millis(client.heard().millis()));
         let progress = client.progress();
         list(&[
-            millis(pause).into(),
+            millis(delay).into(),
             progress.map(|it| number(it.loaded)).into(),
             progress.map(|it| number(it.total)).into(),
             ["live", "stale", "reconnecting", "closed"][client.status() as usize].into(),

@@ -169,7 +169,7 @@ pub fn show_posted(
 /// Notes that a server has yet to name the user. Until then, deciders that ask for them predict nothing.
 #[wasm_bindgen(js_name = forgetUser, skip_typescript)]
 pub fn forget_user(engine: &Engine) {
-    engine.commands.circumstances.user.take();
+    engine.commands.environment.user.take();
 }
 
 /// Notes how far such a command has come. Returns true if it is still shown.
@@ -201,7 +201,7 @@ pub fn predicted_rejections(engine: &Engine) -> String {
 /// Returns a sentence for the last exception in the rules of each type of command.
 #[wasm_bindgen(js_name = ruleExceptions, skip_typescript)]
 pub fn rule_exceptions(engine: &Engine) -> Vec<String> {
-    let all = engine.commands.circumstances.exceptions.borrow();
+    let all = engine.commands.environment.exceptions.borrow();
     all.iter()
         .map(|(name, message)| format!("the rules of `{name}` have thrown: {message}"))
         .collect()

@@ -13,7 +13,7 @@ use crate::error::{Code, message};
 use crate::values::out;
 
 /// The bytes that are read between two measurements, because measuring takes time.
-const BETWEEN: u64 = 1 << 20;
+const MEASURE_INTERVAL_BYTES: u64 = 1 << 20;
 
 /// The bytes that an event counts towards the next measurement when views move past it.
 const EVENT_BYTES: u64 = 1 << 8;
@@ -150,7 +150,7 @@ impl Engine {
     pub(crate) fn came(&mut self, from: Position, read: usize) {
         let events = self.inner.position().get().abs_diff(from.get());
         self.budget.unmeasured += read as u64 + events * EVENT_BYTES;
-        if self.budget.unmeasured >= BETWEEN {
+        if self.budget.unmeasured >= MEASURE_INTERVAL_BYTES {
             self.fit_budget();
         }
     }

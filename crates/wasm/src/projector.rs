@@ -135,7 +135,7 @@ impl BatchProjector for Projector {
         let batch = EncodedBatch::of(events);
         let find = |key: String| Some(written(&row(&values(Json::parse(&key).ok()?)?)?));
         match self.handlers.run(&batch.text, &batch.ends, &batch.numbers, &find) {
-            Ok(answers) => read(&answers),
+            Ok(results) => read(&results),
             Err(error) => vec![refused(&format!("{error:?}"))],
         }
     }
@@ -194,13 +194,13 @@ fn written(row: &[Value]) -> String {
 }
 
 /// Reads the answers of the handlers, up to the first that is malformed.
-fn read(answers: &str) -> Vec<Result<Vec<RowChange>, ProjectError>> {
-    let Ok(answers) = Json::parse(answers) else { return Vec::new() };
-    let answer = |answer: Json<'_>| match answer.as_str() {
+fn read(results: &str) -> Vec<Result<Vec<RowChange>, ProjectError>> {
+    let Ok(results) = Json::parse(results) else { return Vec::new() };
+    let result = |result: Json<'_>| match result.as_str() {
         Some(message) => Some(refused(&message)),
-        None => answer.elements().map(change).collect::<Option<_>>().map(Ok),
+        None => result.elements().map(change).collect::<Option<_>>().map(Ok),
     };
-    answers.elements().map_while(answer).collect()
+    results.elements().map_while(result).collect()
 }
 
 fn refused<T>(message: &str) -> Result<T, ProjectError> {

@@ -13,10 +13,10 @@ use crate::reading::refused;
 use crate::values::{out, out_rows};
 
 /// The number of changes that `history` returns by default.
-const LATEST: usize = 100;
+const DEFAULT_CHANGES: usize = 100;
 
 /// The number of contributions that `why` returns by default.
-const MOST: usize = 20;
+const DEFAULT_CONTRIBUTIONS: usize = 20;
 
 #[wasm_bindgen]
 impl Engine {
@@ -56,7 +56,7 @@ impl Engine {
         key: Vec<Ts<Cell>>,
         latest: Option<f64>,
     ) -> Result<Ts<RowHistory>, JsValue> {
-        let latest = latest.map_or(LATEST, argument::count);
+        let latest = latest.map_or(DEFAULT_CHANGES, argument::count);
         let key = values(&key)?;
         let history = self.ask(|engine| engine.history(view, &key, latest))?;
         out_rows(&RowHistory::from(history.map_err(refused)?), self.engine().nested_columns(view))
@@ -75,7 +75,7 @@ impl Engine {
         column: &str,
         most: Option<f64>,
     ) -> Result<Ts<Why>, JsValue> {
-        let most = most.map_or(MOST, argument::count);
+        let most = most.map_or(DEFAULT_CONTRIBUTIONS, argument::count);
         let key = values(&key)?;
         let why = self.ask(|engine| engine.why(view, &key, column, most))?;
         out(&Why::from(why.map_err(unexplained)?))

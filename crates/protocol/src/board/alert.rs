@@ -99,7 +99,7 @@ fn watched_plan(pass: &ReadPass<'_>, tile: &TileSpec) -> Result<TilePlan, TileEr
     }
     let mut plan = TilePlan::of(pass.engine, &tile)?.date(pass.engine, &tile, &pass.calendar)?;
     plan.value_name = "alert_value".into();
-    if plan.dating.is_none() && plan.is_sum() {
+    if plan.time_basis.is_none() && plan.is_sum() {
         plan.formula = MeasureFormula::Other(format!("COALESCE({}, 0)", plan.value()));
     }
     Ok(plan)
@@ -128,7 +128,7 @@ pub(super) fn of_tile(
     };
     let plan = watched_plan(pass, tile)?;
     let group = plan.group.as_ref().map(|it| sql_name(&it.name) + ", ").unwrap_or_default();
-    if plan.dating.is_none() {
+    if plan.time_basis.is_none() {
         let sql = format!("{}\nHAVING {} {beyond}", plan.select(None), plan.value());
         return Ok(TileAnswer::Alert { toml: posting(&sql, &group), name });
     }

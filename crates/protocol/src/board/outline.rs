@@ -16,7 +16,7 @@ use crate::definitions::slices::is_about_rights;
 const SAMPLE: usize = 400;
 
 /// The most values of a column with groups.
-const GROUPS: usize = 30;
+const MAX_GROUPS: usize = 30;
 
 /// The views of an engine, and a first board for them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,7 +118,7 @@ fn facts(engine: &Engine, view: View<'_>) -> ViewFacts {
                     && !name.split('_').any(|word| is_part.contains(&word));
                 if is_money { ColumnKind::Amount } else { ColumnKind::Number }
             }
-            () if values.iter().any(is_date) || GROUPS < values.len() => ColumnKind::Text,
+            () if values.iter().any(is_date) || MAX_GROUPS < values.len() => ColumnKind::Text,
             () if 1 < values.len() && !is_name => ColumnKind::Group,
             () => ColumnKind::Text,
         };

@@ -3,7 +3,7 @@
 //! A view that only groups another one has neither times nor the rows behind its averages. So where those are
 //! needed, a tile reads that other view, with the same conditions and aggregates.
 
-mod dating;
+mod time_basis;
 
 use alloc::collections::BTreeSet;
 use alloc::string::String;
@@ -19,8 +19,8 @@ use super::calendar::{TimeSpan, moment};
 use super::error::TileError;
 use super::filter::FilterPushdown;
 use super::{BoardFilter, Divisor, TileSpec, TileTime};
-use dating::TimeBasis;
-pub(super) use dating::is_exact_time;
+use time_basis::TimeBasis;
+pub(super) use time_basis::is_exact_time;
 
 /// Words in the names of columns whose values cannot be added up.
 const RATIOS: [&str; 5] = ["average", "avg", "mean", "median", "ratio"];
@@ -40,7 +40,7 @@ pub(super) struct TilePlan {
     /// The name of the column with the result.
     pub(super) value_name: String,
     pub(super) group: Option<NamedExpression>,
-    pub(super) dating: Option<TimeBasis>,
+    pub(super) time_basis: Option<TimeBasis>,
 }
 
 /// An expression with its name.
@@ -132,7 +132,7 @@ impl TilePlan {
         tile: &TileSpec,
         filters: &[BoardFilter],
     ) -> Result<Self, TileError> {
-        let mut narrowing = FilterPushdown::new(engine, filters);
+        let mut pushdown = FilterPushdown::new(engine, filters);
         let measure = &tile.measure;
         let view = view(engine, &measure.view)?;
         let group = tile
@@ -149,7 +149,7 @@ impl TilePlan {
             formula: MeasureFormula::Sum("1".into()),
             value_name: format!("{}{value_name}", if is_taken { "all_" } else { "" }),
             group: group.transpose()?,
-            dating: None,
+            time_basis: None,
         };
         let mut filter = String::from(tile.filter.trim());
         if let Some(rollup) = rollup(engine, &measure.view)
@@ -167,7 +167,7 @@ impl TilePlan {
                 group.sql.clone_from(&column.sql);
             }
             plan.conditions.extend(rollup.filter.as_deref().map(enclosed));
-            plan.conditions.extend(narrowing.take_for_groups(&rollup));
+            plan.conditions.extend(pushdown.take_for_groups(&rollup));
             plan = Self { view: rollup.view, alias: rollup.alias, formula, ..plan };
         } else if let Some(name) = &measure.column {
             let sql = column(view, name)?;
@@ -183,9 +183,9 @@ impl TilePlan {
         if !filter.is_empty() {
             plan.conditions.push(sql_enclosed(&filter).ok_or(TileError::Parenthesis)?);
         }
-        plan.conditions.extend(narrowing.take_for_view(&plan.view, None));
-        plan.recomputed = narrowing.rewrite_view(&plan.view, 1);
-        plan.ignored_filters = narrowing.ignored_filters();
+        plan.conditions.extend(pushdown.take_for_view(&plan.view, None));
+        plan.recomputed = pushdown.rewrite_view(&plan.view, 1);
+        plan.ignored_filters = pushdown.ignored_filters();
         Ok(plan)
     }
 
@@ -194,7 +194,7 @@ impl TilePlan {
     }
 
     pub(super) fn reads_changes(&self) -> bool {
-        self.dating.as_ref().is_some_and(|dating| dating.time == TileTime::Events)
+        self.time_basis.as_ref().is_some_and(|time_basis| time_basis.time == TileTime::Events)
     }
 
     /// Returns the expression of its number.
@@ -223,7 +223,7 @@ impl TilePlan {
 
     /// Returns the plan for the rows whose time compares in some way with a bound, such as `< :to`.
     pub(super) fn bounded(&self, comparison: &str, bound: &str) -> Self {
-        self.and(self.dating.as_ref().map(|time| format!("{} {comparison} {bound}", time.sql)))
+        self.and(self.time_basis.as_ref().map(|time| format!("{} {comparison} {bound}", time.sql)))
     }
 
     pub(super) fn before(&self, time: i64) -> Self {

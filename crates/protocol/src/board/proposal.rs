@@ -119,7 +119,7 @@ fn tile(kind: Kind, measure: &Measure, reach: Reach, size: Size) -> Tile {
 }
 
 /// Returns the time by which a measure would be put into periods, and the view that has it.
-fn dating(engine: &Engine, measure: &Measure) -> Option<(TileTime, String)> {
+fn time_basis(engine: &Engine, measure: &Measure) -> Option<(TileTime, String)> {
     let tile = TileSpec::from(tile(Kind::Number, measure, Reach::Period, Size::Small));
     let plan = TilePlan::of(engine, &tile).ok()?;
     Some((plan.times(engine, &tile).into_iter().next()?, plan.view))
@@ -133,7 +133,7 @@ struct ChartableSpan {
 
 fn history(engine: &Engine, measure: &Measure, clock_ms: Option<i64>) -> Option<ChartableSpan> {
     let now = clock_ms.or_else(|| time_at(engine.log(), engine.head()))?;
-    let mut times = match dating(engine, measure)? {
+    let mut times = match time_basis(engine, measure)? {
         (TileTime::Events, _) => log_sample(engine.log()),
         (TileTime::Column(name), view) => {
             time_columns(engine.view(&view)?, None).into_iter().find(|it| it.name == name)?.sample
@@ -182,7 +182,7 @@ pub(super) fn propose(
     }
     numbers.extend(sums.iter().skip(1).map(|(_, measure)| measure.clone()));
     let numbers = numbers.iter().take(3).map(|measure| {
-        let is_dated = is_current && dating(engine, measure) == dating(engine, main);
+        let is_dated = is_current && time_basis(engine, measure) == time_basis(engine, main);
         tile(
             Kind::Number,
             measure,

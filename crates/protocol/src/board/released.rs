@@ -21,7 +21,7 @@ use crate::session::WhyPage;
 const QUICK_ROWS: u64 = 20_000;
 
 /// The most events or rows of an explanation.
-const PARTS: usize = 4;
+const MAX_PARTS: usize = 4;
 
 /// The work that a thorough answer may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -188,6 +188,10 @@ fn explanation(why: &WhyPage) -> Explanation {
         amount: part.amount.as_deref().and_then(number),
         ..Contributor::default()
     });
-    let rest = why.rest + why.contributions.len().saturating_sub(PARTS) as u64;
-    Explanation { parts: events.chain(rows).take(PARTS).collect(), rest, ..Explanation::default() }
+    let rest = why.rest + why.contributions.len().saturating_sub(MAX_PARTS) as u64;
+    Explanation {
+        parts: events.chain(rows).take(MAX_PARTS).collect(),
+        rest,
+        ..Explanation::default()
+    }
 }

@@ -15,13 +15,13 @@ use crate::session::{Bar, ChartPage, ChartQuery};
 mod tests;
 
 /// The most rows of a view that is drawn.
-const ROWS: usize = 20_000;
+const MAX_ROWS: usize = 20_000;
 
 /// The most bars of a chart over time.
-const TIMES: usize = 2_000;
+const MAX_TIME_BARS: usize = 2_000;
 
 /// The most bars of other charts.
-const GROUPS: usize = 12;
+const MAX_GROUP_BARS: usize = 12;
 
 /// The time between the bars if there is only one.
 const DAY_MS: i64 = 86_400_000;
@@ -30,16 +30,16 @@ const DAY_MS: i64 = 86_400_000;
 /// largest numbers. Returns nothing if there are no numbers, too many rows, or a row for each of many
 /// streams, whose names say nothing.
 pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
-    let view = engine.view(&query.view).filter(|view| view.len() <= ROWS)?;
+    let view = engine.view(&query.view).filter(|view| view.len() <= MAX_ROWS)?;
     let has_streams = engine.definitions().views.iter().any(|(name, definition)| {
         *name == query.view
             && matches!(definition, ViewDefinition::Table(it) if it.key == ["subject"])
     });
-    if has_streams && GROUPS < view.len() {
+    if has_streams && MAX_GROUP_BARS < view.len() {
         return None;
     }
     let columns = view.columns();
-    let rows: Vec<_> = view.keyed(0, ROWS).collect();
+    let rows: Vec<_> = view.keyed(0, MAX_ROWS).collect();
     let names = view.key_columns().max(1);
     // A derived view does not say which columns are its key. If the first one is not enough, the key names a bar.
     let firsts: BTreeSet<_> = rows.iter().map(|(_, row)| row.get(..names)).collect();
@@ -80,10 +80,10 @@ pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
     let unit_ms = unit(&bars);
     let most = if unit_ms.is_some() {
         bars.sort_by_key(|bar| bar.time_ms);
-        TIMES
+        MAX_TIME_BARS
     } else {
         bars.sort_by(|one, other| other.value.total_cmp(&one.value));
-        GROUPS
+        MAX_GROUP_BARS
     };
     // Of a long time, the end is drawn.
     let rest = bars.len().saturating_sub(most);

@@ -7,14 +7,14 @@ use everview_core::{Log, Position};
 use crate::session::Exported;
 
 /// The size at which a part of the file is sent, so that other requests are handled in between.
-const STRETCH: usize = 1 << 20;
+const CHUNK_BYTES: usize = 1 << 20;
 
 /// Returns events as lines of CloudEvents, and the position at which the next part begins.
 pub fn export(log: &Log, from: u64, to: u64) -> Exported {
     let to = to.min(log.head().get());
     let mut exported = Exported { text: String::new(), events: 0, next: None };
     for position in from.max(log.base().next().get())..=to {
-        if STRETCH <= exported.text.len() {
+        if CHUNK_BYTES <= exported.text.len() {
             exported.next = Some(position);
             break;
         }

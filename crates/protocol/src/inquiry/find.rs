@@ -57,13 +57,13 @@ pub fn onsets(engine: &mut Engine, query: &OnsetQuery) -> Result<Onsets, ReadErr
 }
 
 /// The most positions of events set aside that are returned at once.
-const ASIDE: usize = 4_096;
+const MAX_QUARANTINED: usize = 4_096;
 
 /// Returns the positions of events that views set aside, after a position.
 pub fn set_aside(engine: &Engine, after: u64) -> Onsets {
-    let positions = engine.set_aside(Position::new(after), ASIDE);
+    let positions = engine.set_aside(Position::new(after), MAX_QUARANTINED);
     let positions: Vec<u64> = positions.into_iter().map(Position::get).collect();
-    let is_all = positions.len() < ASIDE;
+    let is_all = positions.len() < MAX_QUARANTINED;
     let last = positions.last().copied().filter(|_| !is_all);
     Onsets { positions, reached: last.unwrap_or_else(|| engine.head().get()) }
 }

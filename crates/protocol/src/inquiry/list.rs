@@ -17,7 +17,7 @@ mod tests;
 const STRIDE: u64 = 256;
 
 /// The characters of the data in the list, at which it is cut.
-const BRIEF: usize = 160;
+const MAX_BRIEF_CHARS: usize = 160;
 
 /// The ends of a log. A list needs no more of one that is on a node.
 pub trait Ends {
@@ -244,15 +244,16 @@ pub fn row(log: &Log, position: u64) -> Option<EventRow> {
 /// Returns the first fields of some data with their values, such as `total 1299 · tags ["new"]`.
 fn brief(data: &str) -> String {
     let Some(json) = Json::parse(data).ok().filter(|json| json.text().starts_with('{')) else {
-        return data.chars().take(BRIEF).collect();
+        return data.chars().take(MAX_BRIEF_CHARS).collect();
     };
     let mut brief = String::new();
     for (name, value) in json.members() {
-        if BRIEF <= brief.chars().count() {
+        if MAX_BRIEF_CHARS <= brief.chars().count() {
             break;
         }
         let sign = if brief.is_empty() { "" } else { " · " };
-        let value = value.text().trim_matches('"').chars().take(BRIEF).collect::<String>();
+        let value =
+            value.text().trim_matches('"').chars().take(MAX_BRIEF_CHARS).collect::<String>();
         brief.extend([sign, &*name, " ", &*value]);
     }
     brief

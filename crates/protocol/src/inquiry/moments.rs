@@ -15,7 +15,7 @@ const EVEN: u64 = 512;
 
 /// The most positions of a stretch. The longest times between positions are halved until there are
 /// as many, which finds the two events around an idle time without looking at all others.
-const MOST: usize = 2_000;
+const MAX_POSITIONS: usize = 2_000;
 
 /// Returns the times of some events of the log in order, and of more events in a stretch. Events
 /// without a time are left out. With each comes the latest event up to it, so that the page knows the
@@ -63,7 +63,7 @@ fn stretch(time: &mut dyn FnMut(u64) -> Option<i64>, from: u64, to: u64) -> Vec<
     };
     let mut longest: BinaryHeap<_> =
         found.windows(2).filter_map(|pair| between(pair[0], pair[1])).collect();
-    while found.len() < MOST
+    while found.len() < MAX_POSITIONS
         && let Some((_, left, right)) = longest.pop()
     {
         let Some(middle) = moment(left.position.midpoint(right.position)) else { continue };

@@ -11,7 +11,7 @@ use super::rows::summaries;
 use crate::session::TypeCount;
 
 /// The most event types that are sent to the page, since nobody chooses from a longer list.
-const TYPES: usize = 300;
+const MAX_TYPES: usize = 300;
 
 /// Returns the views and the event at the playhead.
 pub fn playhead(engine: &Engine) -> Playhead {
@@ -33,6 +33,6 @@ pub fn types(log: &Log) -> Vec<TypeCount> {
     let mut types: Vec<TypeCount> =
         log.types().map(|(name, count)| TypeCount { name: name.into(), count }).collect();
     types.sort_by(|left, right| right.count.cmp(&left.count).then(left.name.cmp(&right.name)));
-    types.truncate(TYPES);
+    types.truncate(MAX_TYPES);
     types
 }

@@ -18,10 +18,10 @@ use crate::session::{
 };
 
 /// The most contributions that are listed.
-const CONTRIBUTIONS: usize = 20;
+const MAX_CONTRIBUTIONS: usize = 20;
 
 /// The most events that are listed.
-const CAUSES: usize = 500;
+const MAX_CAUSES: usize = 500;
 
 /// The fields of events' data that name their origin: a command, or the node that accepted it.
 const ORIGINS: [&str; 6] = ["command", "command_id", "commandId", "node", "node_id", "nodeId"];
@@ -34,15 +34,15 @@ pub fn why(engine: &mut Engine, query: &WhyQuery) -> Result<WhyPage, WhyError> {
     let column = query.column.clone().or_else(|| columns.get(first).or(columns.last()).cloned());
     let column = column.unwrap_or_default();
     let key = key_from_text(&query.key);
-    let why = engine.why(&query.view, &key, &column, CONTRIBUTIONS)?;
+    let why = engine.why(&query.view, &key, &column, MAX_CONTRIBUTIONS)?;
     let causes = one_per_event(&why);
-    let earlier = causes.len().saturating_sub(CAUSES);
+    let earlier = causes.len().saturating_sub(MAX_CAUSES);
     Ok(WhyPage {
         columns,
         column,
         value: text(&why.value),
         position: engine.position().get(),
-        causes: causes.iter().rev().take(CAUSES).map(|one| cause(engine, one)).collect(),
+        causes: causes.iter().rev().take(MAX_CAUSES).map(|one| cause(engine, one)).collect(),
         earlier: earlier as u64,
         since: since(engine),
         contributions: why.contributions.iter().map(contribution).collect(),

@@ -18,7 +18,7 @@ use crate::session::{
 pub const ALL_ROWS: &str = "\0";
 
 /// The most errors of a view that are sent to the page.
-const FAILURES: usize = 20;
+const MAX_FAILURES: usize = 20;
 
 /// The last words of the names of identifiers.
 const IDENTIFIER_WORDS: [&str; 20] = [
@@ -151,7 +151,7 @@ fn quarantined(engine: &Engine, view: &str) -> Vec<QuarantinedEvent> {
     engine
         .quarantine()
         .filter(|refused| refused.view == view)
-        .take(FAILURES)
+        .take(MAX_FAILURES)
         .map(|refused| QuarantinedEvent {
             position: refused.position.get(),
             error: refused.error.to_string(),
@@ -169,7 +169,7 @@ fn missing(view: View<'_>) -> Vec<MissingRow> {
         key: key.iter().map(text).collect::<Vec<_>>().join(", "),
         error: error.to_string(),
     };
-    view.errors().take(FAILURES).map(row).collect()
+    view.errors().take(MAX_FAILURES).map(row).collect()
 }
 
 /// Returns a value as it is displayed, with a dash for null.

@@ -16,14 +16,14 @@ use crate::session::{FieldFacts, TypeFields};
 mod tests;
 
 /// The most types, since nobody chooses from a longer list.
-const TYPES: usize = 60;
+const MAX_TYPES: usize = 60;
 
 /// The events that are looked at, and the most of each type.
 const SAMPLE: (u64, usize) = (20_000, 200);
 
 /// The most fields of a type, and the most levels of objects.
-const FIELDS: usize = 60;
-const DEPTH: usize = 4;
+const MAX_FIELDS: usize = 60;
+const MAX_DEPTH: usize = 4;
 
 /// The examples of a field.
 const EXAMPLES: usize = 3;
@@ -64,7 +64,7 @@ pub fn fields(log: &Log) -> Vec<TypeFields> {
     types.sort_by(|one, other| {
         other.count.cmp(&one.count).then_with(|| one.event_type.cmp(&other.event_type))
     });
-    types.truncate(TYPES);
+    types.truncate(MAX_TYPES);
     let first = log.base().next().get();
     let last = log.head().get();
     let step = (last.saturating_sub(first) / SAMPLE.0).max(1);
@@ -101,7 +101,7 @@ pub fn fields_of(types: &[TypeFields], event_type: &str) -> Option<TypeFields> {
             same.present += present;
             same.is_number &= field.is_number;
             same.different = same.different.max(field.different);
-        } else if fields.len() < FIELDS {
+        } else if fields.len() < MAX_FIELDS {
             fields.push(FieldFacts { present, sampled: count, ..field.clone() });
         }
     }
@@ -139,21 +139,21 @@ impl SampledEvents {
         if self.example.is_empty() {
             data.clone_into(&mut self.example);
         }
-        self.look(json, "data", DEPTH);
+        self.collect_fields(json, "data", MAX_DEPTH);
     }
 
-    fn look(&mut self, json: Json<'_>, path: &str, depth: usize) {
+    fn collect_fields(&mut self, json: Json<'_>, path: &str, depth: usize) {
         for (name, value) in json.members() {
             let path = format!("{path}.{}", quoted(&name));
             if value.text().starts_with('{') && 1 < depth {
-                self.look(value, &path, depth - 1);
+                self.collect_fields(value, &path, depth - 1);
             } else if !value.text().starts_with(['{', '['])
                 && let Some(value) = Value::from_json(value).filter(|value| !value.is_null())
             {
                 let known = self.fields.iter().position(|field| field.path == path);
                 if let Some(field) = known.and_then(|place| self.fields.get_mut(place)) {
                     field.values.push(value);
-                } else if self.fields.len() < FIELDS {
+                } else if self.fields.len() < MAX_FIELDS {
                     self.fields.push(SeenValues { path, values: vec![value] });
                 }
             }

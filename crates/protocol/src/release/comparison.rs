@@ -10,10 +10,10 @@ use crate::definitions::sources;
 use crate::inquiry::key::text_from_key;
 
 /// The most rows of a view that are listed, the most cells of a row, and the most warnings.
-const LISTED: usize = 20;
+const MAX_LISTED: usize = 20;
 
 /// The most characters of a cell's text.
-const CELL_LENGTH: usize = 200;
+const MAX_CELL_CHARS: usize = 200;
 
 /// A comparison of the views in use with those of a draft. Both engines have the same events, and
 /// stay as they are until it is finished.
@@ -80,7 +80,7 @@ impl Comparison {
         // A window lacks most events, so it would miss names that the log has.
         let unmatched =
             if after.log().is_window() { Vec::new() } else { sources::unmatched(after) };
-        let warnings = unmatched.iter().take(LISTED).map(|it| Mistake::of_unmatched(text, it));
+        let warnings = unmatched.iter().take(MAX_LISTED).map(|it| Mistake::of_unmatched(text, it));
         let position = after.position().get();
         let warnings = warnings.collect();
         let mut run = DryRun { position, views: self.views, warnings, ..DryRun::default() };
@@ -120,7 +120,7 @@ fn outline(name: &str, before: &Engine, after: &Engine) -> ViewChange {
     };
     if let (None, Some(new)) = (old, new) {
         view.added = rows_after;
-        for (key, row) in new.keyed(0, LISTED) {
+        for (key, row) in new.keyed(0, MAX_LISTED) {
             list(&mut view, &key, None, Some((new, &row)));
         }
     } else if new.is_none() {
@@ -206,7 +206,7 @@ fn compare(
 type ComparedRow<'a> = Option<(View<'a>, &'a Row)>;
 
 fn list(change: &mut ViewChange, key: &[Value], before: ComparedRow<'_>, after: ComparedRow<'_>) {
-    if change.rows.len() < LISTED {
+    if change.rows.len() < MAX_LISTED {
         let is_added = before.is_none();
         let is_removed = after.is_none();
         let cells = cells(before, after);
@@ -221,7 +221,7 @@ pub(super) fn cells(before: ComparedRow<'_>, after: ComparedRow<'_>) -> Vec<Chan
     let text = |value: &Value| {
         let whole =
             if let Value::Text(text) = value { text.to_string() } else { value.to_string() };
-        (!value.is_null()).then(|| whole.chars().take(CELL_LENGTH).collect())
+        (!value.is_null()).then(|| whole.chars().take(MAX_CELL_CHARS).collect())
     };
     let columns = paired(old, new);
     let columns = if before.is_some() && after.is_some() { &columns } else { &columns[keys..] };
@@ -231,7 +231,7 @@ pub(super) fn cells(before: ComparedRow<'_>, after: ComparedRow<'_>) -> Vec<Chan
         before: text(before),
         after: text(after),
     };
-    cells.take(LISTED).map(cell).collect()
+    cells.take(MAX_LISTED).map(cell).collect()
 }
 
 /// A column's name, and its index before and after.

@@ -9,7 +9,7 @@ use super::comparison::cells;
 use super::{ChangedCell, DryRun, Mistake, RefusedEvent};
 
 /// The most events of each kind that are listed.
-const LISTED: usize = 10;
+const MAX_LISTED: usize = 10;
 
 /// The reason of an event beyond those whose reasons an engine keeps.
 const NOT_KEPT: &str = "only the reasons of the first refused events are kept";
@@ -33,7 +33,8 @@ pub(super) fn compare(
     run.newly_refused = newly.clone().count() as u64;
     run.still_refused = still.clone().count() as u64;
 
-    let first = repaired.take(LISTED).chain(newly.take(LISTED)).chain(still.take(LISTED));
+    let first =
+        repaired.take(MAX_LISTED).chain(newly.take(MAX_LISTED)).chain(still.take(MAX_LISTED));
     let mut listed: Vec<Position> = first.copied().chain(asked.map(Position::new)).collect();
     listed.sort_unstable();
     listed.dedup();

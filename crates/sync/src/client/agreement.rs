@@ -23,7 +23,7 @@ use crate::wire::{Link, SliceProof};
 const OUTDATED_MS: i64 = 750;
 
 /// The least time between two reloads, in milliseconds. A difference may have a lasting cause.
-const RELOAD_MS: i64 = 600_000;
+const MIN_RELOAD_INTERVAL_MS: i64 = 600_000;
 
 /// A client's knowledge of the views of its server.
 #[derive(Debug, Default)]
@@ -56,7 +56,7 @@ pub(super) struct ViewAgreement {
     /// The last comparison: its position, the digest here, and the server's.
     check: Option<(Position, Digest, Digest)>,
     /// The times of the first and the last comparison that differed, since one was equal.
-    doubt: Option<(i64, i64)>,
+    differing_times: Option<(i64, i64)>,
     /// The time of the next request for definitions, and the number of those without a change.
     due: Option<i64>,
     asked: usize,
@@ -112,12 +112,12 @@ impl ViewAgreement {
         self.digests = DigestHistory::default();
         self.projectors_differ_since = None;
         self.check = None;
-        self.doubt = None;
+        self.differing_times = None;
         self.is_apart = false;
     }
 
     fn is_difference_lasting(&self) -> bool {
-        self.doubt.is_some_and(|(first, last)| last - first >= STALE_MS)
+        self.differing_times.is_some_and(|(first, last)| last - first >= STALE_MS)
     }
 
     /// Returns the name of a view that the server defines otherwise than an engine does.
@@ -184,20 +184,22 @@ impl Client {
         }
         agreement.digests.record(engine, link.position(), has_same_definitions);
         // A node tells zeros while it does not know its digest, as after its start or an erasure.
-        let pulse = link.pulse().filter(|pulse| pulse.digest != Digest::default());
-        let Some(pulse) = pulse.filter(|_| is_live && link.decoder.has_heartbeat) else { return };
-        let Some(found) = agreement.digests.compare(engine, pulse, theirs) else { return };
+        let heartbeat = link.pulse().filter(|heartbeat| heartbeat.digest != Digest::default());
+        let Some(heartbeat) = heartbeat.filter(|_| is_live && link.decoder.has_heartbeat) else {
+            return;
+        };
+        let Some(found) = agreement.digests.compare(engine, heartbeat, theirs) else { return };
         if let Some(views) = found.outdated.filter(|_| has_upcasters) {
-            let since = agreement.projectors_differ_since.unwrap_or(self.heard);
+            let since = agreement.projectors_differ_since.unwrap_or(self.received_at);
             agreement.projectors_differ_since = (!views.is_empty()).then_some(since);
-            if views.is_empty() || OUTDATED_MS <= self.heard - since {
+            if views.is_empty() || OUTDATED_MS <= self.received_at - since {
                 agreement.set_outdated(views);
             }
         }
-        agreement.check = found.sums.map(|(own, other)| (pulse.position, own, other));
+        agreement.check = found.sums.map(|(own, other)| (heartbeat.position, own, other));
         let differs = found.sums.is_some_and(|(own, other)| own != other);
-        let first = agreement.doubt.map_or(self.heard, |(first, _)| first);
-        agreement.doubt = differs.then_some((first, self.heard));
+        let first = agreement.differing_times.map_or(self.received_at, |(first, _)| first);
+        agreement.differing_times = differs.then_some((first, self.received_at));
         agreement.is_apart &= differs;
     }
 
@@ -258,11 +260,11 @@ impl Client {
 
     /// Reads the definitions again if there is a reason to.
     pub(super) fn ask_for_definitions(&mut self) {
-        let is_asking =
-            self.is_asking(&|it| matches!(it, RequestPurpose::Definitions | RequestPurpose::Views));
+        let has_request = self
+            .has_request(&|it| matches!(it, RequestPurpose::Definitions | RequestPurpose::Views));
         let is_live = self.status() == Status::Live;
         self.agreement.is_unconfirmed |= !is_live;
-        if is_asking || !is_live {
+        if has_request || !is_live {
             return;
         }
         let announced = self.link().and_then(|link| link.decoder.notes.definitions);
@@ -278,19 +280,19 @@ impl Client {
         }
         // A node of the first release does not say when its definitions change back.
         let is_unsure = agreement.is_behind && agreement.announced.is_none();
-        if !agreement.is_outdated && !is_unsure && agreement.doubt.is_none() {
+        if !agreement.is_outdated && !is_unsure && agreement.differing_times.is_none() {
             agreement.due = None;
             agreement.asked = 0;
         } else if agreement.due.is_none_or(|due| due <= self.now) {
             agreement.due =
-                Some(self.now + STALE_MS + self.line.pause_ms(agreement.asked + 1, 60_000));
+                Some(self.now + STALE_MS + self.timeouts.backoff_ms(agreement.asked + 1, 60_000));
             agreement.asked += 1;
-            self.get(RequestPurpose::Definitions, self.feed.node, "/definitions");
+            self.get(RequestPurpose::Definitions, self.subscription.node, "/definitions");
         }
     }
 
     /// Handles an answer to `GET /definitions` or `GET /views`.
-    pub(super) fn hear_views(&mut self, purpose: RequestPurpose, text: &str, json: Json<'_>) {
+    pub(super) fn receive_views(&mut self, purpose: RequestPurpose, text: &str, json: Json<'_>) {
         let lists_digests = self.link().is_some_and(|link| link.decoder.digests.is_some());
         let agreement = &mut self.agreement;
         if purpose == RequestPurpose::Definitions {
@@ -301,7 +303,7 @@ impl Client {
                 agreement.is_new = true;
                 agreement.forget_digests();
             } else if agreement.is_difference_lasting() {
-                self.get(RequestPurpose::Views, self.feed.node, "/views");
+                self.get(RequestPurpose::Views, self.subscription.node, "/views");
             }
             return;
         }
@@ -315,7 +317,8 @@ impl Client {
         if !is_comparable || !agreement.is_difference_lasting() {
             return;
         }
-        agreement.is_apart = agreement.reloaded.is_some_and(|at| self.now - at < RELOAD_MS);
+        agreement.is_apart =
+            agreement.reloaded.is_some_and(|at| self.now - at < MIN_RELOAD_INTERVAL_MS);
         if !agreement.is_apart {
             agreement.reloaded = Some(self.now);
             agreement.forget_digests();

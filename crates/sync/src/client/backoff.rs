@@ -12,7 +12,7 @@ const HEARTBEAT_MS: i64 = 500;
 #[derive(Debug)]
 pub(super) struct Timeouts {
     /// The longest recent time until an answer began, in milliseconds.
-    answer_ms: i64,
+    latency_ms: i64,
     /// The longest recent time between two pieces of an answer.
     gap_ms: i64,
     /// The number of requests that were given up for silence, since one has lasted.
@@ -22,11 +22,11 @@ pub(super) struct Timeouts {
 
 impl Timeouts {
     pub(super) const fn new(seed: u64) -> Self {
-        Self { answer_ms: 0, gap_ms: 0, misses: 0, rng: Rng::new(seed) }
+        Self { latency_ms: 0, gap_ms: 0, misses: 0, rng: Rng::new(seed) }
     }
 
-    pub(super) fn note_answer(&mut self, millis: i64) {
-        self.answer_ms = millis.max(self.answer_ms / 2);
+    pub(super) fn note_latency(&mut self, millis: i64) {
+        self.latency_ms = millis.max(self.latency_ms / 2);
     }
 
     pub(super) fn note_gap(&mut self, millis: i64) {
@@ -44,26 +44,27 @@ impl Timeouts {
     }
 
     /// Returns the time within which an answer should begin, which is at least `least`.
-    pub(super) fn answer_ms(&self, least: i64) -> i64 {
-        least.max(HEARTBEAT_MS + 2 * self.answer_ms)
+    pub(super) fn response_timeout_ms(&self, min_ms: i64) -> i64 {
+        min_ms.max(HEARTBEAT_MS + 2 * self.latency_ms)
     }
 
     /// Returns the time for which a node may be silent, before its answer has begun or after. One
     /// silent node may be down. If all are, the line is the likely cause, and the time doubles.
-    pub(super) fn patience_ms(&self, least: i64, nodes: usize, has_begun: bool) -> i64 {
-        let doubled = (least << (self.misses / nodes.max(1)).min(5)).min(MAX_DOUBLED_MS);
-        let shown = if has_begun { HEARTBEAT_MS + self.answer_ms } else { self.answer_ms(0) };
-        least.max(doubled).max(shown).max(2 * self.gap_ms)
+    pub(super) fn idle_timeout_ms(&self, min_ms: i64, nodes: usize, has_begun: bool) -> i64 {
+        let doubled = (min_ms << (self.misses / nodes.max(1)).min(5)).min(MAX_DOUBLED_MS);
+        let observed =
+            if has_begun { HEARTBEAT_MS + self.latency_ms } else { self.response_timeout_ms(0) };
+        min_ms.max(doubled).max(observed).max(2 * self.gap_ms)
     }
 
     /// Returns a random time from 0 to `most`.
-    pub(super) fn jitter_ms(&mut self, most: i64) -> i64 {
-        self.rng.between(0, most.unsigned_abs()).cast_signed()
+    pub(super) fn jitter_ms(&mut self, max_ms: i64) -> i64 {
+        self.rng.between(0, max_ms.unsigned_abs()).cast_signed()
     }
 
     /// Returns a random pause whose limit is 250 ms, doubled so many times, but at most `longest`.
-    pub(super) fn pause_ms(&mut self, doublings: usize, longest: i64) -> i64 {
-        let half = (250 << doublings.min(8)).min(longest) / 2;
+    pub(super) fn backoff_ms(&mut self, doublings: usize, max_ms: i64) -> i64 {
+        let half = (250 << doublings.min(8)).min(max_ms) / 2;
         half + self.jitter_ms(half)
     }
 }

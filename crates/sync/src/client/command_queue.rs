@@ -13,21 +13,21 @@ use everview_core::{Command, Outcome, Position};
 
 use super::final_response::{breakage_in, is_problem, is_refusal, outcome_in};
 use super::handshake::position_in;
-use super::pending_request::{ANSWER_MS, RequestFailure, RequestPurpose, text_at};
+use super::pending_request::{RESPONSE_TIMEOUT_MS, RequestFailure, RequestPurpose, text_at};
 use super::url::encoded;
 use super::{Client, ClientError, ClientOutput, Phase, STALE_MS, Status};
 
 /// The least time after which a command is sent to the same node again, in milliseconds.
-const ATTEMPT_MS: i64 = 5_000;
+const ATTEMPT_TIMEOUT_MS: i64 = 5_000;
 
 /// The bytes that the thinnest line takes in a millisecond. A body on its way gives no sign of life.
-const THINNEST: usize = 8;
+const MIN_BYTES_PER_MS: usize = 8;
 
 /// The number of rounds over all nodes after which pauses double. A failover takes fewer.
 const QUICK_ROUNDS: usize = 16;
 
 /// The longest pause before a command is sent again that was too large for a proxy, in milliseconds.
-const TOO_LARGE_MS: i64 = 30_000;
+const MAX_TOO_LARGE_BACKOFF_MS: i64 = 30_000;
 
 /// The commands that are not decided, or whose events have not arrived.
 #[derive(Debug, Default)]
@@ -39,7 +39,7 @@ pub(super) struct CommandQueue {
     /// The time of the next attempt.
     due: i64,
     /// For each node, the time before which it does not want to be asked.
-    pub(super) barred: Vec<i64>,
+    pub(super) retry_after: Vec<i64>,
     /// The number of attempts that have failed, and of those that got no answer in time.
     failures: usize,
     pub(super) misses: usize,
@@ -76,7 +76,7 @@ impl CommandQueue {
     fn upload_ms(&self) -> i64 {
         let command = self.current().and_then(|queued| queued.command.as_ref());
         let bytes = command.map_or(0, |command| command.data.len()).max(self.batch_bytes);
-        (bytes / THINNEST).try_into().unwrap_or_default()
+        (bytes / MIN_BYTES_PER_MS).try_into().unwrap_or_default()
     }
 
     /// Returns true if an accepted command waits for its events.
@@ -126,7 +126,7 @@ impl Client {
     pub(super) fn cancel(&mut self, ticket: u64) {
         // A batch may have it, and may not have left yet.
         if self.queue.current().is_some_and(|current| current.ticket == ticket)
-            || self.is_asking(&|purpose| purpose == RequestPurpose::Batch)
+            || self.has_request(&|purpose| purpose == RequestPurpose::Batch)
         {
             self.begin_next();
         }
@@ -166,27 +166,30 @@ impl Client {
     }
 
     /// Tries again at once, and no longer waits for attempts that should have been answered.
-    pub(super) fn hurry(&mut self) {
-        let since = self.now - self.line.answer_ms(ANSWER_MS) - self.queue.upload_ms();
+    pub(super) fn retry_commands_now(&mut self) {
+        let since = self.now
+            - self.timeouts.response_timeout_ms(RESPONSE_TIMEOUT_MS)
+            - self.queue.upload_ms();
         while let Some(at) =
-            self.exchanges.iter().position(|one| is_command(one.purpose) && one.alive < since)
+            self.in_flight.iter().position(|one| is_command(one.purpose) && one.alive < since)
         {
-            self.take_away(at);
+            self.abort_at(at);
         }
-        if !self.is_asking(&is_command) {
+        if !self.has_request(&is_command) {
             self.queue.due = self.now;
         }
     }
 
     /// Returns the time after which an attempt is given up.
-    pub(super) fn attempt_ms(&self) -> i64 {
-        let once = self.line.answer_ms(ATTEMPT_MS) + self.queue.upload_ms();
+    pub(super) fn attempt_timeout_ms(&self) -> i64 {
+        let once = self.timeouts.response_timeout_ms(ATTEMPT_TIMEOUT_MS) + self.queue.upload_ms();
         once << (self.queue.misses / self.nodes.len()).min(3)
     }
 
     /// Returns the cause, if a command has been waiting for a noticeable time.
     pub(super) fn delay(&self) -> Option<String> {
-        let first = self.queue.all.front().filter(|first| self.now - first.since > ANSWER_MS)?;
+        let first =
+            self.queue.all.front().filter(|first| self.now - first.since > RESPONSE_TIMEOUT_MS)?;
         let cause = match (&first.accepted, &self.queue.problem) {
             // The progress tells of that wait.
             (Some(_), _) if self.phase == Phase::Loading => return None,
@@ -194,11 +197,14 @@ impl Client {
             (None, Some(problem)) => problem,
             (None, None) => "no node has answered it",
         };
-        let pause_ms =
-            self.queue.barred.iter().min().map_or(0, |until| until.saturating_sub(self.now));
-        let pause =
-            if ATTEMPT_MS < pause_ms { ", and Retry-After asks for a long pause" } else { "" };
-        Some(format!("a command waits: {cause}{pause}"))
+        let wait_ms =
+            self.queue.retry_after.iter().min().map_or(0, |until| until.saturating_sub(self.now));
+        let hint = if ATTEMPT_TIMEOUT_MS < wait_ms {
+            ", and Retry-After asks for a long pause"
+        } else {
+            ""
+        };
+        Some(format!("a command waits: {cause}{hint}"))
     }
 
     /// Tells the outcomes whose events have arrived, and makes the attempt that is due.
@@ -212,12 +218,12 @@ impl Client {
         }
         let count = self.nodes.len();
         let is_free = |node: &usize| {
-            self.queue.barred[*node] <= self.now
-                && !self.exchanges.iter().any(|one| is_command(one.purpose) && one.node == *node)
+            self.queue.retry_after[*node] <= self.now
+                && !self.in_flight.iter().any(|one| is_command(one.purpose) && one.node == *node)
         };
-        let Some(node) = (0..count).map(|turn| (self.queue.node + turn) % count).find(is_free)
+        let Some(node) = (0..count).map(|offset| (self.queue.node + offset) % count).find(is_free)
         else {
-            self.queue.due = self.now + self.line.pause_ms(0, ANSWER_MS);
+            self.queue.due = self.now + self.timeouts.backoff_ms(0, RESPONSE_TIMEOUT_MS);
             self.is_due(self.queue.due);
             return;
         };
@@ -225,7 +231,9 @@ impl Client {
             self.send_alone(ticket, node);
         }
         // If this node takes longer, the next one is asked too.
-        self.queue.due = self.now + self.line.answer_ms(ANSWER_MS) + self.queue.upload_ms();
+        self.queue.due = self.now
+            + self.timeouts.response_timeout_ms(RESPONSE_TIMEOUT_MS)
+            + self.queue.upload_ms();
         self.queue.node = (node + 1) % count;
     }
 
@@ -237,34 +245,28 @@ impl Client {
         };
         let kind = encoded(&command.command_type);
         let stream = encoded(&command.stream);
-        let address = format!("{}/commands/{kind}?stream={stream}", self.nodes[node]);
+        let url = format!("{}/commands/{kind}?stream={stream}", self.nodes[node]);
         let mut headers = vec![("content-type", "application/json".into())];
         headers.extend(command.idempotency_key.clone().map(|key| ("idempotency-key", key)));
         headers.extend(command.expected_version.map(|it| ("if-match", format!("\"{it}\""))));
-        self.fetch(
-            RequestPurpose::Command(ticket),
-            node,
-            address,
-            headers,
-            Some(command.data.clone()),
-        );
+        self.fetch(RequestPurpose::Command(ticket), node, url, headers, Some(command.data.clone()));
     }
 
     fn finish_accepted(&mut self) {
         let Some(link) = self.link() else { return };
         let reached = link.reached();
-        let head = link.pulse().map(|pulse| pulse.head);
+        let head = link.pulse().map(|heartbeat| heartbeat.head);
         while let Some(QueuedCommand { ticket, accepted: Some((outcome, last, at)), .. }) =
             self.queue.all.front()
         {
-            if *last <= reached || self.feed.is_held {
+            if *last <= reached || self.subscription.is_held {
                 let decided =
                     ClientOutput::Decided { ticket: *ticket, outcome: Ok(outcome.clone()) };
                 self.outputs.push_back(decided);
                 self.queue.all.pop_front();
                 continue;
             }
-            let is_overdue = self.heard - at > self.line.answer_ms(STALE_MS);
+            let is_overdue = self.received_at - at > self.timeouts.response_timeout_ms(STALE_MS);
             if is_overdue && self.status() == Status::Live && head.is_some_and(|it| it < *last) {
                 // A failover may have lost the events. If not, the answers will be the same.
                 self.queue.all.iter_mut().for_each(|queued| queued.accepted = None);
@@ -275,7 +277,7 @@ impl Client {
     }
 
     /// Handles the end of an attempt. `failure` applies unless the answer is a decision.
-    pub(super) fn hear_decision(
+    pub(super) fn receive_decision(
         &mut self,
         ticket: u64,
         node: usize,
@@ -320,21 +322,24 @@ impl Client {
 
     fn try_again(&mut self, node: usize, failure: RequestFailure) {
         let queue = &mut self.queue;
-        if let Some(pause) = failure.retry_ms {
-            queue.barred[node] = self.now + pause + self.line.jitter_ms(pause / 4);
+        if let Some(backoff) = failure.retry_ms {
+            queue.retry_after[node] = self.now + backoff + self.timeouts.jitter_ms(backoff / 4);
         }
         queue.failures += 1;
         queue.problem = Some(failure.error.message);
         let rounds = queue.failures / self.nodes.len();
         let rest = queue.failures % self.nodes.len();
-        let pause = if rest > 0 {
+        let backoff = if rest > 0 {
             0
         } else if failure.status == Some(413) {
             // Each attempt uploads the body again.
-            self.line.pause_ms(rounds, queue.upload_ms().clamp(ANSWER_MS, TOO_LARGE_MS))
+            self.timeouts.backoff_ms(
+                rounds,
+                queue.upload_ms().clamp(RESPONSE_TIMEOUT_MS, MAX_TOO_LARGE_BACKOFF_MS),
+            )
         } else {
-            self.line.pause_ms(rounds / QUICK_ROUNDS, ANSWER_MS)
+            self.timeouts.backoff_ms(rounds / QUICK_ROUNDS, RESPONSE_TIMEOUT_MS)
         };
-        queue.due = self.now + pause;
+        queue.due = self.now + backoff;
     }
 }

@@ -56,10 +56,10 @@ impl DigestHistory {
     pub(super) fn compare(
         &self,
         engine: &Engine,
-        pulse: &NodeHeartbeat,
+        heartbeat: &NodeHeartbeat,
         theirs: Option<&ViewDigests>,
     ) -> Option<RowComparison> {
-        let (_, digests) = self.positions.iter().rfind(|(at, _)| *at == pulse.position)?;
+        let (_, digests) = self.positions.iter().rfind(|(at, _)| *at == heartbeat.position)?;
         let views = || self.views.iter().zip(digests.iter().copied());
         let Some(theirs) = theirs else {
             let sum = |with_projected: bool| {
@@ -68,7 +68,7 @@ impl DigestHistory {
                 chosen.fold(Digest::default(), |sum, ((name, _), own)| sum.with(summand(name, own)))
             };
             // The projectors here are the page's own, unless the node is of a release that lists no digests.
-            let sums = Some((sum(sum(true) == pulse.digest), pulse.digest));
+            let sums = Some((sum(sum(true) == heartbeat.digest), heartbeat.digest));
             let sums = sums.filter(|_| engine.absent_views().is_empty());
             return Some(RowComparison { outdated: Some(Vec::new()), sums });
         };

@@ -17,38 +17,38 @@ const PROBLEM_TYPE: &str = "urn:everview:problem:";
 const UNDELIVERED: [&str; 4] = ["body-broken", "host-unknown", "method-unknown", "not-found"];
 
 /// Returns true if an answer is an error of a node.
-pub(super) fn is_problem(answer: Json<'_>) -> bool {
-    text_at(answer, "type").is_some_and(|kind| kind.starts_with(PROBLEM_TYPE))
+pub(super) fn is_problem(response: Json<'_>) -> bool {
+    text_at(response, "type").is_some_and(|kind| kind.starts_with(PROBLEM_TYPE))
 }
 
 /// Returns true if a node has refused a command, and would do so again.
-pub(super) fn is_refusal(answer: Json<'_>, failure: &RequestFailure) -> bool {
+pub(super) fn is_refusal(response: Json<'_>, failure: &RequestFailure) -> bool {
     let code = failure.error.code.as_str();
     // A decider that fails would do so again, and keep all later commands waiting.
     let is_final = failure.is_final() || code == "command-undecided";
-    is_final && is_problem(answer) && !UNDELIVERED.contains(&code)
+    is_final && is_problem(response) && !UNDELIVERED.contains(&code)
 }
 
 /// Returns the view that a refused command would break, with column and value, as a JSON object.
-pub(super) fn breakage_in(answer: Json<'_>) -> Option<String> {
-    let view = answer.get("view")?.text();
-    let [column, value] = ["column", "value"].map(|it| answer.get(it).map_or("null", Json::text));
+pub(super) fn breakage_in(response: Json<'_>) -> Option<String> {
+    let view = response.get("view")?.text();
+    let [column, value] = ["column", "value"].map(|it| response.get(it).map_or("null", Json::text));
     Some(format!(r#"{{"view":{view},"column":{column},"value":{value}}}"#))
 }
 
 /// Returns the outcome in the answer of a node.
-pub(super) fn outcome_in(status: u16, answer: Json<'_>) -> Option<Outcome> {
+pub(super) fn outcome_in(status: u16, response: Json<'_>) -> Option<Outcome> {
     let count = |json: Json<'_>| u64::try_from(json.as_i64()?).ok();
-    match (status, &*text_at(answer, "outcome")?) {
+    match (status, &*text_at(response, "outcome")?) {
         (200, "accepted") => {
-            let positions = answer.get("positions")?.elements().filter_map(count);
-            let version = count(answer.get("version")?)?;
+            let positions = response.get("positions")?.elements().filter_map(count);
+            let version = count(response.get("version")?)?;
             Some(Outcome::Accepted { positions: positions.map(Position::new).collect(), version })
         }
         // The rejections of the first release have no `type`.
         (422, "rejected") => {
             let reason =
-                RejectionReason::join(&text_at(answer, "reason")?, answer.get("rejection"));
+                RejectionReason::join(&text_at(response, "reason")?, response.get("rejection"));
             Some(Outcome::Rejected(reason))
         }
         _ => None,

@@ -5,7 +5,7 @@ use alloc::{format, vec};
 
 use everview_core::Timestamp;
 
-use super::pending_request::{ANSWER_MS, PendingRequest, RequestFailure, RequestPurpose};
+use super::pending_request::{PendingRequest, RESPONSE_TIMEOUT_MS, RequestFailure, RequestPurpose};
 use super::{Client, ClientOutput, Phase, STALE_MS, Signal};
 use crate::wire::{ACCEPT_PIECES, Link, LinkInput, Mirror, Request, SliceProof};
 
@@ -17,7 +17,7 @@ const MAX_SPREAD_MS: u64 = 3_000;
 const DEFAULT_SPREAD_MS: u64 = 100;
 
 /// The pause that a node without its log asks for, with the most jitter, in milliseconds.
-const OUTAGE_PAUSE_MS: i64 = 1_250;
+const OUTAGE_BACKOFF_MS: i64 = 1_250;
 
 /// The state of the request for events.
 #[derive(Debug, Default)]
@@ -27,7 +27,7 @@ pub(super) struct EventSubscription {
     /// The next request, and its time.
     pub(super) next: Option<(Request, i64)>,
     /// For each node, the time before which it does not want to be asked.
-    barred: Vec<i64>,
+    retry_after: Vec<i64>,
     /// The number of followers that the node has told.
     followers: Option<u64>,
     /// True while the driver wants no events.
@@ -41,7 +41,7 @@ const fn is_events(purpose: RequestPurpose) -> bool {
 impl Client {
     /// Stops asking for events, or begins to. Meanwhile, commands are decided without their events.
     pub fn hold_events(&mut self, is_held: bool) {
-        self.feed.is_held = is_held;
+        self.subscription.is_held = is_held;
         if is_held {
             self.abort(&is_events);
         }
@@ -55,7 +55,7 @@ impl Client {
     }
 
     fn new_link(&mut self) -> Link {
-        let seed = self.line.rng.next_u64();
+        let seed = self.timeouts.rng.next_u64();
         let now = Timestamp::from_millis(self.now);
         let mut link = Link::new(self.nodes.clone(), seed, now);
         if let Some(path) = self.widened_filter() {
@@ -67,19 +67,19 @@ impl Client {
         link
     }
 
-    pub(super) fn begin_feed(&mut self) {
-        self.feed.barred = vec![self.now; self.nodes.len()];
-        self.queue.barred.clone_from(&self.feed.barred);
+    pub(super) fn begin_subscription(&mut self) {
+        self.subscription.retry_after = vec![self.now; self.nodes.len()];
+        self.queue.retry_after.clone_from(&self.subscription.retry_after);
         self.mirror = Some(Mirror::over(self.new_link()));
     }
 
     /// Removes all events, and asks for them again.
     pub(super) fn reload(&mut self) {
         self.reloads += 1;
-        self.renewal.is_under_way = false;
+        self.resubscription.is_under_way = false;
         self.abort(&is_events);
-        self.feed.next = None;
-        self.opening.goal = Some(self.position());
+        self.subscription.next = None;
+        self.handshake.goal = Some(self.position());
         self.older_types.requested = self.needed_older_types();
         let link = self.new_link();
         if let Some(mirror) = &mut self.mirror {
@@ -90,30 +90,30 @@ impl Client {
 
     /// Makes the request that is due, and notices when the engine has caught up.
     pub(super) fn follow(&mut self) {
-        if self.feed.is_held || self.awaits_snapshot() {
+        if self.subscription.is_held || self.awaits_snapshot() {
             return;
         }
         self.step_link(LinkInput::Tick);
-        let due = self.feed.next.as_ref().map(|(_, at)| *at);
+        let due = self.subscription.next.as_ref().map(|(_, at)| *at);
         let is_due = due.is_some_and(|at| self.is_due(at));
-        let next = self.feed.next.take_if(|_| is_due);
+        let next = self.subscription.next.take_if(|_| is_due);
         let Some(link) = self.link() else { return };
         let node = link.asked;
         let reached = link.reached();
         let is_followed = self.is_followed();
-        let head = link.pulse().map(|pulse| pulse.head);
+        let head = link.pulse().map(|heartbeat| heartbeat.head);
         if let Some((Request { number, address }, _)) = next {
             let mut headers = vec![("accept", ACCEPT_PIECES.into())];
             let body = self.mirror.as_mut().and_then(|mirror| mirror.link_mut().body.take());
             headers.extend(body.as_ref().map(|_| ("content-type", "application/json".into())));
             self.fetch(RequestPurpose::Events(number), node, address, headers, body);
         }
-        self.opening.goal = self.opening.goal.or(head);
+        self.handshake.goal = self.handshake.goal.or(head);
         // The log may have lost events since the goal was told. But a first heartbeat may be old.
-        let since = |one: &PendingRequest| one.begun.max(self.opening.progress);
+        let since = |one: &PendingRequest| one.begun.max(self.handshake.progress);
         let is_recent =
-            self.exchanges.iter().any(|it| it.is_stream && since(it) + STALE_MS < self.heard);
-        let goal = self.opening.goal.min(head.filter(|_| is_recent).or(self.opening.goal));
+            self.in_flight.iter().any(|it| it.is_stream && since(it) + STALE_MS < self.received_at);
+        let goal = self.handshake.goal.min(head.filter(|_| is_recent).or(self.handshake.goal));
         if is_followed && goal.is_some_and(|goal| goal <= reached) {
             if self.phase == Phase::Loading {
                 self.outputs.push_back(ClientOutput::Ready { is_node: true });
@@ -122,59 +122,61 @@ impl Client {
         }
     }
 
-    pub(super) fn hear_events(&mut self, request: u64, bytes: &[u8]) {
+    pub(super) fn receive_events(&mut self, request: u64, bytes: &[u8]) {
         let Some(was_followed) = self.link().map(|link| link.address().is_some()) else { return };
-        self.heard = self.now;
+        self.received_at = self.now;
         self.step_link(LinkInput::Bytes { request, bytes });
         let Some(link) = self.link().filter(|link| link.address().is_some()) else { return };
         let followers = link.decoder.notes.followers;
-        self.feed.node = link.asked;
-        self.feed.followers = followers;
+        self.subscription.node = link.asked;
+        self.subscription.followers = followers;
         if self.phase != Phase::Closed {
             self.problem = None;
         }
-        if !was_followed && !self.renewal.is_under_way {
+        if !was_followed && !self.resubscription.is_under_way {
             // The line is back.
-            self.hurry();
+            self.retry_commands_now();
         }
     }
 
     pub(super) fn lose_events(&mut self, request: u64, node: usize, mut failure: RequestFailure) {
-        if let Some(told) = self.mirror.as_mut().and_then(|it| it.link_mut().decoder.problem.take())
+        if let Some(reported) =
+            self.mirror.as_mut().and_then(|it| it.link_mut().decoder.problem.take())
         {
-            failure.error.message = told;
+            failure.error.message = reported;
         }
-        if let Some(pause) = failure.retry_ms {
-            self.feed.barred[node] = self.now + pause + self.line.jitter_ms(pause / 4);
+        if let Some(backoff) = failure.retry_ms {
+            self.subscription.retry_after[node] =
+                self.now + backoff + self.timeouts.jitter_ms(backoff / 4);
         }
         // The list of a slice's streams may be too long for the node, or for a proxy.
         if failure.status == Some(413) && self.needs_slice() && self.position().get() > 0 {
             return self.reload();
         }
-        if self.bear(failure) {
+        if self.note_failure(failure) {
             self.step_link(LinkInput::Closed { request });
         }
     }
 
-    pub(super) fn wake_feed(&mut self) {
-        let since = self.now - self.line.patience_ms(ANSWER_MS, 1, false);
-        let silent = self.exchanges.iter().find(|one| is_events(one.purpose) && one.alive < since);
+    pub(super) fn wake_subscription(&mut self) {
+        let since = self.now - self.timeouts.idle_timeout_ms(RESPONSE_TIMEOUT_MS, 1, false);
+        let silent = self.in_flight.iter().find(|one| is_events(one.purpose) && one.alive < since);
         if let Some(RequestPurpose::Events(request)) = silent.map(|silent| silent.purpose) {
             self.abort(&is_events);
             self.step_link(LinkInput::Closed { request });
         }
-        self.end_feed_pause();
+        self.end_subscription_backoff();
     }
 
     /// Notes that a node has accepted a command. So the outage is over for which it has asked for a short pause.
     pub(super) fn note_recovery(&mut self, node: usize) {
-        if self.feed.barred[node] < self.now + OUTAGE_PAUSE_MS {
-            self.feed.barred[node] = self.now;
-            self.end_feed_pause();
+        if self.subscription.retry_after[node] < self.now + OUTAGE_BACKOFF_MS {
+            self.subscription.retry_after[node] = self.now;
+            self.end_subscription_backoff();
         }
     }
 
-    fn end_feed_pause(&mut self) {
+    fn end_subscription_backoff(&mut self) {
         if let Some(mirror) = &mut self.mirror {
             mirror.link_mut().follower.end_pause(Timestamp::from_millis(self.now));
         }
@@ -189,7 +191,7 @@ impl Client {
             let position = mirror.link().last_received();
             let wanted = mirror.step(now, input);
             if position != mirror.link().last_received() {
-                self.opening.note_progress(self.now);
+                self.handshake.note_progress(self.now);
             }
             let node = mirror.link().asked;
             let is_pausing = mirror.link().follower.is_pausing();
@@ -202,31 +204,32 @@ impl Client {
             // The node has asked for the streams of the slice, which is no setback.
             if is_listing {
                 self.abort(&is_events);
-                self.feed.next = wanted.open.map(|request| (request, self.now));
+                self.subscription.next = wanted.open.map(|request| (request, self.now));
                 return;
             }
             self.leave_node();
-            self.feed.next = None;
+            self.subscription.next = None;
             let Some(request) = wanted.open else { return };
-            if self.now < self.feed.barred[node] {
+            if self.now < self.subscription.retry_after[node] {
                 input = LinkInput::Closed { request: request.number };
                 continue;
             }
-            let spread = self.feed.followers.map_or(DEFAULT_SPREAD_MS, |all| {
+            let spread = self.subscription.followers.map_or(DEFAULT_SPREAD_MS, |all| {
                 all.min(MAX_SPREAD_MS / SPREAD_PER_FOLLOWER_MS) * SPREAD_PER_FOLLOWER_MS
             });
-            let pause = if was_followed { self.line.jitter_ms(spread.cast_signed()) } else { 0 };
-            self.feed.next = Some((request, self.now + pause));
+            let backoff =
+                if was_followed { self.timeouts.jitter_ms(spread.cast_signed()) } else { 0 };
+            self.subscription.next = Some((request, self.now + backoff));
             return;
         }
     }
 
     /// Ends the request for events if the link has given it up because of what the node sent.
     fn leave_node(&mut self) {
-        let Some(at) = self.exchanges.iter().position(|one| is_events(one.purpose)) else { return };
-        let node = self.take_away(at).node;
+        let Some(at) = self.in_flight.iter().position(|one| is_events(one.purpose)) else { return };
+        let node = self.abort_at(at).node;
         let reason = self.link().and_then(Link::problem).unwrap_or("its log has another history");
-        self.bear(RequestFailure::lost(format!(
+        self.note_failure(RequestFailure::lost(format!(
             "{} cannot be followed: {reason}",
             self.name_of(node)
         )));

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use everview_core::Position;
 use everview_core::json::Json;
 
-use super::pending_request::{ANSWER_MS, RequestFailure, RequestPurpose, text_at};
+use super::pending_request::{RESPONSE_TIMEOUT_MS, RequestFailure, RequestPurpose, text_at};
 use super::url::UrlError;
 use super::{AnswerHead, Client, ClientError, ClientOutput, Phase, Signal, url};
 use crate::wire::{Decoder, Frame};
@@ -31,7 +31,7 @@ const MAX_NODES: usize = 255;
 /// The state of a client until it is ready, and while it listens to another server.
 #[derive(Debug, Default)]
 pub(super) struct Handshake {
-    pub(super) is_patient: bool,
+    pub(super) retries_forever: bool,
     /// True once a node has answered. Before that, the address is probably wrong.
     is_found: bool,
     /// The time of the next attempt, and the earliest one that the server allows.
@@ -76,7 +76,7 @@ impl Handshake {
 
 impl Client {
     /// Takes the nodes and the filter from the addresses that the program gave.
-    pub(super) fn read_addresses(&mut self, is_events: bool) {
+    pub(super) fn read_urls(&mut self, is_events: bool) {
         let mut read = || {
             for (index, given) in self.target.addresses.iter().enumerate() {
                 let (node, filter) = url::split(given, is_events)?;
@@ -95,13 +95,14 @@ impl Client {
 
     /// Makes the next attempt when its time has come.
     pub(super) fn open(&mut self) {
-        if self.phase == Phase::Listening && self.opening.ready.is_some_and(|at| self.is_due(at)) {
-            self.opening.ready = None;
+        if self.phase == Phase::Listening && self.handshake.ready.is_some_and(|at| self.is_due(at))
+        {
+            self.handshake.ready = None;
             self.outputs.push_back(ClientOutput::Ready { is_node: false });
         }
         let is_idle = matches!(self.phase, Phase::Probing | Phase::Listening | Phase::Finding)
-            && self.exchanges.is_empty();
-        if !is_idle || !self.is_due(self.opening.due) {
+            && self.in_flight.is_empty();
+        if !is_idle || !self.is_due(self.handshake.due) {
             return;
         }
         if self.phase == Phase::Finding {
@@ -109,16 +110,16 @@ impl Client {
                 .for_each(|at| self.get(RequestPurpose::Cluster, at, "/cluster"));
         }
         let mut headers = vec![("accept", "text/event-stream".into())];
-        if !self.opening.last_id.is_empty() {
-            headers.push(("last-event-id", self.opening.last_id.clone()));
+        if !self.handshake.last_id.is_empty() {
+            headers.push(("last-event-id", self.handshake.last_id.clone()));
         }
         self.fetch(RequestPurpose::Source, 0, self.name_of(0).into(), headers, None);
     }
 
-    pub(super) fn wake_opening(&mut self) {
-        self.opening.due = self.opening.allowed;
-        let since = self.now - self.line.answer_ms(ANSWER_MS);
-        let is_lost = self.exchanges.iter().all(|one| !one.is_stream && one.alive < since);
+    pub(super) fn wake_handshake(&mut self) {
+        self.handshake.due = self.handshake.allowed;
+        let since = self.now - self.timeouts.response_timeout_ms(RESPONSE_TIMEOUT_MS);
+        let is_lost = self.in_flight.iter().all(|one| !one.is_stream && one.alive < since);
         if self.mirror.is_none() && is_lost {
             self.abort(&|_| true);
             self.signal(Signal::Loss);
@@ -126,10 +127,10 @@ impl Client {
     }
 
     /// Handles the beginning of the answer at the address that the program gave.
-    pub(super) fn hear_source(&mut self, head: AnswerHead<'_>, is_stream: bool) {
+    pub(super) fn receive_source(&mut self, head: AnswerHead<'_>, is_stream: bool) {
         let is_probing = self.phase == Phase::Probing;
         if head.status == 204 {
-            if is_probing || self.opening.ready.is_some() {
+            if is_probing || self.handshake.ready.is_some() {
                 self.outputs.push_back(ClientOutput::Ready { is_node: false });
             }
             self.signal(Signal::NoContent);
@@ -142,13 +143,13 @@ impl Client {
             if is_probing {
                 let may_be_node = self.name_of(0).contains("/events")
                     && head.get("cache-control").is_some_and(|value| value.contains("no-store"));
-                self.opening.ready = Some(self.now + i64::from(may_be_node) * INTRODUCTION_MS);
+                self.handshake.ready = Some(self.now + i64::from(may_be_node) * INTRODUCTION_MS);
             }
-            if let Some(decoder) = &mut self.opening.introduction {
+            if let Some(decoder) = &mut self.handshake.introduction {
                 *decoder = Decoder::default();
             }
             self.problem = None;
-            self.opening.is_first = true;
+            self.handshake.is_first = true;
             self.signal(Signal::Stream);
         } else if is_probing && head.status == 200 {
             self.recognise(false);
@@ -156,29 +157,29 @@ impl Client {
     }
 
     /// Handles bytes of server-sent events that are not known to be a node's.
-    pub(super) fn hear_messages(&mut self, bytes: &[u8]) {
-        self.heard = self.now;
-        self.opening.note_progress(self.now);
-        if let Some(decoder) = &mut self.opening.introduction {
+    pub(super) fn receive_messages(&mut self, bytes: &[u8]) {
+        self.received_at = self.now;
+        self.handshake.note_progress(self.now);
+        if let Some(decoder) = &mut self.handshake.introduction {
             let mut first = None;
             let is_read = decoder.feed(bytes, &mut |frame| _ = first.get_or_insert(frame)).is_ok();
             if matches!(first, Some(Frame::Continue { .. } | Frame::Rewind { .. })) {
                 return self.recognise(true);
             }
             if !is_read || first.is_some() || decoder.has_ignored {
-                self.opening.introduction = None;
-                self.opening.ready = self.opening.ready.map(|_| self.now);
+                self.handshake.introduction = None;
+                self.handshake.ready = self.handshake.ready.map(|_| self.now);
             }
         }
-        let is_first = core::mem::take(&mut self.opening.is_first);
+        let is_first = core::mem::take(&mut self.handshake.is_first);
         self.outputs.push_back(ClientOutput::Messages { is_first });
     }
 
     fn recognise(&mut self, is_events: bool) {
         self.abort(&|_| true);
-        self.opening.note_progress(self.now);
+        self.handshake.note_progress(self.now);
         self.signal(Signal::Node);
-        self.read_addresses(is_events);
+        self.read_urls(is_events);
     }
 
     /// Returns true if a client can go on although a node refuses this, as it does to limited keys.
@@ -191,7 +192,7 @@ impl Client {
     }
 
     /// Handles an answer of a node before its events are asked for.
-    pub(super) fn hear_opening(
+    pub(super) fn receive_handshake(
         &mut self,
         purpose: RequestPurpose,
         node: usize,
@@ -199,29 +200,29 @@ impl Client {
         json: Json<'_>,
     ) {
         match purpose {
-            RequestPurpose::Cluster => return self.hear_cluster(node, json),
-            RequestPurpose::Definitions => self.opening.definitions = text.into(),
-            RequestPurpose::Commands => self.opening.commands = text.into(),
+            RequestPurpose::Cluster => return self.receive_cluster(node, json),
+            RequestPurpose::Definitions => self.handshake.definitions = text.into(),
+            RequestPurpose::Commands => self.handshake.commands = text.into(),
             // An event that was confirmed before the start is in the node's views.
-            _ => self.opening.goal = Some(position_in(json).unwrap_or_default()),
+            _ => self.handshake.goal = Some(position_in(json).unwrap_or_default()),
         }
-        if self.exchanges.is_empty() {
-            let definitions = core::mem::take(&mut self.opening.definitions);
-            let commands = core::mem::take(&mut self.opening.commands);
+        if self.in_flight.is_empty() {
+            let definitions = core::mem::take(&mut self.handshake.definitions);
+            let commands = core::mem::take(&mut self.handshake.commands);
             self.agreement.begin(&definitions);
             self.outputs.push_back(ClientOutput::Opened { definitions, commands });
             self.signal(Signal::Answer);
             self.older_types.requested = self.needed_older_types();
-            self.begin_feed();
+            self.begin_subscription();
         }
     }
 
-    fn hear_cluster(&mut self, node: usize, report: Json<'_>) {
+    fn receive_cluster(&mut self, node: usize, report: Json<'_>) {
         self.abort(&|_| true);
         self.nodes.swap(0, node);
         add_members(&mut self.nodes, report);
-        self.opening.is_found = true;
-        self.opening.failure = None;
+        self.handshake.is_found = true;
+        self.handshake.failure = None;
         self.problem = None;
         self.signal(Signal::Answer);
         self.get(RequestPurpose::Definitions, 0, "/definitions");
@@ -234,44 +235,45 @@ impl Client {
     }
 
     /// Handles a setback before events are asked for, or one with another server.
-    pub(super) fn lose_opening(&mut self, failure: RequestFailure) {
-        let earlier = self.opening.failure.take();
+    pub(super) fn retry_handshake(&mut self, failure: RequestFailure) {
+        let earlier = self.handshake.failure.take();
         let failure = earlier.filter(|earlier| earlier.status.is_some()).unwrap_or(failure);
-        if self.phase == Phase::Finding && !self.exchanges.is_empty() {
-            self.opening.failure = Some(failure);
+        if self.phase == Phase::Finding && !self.in_flight.is_empty() {
+            self.handshake.failure = Some(failure);
             return;
         }
         self.abort(&|_| true);
         let retry_ms = failure.retry_ms.unwrap_or_default();
-        let failures = self.opening.failures;
-        if !self.bear(failure) {
+        let failures = self.handshake.failures;
+        if !self.note_failure(failure) {
             return;
         }
         self.signal(Signal::Loss);
         let is_other = self.phase == Phase::Listening;
-        let longest = if is_other { MAX_OTHER_BACKOFF_MS } else { MAX_NODE_BACKOFF_MS };
-        let pause = self.line.pause_ms(failures, longest) + self.line.jitter_ms(retry_ms / 4);
-        self.opening.allowed = self.now + retry_ms;
-        self.opening.due = self.now + retry_ms.max(self.opening.retry_ms) + pause;
+        let max_ms = if is_other { MAX_OTHER_BACKOFF_MS } else { MAX_NODE_BACKOFF_MS };
+        let backoff =
+            self.timeouts.backoff_ms(failures, max_ms) + self.timeouts.jitter_ms(retry_ms / 4);
+        self.handshake.allowed = self.now + retry_ms;
+        self.handshake.due = self.now + retry_ms.max(self.handshake.retry_ms) + backoff;
     }
 
     /// Notes a setback. Returns false if the client gives up because of it.
-    pub(super) fn bear(&mut self, failure: RequestFailure) -> bool {
-        self.show_kept();
-        self.renewal.is_under_way = false;
-        let opening = &mut self.opening;
-        opening.failures += 1;
+    pub(super) fn note_failure(&mut self, failure: RequestFailure) -> bool {
+        self.show_stored();
+        self.resubscription.is_under_way = false;
+        let handshake = &mut self.handshake;
+        handshake.failures += 1;
         let retry_ms = failure.retry_ms.unwrap_or_default();
-        let is_hopeless = if opening.is_found || failure.retry_ms.is_some() {
-            let is_late = self.now + retry_ms - opening.progress >= GIVE_UP_MS;
-            is_late && (opening.failures >= GIVE_UP_FAILURES || retry_ms >= GIVE_UP_MS)
+        let is_hopeless = if handshake.is_found || failure.retry_ms.is_some() {
+            let is_late = self.now + retry_ms - handshake.progress >= GIVE_UP_MS;
+            is_late && (handshake.failures >= GIVE_UP_FAILURES || retry_ms >= GIVE_UP_MS)
         } else {
             true
         };
         let gives_up = match self.phase {
             Phase::Following | Phase::Reloading => false,
             Phase::Listening => failure.is_final(),
-            _ => failure.is_final() || is_hopeless && !opening.is_patient,
+            _ => failure.is_final() || is_hopeless && !handshake.retries_forever,
         };
         if gives_up {
             self.fail(failure.error);

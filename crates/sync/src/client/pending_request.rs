@@ -11,13 +11,13 @@ use crate::wire::{LONE_SUSPICION_MS, SUSPICION_MS, USER_HEADER};
 
 /// The time for a token, and for another server to begin its answer, in milliseconds. Some send
 /// their headers only with their first message.
-const LONG_MS: i64 = 60_000;
+const LONG_TIMEOUT_MS: i64 = 60_000;
 
 /// The time for the first answer of a node, before anything is known about the line.
-const FIRST_MS: i64 = 15_000;
+const FIRST_TIMEOUT_MS: i64 = 15_000;
 
 /// The least time for the answer of one node among several.
-pub(super) const ANSWER_MS: i64 = 1_000;
+pub(super) const RESPONSE_TIMEOUT_MS: i64 = 1_000;
 
 /// The longest `Retry-After` that is obeyed: an hour.
 const MAX_RETRY_S: u32 = 3_600;
@@ -100,9 +100,9 @@ impl Client {
         headers: Vec<(&'static str, String)>,
         body: Option<String>,
     ) {
-        self.requests += 1;
-        self.exchanges.push(PendingRequest {
-            number: self.requests,
+        self.last_request += 1;
+        self.in_flight.push(PendingRequest {
+            number: self.last_request,
             purpose,
             node,
             is_sent: false,
@@ -113,8 +113,8 @@ impl Client {
             retry_ms: None,
             body: Vec::new(),
         });
-        let check = self.check_address(purpose, node).filter(|_| body.is_some());
-        let fetch = Fetch { request: self.requests, address, headers, body, check };
+        let check = self.user_check_url(purpose, node).filter(|_| body.is_some());
+        let fetch = Fetch { request: self.last_request, address, headers, body, check };
         self.outputs.push_back(ClientOutput::Fetch(fetch));
     }
 
@@ -125,27 +125,27 @@ impl Client {
     }
 
     pub(super) fn abort(&mut self, is_meant: &dyn Fn(RequestPurpose) -> bool) {
-        while let Some(at) = self.exchanges.iter().position(|one| is_meant(one.purpose)) {
-            self.take_away(at);
+        while let Some(at) = self.in_flight.iter().position(|one| is_meant(one.purpose)) {
+            self.abort_at(at);
         }
     }
 
-    pub(super) fn take_away(&mut self, at: usize) -> PendingRequest {
-        let exchange = self.exchanges.remove(at);
-        self.outputs.push_back(ClientOutput::Abort(exchange.number));
-        exchange
+    pub(super) fn abort_at(&mut self, at: usize) -> PendingRequest {
+        let pending = self.in_flight.remove(at);
+        self.outputs.push_back(ClientOutput::Abort(pending.number));
+        pending
     }
 
-    pub(super) fn is_asking(&self, is_meant: &dyn Fn(RequestPurpose) -> bool) -> bool {
-        self.exchanges.iter().any(|exchange| is_meant(exchange.purpose))
+    pub(super) fn has_request(&self, is_meant: &dyn Fn(RequestPurpose) -> bool) -> bool {
+        self.in_flight.iter().any(|pending| is_meant(pending.purpose))
     }
 
     pub(super) fn is_streaming(&self) -> bool {
-        self.exchanges.iter().any(|exchange| exchange.is_stream)
+        self.in_flight.iter().any(|pending| pending.is_stream)
     }
 
     fn place_of(&self, request: u64) -> Option<usize> {
-        self.exchanges.iter().position(|exchange| exchange.number == request)
+        self.in_flight.iter().position(|pending| pending.number == request)
     }
 
     /// Returns the address of a node, or else the one that the program gave.
@@ -153,32 +153,32 @@ impl Client {
         self.nodes.get(node).or(self.target.addresses.first()).map_or("", String::as_str)
     }
 
-    pub(super) fn hear_sent(&mut self, request: u64) {
+    pub(super) fn note_sent(&mut self, request: u64) {
         if let Some(at) = self.place_of(request) {
-            let exchange = &mut self.exchanges[at];
-            exchange.is_sent = true;
-            exchange.begun = self.now;
-            exchange.alive = self.now;
+            let pending = &mut self.in_flight[at];
+            pending.is_sent = true;
+            pending.begun = self.now;
+            pending.alive = self.now;
         }
     }
 
-    pub(super) fn hear_checked(&mut self, request: u64, head: AnswerHead<'_>) {
+    pub(super) fn receive_user_check(&mut self, request: u64, head: AnswerHead<'_>) {
         let Some(at) = self.place_of(request) else { return };
-        self.exchanges[at].alive = self.now;
+        self.in_flight[at].alive = self.now;
         if head.get(USER_HEADER).is_some() {
             self.compare_permissions(head);
             if self.keeping.is_on {
                 return self.check_user(head, false);
             }
-            self.hear_identity(head);
+            self.receive_identity(head);
             return self.check_sender();
         }
-        let exchange = self.take_away(at);
+        let pending = self.abort_at(at);
         let reason = format!("an answer with {} names no user for the token", head.status);
-        self.conclude(&exchange, Some(&reason));
+        self.conclude(&pending, Some(&reason));
     }
 
-    pub(super) fn hear_head(&mut self, request: u64, head: AnswerHead<'_>) {
+    pub(super) fn receive_head(&mut self, request: u64, head: AnswerHead<'_>) {
         let Some(at) = self.place_of(request) else { return };
         let kind = head.get("content-type").and_then(|kind| kind.get(..17));
         let is_stream = head.status == 200
@@ -191,102 +191,102 @@ impl Client {
             // A node that no longer asks for keys names nobody, and would pass no check.
             self.identity.name = None;
         }
-        self.hear_identity(head);
-        let exchange = &mut self.exchanges[at];
-        let purpose = exchange.purpose;
+        self.receive_identity(head);
+        let pending = &mut self.in_flight[at];
+        let purpose = pending.purpose;
         // Other answers may wait for the log or the views.
         if matches!(purpose, RequestPurpose::Cluster | RequestPurpose::Events(_))
             && head.status == 200
         {
-            self.line.note_answer(self.now - exchange.alive);
+            self.timeouts.note_latency(self.now - pending.alive);
         }
         let seconds = head.get("retry-after").and_then(|seconds| seconds.parse::<u32>().ok());
-        exchange.status = Some(head.status);
-        exchange.alive = self.now;
-        exchange.retry_ms = seconds.map(|seconds| i64::from(seconds.min(MAX_RETRY_S)) * 1_000);
-        exchange.is_stream =
+        pending.status = Some(head.status);
+        pending.alive = self.now;
+        pending.retry_ms = seconds.map(|seconds| i64::from(seconds.min(MAX_RETRY_S)) * 1_000);
+        pending.is_stream =
             is_stream && matches!(purpose, RequestPurpose::Source | RequestPurpose::Events(_));
         if matches!(purpose, RequestPurpose::Events(_)) {
-            self.renewal.note_token(head, exchange.begun);
+            self.resubscription.note_token(head, pending.begun);
         } else if purpose == RequestPurpose::Source {
-            self.hear_source(head, is_stream);
+            self.receive_source(head, is_stream);
         } else if purpose == RequestPurpose::Snapshot {
-            self.snapshot.hear_head(head);
+            self.snapshot.receive_head(head);
         }
     }
 
-    pub(super) fn hear_bytes(&mut self, request: u64, bytes: &[u8]) {
+    pub(super) fn receive_bytes(&mut self, request: u64, bytes: &[u8]) {
         let Some(at) = self.place_of(request) else { return };
-        let has_lasted = self.now - self.exchanges[at].begun > 2 * self.patience_ms(at);
-        let exchange = &mut self.exchanges[at];
-        let gap = self.now - core::mem::replace(&mut exchange.alive, self.now);
-        let most = if exchange.purpose == RequestPurpose::Snapshot {
+        let has_lasted = self.now - self.in_flight[at].begun > 2 * self.idle_timeout_ms(at);
+        let pending = &mut self.in_flight[at];
+        let gap = self.now - core::mem::replace(&mut pending.alive, self.now);
+        let max_mib = if pending.purpose == RequestPurpose::Snapshot {
             MAX_SNAPSHOT_MIB
         } else {
             MAX_RESPONSE_MIB
         };
-        match exchange.purpose {
-            RequestPurpose::Source if exchange.is_stream => self.hear_messages(bytes),
-            RequestPurpose::Events(request) if exchange.is_stream => {
-                self.line.note_gap(gap);
+        match pending.purpose {
+            RequestPurpose::Source if pending.is_stream => self.receive_messages(bytes),
+            RequestPurpose::Events(request) if pending.is_stream => {
+                self.timeouts.note_gap(gap);
                 if has_lasted {
-                    self.line.forget_misses();
+                    self.timeouts.forget_misses();
                 }
-                self.hear_events(request, bytes);
+                self.receive_events(request, bytes);
             }
-            _ if exchange.body.len() + bytes.len() > most << 20 => {
-                let exchange = self.take_away(at);
-                self.conclude(&exchange, Some(&format!("its answer is longer than {most} MiB")));
+            _ if pending.body.len() + bytes.len() > max_mib << 20 => {
+                let pending = self.abort_at(at);
+                self.conclude(&pending, Some(&format!("its answer is longer than {max_mib} MiB")));
             }
-            _ => exchange.body.extend_from_slice(bytes),
+            _ => pending.body.extend_from_slice(bytes),
         }
     }
 
-    pub(super) fn hear_end(&mut self, request: u64, error: Option<&str>) {
+    pub(super) fn receive_end(&mut self, request: u64, error: Option<&str>) {
         if let Some(at) = self.place_of(request) {
-            let exchange = self.exchanges.remove(at);
-            if (exchange.purpose, exchange.status, error)
+            let pending = self.in_flight.remove(at);
+            if (pending.purpose, pending.status, error)
                 == (RequestPurpose::Snapshot, Some(200), None)
             {
-                return self.hear_snapshot(Ok(exchange.body));
+                return self.receive_snapshot(Ok(pending.body));
             }
-            self.conclude(&exchange, error);
+            self.conclude(&pending, error);
         }
     }
 
     /// Returns the time for which a request may show no sign of life.
-    fn patience_ms(&self, at: usize) -> i64 {
-        let PendingRequest { purpose, is_sent, status, is_stream, .. } = self.exchanges[at];
+    fn idle_timeout_ms(&self, at: usize) -> i64 {
+        let PendingRequest { purpose, is_sent, status, is_stream, .. } = self.in_flight[at];
         let has_others = self.nodes.len() > 1 && self.phase != Phase::Loading;
-        let least = match purpose {
-            _ if !is_sent => return LONG_MS,
+        let min_ms = match purpose {
+            _ if !is_sent => return LONG_TIMEOUT_MS,
             RequestPurpose::Source if is_stream => return i64::from(i32::MAX),
-            RequestPurpose::Source => return LONG_MS,
-            RequestPurpose::Command(_) | RequestPurpose::Batch => return self.attempt_ms(),
+            RequestPurpose::Source => return LONG_TIMEOUT_MS,
+            RequestPurpose::Command(_) | RequestPurpose::Batch => return self.attempt_timeout_ms(),
             RequestPurpose::Events(_) if has_others && status.is_some() => SUSPICION_MS,
-            RequestPurpose::Events(_) if has_others => ANSWER_MS,
+            RequestPurpose::Events(_) if has_others => RESPONSE_TIMEOUT_MS,
             RequestPurpose::Events(_) => LONE_SUSPICION_MS,
-            _ => FIRST_MS,
+            _ => FIRST_TIMEOUT_MS,
         };
-        self.line.patience_ms(least, self.nodes.len(), status.is_some())
+        self.timeouts.idle_timeout_ms(min_ms, self.nodes.len(), status.is_some())
     }
 
     /// Gives up the requests that have been silent for too long.
     pub(super) fn expire(&mut self) {
         let mut at = 0;
-        while let Some(&PendingRequest { alive, purpose, is_sent, .. }) = self.exchanges.get(at) {
-            if !self.is_due(alive + self.patience_ms(at)) {
+        while let Some(&PendingRequest { alive, purpose, is_sent, .. }) = self.in_flight.get(at) {
+            if !self.is_due(alive + self.idle_timeout_ms(at)) {
                 at += 1;
                 continue;
             }
             match purpose {
                 RequestPurpose::Command(_) | RequestPurpose::Batch => self.queue.misses += 1,
-                _ if is_sent => self.line.note_miss(),
+                _ if is_sent => self.timeouts.note_miss(),
                 _ => {}
             }
-            let exchange = self.take_away(at);
+            let pending = self.abort_at(at);
             let reason = if is_sent { "it has been silent for too long" } else { NO_TOKEN };
-            self.conclude(&exchange, Some(reason));
+            self.conclude(&pending, Some(reason));
             // Concluding it may have aborted other requests.
             at = 0;
         }
@@ -294,25 +294,27 @@ impl Client {
 
     /// Returns the cause, if a request has been silent for a noticeable time.
     pub(super) fn silence(&self) -> Option<String> {
-        let silent = self.exchanges.iter().find(|exchange| match exchange.purpose {
-            RequestPurpose::Source if exchange.is_stream => false,
+        let silent = self.in_flight.iter().find(|pending| match pending.purpose {
+            RequestPurpose::Source if pending.is_stream => false,
             RequestPurpose::Command(_) | RequestPurpose::Batch | RequestPurpose::SliceCheck
-                if exchange.is_sent =>
+                if pending.is_sent =>
             {
                 false
             }
-            RequestPurpose::Events(_) if exchange.is_stream => self.now - self.heard > STALE_MS,
-            _ => self.now - exchange.alive > STALE_MS,
+            RequestPurpose::Events(_) if pending.is_stream => {
+                self.now - self.received_at > STALE_MS
+            }
+            _ => self.now - pending.alive > STALE_MS,
         })?;
         let node = self.name_of(silent.node);
         Some(if silent.is_sent { format!("{node} is silent") } else { NO_TOKEN.into() })
     }
 
     /// Passes the result of a request that has ended to the part that made it.
-    fn conclude(&mut self, exchange: &PendingRequest, error: Option<&str>) {
-        let PendingRequest { purpose, node, status, retry_ms, is_stream, .. } = *exchange;
+    fn conclude(&mut self, pending: &PendingRequest, error: Option<&str>) {
+        let PendingRequest { purpose, node, status, retry_ms, is_stream, .. } = *pending;
         let name = self.name_of(node);
-        let text = String::from_utf8_lossy(&exchange.body);
+        let text = String::from_utf8_lossy(&pending.body);
         let json = Json::parse(&text).unwrap_or(Json::NULL);
         let failure = match (error, status) {
             (Some(error), _) => RequestFailure::lost(format!("{name} does not answer: {error}")),
@@ -333,25 +335,25 @@ impl Client {
         let is_read = failure.status == Some(200);
         match purpose {
             RequestPurpose::Events(_) if is_stream && error.is_none() && self.has_expired() => {
-                self.renew(0);
+                self.resubscribe(0);
             }
             RequestPurpose::Events(request) => self.lose_events(request, node, failure),
-            RequestPurpose::Command(ticket) => self.hear_decision(ticket, node, json, failure),
-            RequestPurpose::Batch => self.hear_batch(node, json, failure),
-            RequestPurpose::Source => self.lose_opening(failure),
-            RequestPurpose::Snapshot => self.hear_snapshot(Err(failure.error)),
+            RequestPurpose::Command(ticket) => self.receive_decision(ticket, node, json, failure),
+            RequestPurpose::Batch => self.receive_batch(node, json, failure),
+            RequestPurpose::Source => self.retry_handshake(failure),
+            RequestPurpose::Snapshot => self.receive_snapshot(Err(failure.error)),
             RequestPurpose::SliceCheck => self.slice_check.receive(json),
             RequestPurpose::Cluster if self.mirror.is_some() && is_read => {
-                self.hear_nodes(node, json)
+                self.receive_nodes(node, json)
             }
-            _ if self.mirror.is_some() && is_read => self.hear_views(purpose, &text, json),
+            _ if self.mirror.is_some() && is_read => self.receive_views(purpose, &text, json),
             // They are asked for again as long as there is a reason to.
             _ if self.mirror.is_some() => {}
-            _ if is_read => self.hear_opening(purpose, node, &text, json),
+            _ if is_read => self.receive_handshake(purpose, node, &text, json),
             _ if failure.is_final() && self.can_do_without(purpose) => {
-                self.hear_opening(purpose, node, "", Json::NULL);
+                self.receive_handshake(purpose, node, "", Json::NULL);
             }
-            _ => self.lose_opening(failure),
+            _ => self.retry_handshake(failure),
         }
     }
 }

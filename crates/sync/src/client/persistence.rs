@@ -57,10 +57,10 @@ impl Client {
     /// Lets a new client go on from [`Kept::head`] and the texts of [`Client::kept_events`]. It becomes
     /// ready without a network. Returns false if they do not fit together: use a new client then.
     pub fn resume(&mut self, head: &str, events: &[String]) -> bool {
-        self.read_kept(head, events).is_some()
+        self.read_stored(head, events).is_some()
     }
 
-    fn read_kept(&mut self, head: &str, events: &[String]) -> Option<()> {
+    fn read_stored(&mut self, head: &str, events: &[String]) -> Option<()> {
         let head = Json::parse(head).ok().filter(|_| self.phase != Phase::Closed)?;
         for node in head.get("nodes")?.elements() {
             add(&mut self.nodes, &node.as_str()?);
@@ -72,7 +72,7 @@ impl Client {
         self.identity =
             Identity { name: text_at(head, "user"), has_slice, tag: text_at(head, "tag") };
         let definitions = text_at(head, "definitions")?;
-        self.begin_feed();
+        self.begin_subscription();
         self.mirror.as_mut()?.resume(head, events)?;
         self.agreement.begin(&definitions);
         self.agreement.is_unconfirmed = true;
@@ -113,8 +113,8 @@ impl Client {
             }
         }
         head.push_str(if *has_slice { ",\"slice\":true,\"nodes\":[" } else { ",\"nodes\":[" });
-        let told = &self.keeping.nodes;
-        for node in if told.is_empty() { &self.nodes } else { told } {
+        let reported = &self.keeping.nodes;
+        for node in if reported.is_empty() { &self.nodes } else { reported } {
             quote(node, &mut head);
             head.push(',');
         }
@@ -159,17 +159,17 @@ impl Client {
     }
 
     /// Shows the kept events when their time has come, and asks once which nodes there are now.
-    pub(super) fn go_on_from_kept(&mut self) {
+    pub(super) fn continue_from_stored(&mut self) {
         if self.keeping.hidden.is_some_and(|until| self.is_due(until)) {
-            self.show_kept();
+            self.show_stored();
         }
         if self.keeping.must_ask && self.status() == Status::Live {
             self.keeping.must_ask = false;
-            self.get(RequestPurpose::Cluster, self.feed.node, "/cluster");
+            self.get(RequestPurpose::Cluster, self.subscription.node, "/cluster");
         }
     }
 
-    pub(super) fn show_kept(&mut self) {
+    pub(super) fn show_stored(&mut self) {
         if self.keeping.hidden.take().is_some() && self.phase == Phase::Loading {
             self.outputs.push_back(ClientOutput::Ready { is_node: true });
             self.signal(Signal::CaughtUp);
@@ -177,7 +177,7 @@ impl Client {
     }
 
     /// Notes the nodes of a cluster's report for the next start.
-    pub(super) fn hear_nodes(&mut self, node: usize, report: Json<'_>) {
+    pub(super) fn receive_nodes(&mut self, node: usize, report: Json<'_>) {
         let mut nodes = Vec::new();
         add(&mut nodes, &self.nodes[node]);
         add_members(&mut nodes, report);
@@ -198,7 +198,7 @@ impl Client {
             return;
         }
         if self.identity.name.is_none() || name == self.identity.name {
-            return self.show_kept();
+            return self.show_stored();
         }
         if self.mirror.is_some() {
             self.reload();
@@ -211,7 +211,7 @@ impl Client {
     }
 
     /// Returns the address at which a node names the user of a token, if commands need that.
-    pub(super) fn check_address(&self, purpose: RequestPurpose, node: usize) -> Option<String> {
+    pub(super) fn user_check_url(&self, purpose: RequestPurpose, node: usize) -> Option<String> {
         (self.identity.name.is_some() && is_command(purpose))
             .then(|| [&self.nodes[node], "/cluster"].concat())
     }

@@ -172,7 +172,7 @@ impl Predictions {
             has_candidate,
         });
         let at = self.shown.len() - 1;
-        self.look(ahead, at);
+        self.read_outbox(ahead, at);
         // A command that is sent again may have its events only in other streams.
         let others = self.shown.get(at).map_or(&[][..], |shown| &shown.streams[1..]);
         let is_own = |event: Event<'_>| event.position <= after && is_named(&event.id, &named);
@@ -233,10 +233,10 @@ impl Predictions {
         });
         ahead.outbox.remove_all(ahead.engine, ahead.bus, &|key| removed.contains(key));
         for shown in &self.shown[self.shown.len() - moving..] {
-            // After an error it is not pending, which `look` finds.
+            // After an error it is not pending, which `read_outbox` finds.
             let _ = ahead.predict(&shown.command, shown.stage, shown.now);
         }
-        self.look(ahead, 0);
+        self.read_outbox(ahead, 0);
     }
 
     /// Places the events after the first position, up to the second.
@@ -312,7 +312,7 @@ impl Predictions {
 
     /// Reads what is predicted now for the commands from an index on, since deciders may have
     /// decided otherwise. Forgets those that the outbox no longer has.
-    fn look(&mut self, ahead: &Ahead<'_>, first: usize) {
+    fn read_outbox(&mut self, ahead: &Ahead<'_>, first: usize) {
         // The outbox has the same order, so each search goes on from the last one.
         let mut earlier = ahead.outbox.pending().rev();
         for at in (first..self.shown.len()).rev() {

@@ -10,7 +10,7 @@ use super::{AnswerHead, Client, FeedPace, Phase};
 use crate::wire::{EXPIRY_HEADER, RIGHTS_HEADER};
 
 /// The pause between two requests of a client that polls, in milliseconds.
-const POLL_MS: i64 = 1_000;
+const POLL_INTERVAL_MS: i64 = 1_000;
 
 /// The time by which the clocks of a node and its client may drift apart during a token, in milliseconds.
 const DRIFT_MS: i64 = 1_000;
@@ -36,33 +36,33 @@ impl Resubscription {
 impl Client {
     pub(super) fn has_expired(&self) -> bool {
         self.is_followed()
-            && self.renewal.expiry.is_some_and(|expiry| expiry <= self.now + DRIFT_MS)
+            && self.resubscription.expiry.is_some_and(|expiry| expiry <= self.now + DRIFT_MS)
     }
 
     /// Asks for the events anew if a response shows that the present token has other rights.
     pub(super) fn compare_permissions(&mut self, head: AnswerHead<'_>) {
         let differs = |known: &mut String| head.get(RIGHTS_HEADER).is_some_and(|it| it != known);
-        if self.renewal.permissions.take_if(differs).is_some() {
-            self.renew(0);
+        if self.resubscription.permissions.take_if(differs).is_some() {
+            self.resubscribe(0);
         }
     }
 
     /// Ends the request for events, and asks the same node again after a pause.
-    pub(super) fn renew(&mut self, pause_ms: i64) {
-        self.renewal.is_under_way |= self.is_followed();
+    pub(super) fn resubscribe(&mut self, delay_ms: i64) {
+        self.resubscription.is_under_way |= self.is_followed();
         self.abort(&|purpose| matches!(purpose, RequestPurpose::Events(_)));
-        self.is_due(self.now + pause_ms);
-        self.feed.next = None;
+        self.is_due(self.now + delay_ms);
+        self.subscription.next = None;
         if let Some(mirror) = &mut self.mirror {
-            mirror.link_mut().pause_until(Timestamp::from_millis(self.now + pause_ms));
+            mirror.link_mut().pause_until(Timestamp::from_millis(self.now + delay_ms));
         }
     }
 
     pub(super) fn set_pace(&mut self, pace: FeedPace) {
-        self.renewal.pace = pace;
+        self.resubscription.pace = pace;
         if pace == FeedPace::Away {
-            self.renew(0);
-            self.renewal.is_under_way = false;
+            self.resubscribe(0);
+            self.resubscription.is_under_way = false;
             self.abort(&|purpose| purpose == RequestPurpose::Source);
         }
     }
@@ -70,18 +70,18 @@ impl Client {
     /// Ends the request of a client that polls once it has all events. A command's events end its pause.
     pub(super) fn poll(&mut self) {
         let is_followed = self.is_followed();
-        self.renewal.is_under_way &= !is_followed;
-        let polls = self.renewal.pace == FeedPace::Poll && self.phase == Phase::Following;
+        self.resubscription.is_under_way &= !is_followed;
+        let polls = self.resubscription.pace == FeedPace::Poll && self.phase == Phase::Following;
         let Some(mirror) = self.mirror.as_mut().filter(|_| polls) else { return };
         let link = mirror.link_mut();
         // The heartbeats of the first release do not tell these, and come too late for polling.
         let has_heartbeat = link.decoder.notes.definitions.is_some();
         if !self.queue.awaits_events() {
             if is_followed && has_heartbeat && link.head <= link.reached() {
-                self.renew(POLL_MS);
+                self.resubscribe(POLL_INTERVAL_MS);
             }
-        } else if self.renewal.is_under_way && link.follower.is_pausing() {
-            self.renew(1);
+        } else if self.resubscription.is_under_way && link.follower.is_pausing() {
+            self.resubscribe(1);
         }
     }
 }

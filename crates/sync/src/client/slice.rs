@@ -34,7 +34,7 @@ impl Client {
         self.identity.has_slice || self.filter.is_some()
     }
 
-    pub(super) fn hear_identity(&mut self, head: AnswerHead<'_>) {
+    pub(super) fn receive_identity(&mut self, head: AnswerHead<'_>) {
         // The answer of a proxy says nothing, nor does the one to an expired token.
         let Some(name) = head.get(USER_HEADER) else { return };
         let slice = head.get(SLICE_HEADER);

@@ -54,7 +54,7 @@ impl Client {
         let position = link.position();
         let state = Some((position, link.count()));
         let is_current = engine.head().get() == link.count() && engine.position() == engine.head();
-        if !is_current || self.is_asking(&is_check) || projected_views(engine).next().is_none() {
+        if !is_current || self.has_request(&is_check) || projected_views(engine).next().is_none() {
             return;
         }
         let check = &mut self.slice_check;
@@ -70,9 +70,9 @@ impl Client {
         check.sent_at = self.now;
         check.backoff_ms = (check.backoff_ms * 2).clamp(MIN_BACKOFF_MS, MAX_BACKOFF_MS);
         let body = request_body(engine, position, &self.agreement.text);
-        let url = [self.name_of(self.feed.node), "/slice/check"].concat();
+        let url = [self.name_of(self.subscription.node), "/slice/check"].concat();
         let headers = vec![("content-type", "application/json".into())];
-        self.fetch(RequestPurpose::SliceCheck, self.feed.node, url, headers, Some(body));
+        self.fetch(RequestPurpose::SliceCheck, self.subscription.node, url, headers, Some(body));
     }
 }
 

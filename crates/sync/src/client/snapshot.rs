@@ -56,7 +56,7 @@ impl SnapshotState {
         matches!(self.stage, SnapshotStage::Arrived(_))
     }
 
-    pub(super) fn hear_head(&mut self, head: AnswerHead<'_>) {
+    pub(super) fn receive_head(&mut self, head: AnswerHead<'_>) {
         let digest = head.get("everview-digest").and_then(bits).map(Digest::from_u128);
         self.label = head.get("everview-cursor").and_then(cursor).zip(digest);
     }
@@ -110,15 +110,15 @@ impl Client {
             let definitions = Digest::of(self.agreement.text.as_bytes());
             let of_slice = format!("/slice/snapshot?definitions={definitions}");
             let path = if self.follows_slice() { &of_slice } else { "/snapshot" };
-            self.get(RequestPurpose::Snapshot, self.feed.node, path);
+            self.get(RequestPurpose::Snapshot, self.subscription.node, path);
         }
         self.snapshot.stage == SnapshotStage::Asked || self.snapshot.has_arrived()
     }
 
     /// Handles the end of the request: the bytes of a snapshot, or why there is none.
-    pub(super) fn hear_snapshot(&mut self, answer: Result<Vec<u8>, ClientError>) {
-        self.opening.note_progress(self.now);
-        match answer {
+    pub(super) fn receive_snapshot(&mut self, response: Result<Vec<u8>, ClientError>) {
+        self.handshake.note_progress(self.now);
+        match response {
             Ok(bytes) => self.snapshot.stage = SnapshotStage::Arrived(bytes),
             Err(error) => self.snapshot.refuse(error.message),
         }
@@ -217,9 +217,9 @@ impl Client {
 
     /// Replaces the snapshot by a new one, or by all events.
     pub(super) fn start_again(&mut self) {
-        let goal = self.opening.goal.filter(|_| self.phase == Phase::Loading);
+        let goal = self.handshake.goal.filter(|_| self.phase == Phase::Loading);
         self.reload();
-        self.opening.goal = goal;
+        self.handshake.goal = goal;
         self.is_due(self.now + 1);
     }
 }

@@ -19,12 +19,12 @@ pub(super) enum UrlError {
 
 /// Returns the address of a node, and the path of its events if the address filters them. That path
 /// ends in `?` or `&`. `is_events` says that the address is known to be that of events.
-pub(super) fn split(address: &str, is_events: bool) -> Result<(String, Option<String>), UrlError> {
-    if !address.starts_with("http://") && !address.starts_with("https://") {
-        return Err(UrlError::NotHttp(address.into()));
+pub(super) fn split(url: &str, is_events: bool) -> Result<(String, Option<String>), UrlError> {
+    if !url.starts_with("http://") && !url.starts_with("https://") {
+        return Err(UrlError::NotHttp(url.into()));
     }
-    let address = address.split('#').next().unwrap_or_default();
-    let (path, query) = address.split_once('?').unwrap_or((address, ""));
+    let url = url.split('#').next().unwrap_or_default();
+    let (path, query) = url.split_once('?').unwrap_or((url, ""));
     let path = path.trim_end_matches('/');
     let mut filter = String::new();
     for pair in query.split('&') {

@@ -98,24 +98,24 @@ fn lines(text: &str) -> impl Iterator<Item = &str> {
 /// Writes events as pieces, for a follower that has sent [`ACCEPT_PIECES`].
 #[derive(Debug)]
 pub struct PieceWriter {
-    piece: EventChunk,
+    chunk: EventChunk,
     text: String,
 }
 
 impl PieceWriter {
     /// Creates a writer for a log that ends at `head`.
     pub fn new(head: Position) -> Self {
-        Self { piece: EventChunk { head, ..EventChunk::default() }, text: String::new() }
+        Self { chunk: EventChunk { head, ..EventChunk::default() }, text: String::new() }
     }
 
     /// Adds the next event. One of another lineage begins another piece.
     pub fn add(&mut self, lineage: Lineage, position: Position, json: &str) {
-        if lineage != self.piece.lineage {
+        if lineage != self.chunk.lineage {
             self.end_chunk();
-            self.piece.lineage = lineage;
+            self.chunk.lineage = lineage;
         }
-        self.piece.positions.push(position);
-        write_line(json, &mut self.piece.lines);
+        self.chunk.positions.push(position);
+        write_line(json, &mut self.chunk.lines);
     }
 
     /// Returns the pieces in the format of server-sent events; nothing if there is no event.
@@ -125,17 +125,17 @@ impl PieceWriter {
     }
 
     fn end_chunk(&mut self) {
-        let piece = self.piece.take_part();
+        let chunk = self.chunk.take_part();
         let out = &mut self.text;
-        if piece.positions.is_empty() {
+        if chunk.positions.is_empty() {
             return;
         }
-        out.reserve(piece.lines.len() + 20 * piece.positions.len() + 128);
-        let head = piece.head.get();
-        let digest = Digest::of(piece.lines.as_bytes());
+        out.reserve(chunk.lines.len() + 20 * chunk.positions.len() + 128);
+        let head = chunk.head.get();
+        let digest = Digest::of(chunk.lines.as_bytes());
         // Writing to a String cannot fail, here and below.
-        let _ = writeln!(out, "event: piece\ndata: {}.{head} {digest}", piece.lineage);
-        for (position, json) in piece.events() {
+        let _ = writeln!(out, "event: piece\ndata: {}.{head} {digest}", chunk.lineage);
+        for (position, json) in chunk.events() {
             let _ = writeln!(out, "data: {} {json}", position.get());
         }
         out.push('\n');

@@ -41,7 +41,7 @@ pub(super) enum NodeMessage {
     /// A frame, with the notes of the latest heartbeat up to it.
     Frame(Frame, PulseNotes),
     /// Events of a piece: all of them, or those that have arrived.
-    Piece(EventChunk),
+    Chunk(EventChunk),
     /// These streams have left the slice.
     Left(Vec<String>),
     /// The follower of a slice has to list its streams.
@@ -75,7 +75,7 @@ pub struct Decoder {
     /// The cursor of the last event, from which the next one may give only its distance.
     last: Option<(Lineage, Position)>,
     /// The piece whose end has not come yet.
-    piece: Option<EventChunk>,
+    chunk: Option<EventChunk>,
     /// The notes of the latest heartbeat.
     pub(crate) notes: PulseNotes,
     /// Its digests of single views, which only a node with views in Rust sends.
@@ -94,12 +94,12 @@ impl Decoder {
     /// # Errors
     ///
     /// Returns [`FrameError`] if a server does not send such bytes.
-    pub fn feed(&mut self, chunk: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
-        self.hear(chunk, &mut |heard| match heard {
+    pub fn feed(&mut self, bytes: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
+        self.decode(bytes, &mut |message| match message {
             NodeMessage::Frame(frame, _) => take(frame),
-            NodeMessage::Piece(piece) => {
-                for (position, json) in piece.events() {
-                    take(Frame::Event { lineage: piece.lineage, position, json: json.into() });
+            NodeMessage::Chunk(chunk) => {
+                for (position, json) in chunk.events() {
+                    take(Frame::Event { lineage: chunk.lineage, position, json: json.into() });
                 }
             }
             NodeMessage::Left(_) | NodeMessage::Compare | NodeMessage::Begin | NodeMessage::End => {
@@ -109,21 +109,21 @@ impl Decoder {
 
     /// Returns true if events wait for the end of their piece.
     pub(super) fn has_part(&self) -> bool {
-        self.piece.as_ref().is_some_and(|piece| !piece.positions.is_empty())
+        self.chunk.as_ref().is_some_and(|chunk| !chunk.positions.is_empty())
     }
 
     /// Takes out these events.
     pub(super) fn take_part(&mut self) -> Option<EventChunk> {
-        self.piece.as_mut().filter(|piece| !piece.positions.is_empty()).map(EventChunk::take_part)
+        self.chunk.as_mut().filter(|chunk| !chunk.positions.is_empty()).map(EventChunk::take_part)
     }
 
     /// Reads a chunk like [`Decoder::feed`], and also passes on the messages about a slice.
-    pub(super) fn hear(
+    pub(super) fn decode(
         &mut self,
-        chunk: &[u8],
+        bytes: &[u8],
         take: &mut dyn FnMut(NodeMessage),
     ) -> Result<(), FrameError> {
-        let mut rest = chunk;
+        let mut rest = bytes;
         while let Some(end) = memchr::memchr(b'\n', rest) {
             let line = &rest[..end];
             let behind = &rest[end + 1..];
@@ -152,21 +152,21 @@ impl Decoder {
     ) -> Result<(), FrameError> {
         let line = core::str::from_utf8(line).map_err(|_| FrameError::Utf8)?;
         let line = line.strip_suffix('\r').unwrap_or(line);
-        if let Some(piece) = &mut self.piece
+        if let Some(chunk) = &mut self.chunk
             && let Some(event) = line.strip_prefix("data: ")
         {
-            piece.read(event).ok_or_else(|| wrong("piece", "a position", event))?;
-            if piece.lines.len() > MAX_LINE {
-                take(NodeMessage::Piece(piece.take_part()));
+            chunk.read(event).ok_or_else(|| wrong("piece", "a position", event))?;
+            if chunk.lines.len() > MAX_LINE {
+                take(NodeMessage::Chunk(chunk.take_part()));
             }
             return Ok(());
         }
         // Proxies may add comments.
-        if let Some(piece) = self.piece.take_if(|_| !line.starts_with(':')) {
-            take(NodeMessage::Piece(piece));
+        if let Some(chunk) = self.chunk.take_if(|_| !line.starts_with(':')) {
+            take(NodeMessage::Chunk(chunk));
         }
         if line.is_empty() {
-            let heard = match self.event.as_str() {
+            let message = match self.event.as_str() {
                 "left" => {
                     Some(NodeMessage::Left(names(&self.data).ok_or_else(|| self.wrong("names"))?))
                 }
@@ -176,11 +176,12 @@ impl Decoder {
                 _ => self.frame()?.map(|frame| NodeMessage::Frame(frame, self.notes)),
             };
             // No node begins with a message about a slice.
-            self.has_ignored |= matches!(heard, Some(NodeMessage::Left(_) | NodeMessage::Compare));
+            self.has_ignored |=
+                matches!(message, Some(NodeMessage::Left(_) | NodeMessage::Compare));
             self.event.clear();
             self.data.clear();
-            if let Some(heard) = heard {
-                take(heard);
+            if let Some(message) = message {
+                take(message);
             }
             return Ok(());
         }
@@ -190,8 +191,8 @@ impl Decoder {
             "event" => self.event = value.into(),
             "id" => self.id = value.into(),
             "data" if self.event == "piece" => {
-                let piece = EventChunk::begin(value);
-                self.piece = Some(piece.ok_or_else(|| wrong("piece", "a digest", value))?);
+                let chunk = EventChunk::begin(value);
+                self.chunk = Some(chunk.ok_or_else(|| wrong("piece", "a digest", value))?);
             }
             "data" => {
                 if !self.data.is_empty() {

@@ -29,7 +29,7 @@ pub(super) use filtered_log::{LogSplice, SplicedEvent};
 use open_transaction::OpenTransaction;
 
 /// The longest pause before a server that is down is asked again, in milliseconds.
-const MAX_PAUSE_MS: u64 = 1_000;
+const MAX_BACKOFF_MS: u64 = 1_000;
 
 /// The time for which a node may be silent before another one is asked, in milliseconds.
 pub(crate) const SUSPICION_MS: i64 = 1_200;
@@ -115,11 +115,11 @@ pub struct Link {
     /// The body of the latest request, if it is a `POST`.
     pub(crate) body: Option<String>,
     /// None if the whole log is followed.
-    part: Option<FilteredLog>,
+    filtered: Option<FilteredLog>,
     /// The last position of the node's log, as a heartbeat or a piece has told it.
     pub(crate) head: Position,
     /// The time since which events wait for the end of their piece.
-    held_since: Option<Timestamp>,
+    chunk_since: Option<Timestamp>,
     /// The changes that wait for the end of their transaction.
     held: Option<OpenTransaction>,
     /// True if it has begun after a snapshot that no node has gone on from.
@@ -160,7 +160,7 @@ impl Link {
         config.timing = timing;
         config.needs_all = true;
         // A user may be waiting.
-        config.longest_pause_ms = MAX_PAUSE_MS;
+        config.longest_pause_ms = MAX_BACKOFF_MS;
         Self {
             follower: Follower::new(config, now),
             addresses,
@@ -172,9 +172,9 @@ impl Link {
             problem: None,
             asked: 0,
             body: None,
-            part: None,
+            filtered: None,
             head: Position::START,
-            held_since: None,
+            chunk_since: None,
             held: None,
             is_unconfirmed: false,
         }
@@ -182,13 +182,14 @@ impl Link {
 
     /// Follows only the events at a path that ends in `?` or `&`, such as `/events?type=Paid&`.
     pub(crate) fn narrow(&mut self, path: String) {
-        self.part = Some(FilteredLog { path, ..FilteredLog::default() });
+        self.filtered = Some(FilteredLog { path, ..FilteredLog::default() });
     }
 
     /// Follows only the streams that the key or token may read.
     pub(crate) fn narrow_to_slice(&mut self) {
         let slice = Some(SliceStreams::default());
-        self.part = Some(FilteredLog { path: "/slice?".into(), slice, ..FilteredLog::default() });
+        self.filtered =
+            Some(FilteredLog { path: "/slice?".into(), slice, ..FilteredLog::default() });
     }
 
     /// Returns whether the slice equals the node's, or none if no slice is followed.
@@ -214,15 +215,15 @@ impl Link {
 
     /// Returns the position of the last event that has arrived, also within a transaction.
     pub(crate) fn last_received(&self) -> Position {
-        let last = |part: &FilteredLog| part.positions.last().copied().unwrap_or_default();
-        self.part.as_ref().map_or(self.follower.position(), last)
+        let last = |filtered: &FilteredLog| filtered.positions.last().copied().unwrap_or_default();
+        self.filtered.as_ref().map_or(self.follower.position(), last)
     }
 
     /// Returns the position in the node's log up to which all wanted events have arrived.
     pub(crate) fn received(&self) -> Position {
-        self.part
+        self.filtered
             .as_ref()
-            .map_or(Position::START, |part| part.presumed)
+            .map_or(Position::START, |filtered| filtered.presumed)
             .max(self.follower.position())
     }
 
@@ -297,7 +298,7 @@ impl Link {
         match input {
             LinkInput::Closed { request } => {
                 if request == self.request {
-                    self.hear_unfinished(now, &mut out);
+                    self.receive_unfinished(now, &mut out);
                 }
                 let session = Session(request);
                 self.step_follower(now, FollowerInput::Closed { session }, &mut out);
@@ -307,7 +308,7 @@ impl Link {
             }
             // Bytes of a cancelled request are ignored.
             LinkInput::Tick | LinkInput::Bytes { .. } => {
-                self.hear_overdue(now, &mut out);
+                self.receive_overdue(now, &mut out);
                 self.step_follower(now, FollowerInput::Tick, &mut out);
             }
         }
@@ -316,7 +317,7 @@ impl Link {
     }
 
     fn slice(&self) -> Option<&SliceStreams> {
-        self.part.as_ref()?.slice.as_ref()
+        self.filtered.as_ref()?.slice.as_ref()
     }
 
     fn step_follower(&mut self, now: Timestamp, input: FollowerInput, out: &mut Vec<LinkAction>) {
@@ -331,13 +332,14 @@ impl Link {
                 FollowerOutput::Connect { node, session, after, .. } => {
                     self.request = session.0;
                     self.decoder = Decoder::default();
-                    self.held_since = None;
+                    self.chunk_since = None;
                     self.asked = usize::from(node.get());
                     LinkOutput::Open { request: self.request, address: self.ask(&after) }
                 }
                 FollowerOutput::Apply(Entry { position: in_log, epoch, event }) => {
-                    let part = self.part.as_mut();
-                    let position = part.map_or(in_log, |part| part.push(in_log, &event.subject));
+                    let filtered = self.filtered.as_mut();
+                    let position =
+                        filtered.map_or(in_log, |filtered| filtered.push(in_log, &event.subject));
                     let json = Arc::unwrap_or_clone(event).data;
                     let is_end = transaction::is_end(&json);
                     let apply = LinkAction::Link(LinkOutput::Apply { epoch, position, json });
@@ -345,7 +347,8 @@ impl Link {
                     continue;
                 }
                 FollowerOutput::Rewind(last) => {
-                    let kept = self.part.as_mut().map_or(Some(last), |part| part.rewind(last));
+                    let kept =
+                        self.filtered.as_mut().map_or(Some(last), |filtered| filtered.rewind(last));
                     self.deliver_rewind(
                         kept.map(LinkOutput::Rewind).map(LinkAction::Link),
                         last,
@@ -372,11 +375,11 @@ impl Link {
     fn ask(&mut self, after: &Cursor) -> String {
         let mut path = "/events?";
         let mut end = String::new();
-        if let Some(part) = &mut self.part {
-            part.quiet = None;
-            part.presumed = Position::START;
-            path = &part.path;
-            if let Some(slice) = &mut part.slice {
+        if let Some(filtered) = &mut self.filtered {
+            filtered.quiet = None;
+            filtered.presumed = Position::START;
+            path = &filtered.path;
+            if let Some(slice) = &mut filtered.slice {
                 (end, self.body) = slice.ask(after.position);
             }
         }

@@ -27,7 +27,7 @@ pub(in crate::board) fn alerts_of(pass: &ReadPass<'_>, tile: &TileSpec) -> Vec<T
         let plan = watched_plan(pass, tile).ok().filter(|plan| watches(pass, plan, name, sql))?;
         let (_, limit) = sql.rsplit_once(if *is_above { " > " } else { " < " })?;
         let period =
-            plan.dating.and_then(|_| sql.rsplit_once("date_trunc('")?.1.split('\'').next());
+            plan.time_basis.and_then(|_| sql.rsplit_once("date_trunc('")?.1.split('\'').next());
         Some(TileAlert {
             name: name.clone(),
             is_above: *is_above,
@@ -40,7 +40,7 @@ pub(in crate::board) fn alerts_of(pass: &ReadPass<'_>, tile: &TileSpec) -> Vec<T
 
 /// Returns true if the view with a name and a text computes the figures of a plan.
 fn watches(pass: &ReadPass<'_>, plan: &TilePlan, name: &str, sql: &str) -> bool {
-    match plan.dating.as_ref().map(|dating| &dating.time) {
+    match plan.time_basis.as_ref().map(|time_basis| &time_basis.time) {
         None => sql.contains(&format!("{}\nHAVING ", plan.select(None))),
         Some(TileTime::Column(time)) => {
             let any_period = NamedExpression { sql: String::new(), name: "period_start".into() };

@@ -16,12 +16,12 @@ use crate::board::{Figure, Kind, Period, Point, Reach, Series, TileContent, Tile
 use crate::inquiry::rows::text;
 
 /// The most lines, columns and bars of a tile.
-const LINES: usize = 4;
-const COLUMNS: i64 = 14;
-const BARS: usize = 12;
+const MAX_LINES: usize = 4;
+const MAX_COLUMNS: i64 = 14;
+const MAX_BARS: usize = 12;
 
 /// The most periods of lines over the whole log.
-const PERIODS: i64 = 400;
+const MAX_PERIODS: i64 = 400;
 
 /// The most rows that are read for the points of a chart.
 const MAX_POINTS: usize = 20_000;
@@ -63,9 +63,9 @@ impl ReadPass<'_> {
         let is_young = (range.from..range.from + self.period.length_ms() / 4).contains(&now);
         Ok(Some(match (tile.kind, tile.reach) {
             _ if self.chosen_span.is_some() => range,
-            (Kind::Columns, _) => ending(COLUMNS, range.from),
+            (Kind::Columns, _) => ending(MAX_COLUMNS, range.from),
             (Kind::Lines, Reach::Period) if is_young => ending(2, range.from),
-            (Kind::Lines, Reach::Total | Reach::EachPeriod) => ending(PERIODS, last),
+            (Kind::Lines, Reach::Total | Reach::EachPeriod) => ending(MAX_PERIODS, last),
             _ => range,
         }))
     }
@@ -89,7 +89,7 @@ impl ReadPass<'_> {
 
     /// Returns the largest groups with their numbers, or a row with the number of all rows.
     pub(super) fn ranking(&mut self, plan: &TilePlan) -> Result<Found, TileError> {
-        self.select(&ranking_sql(plan), BARS)
+        self.select(&ranking_sql(plan), MAX_BARS)
     }
 
     pub(in crate::board) fn value(&mut self, plan: &TilePlan) -> Result<Option<f64>, TileError> {
@@ -225,11 +225,11 @@ impl ReadPass<'_> {
         self.shown_sql = self.periods_sql(&plan, grain, tile.reach)?;
         self.note_undated(tile)?;
         let Found { mut rows, matching, .. } = self.ranking(&plan)?;
-        rows.truncate(LINES);
+        rows.truncate(MAX_LINES);
         // By their names, so that a line keeps its colour while others overtake it.
         rows.sort();
         let group_of = |row: &Row| row[..row.len() - 1].first().cloned();
-        if Some(BARS) < matching {
+        if Some(MAX_BARS) < matching {
             plan = plan.of_groups(&rows.iter().filter_map(group_of).collect::<Vec<_>>());
         }
         let mut groups = self.periods(&plan, &self.periods_sql(&plan, grain, tile.reach)?)?;

@@ -78,12 +78,12 @@ fn table_of(found: &Found) -> TileTable {
 impl ReadPass<'_> {
     /// Plans a query, or the rows of a view with the largest values in the column of a tile.
     pub(super) fn table_plan(&self, tile: &TileSpec) -> Result<TablePlan, TileError> {
-        let mut narrowing = FilterPushdown::new(self.engine, &self.filters);
+        let mut pushdown = FilterPushdown::new(self.engine, &self.filters);
         if self.chosen_span.is_some()
             && !tile.names_range()
             && let Some(times) = self.times
         {
-            narrowing.pending.push(RowRestriction::Range(&self.calendar, times.range));
+            pushdown.pending.push(RowRestriction::Range(&self.calendar, times.range));
         }
         let name = &tile.measure.view;
         let mut conditions = Vec::new();
@@ -96,12 +96,12 @@ impl ReadPass<'_> {
             if let Some(sorted) = &tile.measure.column {
                 order = Some(column(view, sorted)? + " DESC");
             }
-            conditions.extend(narrowing.take_for_view(name, None));
-            narrowing.rewrite_view(name, 1)
+            conditions.extend(pushdown.take_for_view(name, None));
+            pushdown.rewrite_view(name, 1)
         } else if tile.sql.trim().is_empty() {
             return Err(TileError::NoSelect);
         } else {
-            narrowing.rewrite_select(&tile.sql, 0).or_else(|| Some(tile.sql.clone()))
+            pushdown.rewrite_select(&tile.sql, 0).or_else(|| Some(tile.sql.clone()))
         };
         let mut selection = match &select {
             Some(select) => self.selection(select, room(tile.size)),
@@ -126,8 +126,8 @@ impl ReadPass<'_> {
             selection,
             sql,
             is_recomputed: select.is_some(),
-            ignored_filters: narrowing.ignored_filters(),
-            time_column: narrowing.time_column,
+            ignored_filters: pushdown.ignored_filters(),
+            time_column: pushdown.time_column,
         })
     }
 
@@ -154,14 +154,14 @@ impl ReadPass<'_> {
     pub(super) fn filter_columns(&self, tile: &TileSpec, table: &TileTable) -> Vec<String> {
         let is_reached = |name: &str| {
             let filters = [BoardFilter::new(name, "")];
-            let mut narrowing = FilterPushdown::new(self.engine, &filters);
+            let mut pushdown = FilterPushdown::new(self.engine, &filters);
             if tile.kind == Kind::Table {
-                return !narrowing.take_for_view(&tile.measure.view, None).is_empty();
+                return !pushdown.take_for_view(&tile.measure.view, None).is_empty();
             }
             // The cells of `upper(city) AS city` are not those of the view.
             let is_computed =
                 tile.sql.to_lowercase().contains(&format!(" as {}", name.to_lowercase()));
-            !is_computed && narrowing.rewrite_select(&tile.sql, 0).is_some()
+            !is_computed && pushdown.rewrite_select(&tile.sql, 0).is_some()
         };
         let has_times = |index: usize| {
             table.rows.iter().any(|row| time_of(&Value::text(&row.cells[index])).is_some())

@@ -16,10 +16,10 @@ use crate::inquiry::rows::text;
 use crate::session::{CauseRow, SourceRow, WhyPage};
 
 /// The most rows or events that are listed.
-const LISTED: usize = 20;
+const MAX_LISTED: usize = 20;
 
 /// The events before the last one among which they are looked for. Each takes memory.
-const SEARCHED: i64 = 20_000;
+const SEARCH_WINDOW: i64 = 20_000;
 
 impl ReadPass<'_> {
     pub(in crate::board) fn why(
@@ -91,7 +91,7 @@ impl ReadPass<'_> {
         let key = found.keys.get(row).ok_or(TileError::Gone)?;
         let list = self.selects.list(&selection).ok_or(TileError::Gone)?;
         let (mut contributions, rest) =
-            self.engine.list_contributions(list, key, column, LISTED)?;
+            self.engine.list_contributions(list, key, column, MAX_LISTED)?;
         for contribution in &mut contributions {
             // The others are rows of nested SELECTs, which have no page.
             contribution.rows.retain(|row| self.engine.view(&row.view).is_some());
@@ -121,12 +121,14 @@ impl ReadPass<'_> {
         }
         let mut after = self.cell(&summed)?.as_decimal().unwrap_or_default();
         // In whole steps, since each new bound starts the SELECT anew.
-        let since = (last / SEARCHED - 1).max(0) * SEARCHED;
+        let since = (last / SEARCH_WINDOW - 1).max(0) * SEARCH_WINDOW;
         let position =
             NamedExpression { sql: "change_position".into(), name: "change_position".into() };
         let each = summed.and(Some(format!("change_position > {since}"))).select(Some(&position));
-        let found = self
-            .select(&format!("{each}\nHAVING {} <> 0 ORDER BY 1 DESC", summed.value()), LISTED)?;
+        let found = self.select(
+            &format!("{each}\nHAVING {} <> 0 ORDER BY 1 DESC", summed.value()),
+            MAX_LISTED,
+        )?;
         for row in &found.rows {
             let Value::Int(position) = row[0] else { continue };
             let position = Position::new(position.unsigned_abs());

@@ -152,5 +152,5 @@ fn a_row_has_the_first_fields_in_words() {
     );
     assert_eq!(brief("[1, 2]"), "[1, 2]");
     let long = format!(r#"{{"text": "{}", "next": 1}}"#, "é".repeat(1_000));
-    assert_eq!(brief(&long), format!("text {}", "é".repeat(BRIEF)));
+    assert_eq!(brief(&long), format!("text {}", "é".repeat(MAX_BRIEF_CHARS)));
 }

@@ -27,7 +27,7 @@ fn the_two_events_that_an_idle_time_lies_between_are_told() {
     let idle = [777, 5_001, 19_999];
     let gaps = (1..=20_000).map(|at| if idle.contains(&at) { 10_800_000 } else { 10 });
     let moments = moments(&log(gaps), None);
-    assert!(moments.len() <= MOST);
+    assert!(moments.len() <= MAX_POSITIONS);
     assert_eq!(moments.first().map(|first| first.position), Some(1));
     assert_eq!(moments.last().map(|last| last.position), Some(20_000));
     for at in idle {

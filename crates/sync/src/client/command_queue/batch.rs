@@ -22,8 +22,8 @@ impl CommandQueue {
     /// Returns the next commands of one user, if there are enough for a batch.
     fn batch(&self) -> Option<Vec<&Command>> {
         let user = &self.current().filter(|_| !self.sends_singly)?.user;
-        let unanswered = self.all.iter().skip_while(|it| it.accepted.is_some());
-        let ready = unanswered.take_while(|it| !it.is_held && it.user == *user);
+        let undecided = self.all.iter().skip_while(|it| it.accepted.is_some());
+        let ready = undecided.take_while(|it| !it.is_held && it.user == *user);
         let mut bytes = 0;
         let fitting = ready.map_while(|it| it.command.as_ref()).take_while(|command| {
             bytes += command.data.len() + command.stream.len();
@@ -62,7 +62,7 @@ impl Client {
     }
 
     /// Handles the end of a batch's request. `failure` applies unless it has responses.
-    pub(in crate::client) fn hear_batch(
+    pub(in crate::client) fn receive_batch(
         &mut self,
         node: usize,
         json: Json<'_>,
@@ -80,7 +80,7 @@ impl Client {
             let [code, detail] = ["code", "detail"].map(|it| text_at(body, it).unwrap_or_default());
             let failure =
                 RequestFailure { error: ClientError::new(&code, detail), status, retry_ms: None };
-            self.hear_decision(next.ticket, node, body, failure);
+            self.receive_decision(next.ticket, node, body, failure);
         }
         if first == self.queue.current().map(|it| it.ticket) {
             // An earlier release or a proxy does not know the route.

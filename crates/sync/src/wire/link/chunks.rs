@@ -16,67 +16,67 @@ use crate::wire::transaction::is_end;
 
 /// The longest time for which events wait for the end of their piece, in milliseconds. On a line that
 /// slow, there is time to take them one by one.
-const HELD_MS: i64 = 250;
+const MAX_CHUNK_WAIT_MS: i64 = 250;
 
 impl Link {
-    pub(super) fn hear_chunk(
+    pub(super) fn receive_chunk(
         &mut self,
         now: Timestamp,
-        piece: &EventChunk,
+        chunk: &EventChunk,
         out: &mut Vec<LinkAction>,
     ) -> Result<(), EventError> {
-        self.head = piece.head;
-        self.held_since = None;
-        if let Some(streams) = self.streams_of_run(piece) {
-            return self.hear_run(now, piece, &streams, out);
+        self.head = chunk.head;
+        self.chunk_since = None;
+        if let Some(streams) = self.streams_of_run(chunk) {
+            return self.receive_run(now, chunk, &streams, out);
         }
         let request = self.request;
-        let mut events = piece.events();
+        let mut events = chunk.events();
         // An event may make the follower give the connection up.
         while let Some((position, json)) = events.next().filter(|_| self.request == request) {
-            self.hear_event(now, piece.lineage, position, json.into(), out)?;
+            self.receive_event(now, chunk.lineage, position, json.into(), out)?;
         }
         Ok(())
     }
 
     /// Returns none unless a piece is whole and has the next events, in order. Then it returns their
     /// streams, if a slice is followed.
-    fn streams_of_run<'p>(&self, piece: &'p EventChunk) -> Option<Vec<Cow<'p, str>>> {
+    fn streams_of_run<'p>(&self, chunk: &'p EventChunk) -> Option<Vec<Cow<'p, str>>> {
         let mut before = self.follower.position();
         let is_next = |position: &Position| {
             let before = core::mem::replace(&mut before, *position);
-            before < *position && (self.part.is_some() || before == position.previous())
+            before < *position && (self.filtered.is_some() || before == position.previous())
         };
-        if piece.positions.len() < 3 || !piece.positions.iter().all(is_next) || !piece.is_whole() {
+        if chunk.positions.len() < 3 || !chunk.positions.iter().all(is_next) || !chunk.is_whole() {
             return None;
         }
         let Some(slice) = self.slice() else { return Some(Vec::new()) };
         let finder = StreamFinder::default();
         let parsed = |json| Json::parse(json).ok()?.get("subject")?.as_str();
         let stream = |(_, json)| finder.find(json).map(Cow::from).or_else(|| parsed(json));
-        (!slice.is_waiting()).then(|| piece.events().map(stream).collect())?
+        (!slice.is_waiting()).then(|| chunk.events().map(stream).collect())?
     }
 
     /// Lets the follower check the first event and remember the last. It need not see the others.
-    fn hear_run(
+    fn receive_run(
         &mut self,
         now: Timestamp,
-        piece: &EventChunk,
+        chunk: &EventChunk,
         streams: &[Cow<'_, str>],
         out: &mut Vec<LinkAction>,
     ) -> Result<(), EventError> {
-        let Some(((first, json), lines, (last, last_json))) = piece.split() else { return Ok(()) };
-        let epoch = self.entry(piece.lineage, last, last_json.into())?.epoch;
-        self.hear_event(now, piece.lineage, first, json.into(), out)?;
+        let Some(((first, json), lines, (last, last_json))) = chunk.split() else { return Ok(()) };
+        let epoch = self.entry(chunk.lineage, last, last_json.into())?.epoch;
+        self.receive_event(now, chunk.lineage, first, json.into(), out)?;
         if self.follower.position() != first || self.follower.node().is_none() {
             return Ok(());
         }
         let mut end = last.previous();
-        if let Some(part) = &mut self.part {
-            let between = piece.events().enumerate().take(piece.positions.len() - 1).skip(1);
+        if let Some(filtered) = &mut self.filtered {
+            let between = chunk.events().enumerate().take(chunk.positions.len() - 1).skip(1);
             for (at, (position, json)) in between {
-                part.slice.iter_mut().for_each(|slice| slice.note_json(json));
-                end = part.push(position, streams.get(at).map_or("", |stream| stream));
+                filtered.slice.iter_mut().for_each(|slice| slice.note_json(json));
+                end = filtered.push(position, streams.get(at).map_or("", |stream| stream));
             }
         }
         // The lines at the end whose transaction goes on in the next piece.
@@ -86,31 +86,31 @@ impl Link {
         if let Some(whole) = lines.len().checked_sub(bytes) {
             let last = Position::new(end.get() - count as u64);
             let events = LinkAction::Lines { epoch, last, lines: lines[..whole].into() };
-            self.deliver(events, piece.positions[1], true, out);
+            self.deliver(events, chunk.positions[1], true, out);
         }
         if 0 < count {
             let lines = lines[lines.len() + 1 - bytes..].into();
-            let first = piece.positions[piece.positions.len() - 1 - count];
+            let first = chunk.positions[chunk.positions.len() - 1 - count];
             self.deliver(LinkAction::Lines { epoch, last: end, lines }, first, false, out);
         }
         self.follower.pass_over(last.previous());
-        self.hear_event(now, piece.lineage, last, last_json.into(), out)
+        self.receive_event(now, chunk.lineage, last, last_json.into(), out)
     }
 
     /// Takes in the events of an unfinished piece if they have waited long enough.
-    pub(super) fn hear_overdue(&mut self, now: Timestamp, out: &mut Vec<LinkAction>) {
-        self.held_since = self.decoder.has_part().then(|| self.held_since.unwrap_or(now));
-        if self.held_since.is_some_and(|since| now.millis_since(since) >= HELD_MS) {
-            self.hear_unfinished(now, out);
+    pub(super) fn receive_overdue(&mut self, now: Timestamp, out: &mut Vec<LinkAction>) {
+        self.chunk_since = self.decoder.has_part().then(|| self.chunk_since.unwrap_or(now));
+        if self.chunk_since.is_some_and(|since| now.millis_since(since) >= MAX_CHUNK_WAIT_MS) {
+            self.receive_unfinished(now, out);
         }
     }
 
     /// Takes them in now. Otherwise a line that breaks within each piece would never get on.
-    pub(super) fn hear_unfinished(&mut self, now: Timestamp, out: &mut Vec<LinkAction>) {
-        let (Some(piece), session) = (self.decoder.take_part(), Session(self.request)) else {
+    pub(super) fn receive_unfinished(&mut self, now: Timestamp, out: &mut Vec<LinkAction>) {
+        let (Some(chunk), session) = (self.decoder.take_part(), Session(self.request)) else {
             return;
         };
-        if let Err(error) = self.hear_chunk(now, &piece, out) {
+        if let Err(error) = self.receive_chunk(now, &chunk, out) {
             self.problem = Some(error.to_string());
             self.step_follower(now, FollowerInput::Closed { session }, out);
         }

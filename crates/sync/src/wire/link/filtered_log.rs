@@ -43,7 +43,7 @@ pub(super) struct SliceStreams {
     /// together, so that it never has a part of a stream.
     waiting: Vec<Entry>,
     /// The sum of the JSON that has come on this connection.
-    heard: SliceSum,
+    received: SliceSum,
     pub(super) proof: SliceProof,
     /// True if the next request has to list the streams.
     pub(super) must_list: bool,
@@ -77,7 +77,7 @@ pub(crate) enum SplicedEvent {
 
 impl SliceStreams {
     /// Notes an event that has come. Returns it unless it has to wait.
-    pub(super) fn hear(&mut self, entry: Entry, cursor: Position) -> Option<Entry> {
+    pub(super) fn receive(&mut self, entry: Entry, cursor: Position) -> Option<Entry> {
         self.note_json(&entry.event.data);
         if cursor < entry.position && self.waiting.is_empty() {
             return Some(entry);
@@ -88,7 +88,7 @@ impl SliceStreams {
     }
 
     pub(super) fn note_json(&mut self, json: &str) {
-        self.heard.add_json(json);
+        self.received.add_json(json);
     }
 
     /// Returns true if events wait, so that later ones have to wait too.
@@ -100,7 +100,7 @@ impl SliceStreams {
     pub(super) fn ask(&mut self, cursor: Position) -> (String, Option<String>) {
         // The past of entering streams is kept, so that it arrives also on a line that often breaks.
         self.waiting.retain(|entry| entry.position <= cursor);
-        self.heard = SliceSum::default();
+        self.received = SliceSum::default();
         self.proof = SliceProof::Missing;
         if !core::mem::take(&mut self.must_list) {
             return (format!("&sum={}", self.total()), None);
@@ -188,7 +188,7 @@ impl FilteredLog {
         cursor: Position,
     ) -> Option<(Option<LogSplice>, Vec<Entry>)> {
         let slice = self.slice.as_mut()?;
-        if slice.total().with(slice.heard) != sum {
+        if slice.total().with(slice.received) != sum {
             slice.proof = SliceProof::Different;
             return None;
         }

@@ -28,7 +28,7 @@ impl Link {
     /// Returns the held changes. If there are none yet, they begin after this position.
     fn hold_after(&mut self, after: Position) -> &mut OpenTransaction {
         self.held.get_or_insert_with(|| {
-            let positions = self.part.as_ref().map_or(&[][..], |part| &part.positions);
+            let positions = self.filtered.as_ref().map_or(&[][..], |filtered| &filtered.positions);
             let count = positions.partition_point(|position| *position <= after);
             OpenTransaction { actions: Vec::new(), after, count, is_begun: false, positions: None }
         })
@@ -74,9 +74,9 @@ impl Link {
     }
 
     /// Removes streams from the slice, together with the rest of the node's change.
-    pub(super) fn hear_left(&mut self, streams: &[String]) {
+    pub(super) fn receive_left(&mut self, streams: &[String]) {
         let positions = self.positions().map(Vec::from);
-        let splice = self.part.as_mut().and_then(|part| part.leave(streams));
+        let splice = self.filtered.as_mut().and_then(|filtered| filtered.leave(streams));
         let held = self.hold_all();
         held.positions = positions;
         held.actions.extend(splice.map(LinkAction::Splice));
@@ -99,11 +99,11 @@ impl Link {
 
     /// Returns the positions in the node's log of the engine's events, if only a part is followed.
     pub(super) const fn positions(&self) -> Option<&[Position]> {
-        let Some(part) = &self.part else { return None };
+        let Some(filtered) = &self.filtered else { return None };
         Some(match &self.held {
-            None => part.positions.as_slice(),
+            None => filtered.positions.as_slice(),
             Some(OpenTransaction { positions: Some(positions), .. }) => positions.as_slice(),
-            Some(held) => part.positions.as_slice().split_at(held.count).0,
+            Some(held) => filtered.positions.as_slice().split_at(held.count).0,
         })
     }
 }

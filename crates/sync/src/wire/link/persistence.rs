@@ -61,9 +61,9 @@ impl Link {
                 }
                 last = position;
                 let epoch = cursor.history.terms().iter().rfind(|term| term.first <= last)?.epoch;
-                if let Some(part) = &mut self.part {
-                    let event = event_from(json, part.slice.is_some())?;
-                    position = part.push(position, &event.subject);
+                if let Some(filtered) = &mut self.filtered {
+                    let event = event_from(json, filtered.slice.is_some())?;
+                    position = filtered.push(position, &event.subject);
                     json = event.data;
                 }
                 changes.push(LinkAction::Link(LinkOutput::Apply { epoch, position, json }));

@@ -32,17 +32,17 @@ impl Link {
         // A large event may take long, but its bytes show that the node is alive.
         self.follower.keep_until(now.plus_millis(SUSPICION_MS));
         let mut messages = Vec::new();
-        let fed = self.decoder.hear(bytes, &mut |heard| messages.push(heard));
+        let fed = self.decoder.decode(bytes, &mut |message| messages.push(message));
         let mut problem = fed.err().map(|error| error.to_string());
         messages.extend(
-            problem.as_ref().and_then(|_| self.decoder.take_part()).map(NodeMessage::Piece),
+            problem.as_ref().and_then(|_| self.decoder.take_part()).map(NodeMessage::Chunk),
         );
-        for heard in messages {
+        for message in messages {
             // An earlier frame may have made the follower choose another node.
             if self.request != request {
                 return;
             }
-            if let Err(error) = self.hear(now, heard, out) {
+            if let Err(error) = self.receive(now, message, out) {
                 problem = Some(error.to_string());
                 break;
             }
@@ -53,19 +53,19 @@ impl Link {
             self.problem = problem;
             self.step_follower(now, FollowerInput::Closed { session: Session(request) }, out);
         } else {
-            self.hear_overdue(now, out);
+            self.receive_overdue(now, out);
             self.step_follower(now, FollowerInput::Tick, out);
         }
     }
 
-    fn hear(
+    fn receive(
         &mut self,
         now: Timestamp,
-        heard: NodeMessage,
+        message: NodeMessage,
         out: &mut Vec<LinkAction>,
     ) -> Result<(), EventError> {
         let session = Session(self.request);
-        let answer = match heard {
+        let answer = match message {
             NodeMessage::Frame(Frame::Continue { epoch, history, mut event_id }, _) => {
                 // The event at the cursor may have left the slice, so the node does not name it.
                 if self.slice().is_some() {
@@ -80,13 +80,13 @@ impl Link {
                 Answer::RewindTo { epoch, history, position }
             }
             NodeMessage::Frame(Frame::Event { lineage, position, json }, _) => {
-                return self.hear_event(now, lineage, position, json, out);
+                return self.receive_event(now, lineage, position, json, out);
             }
-            NodeMessage::Piece(piece) => return self.hear_chunk(now, &piece, out),
+            NodeMessage::Chunk(chunk) => return self.receive_chunk(now, &chunk, out),
             NodeMessage::Frame(Frame::Heartbeat(pulse), notes) => {
                 // With a filter, a node that is written to may never have sent all up to its latest head.
                 let heads = [self.head, pulse.head];
-                self.hear_heartbeat(now, pulse, notes, out);
+                self.receive_heartbeat(now, pulse, notes, out);
                 for head in heads {
                     self.release_at(head, out);
                 }
@@ -96,7 +96,7 @@ impl Link {
                 return Ok(());
             }
             NodeMessage::Left(streams) => {
-                self.hear_left(&streams);
+                self.receive_left(&streams);
                 return Ok(());
             }
             NodeMessage::Begin => {
@@ -125,7 +125,7 @@ impl Link {
         Ok(())
     }
 
-    pub(super) fn hear_event(
+    pub(super) fn receive_event(
         &mut self,
         now: Timestamp,
         lineage: Lineage,
@@ -136,7 +136,7 @@ impl Link {
         let entry = self.entry(lineage, position, json)?;
         let cursor = self.follower.position();
         let entry = match self.followed_slice() {
-            Some(slice) => slice.hear(entry, cursor),
+            Some(slice) => slice.receive(entry, cursor),
             None => Some(entry),
         };
         if let Some(entry) = entry {
@@ -148,7 +148,7 @@ impl Link {
 
     fn followed_slice(&mut self) -> Option<&mut SliceStreams> {
         self.follower.node()?;
-        self.part.as_mut()?.slice.as_mut()
+        self.filtered.as_mut()?.slice.as_mut()
     }
 
     pub(super) fn entry(
@@ -167,8 +167,8 @@ impl Link {
 
     /// Gives the follower an event after its cursor.
     fn pass_on(&mut self, now: Timestamp, entry: Entry, out: &mut Vec<LinkAction>) {
-        if let Some(part) = &mut self.part {
-            part.quiet = None;
+        if let Some(filtered) = &mut self.filtered {
+            filtered.quiet = None;
             self.follower.pass_over(entry.position.previous());
         }
         let session = Session(self.request);
@@ -176,18 +176,18 @@ impl Link {
         self.step_follower(now, FollowerInput::Event { session, epoch, entry }, out);
     }
 
-    fn hear_heartbeat(
+    fn receive_heartbeat(
         &mut self,
         now: Timestamp,
         pulse: NodeHeartbeat,
         notes: PulseNotes,
         out: &mut Vec<LinkAction>,
     ) {
-        if let Some(part) = &mut self.part
+        if let Some(filtered) = &mut self.filtered
             && notes.sent.is_none()
-            && part.slice.is_none()
+            && filtered.slice.is_none()
         {
-            part.presumed = part.quiet.replace(pulse.head).unwrap_or(part.presumed);
+            filtered.presumed = filtered.quiet.replace(pulse.head).unwrap_or(filtered.presumed);
         }
         let heartbeat = Heartbeat {
             node: self.follower.node().unwrap_or_default(),
@@ -196,7 +196,7 @@ impl Link {
             epoch: pulse.epoch,
             lineage: pulse.lineage,
             // With a filter, the events up to the head need not come.
-            head: if self.part.is_some() { Position::START } else { pulse.head },
+            head: if self.filtered.is_some() { Position::START } else { pulse.head },
         };
         self.head = pulse.head;
         self.pulse = Some(pulse);
@@ -204,11 +204,12 @@ impl Link {
         let session = Session(self.request);
         self.step_follower(now, FollowerInput::Heartbeat { session, heartbeat }, out);
         let is_followed = self.follower.node().is_some();
-        let (Some(part), Some(sent), true) = (&mut self.part, notes.sent, is_followed) else {
+        let (Some(filtered), Some(sent), true) = (&mut self.filtered, notes.sent, is_followed)
+        else {
             return;
         };
-        if part.slice.is_some() {
-            let proven = notes.sum.and_then(|sum| part.prove(sum, self.follower.position()));
+        if filtered.slice.is_some() {
+            let proven = notes.sum.and_then(|sum| filtered.prove(sum, self.follower.position()));
             let Some((splice, later)) = proven else { return };
             self.release(out);
             out.extend(splice.map(LinkAction::Splice));

@@ -8,11 +8,11 @@ use super::Link;
 impl Link {
     /// Lets a new link begin after a snapshot, from which an engine has this log.
     pub(crate) fn start_after(&mut self, lineage: Lineage, position: Position, log: &Log) {
-        if let Some(part) = &mut self.part {
+        if let Some(filtered) = &mut self.filtered {
             // The proof of a slice counts these events too. They all get the position of the last.
             for (stream, events) in log.streams() {
                 for _ in 0..events {
-                    part.push(position, stream);
+                    filtered.push(position, stream);
                 }
             }
         }

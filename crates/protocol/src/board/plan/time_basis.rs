@@ -77,7 +77,7 @@ impl TilePlan {
         let view = view(engine, &self.view)?;
         let chosen = tile.time.clone().or_else(|| self.times(engine, tile).into_iter().next());
         let chosen = chosen.ok_or_else(|| TileError::NoTime(self.view.clone()))?;
-        let dating = match &chosen {
+        let time_basis = match &chosen {
             TileTime::Events if !self.can_read_changes(view) => return Err(TileError::NoChanges),
             TileTime::Events => {
                 TimeBasis { time: chosen, sql: "change_time".into(), form: TimeForm::Moment }
@@ -90,7 +90,7 @@ impl TilePlan {
                 TimeBasis { time: chosen, sql: calendar.moment_sql(&sql, form), form }
             }
         };
-        Ok(Self { dating: Some(dating), ..self })
+        Ok(Self { time_basis: Some(time_basis), ..self })
     }
 
     /// Returns the start of a row's period.
@@ -99,15 +99,15 @@ impl TilePlan {
         calendar: &Calendar,
         grain: TimeGrain,
     ) -> Result<NamedExpression, TileError> {
-        match &self.dating {
+        match &self.time_basis {
             None => Err(TileError::NoTime(self.view.clone())),
             Some(TimeBasis { time: TileTime::Column(name), form: TimeForm::Date, .. })
                 if !grain.has_whole_days() =>
             {
                 Err(TileError::OnlyDates(name.clone()))
             }
-            Some(dating) => Ok(NamedExpression {
-                sql: calendar.start_sql(grain, &dating.sql),
+            Some(time_basis) => Ok(NamedExpression {
+                sql: calendar.start_sql(grain, &time_basis.sql),
                 name: "period_start".into(),
             }),
         }
