@@ -59,7 +59,7 @@ pub enum Error {
     /// The stream of a command does not fit into a URL.
     #[error("expected a stream and a type of at most {limit} bytes, found {found}")]
     LongStream {
-        /// The most bytes.
+        /// The maximum number of bytes.
         limit: usize,
         /// Their bytes.
         found: usize,

@@ -3,6 +3,23 @@
 //! [`Follow`] has the settings, and starts a [`Follower`]. Rows, the [`Connection`] and the pending
 //! commands are [`Live`] values, which change together after each step of the connection. A command
 //! is stored, predicted, and sent until a node decides it.
+//!
+//! ```text
+//! dispatch ─► queue, store ─► session ─► client, driver ◄─► node
+//!                                │ predictions │ events
+//!                                └─► engine ◄──┘
+//!                                      └─► Live values
+//! ```
+//!
+//! The client of `everview-sync` decides all requests and retries, and `everview-driver` makes
+//! them. The module `session` applies the results to the engine, and publishes them.
+//!
+//! # Invariants
+//!
+//! - The caller of a command gets its outcome only once the live rows show it.
+//! - Tabs share the stored commands without a lock or a leader. Every tab sends every command of
+//!   its user, in order; idempotency keys make that harmless.
+//! - A panic closes the follower, and its engine is never used again.
 
 mod list;
 mod live;
@@ -212,8 +229,8 @@ impl Follower {
         self.update(move |session, _| session.withdraw(&key))
     }
 
-    /// Returns the user's stored commands that have failed with no caller to be told. They stay for
-    /// 30 days, or until they are [dismissed](Self::dismiss).
+    /// Returns the user's stored commands that have failed with no caller to receive the error.
+    /// They stay for 30 days, or until they are [dismissed](Self::dismiss).
     pub fn rejected(&self) -> Live<Vec<RejectedCommand>> {
         self.subscribe(|session| &session.rejected)
     }

@@ -1,4 +1,8 @@
-//! The way to the state, which depends on the target.
+//! Access to the state that the clones of an `Everview` share.
+//!
+//! An engine cannot move between threads. So in a native program with the feature `follow`, it has
+//! a thread of its own, to which a `Handle` sends closures. Otherwise the handle calls them
+//! directly.
 
 #[cfg(any(not(feature = "follow"), target_family = "wasm"))]
 mod direct;

@@ -25,7 +25,7 @@ mod bindings {
     export!(Engine);
 }
 
-/// The most source rows that explain a cell of a derived view.
+/// The maximum number of source rows that explain a cell of a derived view.
 const MAX_CONTRIBUTIONS: usize = 1_000;
 
 struct Engine(RefCell<core::Engine>);

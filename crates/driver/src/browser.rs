@@ -1,4 +1,7 @@
 //! Requests, tasks and clocks in a page or a worker.
+//!
+//! This is the counterpart of `native`, on top of `fetch`. The module `tabs` limits the streams
+//! that the tabs of a site keep open.
 
 mod tabs;
 

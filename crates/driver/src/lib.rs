@@ -1,4 +1,16 @@
 #![doc = include_str!("../README.md")]
+//!
+//! A [`Client`] decides every request, backoff and timeout, but does no I/O. A [`Driver`] runs it
+//! for the dashboard and for `Follower`. Each [`Driver::step`] does this:
+//!
+//! 1. It passes an input to the client, with the time of a monotonic clock.
+//! 2. It lets the [`Listener`], which owns the engine, apply the received events.
+//! 3. It starts or aborts a task for each request, and passes all other outputs to the listener.
+//! 4. It sets a timer for the client's next deadline.
+//!
+//! Responses and the timer cause further steps, all on one thread. The modules `native` and
+//! `browser` have the same functions for their platforms. In a browser, the driver also shares a
+//! host's few connections among the tabs of a site.
 
 #[cfg(target_family = "wasm")]
 mod browser;

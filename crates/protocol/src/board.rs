@@ -1,7 +1,24 @@
 //! Boards: tiles that show views as numbers, charts and tables.
 //!
-//! A [`BoardSpec`] is plain data, which a node or a browser stores. A [`TileReader`] turns its tiles into
-//! `SELECT`s, and runs them at the playhead of an engine. [`Board`] and [`BoardReader`] are their earlier forms.
+//! A [`BoardSpec`] is plain data, which a node or a browser stores. A [`TileReader`] turns its
+//! tiles into `SELECT`s, and runs them at the playhead of an engine. [`Board`] and [`BoardReader`]
+//! are their earlier forms.
+//!
+//! ```text
+//! TileSpec, BoardRange ─► plan ─► SELECTs ─► engine ─► TileContent
+//! ```
+//!
+//! The module `plan` chooses the view to read, the aggregate, and the time that puts a row into a
+//! period. `filter` pushes the board's filters down to the views that have their columns. `reader`
+//! runs the `SELECT`s in steps and keeps them open, so the next reading costs only the rows that
+//! have changed. `proposal` suggests a first board from the columns of the views.
+//!
+//! # Invariants
+//!
+//! - **Tiles add no views**, since those would change digests and the server's definitions. Each
+//!   tile is a private `SELECT`, and the bounds of its period are parameters.
+//! - **No clock reaches a view.** An alert does add views, since a reaction has to watch one. So it
+//!   has its periods as rows.
 
 mod alert;
 mod answer;
@@ -44,13 +61,13 @@ pub use released::{BoardReader, Effort};
 pub use spec::{BoardSpec, SavedSpecs, TileSpec, TileTime};
 pub use unit::Unit;
 
-/// The most boards of a log.
+/// The maximum number of boards of a log.
 pub const MOST_BOARDS: usize = 30;
 
-/// The most tiles of a board.
+/// The maximum number of tiles of a board.
 pub const MOST_TILES: usize = 24;
 
-/// The most characters of a name or title.
+/// The maximum number of characters of a name or title.
 pub const MOST_CHARACTERS: usize = 80;
 
 /// The boards of a node, as long as no tile has the further choices of a [`TileSpec`]. [`SavedSpecs`] reads all.

@@ -35,7 +35,7 @@ const CARRIED: [&str; 4] = ["data", "position", "stream_version", "caused_by"];
 /// The words that compare.
 const COMPARING: [&str; 5] = ["is", "in", "like", "ilike", "between"];
 
-/// The most fields that a hint names.
+/// The maximum number of fields that a hint names.
 const MAX_SUGGESTIONS: usize = 5;
 
 /// A valid condition.

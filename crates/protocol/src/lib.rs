@@ -1,5 +1,14 @@
-//! The dashboard's half of the protocol: its messages, and the code with which its worker and a node answer
-//! them. The crate also re-exports the modules of `everview-sync`.
+//! The dashboard's half of the protocol: its messages, and the code that computes their results.
+//!
+//! - [`session`] has the messages between the dashboard's page and its worker.
+//! - [`inquiry`] computes pages of rows, explanations and lists of events, which [`condition`]
+//!   filters.
+//! - [`board`] computes the tiles of boards.
+//! - [`proposal`] suggests views for a log.
+//! - [`release`] checks a draft of definitions, and compares its rows with those in use.
+//!
+//! The worker and a node call the same functions, so the page gets the same results whether or not
+//! the tab has the log. The crate does no I/O. It also re-exports the modules of `everview-sync`.
 
 #![cfg_attr(not(any(test, feature = "openapi")), no_std)]
 

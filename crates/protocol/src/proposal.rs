@@ -3,6 +3,11 @@
 //! A profile of the events names their measures and groups. For a table of limited length,
 //! [`propose_table`] puts those into one view with a row for each event, which a board can filter by
 //! any column. For a log that may grow without end, [`propose`] keeps only totals.
+//!
+//! The dashboard's view builder is here too. [`fields()`] samples the fields of each event type,
+//! and a [`ViewDraft`] or [`Recipe`] holds the user's choices among them. Every result is ordinary
+//! text for a definitions file. The builder stores nothing else: [`Recipe::find`] recovers the
+//! choices from the text.
 
 mod draft;
 pub(crate) mod fields;
@@ -33,10 +38,10 @@ const TIMES: u64 = 500;
 /// The name of the view with a row for each event.
 pub(crate) const RECORDS: &str = "records";
 
-/// The most types of events in which an amount is looked for.
+/// The maximum number of types of events in which an amount is looked for.
 const MAX_TYPES: usize = 12;
 
-/// The most values of a field by which a growing log is totalled.
+/// The maximum number of values of a field by which a growing log is totalled.
 const MAX_GROUP_VALUES: usize = 50;
 
 /// Returns definitions for a table: the view `records` with the time, the measures and the groups of

@@ -2,6 +2,13 @@
 //!
 //! A node and the dashboard's worker compute them with the same functions. The types are the JSON
 //! of `/definitions/dry-run` and `/definitions/versions`.
+//!
+//! [`check`] reports a [`Mistake`] with its line and column. For a dry run, the caller folds the
+//! same events into a second engine that has the draft. A [`Comparison`] then compares the rows of
+//! both engines in bounded steps, so that other requests are served in between, and ends with a
+//! [`DryRun`]. [`removed_parts`] lists the parts of the definitions that the draft drops.
+//!
+//! Nothing here changes the views in use, or stores a version.
 
 mod comparison;
 mod mistake;
@@ -63,7 +70,7 @@ pub struct ReactionChange {
     pub scheduled: u64,
     /// The number of those that get none, unless an operator asks for it.
     pub skipped: u64,
-    /// The number of pieces of open work whose keys the view no longer has.
+    /// The number of open jobs whose keys the view no longer has.
     pub lost: u64,
 }
 

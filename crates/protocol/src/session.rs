@@ -3,6 +3,15 @@
 //! The page sends each [`Request`] with a number, and the worker answers it with one [`Reply`] of
 //! the same number. The worker also sends an [`Update`] whenever something changes that the page
 //! shows. Messages are plain data: positions are numbers, and digests are texts.
+//!
+//! ```text
+//! page ── Asked { id, request } ──────────────────► worker, with the engine
+//! page ◄─ WorkerMessage: a Reply or an Update ───── worker
+//! ```
+//!
+//! The engine runs in the worker, so that folding never blocks the page, and the page requests only
+//! the rows that it shows. This module has the messages, one file for each topic;
+//! [`crate::inquiry`] computes the rows and events in them.
 
 mod capsule;
 mod chart;
@@ -103,21 +112,21 @@ pub enum Request {
         /// The file's name.
         name: String,
     },
-    /// Opens the file at an address.
+    /// Opens the file at a URL.
     OpenUrl {
-        /// The absolute address.
+        /// The absolute URL.
         url: String,
     },
     /// Opens a file of made-up orders.
     OpenExample,
     /// Opens the log of a server, and follows it.
     Connect {
-        /// The server's absolute address.
+        /// The server's absolute URL.
         url: String,
     },
     /// Does the same, and tries other nodes while the server does not answer.
     ConnectAny {
-        /// The server's absolute address.
+        /// The server's absolute URL.
         url: String,
         /// The nodes that it had on an earlier visit.
         others: Vec<String>,

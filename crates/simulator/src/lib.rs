@@ -2,6 +2,11 @@
 //! lease are those of real clients and servers; their nodes are a model of a replicating store.
 //!
 //! It is a separate module, so that a program that only needs views does not load it.
+//!
+//! The simulator itself is in `everview-cluster`. [`Simulation`] wraps it for JavaScript, `shape`
+//! has the objects that it returns, and `study` compares designs over many simulated years. Time
+//! passes only when the program advances it, and a scenario gives the same transcript on every
+//! machine.
 
 mod shape;
 mod study;

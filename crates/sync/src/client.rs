@@ -1,8 +1,34 @@
-//! The client of a server: it finds the nodes, follows one, backs off, and sends commands in
-//! order. [`Predictions`] shows them meanwhile.
+//! The client of a server, as a state machine without I/O. It discovers the nodes, follows the log
+//! of one, fails over, and sends commands in order.
 //!
-//! A [`Client`] has no network and no clock. Its driver makes the requests that it asks for, passes
-//! on what becomes of them, and lets it change an engine. [`TRANSITIONS`] lists its phases.
+//! A driver passes each [`ClientInput`] to a [`Client`], and carries out each [`ClientOutput`].
+//! [`Predictions`] shows the events of commands optimistically, until the server's own arrive.
+//!
+//! ```text
+//! time, responses, commands ─► Client::step ─► requests, aborts, outcomes
+//!                                   │ events
+//!                                   ▼
+//!                             Client::apply ─► engine ─► Client::compare
+//! ```
+//!
+//! The handshake probes the URL, lists the nodes, and reads their definitions and position. The
+//! client then loads the log up to that position: from its start, from stored events or from a
+//! snapshot. While it follows, it compares its rows with the digests in heartbeats, and reloads the
+//! log if a difference lasts. [`TRANSITIONS`] lists these phases.
+//!
+//! # Invariants
+//!
+//! - **There is one client.** [`Client`] decides every request, backoff and timeout. Its drivers,
+//!   `crates/wasm/src/live.js` and `crates/driver`, make the requests and read a monotonic clock.
+//!   Only `everview/rows` does without it, since that module has no WebAssembly; the node sorts its
+//!   rows and formats its numbers.
+//! - **One command or batch is in flight at a time.** So commands keep their order, at the price of
+//!   a round trip for each. Idempotency keys make a retry harmless, also on another node.
+//! - **Projectors have no version; their rows are compared.** Nobody can forget to raise a version,
+//!   and a new build with the same rows outdates no page. The node's digests would reveal other
+//!   users' rows, so for a follower of a slice the node folds that slice again.
+//! - **The client, not the node, widens a filter by upcasters.** A page may have upcasters of its
+//!   own, and only the client knows that it has skipped events which a later upcaster needs.
 
 mod agreement;
 mod backoff;
@@ -87,12 +113,12 @@ pub struct Client {
     until: i64,
     /// The time at which the last bytes of events came.
     received_at: i64,
-    /// The addresses of the nodes, without a slash at their ends.
+    /// The URLs of the nodes, without a slash at their ends.
     nodes: Vec<String>,
     /// The path of the events that pass a filter; none for the whole log.
     filter: Option<String>,
     older_types: OlderTypes,
-    /// The owner of the key or token, as the nodes have last told it.
+    /// The owner of the key or token, as the nodes have last reported it.
     identity: Identity,
     /// The number of times that the log was loaded anew.
     reloads: u32,
@@ -117,7 +143,7 @@ pub struct Client {
 }
 
 impl Client {
-    /// Creates a client. `seed` is for the random pauses, and `now` is the time of a monotonic clock.
+    /// Creates a client. `seed` is for the jitter of backoffs, and `now` is the time of a monotonic clock.
     pub fn new(target: Target, seed: u64, now: Timestamp) -> Self {
         let now = now.millis();
         let is_unknown = target.may_be_other && target.addresses.len() == 1;
@@ -307,7 +333,7 @@ impl Client {
         self.reloads
     }
 
-    /// Returns the address of the node that is followed, or was followed last.
+    /// Returns the URL of the node that is followed, or was followed last.
     pub fn node(&self) -> Option<&str> {
         self.nodes.get(self.subscription.node).map(String::as_str)
     }
@@ -316,7 +342,7 @@ impl Client {
         let now = now.max(self.now);
         let late = now - self.until;
         if late > LATE_MS {
-            // The device slept or was busy. That says nothing about the line.
+            // The device slept or was busy. That says nothing about the network.
             self.in_flight.iter_mut().for_each(|pending| pending.alive += late);
             self.handshake.progress += late;
         }
@@ -332,7 +358,7 @@ impl Client {
         time <= self.now
     }
 
-    /// Ends all pauses but those that a server asked for, and the requests that seem to be lost.
+    /// Ends all backoffs but those that a server asked for, and the requests that seem to be lost.
     fn wake(&mut self) {
         self.timeouts.forget_misses();
         self.wake_handshake();
@@ -342,7 +368,7 @@ impl Client {
         }
     }
 
-    /// Moves on as the table says. Every change of the phase goes through here.
+    /// Changes the phase as [`TRANSITIONS`] says. Every change of the phase goes through here.
     fn signal(&mut self, signal: Signal) {
         self.phase = self.phase.after(signal);
     }

@@ -1,5 +1,20 @@
 //! The definitions file: views as TOML, or the same shape as JSON.
 //!
+//! ```text
+//! TOML or JSON ─► tree ─► shape ─► Definitions ─► to_toml ─► TOML
+//! ```
+//!
+//! [`parse`] reads either syntax into one tree whose values know their offsets in the text, so
+//! errors can name a line and a column. The module `shape` says which fields a file may have, and
+//! makes the [`Definitions`] of core from the tree. Only the structure is checked here; the engine
+//! checks expressions when it defines the views.
+//!
+//! [`slices`] and the tables of [`sources`] become ordinary views, so the engine needs no concept
+//! of either. [`reactions`] are read separately, since only a node runs them.
+//!
+//! The tree is built from the bare grammar of TOML, without serde, because browsers download this
+//! code.
+//!
 //! ```
 //! let definitions = everview_sync::definitions::parse(
 //!     r#"

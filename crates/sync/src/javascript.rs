@@ -2,6 +2,10 @@
 //!
 //! The TypeScript types of the package are generated from these types and their comments. There,
 //! names are in camel case.
+//!
+//! Arguments arrive as JSON text. The reader of definitions files parses them, so unknown fields
+//! are refused with the same messages. Results are converted from the types of core, and
+//! `everview-wasm` serializes them into JavaScript values.
 
 mod argument;
 mod building;

@@ -1,5 +1,14 @@
-//! Everything that a client needs to follow a node: the reader of definitions, the messages on the wire,
-//! and the state machine of the client ([`client::Client`]). The crate does no I/O.
+//! The sync protocol: everything that a client needs to follow a node.
+//!
+//! - [`definitions`] reads and writes definitions files, so a node and its followers build the same
+//!   views from one text.
+//! - [`wire`] has the messages of a node, and copies its log into an engine.
+//! - [`client`] adds the handshake, timeouts, backoff and the queue of commands.
+//! - `javascript`, a feature, has the arguments and results of the npm package.
+//!
+//! The crate does no I/O and reads no clock, so the same code runs in browsers, in native programs
+//! and in tests with simulated time. The dashboard's messages are in `everview-protocol`, which the
+//! npm package does not need.
 
 #![cfg_attr(not(any(test, feature = "javascript", feature = "openapi")), no_std)]
 

@@ -1,10 +1,31 @@
-//! The events that a server sends to its followers, as text.
+//! The messages that a node sends, and the code that copies its log into an engine.
 //!
-//! A server answers `GET /events?after=CURSOR` with server-sent events: first a [`Frame::Continue`]
-//! or a [`Frame::Rewind`], then the events in order, with a [`Frame::Heartbeat`] from time to time.
-//! The id of each event is its [`Cursor`](everview_cluster::Cursor), so a browser's `EventSource`
-//! resumes by itself. A follower that sends [`ACCEPT_PIECES`] gets many events in one message while it
-//! is behind.
+//! A node responds to `GET /events?after=CURSOR` with server-sent events: first a
+//! [`Frame::Continue`] or a [`Frame::Rewind`], then the events in order, with a
+//! [`Frame::Heartbeat`] from time to time. The id of each event is its
+//! [`Cursor`](everview_cluster::Cursor), so a browser's `EventSource` resumes by itself. A follower
+//! that sends [`ACCEPT_PIECES`] gets chunks of many events while it is behind. On the wire, a chunk
+//! is called a `piece`.
+//!
+//! ```text
+//! bytes ─► Decoder ─► Link ─► Mirror ─► Merger ─► engine
+//! ```
+//!
+//! The [`Decoder`] parses frames. The [`Link`] passes them to the follower of `everview-cluster`,
+//! which checks their order and chooses the node. The [`Mirror`] buffers the resulting appends and
+//! rewinds until it is given the engine, and the [`Merger`] orders the events of two regions.
+//!
+//! The module also has the JSON of a node's reports, such as [`StatusReport`] and
+//! [`ClusterReport`].
+//!
+//! # Invariants
+//!
+//! - **A chunk is only a faster way to the same state.** If its digest fits, the follower sees only
+//!   its first and last event, and the engine reads the lines like those of a file. Any other chunk
+//!   goes through the follower event by event.
+//! - **Events reach the engine only once their [`transaction`] has ended**, so no view shows half
+//!   of a command.
+//! - **Unknown messages are ignored**, so that later nodes can add some.
 
 mod application;
 mod chunk;
@@ -117,7 +138,8 @@ pub struct NodeHeartbeat {
     pub digest: Digest,
 }
 
-/// What a heartbeat may say besides its [`NodeHeartbeat`]. Nodes of the first release say none of it.
+/// The optional fields of a heartbeat, beside its [`NodeHeartbeat`]. Nodes of the first release
+/// send none of them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PulseNotes {

@@ -1,4 +1,14 @@
 //! A reference that any thread may hold, and only its own may follow.
+//!
+//! [`LocalRef`] lets the `Context` of a decider be `Send`, although it refers to an engine. It
+//! records the thread that created it, and [`LocalRef::get`] returns `None` on any other.
+//!
+//! The crate `threadbound` would not do: its wrapper is neither `Copy` nor `const`, which `Context`
+//! has promised. The number of a thread comes from the system, since std would clash with the panic
+//! handler of a `no_std` program.
+//!
+//! Apart from exports of WebAssembly, only this crate and `everview-heap` have unsafe code. Neither
+//! depends on another crate of the project.
 
 #![no_std]
 
@@ -93,7 +103,7 @@ impl<T: ?Sized> Clone for LocalRef<'_, T> {
     }
 }
 
-// Stable compilers do not tell `atomics`, so the targets of WebAssembly that have threads there
+// Stable compilers do not expose `atomics`, so the targets of WebAssembly that have threads there
 // are ruled out by their system.
 #[cfg(any(
     unix,

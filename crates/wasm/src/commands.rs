@@ -17,7 +17,7 @@ use crate::engine::{Engine, number, place};
 use crate::error::{Code, message, with_code};
 use crate::values::out;
 
-/// The most confirmed commands that are kept for `drainConfirmed`.
+/// The maximum number of confirmed commands that are kept for `drainConfirmed`.
 const MAX_CONFIRMED: usize = 1_000;
 
 /// The pending commands of an engine, and their deciders.

@@ -318,7 +318,7 @@ fn rows(context: &Context<'_>, view: &str, question: &str) -> Option<JsValue> {
     Some(rows.into())
 }
 
-/// Reads the answer of the JavaScript functions.
+/// Reads the result of the JavaScript functions.
 fn read(decided: Json<'_>) -> Result<DecisionAcross, MessageError> {
     if let Some(reason) = decided.as_str() {
         return Ok(Err(reason.into_owned()));

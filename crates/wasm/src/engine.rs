@@ -296,7 +296,7 @@ impl Engine {
     }
 
     /// Returns the events after a position, or all, in Everview's own format. It takes a fraction
-    /// of the bytes of their JSON, and is read faster. Pieces that begin after a multiple of 4,096
+    /// of the bytes of their JSON, and is read faster. Chunks that begin after a multiple of 4,096
     /// events fit together best.
     pub fn store(&mut self, after: Option<f64>) -> Result<Vec<u8>, JsValue> {
         self.take(|engine| engine.store(after.map_or(Position::START, place)))

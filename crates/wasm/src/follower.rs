@@ -28,7 +28,7 @@ const BUILD_STEP_EVENTS: usize = 5_000;
 pub struct Follower {
     client: Client,
     has_views: bool,
-    /// The owner of the commands, as the engine was last told.
+    /// The owner of the commands, as it was last set in the engine.
     identity: Identity,
     /// The tickets that are queued, each with the key of its command and the stage after it.
     keys: Vec<(u64, String, CommandStage)>,

@@ -1,10 +1,20 @@
-//! The npm package `everview`: the engine for JavaScript.
+//! The WebAssembly module of the npm package `everview`: the engine for JavaScript.
 //!
-//! Each function converts its arguments, calls the core and converts the result. The types for this
-//! are in `everview_sync::javascript`.
+//! Each function converts its arguments, calls core and converts the result; the logic stays in
+//! core. The types for this are in `everview_sync::javascript`. The methods of the class `Engine`
+//! are divided among the files by topic.
+//!
+//! Calls between JavaScript and WebAssembly are costly, so data crosses in bulk:
+//!
+//! - An object arrives as one JSON text (`argument`).
+//! - A result leaves as one text and a tape of numbers (`values`).
+//! - A projector in JavaScript gets a batch of events in one call (`projector`).
+//!
+//! To follow a server, `live.js` provides the network and the clock, and `follower` connects it
+//! with the client of `everview-sync` and with the engine.
 //!
 //! At most four files of JavaScript belong to the module. A page requests them all at once, and the
-//! server of wasm-bindgen's test runner may leave a fifth request without an answer.
+//! server of wasm-bindgen's test runner may leave a fifth request without a response.
 
 mod argument;
 mod building;

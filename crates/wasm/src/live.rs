@@ -1,7 +1,7 @@
 //! Engines that follow a server.
 //!
 //! `live.js` has the network and the clock. A [`Follower`] decides what it requests, and what
-//! happens to the answer.
+//! happens to the response.
 
 use everview_core::Outcome;
 use everview_core::command::RejectionReason;
@@ -145,7 +145,7 @@ pub fn connect(url: &JsValue, options: JsValue, hooks: &JsValue) -> Result<Promi
     follow(engine.into(), follower.into(), target)
 }
 
-/// Lets an engine of `host.ts` follow whatever is at an address. Programs have no access to it.
+/// Lets an engine of `host.ts` follow whatever is at a URL. Programs have no access to it.
 #[wasm_bindgen(js_name = followWith, skip_typescript)]
 pub fn follow_with(engine: JsValue, options: JsValue) -> Result<Promise, JsValue> {
     follow(engine, Follower::new().into(), options)

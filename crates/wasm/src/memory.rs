@@ -146,7 +146,7 @@ impl Engine {
         }
     }
 
-    /// Does the same if enough was read, or the views moved far enough, since the last measurement.
+    /// Calls `fit_budget` if enough was read, or the views moved far enough, since the last measurement.
     pub(crate) fn came(&mut self, from: Position, read: usize) {
         let events = self.inner.position().get().abs_diff(from.get());
         self.budget.unmeasured += read as u64 + events * EVENT_BYTES;

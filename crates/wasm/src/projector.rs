@@ -193,7 +193,7 @@ fn written(row: &[Value]) -> String {
     out
 }
 
-/// Reads the answers of the handlers, up to the first that is malformed.
+/// Reads the results of the handlers, up to the first that is malformed.
 fn read(results: &str) -> Vec<Result<Vec<RowChange>, ProjectError>> {
     let Ok(results) = Json::parse(results) else { return Vec::new() };
     let result = |result: Json<'_>| match result.as_str() {

@@ -16,8 +16,7 @@ use crate::values::{out, out_rows};
 
 #[wasm_bindgen]
 impl Engine {
-    /// Answers a query at the playhead. With `now`, as from `Date.now()`, the answer includes its
-    /// age.
+    /// Answers a query at the playhead. With `now`, as from `Date.now()`, the result includes its age.
     ///
     /// Throws `view-unknown`, `query-invalid` and `cursor-refused`.
     pub fn query(&mut self, query: Ts<Query>, now: Option<f64>) -> Result<Ts<Answer>, JsValue> {
@@ -47,7 +46,7 @@ impl Engine {
     }
 
     /// Computes aggregates, such as `COUNT(*) AS orders, SUM(total) AS revenue`, over the rows that
-    /// a query finds. The answer has one row.
+    /// a query finds. The result has one row.
     ///
     /// Throws as `query` does.
     pub fn aggregate(
@@ -69,7 +68,7 @@ impl Engine {
         Ok(crate::engine::exact(number))
     }
 
-    /// Returns the net changes to the answer of a subscribed query since the last poll, or
+    /// Returns the net changes to the result of a subscribed query since the last poll, or
     /// undefined if nothing changed. A row that now meets the condition is new, and one that no
     /// longer does is gone.
     ///
@@ -93,8 +92,8 @@ impl Engine {
         out_rows(&Batch::from(batch), nested).map(Some)
     }
 
-    /// Polls a subscription, and returns only whether the answer changed, also in its order. That is
-    /// quicker than `poll` for a program that then reads the rows again.
+    /// Polls a subscription, and returns only whether the result changed, also in its order. That
+    /// is quicker than `poll` for a program that then reads the rows again.
     ///
     /// Throws as `poll` does.
     #[wasm_bindgen(js_name = pollChanged)]

@@ -83,7 +83,7 @@ impl Engine {
 
     /// Returns the first position from `from` to `to` at which the view has a row that meets an SQL
     /// condition, if any. Going forwards, that is where it became true; going back, where it was
-    /// last true. It looks at each event, so a long way can be searched in pieces.
+    /// last true. It looks at each event, so a long way can be searched in parts.
     ///
     /// Throws `view-unknown` and `query-invalid`.
     pub fn bisect(

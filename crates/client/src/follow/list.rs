@@ -97,7 +97,7 @@ impl<T> Clone for LiveRows<T> {
 
 /// A list, whatever the type of its rows.
 pub(crate) trait AnyList {
-    /// Tells its reader what has changed in the engine, or why that cannot be read.
+    /// Sends its reader the changed rows, or the reason why the engine cannot be read.
     fn refresh(&mut self, engine: Result<&mut Engine>);
 
     fn has_reader(&self) -> bool;

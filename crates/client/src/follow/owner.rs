@@ -11,7 +11,7 @@ use everview_core::json::Json;
 /// The sender of a command, or the present user of a follower.
 #[derive(Debug, Clone, Default)]
 pub(super) struct CommandOwner {
-    /// Their name, if a node has told one.
+    /// Their name, if a node has reported one.
     pub(super) user: Option<String>,
     /// The fingerprint of their login. It is empty without a token, and `None` until there is one.
     pub(super) login: Option<String>,

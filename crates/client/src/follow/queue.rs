@@ -34,7 +34,7 @@ pub struct PendingCommand {
     pub is_kept: bool,
 }
 
-/// A stored command that has failed while its sender was not there to be told.
+/// A stored command that has failed while its sender was not there to receive the error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RejectedCommand {
@@ -64,7 +64,7 @@ pub(super) type CommandResult = Result<Outcome>;
 
 pub(super) struct QueuedCommand {
     pub(super) record: CommandRecord,
-    /// The way to the caller of `dispatch`. A command from the store has none.
+    /// The channel to the caller of `dispatch`. A command from the store has none.
     pub(super) caller: Option<oneshot::Sender<CommandResult>>,
     /// True once the client has it. Its ticket there is the random part of its id.
     pub(super) is_submitted: bool,

@@ -1,4 +1,7 @@
 //! Connects a driver with the engine: events, definitions, predictions, and the readers of live values.
+//!
+//! In each step of the driver, the session applies received events, carries out the outputs of the
+//! client, and publishes last. So readers never see the middle of a step.
 
 mod commands;
 
@@ -95,7 +98,7 @@ impl FollowerSession {
         Ok(Live(receiver))
     }
 
-    /// Makes a change, and tells the readers what follows from it.
+    /// Makes a change, and publishes its effects to the readers.
     pub(super) fn update<T>(
         shared: &SharedState,
         update: impl FnOnce(&mut Self, &mut Engine) -> Result<T>,
@@ -191,7 +194,7 @@ impl FollowerSession {
         Err(Box::new(error).into())
     }
 
-    /// Tells all readers the present state.
+    /// Publishes the present state to all readers.
     fn publish(&mut self, state: &mut ClientState, client: &Client) {
         self.release_callers(client);
         self.lists.retain(|list| list.has_reader());

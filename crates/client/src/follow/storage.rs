@@ -1,4 +1,4 @@
-//! Texts by name that outlive the program: in `localStorage`, or in a folder.
+//! A persistent key-value store: in `localStorage`, or in a folder.
 //!
 //! Both are synchronous, so a command is stored before `dispatch` returns, and no reload comes between.
 

@@ -1,4 +1,4 @@
-//! The way to the state where a program has one thread.
+//! Access to the state where a program has one thread.
 
 use crate::state::SharedState;
 use crate::{Error, Result};

@@ -1,4 +1,4 @@
-//! The way to the state where a program has threads. An engine cannot move between them, so it gets its own.
+//! Access to the state where a program has threads. An engine cannot move between them, so it gets its own.
 
 use std::sync::mpsc::sync_channel;
 use std::thread::{self, ThreadId};

@@ -16,7 +16,7 @@ use web_sys::{EventTarget, Url};
 use super::now;
 use crate::PageChange;
 
-/// The most streams that stay open. The other connections are for commands, files and polling.
+/// The maximum number of streams that stay open. The other connections are for commands, files and polling.
 const MAX_STREAMS: usize = 3;
 
 /// The least time between two announcements of a stream, and the silence after which it counts as

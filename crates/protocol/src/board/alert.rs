@@ -1,4 +1,7 @@
 //! Alerts: a view with a row for each period and group beyond a limit, and a reaction that calls a webhook for it.
+//!
+//! This module only generates TOML to add to the definitions. An alert is then an ordinary view
+//! with an ordinary reaction, and has no other record.
 
 mod lookup;
 mod message;
@@ -22,7 +25,7 @@ use crate::definitions::to_toml;
 pub(super) use lookup::alerts_of;
 use message::AlertMessage;
 
-/// A wish to be told when the total of a measure, or of one of its groups, passes a limit.
+/// A webhook that is called when the total of a measure, or of one of its groups, passes a limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alert {
     /// The measure.
@@ -31,7 +34,7 @@ pub struct Alert {
     pub is_above: bool,
     /// The limit, in the numbers of the view.
     pub limit: Decimal,
-    /// The address to post to.
+    /// The URL to post to.
     pub address: String,
 }
 

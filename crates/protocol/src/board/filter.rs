@@ -25,10 +25,11 @@ use super::times::time_columns;
 use crate::inquiry::rows::text;
 use select::OuterSelect;
 
-/// The most filters of a board.
+/// The maximum number of filters of a board.
 pub const MAX_FILTERS: usize = 16;
 
-/// The most `SELECT`s inside each other that are run anew. The engine nests seven, and tiles need some themselves.
+/// The maximum number of `SELECT`s inside each other that are run anew. The engine nests seven, and
+/// tiles need some themselves.
 const MAX_DEPTH: usize = 4;
 
 /// Keeps the rows with a value in a column. Of several filters on one column, a row has to meet one.

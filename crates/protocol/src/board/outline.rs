@@ -15,7 +15,7 @@ use crate::definitions::slices::is_about_rights;
 /// The rows of a view by which its columns are judged.
 const SAMPLE: usize = 400;
 
-/// The most values of a column with groups.
+/// The maximum number of values of a column with groups.
 const MAX_GROUPS: usize = 30;
 
 /// The views of an engine, and a first board for them.

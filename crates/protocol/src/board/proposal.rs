@@ -1,4 +1,8 @@
 //! The board that is proposed for some views: up to three numbers beside a chart or list, and four tiles below.
+//!
+//! The choice is heuristic: it ranks the sums and counts that the views offer. `records` handles a
+//! table whose rows are all in one view, and `title` names the measures whose column names would
+//! mislead.
 
 mod records;
 #[cfg(test)]

@@ -46,7 +46,7 @@ pub enum TileQuestion {
         /// The length and the time zone of the periods.
         #[serde(default)]
         range: BoardRange,
-        /// The limit, and who is told.
+        /// The limit, and the webhook to call.
         threshold: Threshold,
     },
     /// Returns all rows of a tile as CSV, also those for which it has no room.

@@ -1,4 +1,7 @@
 //! Computes what tiles show, by running their `SELECT`s.
+//!
+//! A `ReadPass` computes one result. When its deadline passes, the result is marked incomplete. The
+//! `SELECT`s stay open in the [`TileReader`], so repeating the question continues the work.
 
 mod chart;
 mod range;

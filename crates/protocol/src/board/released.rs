@@ -20,7 +20,7 @@ use crate::session::WhyPage;
 /// The rows that are read for an answer that is wanted at once.
 const QUICK_ROWS: u64 = 20_000;
 
-/// The most events or rows of an explanation.
+/// The maximum number of events or rows of an explanation.
 const MAX_PARTS: usize = 4;
 
 /// The work that a thorough answer may take.

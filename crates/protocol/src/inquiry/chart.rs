@@ -14,13 +14,13 @@ use crate::session::{Bar, ChartPage, ChartQuery};
 #[cfg(test)]
 mod tests;
 
-/// The most rows of a view that is drawn.
+/// The maximum number of rows of a view that is drawn.
 const MAX_ROWS: usize = 20_000;
 
-/// The most bars of a chart over time.
+/// The maximum number of bars of a chart over time.
 const MAX_TIME_BARS: usize = 2_000;
 
-/// The most bars of other charts.
+/// The maximum number of bars of other charts.
 const MAX_GROUP_BARS: usize = 12;
 
 /// The time between the bars if there is only one.

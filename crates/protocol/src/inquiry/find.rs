@@ -56,7 +56,7 @@ pub fn onsets(engine: &mut Engine, query: &OnsetQuery) -> Result<Onsets, ReadErr
     Ok(Onsets { positions: onsets.into_iter().map(Position::get).collect(), reached })
 }
 
-/// The most positions of events set aside that are returned at once.
+/// The maximum number of positions of events set aside that are returned at once.
 const MAX_QUARANTINED: usize = 4_096;
 
 /// Returns the positions of events that views set aside, after a position.

@@ -1,4 +1,4 @@
-//! Converts the key of a row to readable text for addresses, and back.
+//! Converts the key of a row to readable text for URLs, and back.
 //!
 //! Values are separated by commas: `order-1`, `north,2026`. A text is quoted as in JSON if it could
 //! be read as something else.

@@ -13,7 +13,7 @@ use crate::session::{EventDetail, EventPage, EventRow, Filter, Onsets, SearchSta
 #[cfg(test)]
 mod tests;
 
-/// The number of events between two looks at the clock.
+/// The number of events between two checks of the deadline.
 const STRIDE: u64 = 256;
 
 /// The characters of the data in the list, at which it is cut.

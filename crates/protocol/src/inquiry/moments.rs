@@ -13,8 +13,9 @@ mod tests;
 /// The number of positions at equal distances with which a stretch begins.
 const EVEN: u64 = 512;
 
-/// The most positions of a stretch. The longest times between positions are halved until there are
-/// as many, which finds the two events around an idle time without looking at all others.
+/// The maximum number of positions of a stretch. The longest times between positions are halved
+/// until there are as many, which finds the two events around an idle time without looking at all
+/// others.
 const MAX_POSITIONS: usize = 2_000;
 
 /// Returns the times of some events of the log in order, and of more events in a stretch. Events

@@ -10,7 +10,7 @@ use super::question::Playhead;
 use super::rows::summaries;
 use crate::session::TypeCount;
 
-/// The most event types that are sent to the page, since nobody chooses from a longer list.
+/// The maximum number of event types that are sent to the page, since nobody chooses from a longer list.
 const MAX_TYPES: usize = 300;
 
 /// Returns the views and the event at the playhead.

@@ -12,10 +12,10 @@ use crate::session::{
     ViewPage, ViewQuery, ViewSummary, WhyPage, WhyQuery,
 };
 
-/// The most rows of a view that a node goes through in one turn.
+/// The maximum number of rows of a view that a node goes through in one time slice.
 pub const SHORT_VIEW: u64 = 20_000;
 
-/// The most rows or positions in a question.
+/// The maximum number of rows or positions in a question.
 pub const MOST_ASKED: usize = 1_000;
 
 /// A question for a node.

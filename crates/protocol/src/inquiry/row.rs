@@ -17,10 +17,10 @@ use crate::session::{
     VersionCell, WhyPage, WhyQuery,
 };
 
-/// The most contributions that are listed.
+/// The maximum number of contributions that are listed.
 const MAX_CONTRIBUTIONS: usize = 20;
 
-/// The most events that are listed.
+/// The maximum number of events that are listed.
 const MAX_CAUSES: usize = 500;
 
 /// The fields of events' data that name their origin: a command, or the node that accepted it.

@@ -17,7 +17,7 @@ use crate::session::{
 /// The key of the missing row that stands for all rows of a view that has failed.
 pub const ALL_ROWS: &str = "\0";
 
-/// The most errors of a view that are sent to the page.
+/// The maximum number of errors of a view that are sent to the page.
 const MAX_FAILURES: usize = 20;
 
 /// The last words of the names of identifiers.

@@ -15,13 +15,13 @@ use crate::session::{FieldFacts, TypeFields};
 #[cfg(test)]
 mod tests;
 
-/// The most types, since nobody chooses from a longer list.
+/// The maximum number of types, since nobody chooses from a longer list.
 const MAX_TYPES: usize = 60;
 
-/// The events that are looked at, and the most of each type.
+/// The events that are looked at, and the maximum for each type.
 const SAMPLE: (u64, usize) = (20_000, 200);
 
-/// The most fields of a type, and the most levels of objects.
+/// The maximum number of fields of a type, and the maximum number of levels of objects.
 const MAX_FIELDS: usize = 60;
 const MAX_DEPTH: usize = 4;
 

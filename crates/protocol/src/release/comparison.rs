@@ -9,10 +9,11 @@ use super::{ChangedCell, ChangedRow, DryRun, Mistake, ViewChange, ViewFate, refu
 use crate::definitions::sources;
 use crate::inquiry::key::text_from_key;
 
-/// The most rows of a view that are listed, the most cells of a row, and the most warnings.
+/// The maximum number of rows of a view that are listed, the maximum number of cells of a row, and
+/// the maximum number of warnings.
 const MAX_LISTED: usize = 20;
 
-/// The most characters of a cell's text.
+/// The maximum number of characters of a cell's text.
 const MAX_CELL_CHARS: usize = 200;
 
 /// A comparison of the views in use with those of a draft. Both engines have the same events, and

@@ -8,7 +8,7 @@ use everview_core::{Engine, Position, View};
 use super::comparison::cells;
 use super::{ChangedCell, DryRun, Mistake, RefusedEvent};
 
-/// The most events of each kind that are listed.
+/// The maximum number of events of each kind that are listed.
 const MAX_LISTED: usize = 10;
 
 /// The reason of an event beyond those whose reasons an engine keeps.

@@ -214,7 +214,7 @@ pub struct NodeState {
     pub role: NodeRole,
     /// Its epoch.
     pub epoch: u64,
-    /// The milliseconds since its last heartbeat was heard.
+    /// The milliseconds since its last heartbeat was received.
     pub heartbeat_age_ms: Option<u64>,
     /// The last position of its log.
     pub position: u64,
@@ -262,7 +262,7 @@ pub struct ServerState {
     pub position: u64,
 }
 
-/// Tells if a balancer sends commands to a server, and if not, why.
+/// Whether a balancer sends commands to a server, and if not, why.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Standing {
     /// It gets its share.

@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 pub struct CommandOutcome {
     /// The node that answered.
     pub node: Option<String>,
-    /// The answer.
+    /// The response.
     pub result: CommandResult,
 }
 
-/// The answer to a command.
+/// The response to a command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CommandResult {
     /// Its events are in the log.
@@ -23,7 +23,7 @@ pub enum CommandResult {
         /// The position of the last one.
         last: u64,
     },
-    /// The key was used before. This is the answer from then.
+    /// The key was used before. This is the response from then.
     Repeated {
         /// The position of the first event.
         first: u64,

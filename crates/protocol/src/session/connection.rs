@@ -11,14 +11,14 @@ use crate::wire::NodeHeartbeat;
 /// The state of the connection to a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConnectionState {
-    /// The address of the node that is followed, or was followed last.
+    /// The URL of the node that is followed, or was followed last.
     pub url: String,
-    /// The address of the node that was lost, for some seconds after the page moved on from it.
+    /// The URL of the node that was lost, for some seconds after the page moved on from it.
     pub moved_from: Option<String>,
     /// The condition of the connection.
     pub condition: Condition,
-    /// The time at which the server was last heard, in milliseconds since 1970; 0 while it is
-    /// heard.
+    /// The time at which the server last sent something, in milliseconds since 1970; 0 while its
+    /// messages arrive.
     pub heard_ms: i64,
     /// The number of seconds for which it has been silent.
     pub silent_s: u64,
@@ -37,7 +37,7 @@ pub struct ConnectionState {
     /// A comparison of the page's views with those of the server; none while their definitions
     /// differ.
     pub check: Option<DigestCheck>,
-    /// The addresses of all known nodes.
+    /// The URLs of all known nodes.
     pub nodes: Vec<String>,
     /// The reason why the tab lacks the log, while the node answers in its place.
     pub absence: Option<Absence>,
@@ -91,7 +91,7 @@ pub struct KnownField {
 /// The condition of the connection to a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Condition {
-    /// The server is heard.
+    /// The server's messages arrive.
     Live,
     /// There is a connection, but the server is silent.
     Silent,
@@ -128,7 +128,7 @@ pub struct NodeReport {
     pub head: u64,
     /// The position that its views reflect.
     pub position: u64,
-    /// The digest of its views. It is empty for a follower of a slice, who is told nothing of them.
+    /// The digest of its views. It is empty for a follower of a slice, who learns nothing of them.
     pub digest: String,
 }
 

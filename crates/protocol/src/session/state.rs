@@ -22,14 +22,14 @@ pub enum Source {
     },
     /// A server.
     Server {
-        /// The server's address.
+        /// The server's URL.
         url: String,
     },
     /// A file.
     File {
         /// The file's name.
         name: String,
-        /// The file's address, if it was opened from one.
+        /// The file's URL, if it was opened from one.
         url: Option<String>,
     },
 }
@@ -96,7 +96,7 @@ pub struct SessionState {
     pub building: Option<BuildingState>,
     /// True if there are previous definitions to return to.
     pub can_go_back: bool,
-    /// Tells if the browser keeps the session.
+    /// Whether the browser keeps the session.
     pub keeping: Keeping,
     /// The fork that is shown; none for the log itself.
     pub fork: Option<u64>,

@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-/// Tells if the open session will be there again.
+/// Whether the open session will be there again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Keeping {
-    /// It is never stored: the simulated cluster begins anew from its seed, and a file at an
-    /// address is fetched again.
+    /// It is never stored: the simulated cluster begins anew from its seed, and a file at a URL is
+    /// fetched again.
     #[default]
     Never,
     /// It is being written.
@@ -43,9 +43,9 @@ pub struct KeptSession {
 pub struct KeptSessions {
     /// The sessions, the last used one first.
     pub sessions: Vec<KeptSession>,
-    /// The most sessions that are stored.
+    /// The maximum number of sessions that are stored.
     pub most: u32,
-    /// The most bytes that they may take together.
+    /// The maximum number of bytes that they may take together.
     pub most_bytes: u64,
 }
 

@@ -50,7 +50,7 @@ pub struct StudyState {
 pub struct DesignState {
     /// Its name.
     pub name: String,
-    /// Tells if it reaches the objective.
+    /// Whether it reaches the objective.
     pub verdict: DesignVerdict,
     /// The number of its machines.
     pub machines: u32,
@@ -58,7 +58,7 @@ pub struct DesignState {
     pub down_ms: u64,
 }
 
-/// Tells how reliably an objective is reached.
+/// How reliably an objective is reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DesignVerdict {
     /// In at least 19 of 20 years.

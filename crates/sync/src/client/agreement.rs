@@ -1,4 +1,4 @@
-//! Whether a client has the definitions and the rows of its server.
+//! Checks that a client has the definitions and the rows of its server.
 //!
 //! Heartbeats have a digest of each. If the rows differ, the likely cause is new definitions, so
 //! these are read. Only if they are the same, and the difference lasts, is the log loaded anew.
@@ -34,17 +34,17 @@ pub(super) struct ViewAgreement {
     pub(super) theirs: Option<Rc<Definitions>>,
     /// The last of the server's definitions that the engine had.
     shared: Option<Rc<Definitions>>,
-    /// True if the server's have changed since the start, and since the engine was last looked at.
+    /// True if the server's definitions have changed since the start, and since the last comparison.
     has_changed: bool,
     is_new: bool,
-    /// True if they have changed to others than the engine has.
+    /// True if the server's definitions have changed and differ from the engine's.
     is_behind: bool,
     /// The last digest of definitions in a heartbeat, and whether they have yet to be read.
     announced: Option<Digest>,
     is_outdated: bool,
-    /// True if they may have changed while there was no connection.
+    /// True if the server's definitions may have changed while there was no connection.
     pub(super) is_unconfirmed: bool,
-    /// True while they are those that another version of the page has kept, which may be older than this one.
+    /// True while the definitions come from storage that another, possibly older, version of the page wrote.
     pub(super) is_of_other_page: bool,
     /// The engine's definitions at the last comparison with them, and the views that were outdated.
     outdated: Option<(Definitions, Vec<String>)>,
@@ -183,7 +183,7 @@ impl Client {
             return agreement.forget_digests();
         }
         agreement.digests.record(engine, link.position(), has_same_definitions);
-        // A node tells zeros while it does not know its digest, as after its start or an erasure.
+        // A node sends zeros while it does not know its digest, as after its start or an erasure.
         let heartbeat = link.pulse().filter(|heartbeat| heartbeat.digest != Digest::default());
         let Some(heartbeat) = heartbeat.filter(|_| is_live && link.decoder.has_heartbeat) else {
             return;
@@ -291,7 +291,7 @@ impl Client {
         }
     }
 
-    /// Handles an answer to `GET /definitions` or `GET /views`.
+    /// Handles a response to `GET /definitions` or `GET /views`.
     pub(super) fn receive_views(&mut self, purpose: RequestPurpose, text: &str, json: Json<'_>) {
         let lists_digests = self.link().is_some_and(|link| link.decoder.digests.is_some());
         let agreement = &mut self.agreement;

@@ -1,21 +1,21 @@
-//! How long a client waits: its patience, which grows with what the line has shown, and its pauses.
+//! Timeouts that adapt to observed latency, and exponential backoff with jitter.
 
 use everview_core::Rng;
 
-/// The most patience that silence alone leads to, in milliseconds.
+/// The maximum timeout that doubling alone leads to, in milliseconds.
 const MAX_DOUBLED_MS: i64 = 20_000;
 
 /// The time for which a quick node may be silent between two heartbeats, in milliseconds.
 const HEARTBEAT_MS: i64 = 500;
 
-/// The delays and silences that the network has shown.
+/// The observed latency of the network, from which timeouts are derived.
 #[derive(Debug)]
 pub(super) struct Timeouts {
-    /// The longest recent time until an answer began, in milliseconds.
+    /// The longest recent time until a response began, in milliseconds.
     latency_ms: i64,
-    /// The longest recent time between two pieces of an answer.
+    /// The longest recent time between two chunks of a response.
     gap_ms: i64,
-    /// The number of requests that were given up for silence, since one has lasted.
+    /// The number of requests that have timed out since a connection last held.
     misses: usize,
     pub(super) rng: Rng,
 }
@@ -30,7 +30,7 @@ impl Timeouts {
     }
 
     pub(super) fn note_gap(&mut self, millis: i64) {
-        // Many pieces in a row show nothing about the pauses between their bursts.
+        // Many chunks in a row show nothing about the pauses between their bursts.
         let fading = if millis < HEARTBEAT_MS / 2 { 0 } else { self.gap_ms / 8 };
         self.gap_ms = millis.max(self.gap_ms - fading);
     }
@@ -43,13 +43,13 @@ impl Timeouts {
         self.misses = 0;
     }
 
-    /// Returns the time within which an answer should begin, which is at least `least`.
+    /// Returns the time within which a response should begin, which is at least `min_ms`.
     pub(super) fn response_timeout_ms(&self, min_ms: i64) -> i64 {
         min_ms.max(HEARTBEAT_MS + 2 * self.latency_ms)
     }
 
-    /// Returns the time for which a node may be silent, before its answer has begun or after. One
-    /// silent node may be down. If all are, the line is the likely cause, and the time doubles.
+    /// Returns the time for which a node may be silent, before its response has begun or after. One
+    /// silent node may be down. If all are, the network is the likely cause, and the time doubles.
     pub(super) fn idle_timeout_ms(&self, min_ms: i64, nodes: usize, has_begun: bool) -> i64 {
         let doubled = (min_ms << (self.misses / nodes.max(1)).min(5)).min(MAX_DOUBLED_MS);
         let observed =
@@ -57,12 +57,13 @@ impl Timeouts {
         min_ms.max(doubled).max(observed).max(2 * self.gap_ms)
     }
 
-    /// Returns a random time from 0 to `most`.
+    /// Returns a random time from 0 to `max_ms`.
     pub(super) fn jitter_ms(&mut self, max_ms: i64) -> i64 {
         self.rng.between(0, max_ms.unsigned_abs()).cast_signed()
     }
 
-    /// Returns a random pause whose limit is 250 ms, doubled so many times, but at most `longest`.
+    /// Returns a backoff between half of its limit and the limit. The limit is 250 ms, doubled
+    /// `doublings` times, but at most `max_ms`.
     pub(super) fn backoff_ms(&mut self, doublings: usize, max_ms: i64) -> i64 {
         let half = (250 << doublings.min(8)).min(max_ms) / 2;
         half + self.jitter_ms(half)

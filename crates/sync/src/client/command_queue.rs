@@ -1,5 +1,9 @@
-//! The commands of a client. One command or one batch is sent at a time, until a node decides it, so
-//! they keep their order. Its key makes it harmless to send a command again, or to two nodes.
+//! The queue of a client's commands, with their retries.
+//!
+//! One command or one batch is sent at a time, until a node decides it, so commands keep their
+//! order. If a node is slow, the request is hedged to the next one; the idempotency key makes that
+//! harmless. An accepted command stays queued until its events have arrived, and is sent again if a
+//! failover may have lost them.
 
 mod batch;
 
@@ -20,19 +24,19 @@ use super::{Client, ClientError, ClientOutput, Phase, STALE_MS, Status};
 /// The least time after which a command is sent to the same node again, in milliseconds.
 const ATTEMPT_TIMEOUT_MS: i64 = 5_000;
 
-/// The bytes that the thinnest line takes in a millisecond. A body on its way gives no sign of life.
+/// The upload rate that is assumed for the slowest network. A body on its way gives no sign of life.
 const MIN_BYTES_PER_MS: usize = 8;
 
-/// The number of rounds over all nodes after which pauses double. A failover takes fewer.
+/// The number of rounds over all nodes after which the backoff doubles. A failover takes fewer.
 const QUICK_ROUNDS: usize = 16;
 
-/// The longest pause before a command is sent again that was too large for a proxy, in milliseconds.
+/// The maximum backoff before a command is sent again that was too large for a proxy, in milliseconds.
 const MAX_TOO_LARGE_BACKOFF_MS: i64 = 30_000;
 
 /// The commands that are not decided, or whose events have not arrived.
 #[derive(Debug, Default)]
 pub(super) struct CommandQueue {
-    /// Those with an answer come first.
+    /// Accepted commands come first.
     all: VecDeque<QueuedCommand>,
     /// The index of the node that is asked next.
     node: usize,
@@ -40,7 +44,7 @@ pub(super) struct CommandQueue {
     due: i64,
     /// For each node, the time before which it does not want to be asked.
     pub(super) retry_after: Vec<i64>,
-    /// The number of attempts that have failed, and of those that got no answer in time.
+    /// The number of attempts that have failed, and of those that got no response in time.
     failures: usize,
     pub(super) misses: usize,
     /// The reason for the last failure.
@@ -63,7 +67,7 @@ struct QueuedCommand {
     is_held: bool,
     /// The time since which it waits.
     since: i64,
-    /// The outcome of an accepted command, the last position of its events, and the time of the answer.
+    /// The outcome of an accepted command, the last position of its events, and the time of the response.
     accepted: Option<(Outcome, Position, i64)>,
 }
 
@@ -145,7 +149,7 @@ impl Client {
         self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
     }
 
-    /// Tells the outcomes that are known. For the other commands there will be none.
+    /// Reports the outcomes that are known. For the other commands there will be none.
     pub(super) fn end_queue(&mut self) {
         while let Some(QueuedCommand { ticket, accepted, .. }) = self.queue.all.pop_front() {
             let reason = "the connection was closed before the server had answered";
@@ -191,7 +195,7 @@ impl Client {
         let first =
             self.queue.all.front().filter(|first| self.now - first.since > RESPONSE_TIMEOUT_MS)?;
         let cause = match (&first.accepted, &self.queue.problem) {
-            // The progress tells of that wait.
+            // `Client::progress` reports that wait.
             (Some(_), _) if self.phase == Phase::Loading => return None,
             (Some(_), _) => "its events have not arrived",
             (None, Some(problem)) => problem,
@@ -207,7 +211,7 @@ impl Client {
         Some(format!("a command waits: {cause}{hint}"))
     }
 
-    /// Tells the outcomes whose events have arrived, and makes the attempt that is due.
+    /// Reports the outcomes whose events have arrived, and makes the attempt that is due.
     pub(super) fn send(&mut self) {
         self.finish_accepted();
         let Some(&QueuedCommand { ticket, is_held: false, .. }) = self.queue.current() else {
@@ -268,7 +272,7 @@ impl Client {
             }
             let is_overdue = self.received_at - at > self.timeouts.response_timeout_ms(STALE_MS);
             if is_overdue && self.status() == Status::Live && head.is_some_and(|it| it < *last) {
-                // A failover may have lost the events. If not, the answers will be the same.
+                // A failover may have lost the events. If not, the responses will be the same.
                 self.queue.all.iter_mut().for_each(|queued| queued.accepted = None);
                 self.begin_next();
             }
@@ -276,7 +280,7 @@ impl Client {
         }
     }
 
-    /// Handles the end of an attempt. `failure` applies unless the answer is a decision.
+    /// Handles the end of an attempt. `failure` applies unless the response is a decision.
     pub(super) fn receive_decision(
         &mut self,
         ticket: u64,
@@ -292,7 +296,7 @@ impl Client {
             position_in(json).map(|last| Outcome::Accepted { positions: vec![last], version: 0 })
         };
         let is_final = if has_command { is_refusal(json, &failure) } else { failure.is_final() };
-        // A kept command waits for the next login.
+        // A stored command waits for the next login.
         let is_expired = self.queue.outlasts_login && failure.status == Some(401);
         if outcome.is_none() && (!is_final || is_expired) {
             if let Some(status) = failure.status.filter(|_| !is_problem(json)) {

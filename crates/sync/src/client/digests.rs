@@ -12,7 +12,7 @@ use everview_core::{Digest, Engine, Position, View};
 use crate::wire::NodeHeartbeat;
 use crate::wire::digests::ViewDigests;
 
-/// The most positions whose digests are remembered.
+/// The maximum number of positions whose digests are remembered.
 const MAX_POSITIONS: usize = 500;
 
 /// The digests of an engine's views at its latest positions. A node reports its own when more

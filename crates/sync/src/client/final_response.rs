@@ -1,5 +1,5 @@
-//! Which answers end a command. Proxies and captive portals answer too, with any status and body, so
-//! only the forms that nodes write count.
+//! Decides which responses end a command. Proxies and captive portals respond too, with any status
+//! and body, so only the forms that nodes write count.
 
 use alloc::format;
 use alloc::string::String;
@@ -16,7 +16,7 @@ const PROBLEM_TYPE: &str = "urn:everview:problem:";
 /// The codes of a node for a request that a proxy has cut off or misdirected.
 const UNDELIVERED: [&str; 4] = ["body-broken", "host-unknown", "method-unknown", "not-found"];
 
-/// Returns true if an answer is an error of a node.
+/// Returns true if a response is an error of a node.
 pub(super) fn is_problem(response: Json<'_>) -> bool {
     text_at(response, "type").is_some_and(|kind| kind.starts_with(PROBLEM_TYPE))
 }
@@ -36,7 +36,7 @@ pub(super) fn breakage_in(response: Json<'_>) -> Option<String> {
     Some(format!(r#"{{"view":{view},"column":{column},"value":{value}}}"#))
 }
 
-/// Returns the outcome in the answer of a node.
+/// Returns the outcome in the response of a node.
 pub(super) fn outcome_in(status: u16, response: Json<'_>) -> Option<Outcome> {
     let count = |json: Json<'_>| u64::try_from(json.as_i64()?).ok();
     match (status, &*text_at(response, "outcome")?) {

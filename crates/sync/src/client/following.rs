@@ -1,4 +1,4 @@
-//! The request for events. The link decides which node gets it, and the client when.
+//! The subscription to events. The link chooses the node, and the client the time of each request.
 
 use alloc::vec::Vec;
 use alloc::{format, vec};
@@ -16,7 +16,7 @@ const MAX_SPREAD_MS: u64 = 3_000;
 /// The spread if the node has not reported the number of its followers.
 const DEFAULT_SPREAD_MS: u64 = 100;
 
-/// The pause that a node without its log asks for, with the most jitter, in milliseconds.
+/// The backoff that a node without its log asks for, with maximum jitter, in milliseconds.
 const OUTAGE_BACKOFF_MS: i64 = 1_250;
 
 /// The state of the request for events.
@@ -28,7 +28,7 @@ pub(super) struct EventSubscription {
     pub(super) next: Option<(Request, i64)>,
     /// For each node, the time before which it does not want to be asked.
     retry_after: Vec<i64>,
-    /// The number of followers that the node has told.
+    /// The number of followers that the node has reported.
     followers: Option<u64>,
     /// True while the driver wants no events.
     pub(super) is_held: bool,
@@ -109,7 +109,7 @@ impl Client {
             self.fetch(RequestPurpose::Events(number), node, address, headers, body);
         }
         self.handshake.goal = self.handshake.goal.or(head);
-        // The log may have lost events since the goal was told. But a first heartbeat may be old.
+        // The log may have lost events since the goal was reported. But a first heartbeat may be old.
         let since = |one: &PendingRequest| one.begun.max(self.handshake.progress);
         let is_recent =
             self.in_flight.iter().any(|it| it.is_stream && since(it) + STALE_MS < self.received_at);
@@ -134,7 +134,7 @@ impl Client {
             self.problem = None;
         }
         if !was_followed && !self.resubscription.is_under_way {
-            // The line is back.
+            // The network is back.
             self.retry_commands_now();
         }
     }
@@ -168,7 +168,8 @@ impl Client {
         self.end_subscription_backoff();
     }
 
-    /// Notes that a node has accepted a command. So the outage is over for which it has asked for a short pause.
+    /// Notes that a node has accepted a command. Its outage is over, so a short `Retry-After` no
+    /// longer applies.
     pub(super) fn note_recovery(&mut self, node: usize) {
         if self.subscription.retry_after[node] < self.now + OUTAGE_BACKOFF_MS {
             self.subscription.retry_after[node] = self.now;
@@ -185,7 +186,7 @@ impl Client {
     fn step_link(&mut self, mut input: LinkInput<'_>) {
         let now = Timestamp::from_millis(self.now);
         while let Some(mirror) = self.mirror.as_mut().filter(|_| self.phase != Phase::Closed) {
-            // The client knows the line, so it decides how long a node may be silent.
+            // The client measures the latency, so it decides how long a node may be silent.
             mirror.link_mut().follower.keep_until(now.plus_millis(1));
             let was_followed = mirror.link().address().is_some();
             let position = mirror.link().last_received();
@@ -201,7 +202,7 @@ impl Client {
             } else if wanted.open.is_none() {
                 return;
             }
-            // The node has asked for the streams of the slice, which is no setback.
+            // The node has asked for the streams of the slice, which is no failure.
             if is_listing {
                 self.abort(&is_events);
                 self.subscription.next = wanted.open.map(|request| (request, self.now));

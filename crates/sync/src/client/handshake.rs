@@ -1,4 +1,4 @@
-//! From an address to the first event: what is there, which nodes it has, and their definitions.
+//! The handshake before the first event: probes a URL, discovers the nodes and reads their definitions.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec;
@@ -12,12 +12,11 @@ use super::url::UrlError;
 use super::{AnswerHead, Client, ClientError, ClientOutput, Phase, Signal, url};
 use crate::wire::{Decoder, Frame};
 
-/// A client that is not ready gives up after so many setbacks, and so many milliseconds without
-/// another event.
+/// A client that is not ready gives up after so many failures, and so many milliseconds without another event.
 const GIVE_UP_FAILURES: usize = 3;
 const GIVE_UP_MS: i64 = 15_000;
 
-/// The longest pause before a node is asked again, and before another server is.
+/// The maximum backoff before a node is asked again, and before another server is.
 const MAX_NODE_BACKOFF_MS: i64 = 1_000;
 const MAX_OTHER_BACKOFF_MS: i64 = 10_000;
 
@@ -25,30 +24,30 @@ const MAX_OTHER_BACKOFF_MS: i64 = 10_000;
 /// release, which has no header of its own. A later message is still recognised.
 const INTRODUCTION_MS: i64 = 2_000;
 
-/// The most nodes of a cluster.
+/// The maximum number of nodes of a cluster.
 const MAX_NODES: usize = 255;
 
 /// The state of a client until it is ready, and while it listens to another server.
 #[derive(Debug, Default)]
 pub(super) struct Handshake {
     pub(super) retries_forever: bool,
-    /// True once a node has answered. Before that, the address is probably wrong.
+    /// True once a node has answered. Before that, the URL is probably wrong.
     is_found: bool,
     /// The time of the next attempt, and the earliest one that the server allows.
     due: i64,
     allowed: i64,
-    /// The time of the last progress, and the number of setbacks since.
+    /// The time of the last progress, and the number of failures since.
     pub(super) progress: i64,
     failures: usize,
-    /// The most telling setback of the nodes that were asked together.
+    /// The most informative failure of the nodes that were asked together.
     failure: Option<RequestFailure>,
-    /// The position that the engine must reach; none until a node has told it.
+    /// The position that the engine must reach; none until a node has reported it.
     pub(super) goal: Option<Position>,
     definitions: String,
     commands: String,
     /// Looks for the first message of a node, until it has seen another one.
     introduction: Option<Decoder>,
-    /// The time at which another server counts as followed, until that is told.
+    /// The time at which another server counts as followed, until `Ready` is reported.
     ready: Option<i64>,
     is_first: bool,
     last_id: String,
@@ -75,7 +74,7 @@ impl Handshake {
 }
 
 impl Client {
-    /// Takes the nodes and the filter from the addresses that the program gave.
+    /// Takes the nodes and the filter from the URLs that the program gave.
     pub(super) fn read_urls(&mut self, is_events: bool) {
         let mut read = || {
             for (index, given) in self.target.addresses.iter().enumerate() {
@@ -126,7 +125,7 @@ impl Client {
         }
     }
 
-    /// Handles the beginning of the answer at the address that the program gave.
+    /// Handles the beginning of the response at the URL that the program gave.
     pub(super) fn receive_source(&mut self, head: AnswerHead<'_>, is_stream: bool) {
         let is_probing = self.phase == Phase::Probing;
         if head.status == 204 {
@@ -182,7 +181,7 @@ impl Client {
         self.read_urls(is_events);
     }
 
-    /// Returns true if a client can go on although a node refuses this, as it does to limited keys.
+    /// Returns true if a client can go on although a node refuses this request, as it does to limited keys.
     pub(super) fn can_do_without(&self, purpose: RequestPurpose) -> bool {
         match purpose {
             RequestPurpose::Cluster => self.filter.is_some(),
@@ -191,7 +190,7 @@ impl Client {
         }
     }
 
-    /// Handles an answer of a node before its events are asked for.
+    /// Handles a response of a node before its events are asked for.
     pub(super) fn receive_handshake(
         &mut self,
         purpose: RequestPurpose,
@@ -234,7 +233,7 @@ impl Client {
         }
     }
 
-    /// Handles a setback before events are asked for, or one with another server.
+    /// Handles a failure before events are asked for, or one with another server.
     pub(super) fn retry_handshake(&mut self, failure: RequestFailure) {
         let earlier = self.handshake.failure.take();
         let failure = earlier.filter(|earlier| earlier.status.is_some()).unwrap_or(failure);
@@ -257,7 +256,7 @@ impl Client {
         self.handshake.due = self.now + retry_ms.max(self.handshake.retry_ms) + backoff;
     }
 
-    /// Notes a setback. Returns false if the client gives up because of it.
+    /// Notes a failure. Returns false if the client gives up because of it.
     pub(super) fn note_failure(&mut self, failure: RequestFailure) -> bool {
         self.show_stored();
         self.resubscription.is_under_way = false;
@@ -284,7 +283,7 @@ impl Client {
     }
 }
 
-/// Returns the position in an answer to `GET /views`.
+/// Returns the position in a response to `GET /views`.
 pub(super) fn position_in(views: Json<'_>) -> Option<Position> {
     views.get("position")?.as_i64()?.try_into().ok().map(Position::new)
 }
@@ -293,7 +292,7 @@ pub(super) fn position_in(views: Json<'_>) -> Option<Position> {
 pub(super) fn add_members(nodes: &mut Vec<String>, report: Json<'_>) {
     let members = report.get("nodes").into_iter().flat_map(Json::elements);
     let mut addresses = members.map(|member| text_at(member, "address").unwrap_or_default());
-    // Behind a balancer, the addresses of the nodes are not those that clients reach.
+    // Behind a balancer, the URLs of the nodes are not those that clients reach.
     if addresses.next().is_some_and(|own| own.trim_end_matches('/') == nodes[0]) {
         addresses.for_each(|address| add(nodes, &address));
     }

@@ -10,9 +10,9 @@ use everview_core::{Command, Outcome, Position};
 #[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub struct Target {
-    /// The absolute addresses of nodes, or of their events with a filter.
+    /// The absolute URLs of nodes, or of their events with a filter.
     pub addresses: Vec<String>,
-    /// True if a single address may also be that of another server's events.
+    /// True if a single URL may also be that of another server's events.
     pub may_be_other: bool,
     /// True if the engine has views of its own, instead of those of the server.
     pub has_views: bool,
@@ -41,7 +41,7 @@ pub enum ClientInput<'a> {
     Tick,
     /// The device is online again, or the page is visible again.
     Wake,
-    /// Ask for the events with the present token, which may have other rights.
+    /// Ask for the events with the present token, which may have other permissions.
     Renew,
     /// Change the way in which events are asked for.
     Pace(FeedPace),
@@ -50,21 +50,21 @@ pub enum ClientInput<'a> {
         /// The number of the request.
         request: u64,
     },
-    /// The answer to [`Fetch::check`] has come. The request may leave unless this aborts it.
+    /// The response to [`Fetch::check`] has come. The request may leave unless this aborts it.
     Checked {
         /// The number of the request.
         request: u64,
-        /// The status and headers of that answer.
+        /// The status and headers of that response.
         head: AnswerHead<'a>,
     },
-    /// An answer has begun.
+    /// A response has begun.
     Head {
         /// The number of the request.
         request: u64,
         /// Its status and headers.
         head: AnswerHead<'a>,
     },
-    /// Bytes of an answer have arrived.
+    /// Bytes of a response have arrived.
     Bytes {
         /// The number of the request.
         request: u64,
@@ -82,7 +82,7 @@ pub enum ClientInput<'a> {
     Resume {
         /// The last id, as the value of a header.
         id: Option<&'a str>,
-        /// The pause before another request, in milliseconds.
+        /// The backoff before another request, in milliseconds.
         retry_ms: Option<i64>,
     },
     /// Send a command, after all earlier ones.
@@ -123,7 +123,7 @@ pub enum FeedPace {
     Away,
 }
 
-/// The beginning of an answer.
+/// The beginning of a response.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct AnswerHead<'a> {
     /// The status; 0 for a redirect that a browser hides.
@@ -151,7 +151,7 @@ pub enum ClientOutput {
     Opened {
         /// The definitions of its views, which an engine without its own must get now.
         definitions: String,
-        /// Its answer to `GET /commands`, if that was asked for.
+        /// Its response to `GET /commands`, if that was asked for.
         commands: String,
     },
     /// Build the views of the server's new definitions beside the present ones.
@@ -184,16 +184,16 @@ pub enum ClientOutput {
 pub struct Fetch {
     /// The number that inputs about it have.
     pub request: u64,
-    /// The address.
+    /// The URL.
     pub address: String,
     /// The headers, without the token.
     pub headers: Vec<(&'static str, String)>,
     /// The body of a `POST`, which must not follow redirects: they would lose the token. None for a
     /// `GET`.
     pub body: Option<String>,
-    /// An address to `GET` first with the same token, for [`ClientInput::Checked`]. Without that, a
-    /// command may leave under the name of the next user. An earlier answer that names the user of
-    /// this token will do.
+    /// A URL to `GET` first with the same token, for [`ClientInput::Checked`]. Without that, a
+    /// command may leave under the name of the next user. An earlier response that names the user
+    /// of this token will do.
     pub check: Option<String>,
 }
 
@@ -202,14 +202,14 @@ pub struct Fetch {
 #[error("{message}")]
 #[non_exhaustive]
 pub struct ClientError {
-    /// The code of the server's answer, or `server-refused`, `server-unreachable`,
+    /// The code of the server's response, or `server-refused`, `server-unreachable`,
     /// `argument-invalid`, `user-changed` or `closed`.
     pub code: String,
     /// The reason in words.
     pub message: String,
     /// The field of a command's data that the server has refused, such as `lines.0.quantity`.
     pub field: Option<String>,
-    /// For `command-breaks-view`: the `view`, `column` and `value` of the answer, as a JSON object.
+    /// For `command-breaks-view`: the `view`, `column` and `value` of the response, as a JSON object.
     pub breakage: Option<String>,
 }
 

@@ -18,9 +18,9 @@ use super::url::{decoded, encoded};
 /// The types that a client needs beside those of its filter.
 #[derive(Debug, Default)]
 pub(super) struct OlderTypes {
-    /// Those by the upcasters of the engine.
+    /// The types that the engine's upcasters need.
     of_engine: BTreeSet<String>,
-    /// Those that the events here were requested with, as the end of the parameter `type`.
+    /// The types that the events here were requested with, as the end of the parameter `type`.
     pub(super) requested: Option<String>,
 }
 
@@ -90,7 +90,8 @@ impl Client {
         )
     }
 
-    /// Loads the events anew if they were requested with other types. Kept events stay while no node responds.
+    /// Loads the events anew if they were requested with other types. Stored events stay while no
+    /// node responds.
     pub(super) fn repair_filter(&mut self) {
         if self.is_followed() && self.needed_older_types() != self.older_types.requested {
             self.reload();

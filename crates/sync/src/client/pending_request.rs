@@ -1,4 +1,4 @@
-//! The requests that are under way: their answers, and how long each may take.
+//! The requests in flight, with their responses and timeouts.
 
 use alloc::format;
 use alloc::string::String;
@@ -9,27 +9,27 @@ use everview_core::json::Json;
 use super::{AnswerHead, Client, ClientError, ClientOutput, Fetch, Phase, STALE_MS};
 use crate::wire::{LONE_SUSPICION_MS, SUSPICION_MS, USER_HEADER};
 
-/// The time for a token, and for another server to begin its answer, in milliseconds. Some send
-/// their headers only with their first message.
+/// The timeout for getting a token, and for the start of another server's response, in
+/// milliseconds. Some send their headers only with their first message.
 const LONG_TIMEOUT_MS: i64 = 60_000;
 
-/// The time for the first answer of a node, before anything is known about the line.
+/// The timeout for the first response of a node, before anything is known about the network.
 const FIRST_TIMEOUT_MS: i64 = 15_000;
 
-/// The least time for the answer of one node among several.
+/// The minimum timeout for the response of one node among several.
 pub(super) const RESPONSE_TIMEOUT_MS: i64 = 1_000;
 
 /// The longest `Retry-After` that is obeyed: an hour.
 const MAX_RETRY_S: u32 = 3_600;
 
-/// The largest snapshot, and the largest other answer but events, in MiB.
+/// The largest snapshot, and the largest other response but events, in MiB.
 const MAX_SNAPSHOT_MIB: usize = 512;
 const MAX_RESPONSE_MIB: usize = 32;
 
 /// The reason for a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum RequestPurpose {
-    /// Whatever is at the address that the program gave.
+    /// Whatever is at the URL that the program gave.
     Source,
     Cluster,
     Definitions,
@@ -45,7 +45,7 @@ pub(super) enum RequestPurpose {
     Batch,
 }
 
-/// A request, with as much of its answer as has come.
+/// A request, with as much of its response as has come.
 #[derive(Debug)]
 pub(super) struct PendingRequest {
     number: u64,
@@ -57,7 +57,7 @@ pub(super) struct PendingRequest {
     /// The time of the last sign of life.
     pub(super) alive: i64,
     status: Option<u16>,
-    /// True if the answer is server-sent events, whose bytes are passed on and not kept.
+    /// True if the response is server-sent events, whose bytes are passed on and not kept.
     pub(super) is_stream: bool,
     retry_ms: Option<i64>,
     body: Vec<u8>,
@@ -67,9 +67,9 @@ pub(super) struct PendingRequest {
 #[derive(Debug)]
 pub(super) struct RequestFailure {
     pub(super) error: ClientError,
-    /// The status, if the whole answer came.
+    /// The status, if the whole response came.
     pub(super) status: Option<u16>,
-    /// The pause that the server asks for.
+    /// The backoff that the server asks for.
     pub(super) retry_ms: Option<i64>,
 }
 
@@ -148,7 +148,7 @@ impl Client {
         self.in_flight.iter().position(|pending| pending.number == request)
     }
 
-    /// Returns the address of a node, or else the one that the program gave.
+    /// Returns the URL of a node, or else the one that the program gave.
     pub(super) fn name_of(&self, node: usize) -> &str {
         self.nodes.get(node).or(self.target.addresses.first()).map_or("", String::as_str)
     }
@@ -194,7 +194,7 @@ impl Client {
         self.receive_identity(head);
         let pending = &mut self.in_flight[at];
         let purpose = pending.purpose;
-        // Other answers may wait for the log or the views.
+        // Other responses may wait for the log or the views.
         if matches!(purpose, RequestPurpose::Cluster | RequestPurpose::Events(_))
             && head.status == 200
         {
@@ -319,7 +319,7 @@ impl Client {
         let failure = match (error, status) {
             (Some(error), _) => RequestFailure::lost(format!("{name} does not answer: {error}")),
             (None, Some(status)) if !is_stream => {
-                // Only the answers of a node have codes that programs know.
+                // Only the responses of a node have codes that programs know.
                 let code = text_at(json, "code").filter(|_| purpose != RequestPurpose::Source);
                 let hint = if status == 200 { ", but not with what was asked for" } else { "" };
                 let said = || format!("{name} answers {status}{hint}");
@@ -347,7 +347,7 @@ impl Client {
                 self.receive_nodes(node, json)
             }
             _ if self.mirror.is_some() && is_read => self.receive_views(purpose, &text, json),
-            // They are asked for again as long as there is a reason to.
+            // These requests are repeated as long as there is a reason to.
             _ if self.mirror.is_some() => {}
             _ if is_read => self.receive_handshake(purpose, node, &text, json),
             _ if failure.is_final() && self.can_do_without(purpose) => {

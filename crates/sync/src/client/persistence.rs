@@ -1,7 +1,7 @@
 //! A client whose events and commands outlive its program. The driver has the storage.
 //!
-//! They belong to one user. So the client ends when a node names another one, and a command leaves
-//! only with a token that a node has confirmed.
+//! The stored events and commands belong to one user. So the client ends when a node names another
+//! one, and a command leaves only with a token that a node has confirmed.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -18,19 +18,19 @@ use super::url::decoded;
 use super::{AnswerHead, Client, ClientError, ClientOutput, Identity, Phase, Signal, Status};
 use crate::wire::{USER_HEADER, write_line};
 
-/// The longest time for which the kept events of a user wait until a node names the user of the
+/// The longest time for which the stored events of a user wait until a node names the user of the
 /// token, in milliseconds. Without a network, the request fails sooner.
 const HIDDEN_MS: i64 = 500;
 
-/// The state of a client that keeps.
+/// The state of a client whose events and commands are stored.
 #[derive(Debug, Default)]
 pub(super) struct KeepState {
     pub(super) is_on: bool,
-    /// The time at which the kept events show, until they do.
+    /// The time at which the stored events show, until they do.
     hidden: Option<i64>,
     /// True until a client that has resumed asks for the nodes.
     must_ask: bool,
-    /// The nodes for the next start, if they were told after this one.
+    /// The nodes for the next start, if they were reported after this one.
     nodes: Vec<String>,
 }
 
@@ -78,7 +78,7 @@ impl Client {
         self.agreement.is_unconfirmed = true;
         self.agreement.is_of_other_page = text_at(head, "app") != self.target.app;
         self.outputs.push_back(ClientOutput::Opened { definitions, commands: String::new() });
-        // The kept head stands for the answers of a node.
+        // The stored head stands for the responses of a node.
         for signal in [Signal::Node, Signal::Answer, Signal::Answer] {
             self.signal(signal);
         }
@@ -158,7 +158,7 @@ impl Client {
         Some(text)
     }
 
-    /// Shows the kept events when their time has come, and asks once which nodes there are now.
+    /// Shows the stored events when their time has come, and asks once which nodes there are now.
     pub(super) fn continue_from_stored(&mut self) {
         if self.keeping.hidden.is_some_and(|until| self.is_due(until)) {
             self.show_stored();
@@ -190,8 +190,8 @@ impl Client {
         self.keeping.nodes = nodes;
     }
 
-    /// Ends the client and removes its events if an answer is to another user. `is_of_node` says
-    /// that an answer without a name is that of a node which asks for no key.
+    /// Ends the client and removes its events if a response is to another user. `is_of_node` says
+    /// that a response without a name is that of a node which asks for no key.
     pub(super) fn check_user(&mut self, head: AnswerHead<'_>, is_of_node: bool) {
         let name = head.get(USER_HEADER).map(decoded);
         if !self.keeping.is_on || name.is_none() && !is_of_node {
@@ -210,7 +210,7 @@ impl Client {
         self.signal(Signal::Close);
     }
 
-    /// Returns the address at which a node names the user of a token, if commands need that.
+    /// Returns the URL at which a node names the user of a token, if commands need that.
     pub(super) fn user_check_url(&self, purpose: RequestPurpose, node: usize) -> Option<String> {
         (self.identity.name.is_some() && is_command(purpose))
             .then(|| [&self.nodes[node], "/cluster"].concat())

@@ -4,7 +4,7 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Phase {
-    /// It asks what there is at its address.
+    /// It asks what there is at its URL.
     Probing,
     /// It passes on the messages of another server.
     Listening,
@@ -22,15 +22,15 @@ pub enum Phase {
     Closed,
 }
 
-/// What an input means to a client.
+/// The meaning of an input, which may end a client's phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Signal {
-    /// The address has server-sent events, and nothing shows that they are a node's.
+    /// The URL has server-sent events, and nothing shows that they are a node's.
     Stream,
-    /// The address has a page, or the header or the first message of a node's events.
+    /// The URL has a page, or the header or the first message of a node's events.
     Node,
-    /// The answer is 204, which says that no more events come.
+    /// The response is 204, which says that no more events come.
     NoContent,
     /// A node has answered all that it was asked.
     Answer,

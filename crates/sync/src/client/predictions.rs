@@ -1,9 +1,9 @@
-//! Which event replaces which prediction.
+//! Matches confirmed events with the predictions that they replace.
 //!
 //! An event belongs to a command if its id has the command's key, as a node's events do. Other
 //! servers choose their own ids. For a command that went to one of them, an event of its stream
 //! counts if it has the predicted type and data. One with other data may be somebody else's, so it
-//! counts only after the answer. Each event replaces at most one predicted event, unless it is of
+//! counts only after the response. Each event replaces at most one predicted event, unless it is of
 //! a node's transaction: that arrives at once, and a filter or slice may never get the rest of it.
 
 use alloc::borrow::Cow;
@@ -108,7 +108,7 @@ struct PredictedEvent {
 }
 
 impl Predictions {
-    /// Sets the owner of the commands, as a node has told it.
+    /// Sets the owner of the commands, as a node has reported it.
     pub fn set_identity(&mut self, ahead: &mut Ahead<'_>, identity: &Identity) {
         ahead.outbox.set_user(identity.name.clone());
         self.tag.clone_from(&identity.tag);
@@ -195,8 +195,8 @@ impl Predictions {
         }
     }
 
-    /// Does the same, but leaves [`Predictions::settle`] to the caller, who may know of more commands. Returns
-    /// false if that is not needed.
+    /// Works like [`Predictions::note`], but leaves [`Predictions::settle`] to the caller, who may
+    /// know of more commands. Returns false if that is not needed.
     pub fn set_stage(&mut self, key: &str, stage: CommandStage) -> bool {
         self.shown.iter_mut().find(|shown| shown.key == key).map(|it| it.stage = stage).is_some()
     }

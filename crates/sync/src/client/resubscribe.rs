@@ -1,5 +1,5 @@
-//! A request for events that ends although nothing is wrong: for another token, or to leave its connection to
-//! other pages. The client stays live meanwhile, for as long as its last news is recent.
+//! Restarts a healthy request for events: for another token, or to leave its connection to other
+//! pages. The client stays live meanwhile, for as long as its last news is recent.
 
 use alloc::string::String;
 
@@ -9,7 +9,7 @@ use super::pending_request::RequestPurpose;
 use super::{AnswerHead, Client, FeedPace, Phase};
 use crate::wire::{EXPIRY_HEADER, RIGHTS_HEADER};
 
-/// The pause between two requests of a client that polls, in milliseconds.
+/// The interval between two requests of a client that polls, in milliseconds.
 const POLL_INTERVAL_MS: i64 = 1_000;
 
 /// The time by which the clocks of a node and its client may drift apart during a token, in milliseconds.
@@ -20,7 +20,7 @@ pub(super) struct Resubscription {
     pub(super) pace: FeedPace,
     /// True from the end of such a request until the next one is followed, or has failed.
     pub(super) is_under_way: bool,
-    /// The rights of the request's token, and the time at which that expires.
+    /// The permissions of the request's token, and the time at which that expires.
     permissions: Option<String>,
     expiry: Option<i64>,
 }
@@ -39,7 +39,7 @@ impl Client {
             && self.resubscription.expiry.is_some_and(|expiry| expiry <= self.now + DRIFT_MS)
     }
 
-    /// Asks for the events anew if a response shows that the present token has other rights.
+    /// Asks for the events anew if a response shows that the present token has other permissions.
     pub(super) fn compare_permissions(&mut self, head: AnswerHead<'_>) {
         let differs = |known: &mut String| head.get(RIGHTS_HEADER).is_some_and(|it| it != known);
         if self.resubscription.permissions.take_if(differs).is_some() {
@@ -47,7 +47,7 @@ impl Client {
         }
     }
 
-    /// Ends the request for events, and asks the same node again after a pause.
+    /// Ends the request for events, and asks the same node again after a delay.
     pub(super) fn resubscribe(&mut self, delay_ms: i64) {
         self.resubscription.is_under_way |= self.is_followed();
         self.abort(&|purpose| matches!(purpose, RequestPurpose::Events(_)));
@@ -67,14 +67,16 @@ impl Client {
         }
     }
 
-    /// Ends the request of a client that polls once it has all events. A command's events end its pause.
+    /// Ends the request of a client that polls once it has all events. While a command waits for
+    /// its events, the client polls again at once.
     pub(super) fn poll(&mut self) {
         let is_followed = self.is_followed();
         self.resubscription.is_under_way &= !is_followed;
         let polls = self.resubscription.pace == FeedPace::Poll && self.phase == Phase::Following;
         let Some(mirror) = self.mirror.as_mut().filter(|_| polls) else { return };
         let link = mirror.link_mut();
-        // The heartbeats of the first release do not tell these, and come too late for polling.
+        // The heartbeats of the first release lack the digest of the definitions, and come too late
+        // for polling.
         let has_heartbeat = link.decoder.notes.definitions.is_some();
         if !self.queue.awaits_events() {
             if is_followed && has_heartbeat && link.head <= link.reached() {

@@ -6,7 +6,7 @@ use super::url::decoded;
 use super::{AnswerHead, Client};
 use crate::wire::{Link, NO_TAG, SLICE_HEADER, SliceProof, USER_HEADER};
 
-/// The shortest pause between two reloads of a slice, in milliseconds, and how often it doubles. A
+/// The minimum backoff between two reloads of a slice, in milliseconds, and how often it doubles. A
 /// difference may have a lasting cause.
 const RELOAD_BACKOFF_MS: i64 = 250;
 const MAX_RELOAD_DOUBLINGS: u32 = 10;
@@ -24,7 +24,7 @@ pub struct Identity {
 }
 
 impl Client {
-    /// Returns the owner of the key or token, as the nodes have last told it.
+    /// Returns the owner of the key or token, as the nodes have last reported it.
     pub const fn identity(&self) -> &Identity {
         &self.identity
     }
@@ -35,7 +35,7 @@ impl Client {
     }
 
     pub(super) fn receive_identity(&mut self, head: AnswerHead<'_>) {
-        // The answer of a proxy says nothing, nor does the one to an expired token.
+        // The response of a proxy says nothing, nor does the one to an expired token.
         let Some(name) = head.get(USER_HEADER) else { return };
         let slice = head.get(SLICE_HEADER);
         let tag = slice.filter(|tag| *tag != NO_TAG).map(Into::into);

@@ -18,7 +18,7 @@ use crate::wire::{Link, Mirror, bits, cursor};
 /// leaves costs only its own.
 const MAX_RELOADS: u32 = 3;
 
-/// The most events in the snapshot of a slice. Each takes memory, and no node sends as many.
+/// The maximum number of events in the snapshot of a slice. Each takes memory, and no node sends as many.
 const MAX_EVENTS: u64 = 1 << 22;
 
 /// The reason why an engine cannot take a snapshot.
@@ -34,7 +34,7 @@ enum UnfitSnapshot {
 #[derive(Debug, Default)]
 pub(super) struct SnapshotState {
     stage: SnapshotStage,
-    /// The cursor and the digest in the headers of the answer.
+    /// The cursor and the digest in the headers of the response.
     label: Option<((Lineage, Position), Digest)>,
     /// The reason why the client does without snapshots from now on.
     refusal: Option<String>,

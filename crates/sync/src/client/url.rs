@@ -1,4 +1,4 @@
-//! The addresses that programs give.
+//! Parses the URLs that programs give.
 
 use alloc::format;
 use alloc::string::String;
@@ -17,8 +17,8 @@ pub(super) enum UrlError {
     DifferentFilters,
 }
 
-/// Returns the address of a node, and the path of its events if the address filters them. That path
-/// ends in `?` or `&`. `is_events` says that the address is known to be that of events.
+/// Returns the URL of a node, and the path of its events if the URL filters them. That path ends in
+/// `?` or `&`. `is_events` says that the URL is known to be that of events.
 pub(super) fn split(url: &str, is_events: bool) -> Result<(String, Option<String>), UrlError> {
     if !url.starts_with("http://") && !url.starts_with("https://") {
         return Err(UrlError::NotHttp(url.into()));
@@ -58,7 +58,7 @@ pub(super) fn decoded(text: &str) -> String {
     String::from_utf8_lossy(&bytes).into()
 }
 
-/// Returns a text as a part of an address.
+/// Returns a text as a part of a URL.
 pub(super) fn encoded(text: &str) -> String {
     let digit = |value: u8| char::from(b"0123456789ABCDEF"[usize::from(value)]);
     let mut out = String::new();

@@ -32,7 +32,7 @@ const FIELDS: [&str; 16] = [
 ];
 const WEBHOOK_FIELDS: usize = 8;
 
-/// The rule that each row which appears in a view is a piece of work.
+/// The rule that each row which appears in a view is a job.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Reaction {
@@ -94,7 +94,7 @@ pub enum ReactionAction {
 
 /// Reads the reactions of a definitions file. Returns none if it has no such part.
 ///
-/// Only the structure is checked. A node checks views, columns and addresses.
+/// Only the structure is checked. A node checks views, columns and URLs.
 ///
 /// # Errors
 ///

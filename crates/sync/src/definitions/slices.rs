@@ -131,7 +131,7 @@ pub(super) fn read(
             definitions.views.push((name.into(), ViewDefinition::Query(sql)));
         }
     }
-    // Other errors are told when the views are defined, where those written in Rust are known too.
+    // Other errors are reported when the views are defined, where those written in Rust are known too.
     let mut engine = Engine::default();
     if engine.define(definitions).is_err() {
         return Ok(());

@@ -1,4 +1,7 @@
 //! A definitions file as a tree, read from TOML or JSON. Each value knows its place in the text.
+//!
+//! Both syntaxes give the same `TreeNode`s, so one reader checks their shape. An `UnplacedError`
+//! has only a byte offset or a path; lines are counted when the error is reported.
 
 mod json;
 mod place;

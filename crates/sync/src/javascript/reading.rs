@@ -1,4 +1,4 @@
-//! Queries from JavaScript, and their answers.
+//! Queries from JavaScript, and their results.
 
 use everview_core as core;
 use everview_core::{Access, Timestamp};
@@ -22,7 +22,7 @@ pub struct Query {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub order_by: Option<String>,
-    /// The most rows to return.
+    /// The maximum number of rows to return.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub limit: Option<u32>,
@@ -49,7 +49,7 @@ impl From<Query> for core::Read {
 #[serde(rename_all = "camelCase")]
 #[tsify(missing_as_null)]
 pub struct Answer {
-    /// The position that the answer reflects, and its age.
+    /// The position that the result reflects, and its age.
     pub as_of: AsOf,
     /// The names of the columns.
     pub columns: Vec<String>,
@@ -70,7 +70,7 @@ pub struct Answer {
     pub explain: Explain,
 }
 
-/// The position that an answer reflects, and its age.
+/// The position that a result reflects, and its age.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct AsOf {
@@ -130,12 +130,12 @@ pub struct Explain {
     pub text: String,
 }
 
-/// The net changes to the answer of a query since the last poll.
+/// The net changes to the result of a query since the last poll.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 #[tsify(missing_as_null)]
 pub struct Batch {
-    /// The position that the answer reflects with these changes.
+    /// The position that the result reflects with these changes.
     pub as_of: AsOf,
     /// The changes in the order of the keys.
     pub deltas: Vec<Delta>,

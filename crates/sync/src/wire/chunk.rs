@@ -9,7 +9,7 @@
 //!
 //! `HEAD` is the last position of the node's log. `DIGEST` is that of the JSON of all events, each
 //! with a line end. If it fits, the follower gives them to its engine without looking at each.
-//! Otherwise, as when the connection ends within a piece, it takes the lines one by one.
+//! Otherwise, as when the connection ends within a chunk, it takes the lines one by one.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -22,11 +22,11 @@ use everview_core::{Digest, Position};
 use super::decode::{bits, cursor};
 use super::write_line;
 
-/// The `Accept` header of a follower that reads pieces. Nodes of the first release ignore the
+/// The `Accept` header of a follower that reads chunks. Nodes of the first release ignore the
 /// parameter, and pages of other origins need no preflight for it.
 pub const ACCEPT_PIECES: &str = "text/event-stream; pieces=1";
 
-/// The bytes that the lines of most pieces fit in. Growing to them would copy them several times.
+/// The bytes that the lines of most chunks fit in. Growing to them would copy them several times.
 const USUAL_BYTES: usize = 512 << 10;
 
 /// The position and the JSON of an event.
@@ -41,12 +41,12 @@ pub(super) struct EventChunk {
     pub(super) positions: Vec<Position>,
     /// The JSON of the events, each with a line end.
     pub(super) lines: String,
-    /// The digest that the node has told for all lines of the message.
+    /// The digest that the node has reported for all lines of the message.
     digest: Digest,
 }
 
 impl EventChunk {
-    /// Reads the first line of a piece.
+    /// Reads the first line of a chunk.
     pub(super) fn begin(line: &str) -> Option<Self> {
         let (place, digest) = line.split_once(' ')?;
         let (lineage, head) = cursor(place)?;
@@ -95,7 +95,7 @@ fn lines(text: &str) -> impl Iterator<Item = &str> {
         .map(move |end| &text[core::mem::replace(&mut start, end + 1)..end])
 }
 
-/// Writes events as pieces, for a follower that has sent [`ACCEPT_PIECES`].
+/// Writes events as chunks, for a follower that has sent [`ACCEPT_PIECES`].
 #[derive(Debug)]
 pub struct PieceWriter {
     chunk: EventChunk,
@@ -108,7 +108,7 @@ impl PieceWriter {
         Self { chunk: EventChunk { head, ..EventChunk::default() }, text: String::new() }
     }
 
-    /// Adds the next event. One of another lineage begins another piece.
+    /// Adds the next event. One of another lineage begins another chunk.
     pub fn add(&mut self, lineage: Lineage, position: Position, json: &str) {
         if lineage != self.chunk.lineage {
             self.end_chunk();
@@ -118,7 +118,7 @@ impl PieceWriter {
         write_line(json, &mut self.chunk.lines);
     }
 
-    /// Returns the pieces in the format of server-sent events; nothing if there is no event.
+    /// Returns the chunks in the format of server-sent events; nothing if there is no event.
     pub fn finish(mut self) -> String {
         self.end_chunk();
         self.text

@@ -1,4 +1,4 @@
-//! The answers to `GET /cluster` and `GET /conflicts`.
+//! The responses to `GET /cluster` and `GET /conflicts`.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -20,7 +20,7 @@ pub struct ClusterReport {
     pub nodes: Vec<MemberReport>,
     /// The latest failovers, the latest first.
     pub incidents: Vec<IncidentReport>,
-    /// The address at which the program that started these nodes takes faults for them.
+    /// The URL for injecting faults into a test cluster.
     pub faults: Option<String>,
 }
 
@@ -32,7 +32,7 @@ pub struct ClusterReport {
 pub struct MemberReport {
     /// Its name.
     pub node: String,
-    /// The address at which clients reach it; none for a node on its own.
+    /// The URL at which clients reach it; none for a node on its own.
     pub address: Option<String>,
     /// Its role.
     pub role: MemberRole,

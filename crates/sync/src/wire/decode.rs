@@ -40,7 +40,7 @@ pub enum FrameError {
 pub(super) enum NodeMessage {
     /// A frame, with the notes of the latest heartbeat up to it.
     Frame(Frame, PulseNotes),
-    /// Events of a piece: all of them, or those that have arrived.
+    /// Events of a chunk: all of them, or those that have arrived.
     Chunk(EventChunk),
     /// These streams have left the slice.
     Left(Vec<String>),
@@ -74,7 +74,7 @@ pub struct Decoder {
     data: String,
     /// The cursor of the last event, from which the next one may give only its distance.
     last: Option<(Lineage, Position)>,
-    /// The piece whose end has not come yet.
+    /// The chunk whose end has not come yet.
     chunk: Option<EventChunk>,
     /// The notes of the latest heartbeat.
     pub(crate) notes: PulseNotes,
@@ -88,7 +88,7 @@ pub struct Decoder {
 }
 
 impl Decoder {
-    /// Reads a chunk and passes each complete frame to `take`. Comments and unknown events are
+    /// Reads bytes and passes each complete frame to `take`. Comments and unknown events are
     /// ignored, since later servers may send more.
     ///
     /// # Errors
@@ -107,17 +107,17 @@ impl Decoder {
         })
     }
 
-    /// Returns true if events wait for the end of their piece.
+    /// Returns true if events wait for the end of their chunk.
     pub(super) fn has_part(&self) -> bool {
         self.chunk.as_ref().is_some_and(|chunk| !chunk.positions.is_empty())
     }
 
-    /// Takes out these events.
+    /// Takes out the events that wait for the end of their chunk.
     pub(super) fn take_part(&mut self) -> Option<EventChunk> {
         self.chunk.as_mut().filter(|chunk| !chunk.positions.is_empty()).map(EventChunk::take_part)
     }
 
-    /// Reads a chunk like [`Decoder::feed`], and also passes on the messages about a slice.
+    /// Reads bytes like [`Decoder::feed`], and also passes on the messages about a slice.
     pub(super) fn decode(
         &mut self,
         bytes: &[u8],

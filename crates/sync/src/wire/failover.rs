@@ -57,7 +57,7 @@ pub struct IncidentMoment {
     pub leader: Option<String>,
     /// The last committed position.
     pub committed: u64,
-    /// The number of writes that wait for an answer.
+    /// The number of writes that wait for a response.
     pub waiting: u64,
     /// The age of what the client shows, in milliseconds.
     pub stale_ms: u64,

@@ -1,7 +1,11 @@
-//! Follows the nodes of a server. The program that runs a [`Link`] opens the connections.
+//! Adapts the follower of `everview-cluster` to server-sent events.
 //!
-//! The link decides which address to request, and what to do with the answer. It has no network,
-//! clock or views.
+//! A [`Link`] decides which URL to request, and turns the response into appends and rewinds. It has
+//! no network, clock or views: the program that runs it opens the connections.
+//!
+//! With a filter or a slice, the engine numbers its events without gaps, and `FilteredLog` maps
+//! these positions to the node's. `OpenTransaction` holds changes back until their transaction
+//! ends.
 
 mod chunks;
 mod filtered_log;
@@ -28,13 +32,13 @@ use filtered_log::{FilteredLog, SliceStreams};
 pub(super) use filtered_log::{LogSplice, SplicedEvent};
 use open_transaction::OpenTransaction;
 
-/// The longest pause before a server that is down is asked again, in milliseconds.
+/// The maximum backoff before a server that is down is asked again, in milliseconds.
 const MAX_BACKOFF_MS: u64 = 1_000;
 
 /// The time for which a node may be silent before another one is asked, in milliseconds.
 pub(crate) const SUSPICION_MS: i64 = 1_200;
 
-/// The same if there is no other node.
+/// The time for which the only node may be silent, in milliseconds.
 pub(crate) const LONE_SUSPICION_MS: i64 = 3_000;
 
 /// An input of a link.
@@ -42,7 +46,7 @@ pub(crate) const LONE_SUSPICION_MS: i64 = 3_000;
 pub enum LinkInput<'a> {
     /// Time has passed.
     Tick,
-    /// Bytes of an answer arrived.
+    /// Bytes of a response arrived.
     Bytes {
         /// The number of the request.
         request: u64,
@@ -59,11 +63,11 @@ pub enum LinkInput<'a> {
 /// An action for the program that runs the link.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LinkOutput {
-    /// Cancel the current request, and request this address with `Accept: text/event-stream`.
+    /// Cancel the current request, and request this URL with `Accept: text/event-stream`.
     Open {
-        /// The number of the request, which its answer is passed on with.
+        /// The number of the request, which its response is passed on with.
         request: u64,
-        /// The address.
+        /// The URL.
         address: String,
     },
     /// Append this event, which is the next one, and fold it.
@@ -84,7 +88,7 @@ pub enum LinkOutput {
     WaitUntil(Timestamp),
 }
 
-/// Follows the nodes at a list of addresses.
+/// Follows the nodes at a list of URLs.
 ///
 /// ```
 /// use everview_core::Timestamp;
@@ -99,7 +103,7 @@ pub enum LinkOutput {
 #[derive(Debug)]
 pub struct Link {
     pub(crate) follower: Follower,
-    /// The address of each node, by the number of the node.
+    /// The URL of each node, by the number of the node.
     addresses: Vec<String>,
     pub(crate) decoder: Decoder,
     request: u64,
@@ -116,9 +120,9 @@ pub struct Link {
     pub(crate) body: Option<String>,
     /// None if the whole log is followed.
     filtered: Option<FilteredLog>,
-    /// The last position of the node's log, as a heartbeat or a piece has told it.
+    /// The last position of the node's log, as a heartbeat or a chunk has reported it.
     pub(crate) head: Position,
-    /// The time since which events wait for the end of their piece.
+    /// The time since which events wait for the end of their chunk.
     chunk_since: Option<Timestamp>,
     /// The changes that wait for the end of their transaction.
     held: Option<OpenTransaction>,
@@ -140,12 +144,12 @@ pub(super) enum LinkAction {
 }
 
 impl Link {
-    /// Creates a link to the nodes at these addresses. It begins with the first. `seed` is for the
-    /// random pauses between attempts.
+    /// Creates a link to the nodes at these URLs. It begins with the first. `seed` is for the
+    /// jitter of backoffs.
     ///
     /// # Panics
     ///
-    /// Panics if there are no addresses.
+    /// Panics if there are no URLs.
     pub fn new(addresses: Vec<String>, seed: u64, now: Timestamp) -> Self {
         let nodes = (0..=u8::MAX).take(addresses.len()).map(NodeId::new).collect();
         // A request over a slow network may take a second to be answered.
@@ -254,13 +258,13 @@ impl Link {
         self.follower.epoch()
     }
 
-    /// Returns the address of the followed node.
+    /// Returns the URL of the followed node.
     pub fn address(&self) -> Option<&str> {
         let node = self.follower.node()?;
         self.addresses.get(usize::from(node.get())).map(String::as_str)
     }
 
-    /// Returns the addresses of all nodes.
+    /// Returns the URLs of all nodes.
     pub fn addresses(&self) -> &[String] {
         &self.addresses
     }
@@ -371,7 +375,7 @@ impl Link {
         }
     }
 
-    /// Returns the address of the next request, and notes its body.
+    /// Returns the URL of the next request, and notes its body.
     fn ask(&mut self, after: &Cursor) -> String {
         let mut path = "/events?";
         let mut end = String::new();

@@ -12,7 +12,7 @@ use super::{Link, LinkInput, LinkOutput, Merger};
 
 /// Keeps the log of an engine equal to that of a server.
 ///
-/// It has no network: [`Mirror::step`] returns what to request, and takes the answers.
+/// It has no network: [`Mirror::step`] returns what to request, and takes the responses.
 /// [`Mirror::apply`] then changes the engine accordingly.
 ///
 /// ```
@@ -49,9 +49,9 @@ pub struct Wanted {
 /// A request, to be made with `Accept: text/event-stream`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Request {
-    /// The number of the request, which its answer is passed on with.
+    /// The number of the request, which its response is passed on with.
     pub number: u64,
-    /// The address.
+    /// The URL.
     pub address: String,
 }
 
@@ -81,12 +81,12 @@ pub enum MirrorError {
 }
 
 impl Mirror {
-    /// Creates a mirror of the log that the nodes at these addresses have. It begins with the
-    /// first. `seed` is for the random pauses between attempts.
+    /// Creates a mirror of the log that the nodes at these URLs have. It begins with the first.
+    /// `seed` is for the jitter of backoffs.
     ///
     /// # Panics
     ///
-    /// Panics if there are no addresses.
+    /// Panics if there are no URLs.
     pub fn new(addresses: Vec<String>, seed: u64, now: Timestamp) -> Self {
         Self::over(Link::new(addresses, seed, now))
     }
@@ -110,7 +110,7 @@ impl Mirror {
         self.changes = alloc::vec![LinkAction::Link(LinkOutput::Forget)];
     }
 
-    /// Gives a new mirror a kept cursor and its events. Returns none if they do not fit.
+    /// Gives a new mirror a stored cursor and its events. Returns none if they do not fit.
     pub(crate) fn resume(&mut self, head: Json<'_>, events: &[String]) -> Option<()> {
         self.changes = self.link.resume(head, events)?;
         Some(())
@@ -186,7 +186,7 @@ impl Mirror {
                     }
                     lines.epoch = epoch;
                     lines.last = position;
-                    // The rest of a piece is short.
+                    // The rest of a chunk is short.
                     lines.text.reserve(json.len() + 4_096);
                     lines.text.push_str(&json);
                     lines.text.push('\n');

@@ -10,7 +10,7 @@ use everview_core::Position;
 
 use super::decode::bits;
 
-/// The most terms in a cursor, so that it fits into an address.
+/// The maximum number of terms in a cursor, so that it fits into a URL.
 const MAX_TERMS: usize = 64;
 
 /// The cursor of a client. It is written as `LINEAGE.POSITION` for each term of which the client

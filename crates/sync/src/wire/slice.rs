@@ -20,7 +20,7 @@ use memchr::memmem::Finder;
 use super::decode::bits;
 use super::write_data;
 
-/// The header of each answer to a key or token that has a slice. Its value is the tag of a user
+/// The header of each response to a key or token that has a slice. Its value is the tag of a user
 /// ([`own_key`]), or [`NO_TAG`].
 pub const SLICE_HEADER: &str = "everview-slice";
 

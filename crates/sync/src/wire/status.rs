@@ -1,4 +1,4 @@
-//! The answers to `GET /status`, `GET /status/followers` and `GET /status/history`.
+//! The responses to `GET /status`, `GET /status/followers` and `GET /status/history`.
 //!
 //! Times are milliseconds since 1970, by the clock of the node that answers.
 
@@ -17,7 +17,7 @@ use super::{Incident, MemberRole};
 pub struct StatusReport {
     /// The time of the report.
     pub now_ms: u64,
-    /// True if the key is limited, and is told only the names, roles and states of the nodes.
+    /// True if the key is limited, and gets only the names, roles and states of the nodes.
     pub is_limited: bool,
     /// The nodes. The first one is the node that answers.
     pub nodes: Vec<NodeStatus>,
@@ -111,7 +111,7 @@ pub enum SourcePhase {
 pub struct NodeStatus {
     /// Its name.
     pub node: String,
-    /// The address at which clients reach it; none for a node on its own.
+    /// The URL at which clients reach it; none for a node on its own.
     pub address: Option<String>,
     /// Its role, or the last one that it had.
     pub role: MemberRole,
@@ -144,7 +144,7 @@ pub enum Liveness {
     Running,
     /// It has been silent while the shared log answered.
     Down,
-    /// It cannot be heard, since heartbeats travel through the store.
+    /// Its heartbeats cannot arrive, since they travel through the store.
     #[default]
     Unknown,
 }
@@ -169,7 +169,7 @@ pub struct StoreStatus {
     pub name: String,
     /// The milliseconds for which it has not answered this node; none while it does.
     pub silent_ms: Option<u64>,
-    /// Its servers by name, as it has last told them.
+    /// Its servers by name, as it has last reported them.
     pub servers: Vec<StoreServer>,
     /// True if it needs a majority of them.
     pub needs_majority: bool,
@@ -196,9 +196,9 @@ pub enum ServerState {
     Current,
     /// It lacks entries.
     Behind,
-    /// The leader does not hear it.
+    /// The leader receives nothing from it.
     Down,
-    /// It is connected, and the store does not tell more.
+    /// It is connected, and the store does not report more.
     Connected,
 }
 
@@ -237,10 +237,10 @@ pub struct FollowersReport {
 #[serde(default)]
 #[non_exhaustive]
 pub struct FollowerStatus {
-    /// The name of its key or token. Only operators are told it.
+    /// The name of its key or token. Only operators get it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// The groups in its token. Only operators are told them.
+    /// The groups in its token. Only operators get them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
     /// The data that it follows, such as `everything` or `its slice`.

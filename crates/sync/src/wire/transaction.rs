@@ -1,7 +1,8 @@
 //! Where the transactions of a log end. A transaction is the events of one command or posted batch.
 //!
-//! A node [marks](mark) each of them but the last. A follower may lack that one, or it may be erased.
-//! So the head that a node tells is always an end too, and the node sends [`END`] where needed.
+//! A node [marks](mark) each of them but the last. A follower may lack that one, or it may be
+//! erased. So the head that a node reports is always an end too, and the node sends [`END`] where
+//! needed.
 
 use alloc::string::String;
 

@@ -1,4 +1,4 @@
-//! The way of a command from the queue to the client, with its prediction, and back to its caller.
+//! Submits queued commands to the client, predicts them, and returns their outcomes to the callers.
 
 use everview_core::Command;
 use everview_driver::now;
@@ -13,8 +13,8 @@ use crate::follow::store::CommandId;
 use crate::state::ClientState;
 use crate::{Error, Result};
 
-/// The most bytes of a command's stream and type. A node refuses a longer URL before it reads it, and the
-/// command would wait for ever.
+/// The maximum number of bytes of a command's stream and type. A node refuses a longer URL before
+/// it reads it, and the command would wait for ever.
 const MAX_STREAM_BYTES: usize = 10_000;
 
 impl FollowerSession {

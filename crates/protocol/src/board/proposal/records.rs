@@ -11,7 +11,7 @@ use crate::board::plan::table;
 use crate::board::{Board, ColumnKind, Divisor, Kind, Measure, Reach, Size, Tile, ViewFacts};
 use crate::proposal::{NumberMeaning, RECORDS};
 
-/// The most groups by which the main chart is split.
+/// The maximum number of groups by which the main chart is split.
 const MAX_LINES: usize = 5;
 
 /// Returns the board, if the views have the one that is proposed for a table.

@@ -15,15 +15,15 @@ use crate::board::times::time_of;
 use crate::board::{Figure, Kind, Period, Point, Reach, Series, TileContent, TileSpec};
 use crate::inquiry::rows::text;
 
-/// The most lines, columns and bars of a tile.
+/// The maximum number of lines, columns and bars of a tile.
 const MAX_LINES: usize = 4;
 const MAX_COLUMNS: i64 = 14;
 const MAX_BARS: usize = 12;
 
-/// The most periods of lines over the whole log.
+/// The maximum number of periods of lines over the whole log.
 const MAX_PERIODS: i64 = 400;
 
-/// The most rows that are read for the points of a chart.
+/// The maximum number of rows that are read for the points of a chart.
 const MAX_POINTS: usize = 20_000;
 
 /// The time by which the clock of a writer may be ahead, without its rows counting as future ones.

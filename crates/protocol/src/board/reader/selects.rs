@@ -10,10 +10,10 @@ use super::ReadPass;
 use crate::board::calendar::moment;
 use crate::board::error::TileError;
 
-/// The rows that are read between two looks at the time.
+/// The rows that are read between two checks of the deadline.
 pub(in crate::board) const STEP_ROWS: usize = 2_048;
 
-/// The most bytes of a `SELECT`.
+/// The maximum number of bytes of a `SELECT`.
 const MAX_BYTES: usize = 16_000;
 
 #[derive(Debug)]

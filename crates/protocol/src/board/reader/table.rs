@@ -18,7 +18,7 @@ use crate::inquiry::key::text_from_key;
 use crate::inquiry::rows::{is_identifier, text};
 use crate::inquiry::saved::without_formulas;
 
-/// The most rows and bytes of a CSV file.
+/// The maximum number of rows and bytes of a CSV file.
 const MAX_CSV_ROWS: usize = 100_000;
 const MAX_CSV_BYTES: usize = 32_000_000;
 

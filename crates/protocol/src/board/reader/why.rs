@@ -15,7 +15,7 @@ use crate::inquiry::row::contribution;
 use crate::inquiry::rows::text;
 use crate::session::{CauseRow, SourceRow, WhyPage};
 
-/// The most rows or events that are listed.
+/// The maximum number of rows or events that are listed.
 const MAX_LISTED: usize = 20;
 
 /// The events before the last one among which they are looked for. Each takes memory.

@@ -14,7 +14,7 @@ use crate::client::{Client, ClientError};
 /// The fewest commands of a batch. Fewer get a request each, which shows in a browser's tools and a proxy's log.
 const MIN_COMMANDS: usize = 8;
 
-/// The most commands of a batch, and the most bytes of their data and streams.
+/// The maximum number of commands of a batch, and the maximum number of bytes of their data and streams.
 const MAX_COMMANDS: usize = 250;
 const MAX_BYTES: usize = 64 << 10;
 

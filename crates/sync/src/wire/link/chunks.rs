@@ -1,4 +1,4 @@
-//! Takes in the pieces that a link gets while it is behind.
+//! Takes in the chunks that a link gets while it is behind.
 
 use alloc::borrow::Cow;
 use alloc::string::ToString as _;
@@ -14,8 +14,8 @@ use crate::wire::StreamFinder;
 use crate::wire::chunk::EventChunk;
 use crate::wire::transaction::is_end;
 
-/// The longest time for which events wait for the end of their piece, in milliseconds. On a line that
-/// slow, there is time to take them one by one.
+/// The longest time for which events wait for the end of their chunk, in milliseconds. On a
+/// connection that slow, there is time to take them one by one.
 const MAX_CHUNK_WAIT_MS: i64 = 250;
 
 impl Link {
@@ -39,8 +39,8 @@ impl Link {
         Ok(())
     }
 
-    /// Returns none unless a piece is whole and has the next events, in order. Then it returns their
-    /// streams, if a slice is followed.
+    /// Returns none unless a chunk is whole and has the next events, in order. Then it returns
+    /// their streams, if a slice is followed.
     fn streams_of_run<'p>(&self, chunk: &'p EventChunk) -> Option<Vec<Cow<'p, str>>> {
         let mut before = self.follower.position();
         let is_next = |position: &Position| {
@@ -79,7 +79,7 @@ impl Link {
                 end = filtered.push(position, streams.get(at).map_or("", |stream| stream));
             }
         }
-        // The lines at the end whose transaction goes on in the next piece.
+        // The lines at the end whose transaction goes on in the next chunk.
         let open = lines.rsplit('\n').take_while(|json| !is_end(last_json) && !is_end(json));
         let (count, bytes) =
             open.fold((0, 0), |(count, bytes), it| (count + 1, bytes + it.len() + 1));
@@ -97,7 +97,7 @@ impl Link {
         self.receive_event(now, chunk.lineage, last, last_json.into(), out)
     }
 
-    /// Takes in the events of an unfinished piece if they have waited long enough.
+    /// Takes in the events of an unfinished chunk if they have waited long enough.
     pub(super) fn receive_overdue(&mut self, now: Timestamp, out: &mut Vec<LinkAction>) {
         self.chunk_since = self.decoder.has_part().then(|| self.chunk_since.unwrap_or(now));
         if self.chunk_since.is_some_and(|since| now.millis_since(since) >= MAX_CHUNK_WAIT_MS) {
@@ -105,7 +105,8 @@ impl Link {
         }
     }
 
-    /// Takes them in now. Otherwise a line that breaks within each piece would never get on.
+    /// Takes in the events of an unfinished chunk now. Otherwise a connection that breaks within
+    /// each chunk would make no progress.
     pub(super) fn receive_unfinished(&mut self, now: Timestamp, out: &mut Vec<LinkAction>) {
         let (Some(chunk), session) = (self.decoder.take_part(), Session(self.request)) else {
             return;

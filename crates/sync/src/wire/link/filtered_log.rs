@@ -17,10 +17,10 @@ use crate::wire::SliceSum;
 /// The number of events of each stream.
 type StreamCounts = HashMap<Arc<str>, u64, FixedState>;
 
-/// The events of a part. Their positions in the engine have no gaps.
+/// The events of a filter or slice. Their positions in the engine have no gaps.
 #[derive(Debug, Default)]
 pub(super) struct FilteredLog {
-    /// The address of the events below that of a node, up to the cursor.
+    /// The route of the events, up to the cursor.
     pub(super) path: String,
     /// The position of each event in the node's log.
     pub(super) positions: Vec<Position>,
@@ -96,9 +96,9 @@ impl SliceStreams {
         !self.waiting.is_empty()
     }
 
-    /// Begins a connection. Returns the end of its address, and its body if it has one.
+    /// Begins a connection. Returns the end of its URL, and its body if it has one.
     pub(super) fn ask(&mut self, cursor: Position) -> (String, Option<String>) {
-        // The past of entering streams is kept, so that it arrives also on a line that often breaks.
+        // The past of entering streams is kept, so that it arrives also on a connection that often breaks.
         self.waiting.retain(|entry| entry.position <= cursor);
         self.received = SliceSum::default();
         self.proof = SliceProof::Missing;

@@ -1,7 +1,8 @@
 //! Holds changes back until their transaction has ended.
 //!
-//! The follower takes each event as it comes, so a large transaction arrives also on a line that often
-//! breaks. Only the engine waits, and the positions that a link tells are those of the engine.
+//! The follower takes each event as it comes, so a large transaction arrives also on a connection
+//! that often breaks. Only the engine waits, and the positions that a link reports are those of the
+//! engine.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -66,7 +67,7 @@ impl Link {
         }
     }
 
-    /// Holds all changes until the node tells their end.
+    /// Holds all changes until the node announces their end.
     pub(super) fn hold_all(&mut self) -> &mut OpenTransaction {
         let held = self.hold_after(self.follower.position());
         held.is_begun = true;

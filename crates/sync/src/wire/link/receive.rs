@@ -48,7 +48,7 @@ impl Link {
             }
         }
         if problem.is_some() {
-            // Later events of the piece would leave a gap, which a filter does not notice.
+            // Later events of the chunk would leave a gap, which a filter does not notice.
             self.decoder.take_part();
             self.problem = problem;
             self.step_follower(now, FollowerInput::Closed { session: Session(request) }, out);
