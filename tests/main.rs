@@ -1,4 +1,30 @@
-//! Tests that cross crates. The laws are tested in WebAssembly too.
+//! Tests that cross crates. All other tests are beside their code.
+//!
+//! Most modules of this program compare the engine with an independent result:
+//!
+//! - `laws` tests the replay law, also in WebAssembly, and `timeline` seeks, forks and late events.
+//!   `conformance` checks that views are equal on every platform.
+//! - `oracle` compares SQL with `SQLite`, and `nursery` has the 22 query shapes of TPC-H.
+//!   `table_oracle` compares table views with an interpreter.
+//! - `untidy` compares untidy records with recorded results. `unmatched` tests the notices of
+//!   snapshots, slices and windows.
+//! - `released` opens what earlier releases stored, and `upcasters` earlier snapshots. The npm
+//!   package's `upcasters.test.mjs` compares upcasters with the same log in the latest version.
+//!
+//! Other folders here are suites of their own:
+//!
+//! - `cluster` starts real nodes and stores, and breaks them: killed processes, damaged folders,
+//!   full disks, and bad networks (`faults.mjs`). It also tests the disks of earlier releases, the
+//!   least permissions that the docs list (`rights.test.mjs`), the readiness of nodes that close
+//!   all slices (`memory.test.mjs`), and nodes inside Rust programs (`mounted.test.mjs`).
+//!   `together.mjs` runs all features in one application, with invariants; `CONTRIBUTING.md` says
+//!   how to add to it.
+//! - `e2e` runs the dashboard, the examples and the tutorial in a browser, also behind nginx on a
+//!   slow connection. It compares the pages on failovers and uptime with what a client saw
+//!   (`cluster/witness.mjs`).
+//! - `lending` uses the Rust crate as a program would, with an embedded node and with followers.
+//! - `fuzz` has the targets for hostile bytes. `component` tests the WebAssembly component,
+//!   `windows` the command for Windows, and `small` the size of a module without SQL.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 #[cfg(not(target_family = "wasm"))]

@@ -1,4 +1,9 @@
-//! The layout around the pages.
+//! The frame around the pages, and the choice of the page by the route.
+//!
+//! `App` starts the `Store` and provides it as context. The files here connect the store to the
+//! parts that all pages share: the time bar, the drawers, keyboard shortcuts, forks, sharing, and
+//! the banners about the connection and the simulation. A new page needs a variant of `Page` in
+//! `model/route.rs`, and its component here.
 
 mod connection;
 mod focus;
@@ -127,12 +132,13 @@ pub(crate) fn App() -> impl IntoView {
     }
 }
 
-/// The page in the address.
+/// The page in the route.
 #[component]
 fn CurrentPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let page = Memo::new(move |_| store.route.with(|route| route.page.clone()));
-    // The node answers for a board, and the simulation's first page says what Everview is, while the engine starts.
+    // While the engine starts, the node computes a board, and the simulation's first page says what
+    // Everview is.
     // It does not read `page`: Leptos would not redraw for a memo that only the check of another one has updated.
     let is_open = Memo::new(move |_| match store.route.with(|route| route.page.clone()) {
         Page::Overview => store.source().is_some() || store.is_simulation(),
@@ -196,7 +202,7 @@ fn Beside() -> impl IntoView {
     }
 }
 
-/// The drawer of the event in the address.
+/// The drawer of the event in the route.
 #[component]
 fn EventDrawer() -> impl IntoView {
     let store = expect_context::<Store>();

@@ -37,7 +37,7 @@ pub(crate) struct Backend {
 }
 
 impl Backend {
-    /// Starts the worker. `react` is called with its news.
+    /// Starts the worker. `react` is called with each of its updates.
     ///
     /// # Errors
     ///

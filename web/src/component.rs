@@ -1,4 +1,8 @@
-//! The components of the pages. They get signals, and call callbacks.
+//! The Leptos components from which the frame and the pages are built.
+//!
+//! Most of them get signals and call callbacks, and know nothing of the source of their data. A
+//! few, such as the header, the search and the explanation of a value, read the `Store` themselves.
+//! Computations that need no browser, such as the layout of a chart, are in `model`.
 
 pub(crate) mod badge;
 pub(crate) mod chart;

@@ -52,7 +52,7 @@ pub(crate) fn media(query: &str) -> Signal<bool> {
     holds.into()
 }
 
-/// Returns the address of the server that sent this page, if the page names one to follow.
+/// Returns the URL of the server that sent this page, if the page names one to follow.
 pub(crate) fn server_of_page() -> Option<String> {
     let named = document().query_selector("meta[name='everview-server']").ok()??;
     let base = window().location().href().ok()?;
@@ -171,7 +171,7 @@ fn save_blob(name: &str, blob: Result<web_sys::Blob, JsValue>) {
     }
 }
 
-/// Returns the address of the script that starts the worker of the same build.
+/// Returns the URL of the script that starts the worker of the same build.
 pub(crate) fn worker_script() -> String {
     let name = document().query_selector("meta[name=worker]").ok().flatten();
     name.and_then(|name| name.get_attribute("content")).unwrap_or_default()

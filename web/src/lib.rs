@@ -1,7 +1,21 @@
 //! The Everview dashboard: a page that shows, and a worker that runs the engine.
 //!
-//! `show` is the whole program of the page, and [`work`] that of the worker. They share only the
-//! messages of [`everview_protocol::session`], so the page never waits for the engine.
+//! `show` is the whole program of the page, and [`work`] that of the worker. They share only
+//! messages, mostly those of [`everview_protocol::session`], so the page never blocks on the
+//! engine. The page holds no log: it requests the rows that are visible.
+//!
+//! ```text
+//!  app, page, component ── actions ──► store ──► backend ── requests ──► worker
+//!           ▲                           │ ▲                                │
+//!           └───────── signals ─────────┘ └─────── replies, updates ───────┘
+//! ```
+//!
+//! `app` is the frame around the pages in `page`, which are built from `component`s. `store` has
+//! their shared state, and `model` their logic. Beside `src` are the colours, in
+//! `styles/tokens.css`, and the editor of definitions, in `editor`.
+//!
+//! Page and worker always come from one build, because the worker's folder is named after its
+//! content (`name-worker.mjs`). So their messages need no version.
 //!
 //! Natively, only the parts with unit tests are built: Leptos would take minutes.
 

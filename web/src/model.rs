@@ -1,4 +1,16 @@
-//! The logic of the page, without side effects and tested without a browser.
+//! The logic of the page, as functions and plain data.
+//!
+//! This folder only computes. It uses neither Leptos nor the browser, so it is tested natively,
+//! without a browser. The store and the components pass it values, and draw or send the results.
+//!
+//! - `route` is the state that a link holds.
+//! - `axis` maps positions of the log to the time bar, and `line` zooms and pans it. `tick`,
+//!   `track` and `marker` place the things on it, and `playback` and `seek` pace the playhead.
+//! - `chart`, `hour`, `map` and `board/layout` compute geometry.
+//! - `column`, `date`, `figure`, `format` and `unit` format values.
+//! - `health`, `nodes`, `real_incident` and `uptime` describe real nodes, and `incident` and
+//!   `quorum` simulated ones. `release` describes dry runs and versions of the definitions.
+//! - `form` turns the JSON Schema of a command into fields, and their texts into JSON.
 
 pub(crate) mod axis;
 pub(crate) mod board;

@@ -1,4 +1,11 @@
 //! The pages. Each reads the store, chooses what to show, and places components.
+//!
+//! `app.rs` chooses the page by the route. State that a link must restore is in the route, and
+//! state that several pages use is in the store.
+//!
+//! `streams` lists the events, `view` shows the rows of one view, and `board` shows tiles. `build`
+//! makes a view from choices, and `definitions` edits the views as text. `cluster` shows real or
+//! simulated nodes, and `chaos` injects faults into them.
 
 pub(crate) mod application;
 pub(crate) mod board;

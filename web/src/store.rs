@@ -1,4 +1,17 @@
 //! The state of the page: signals, and the requests to the worker that fill them.
+//!
+//! `Store` is a copyable handle to all shared signals. Each file here adds the methods for one
+//! subject. Components call these methods, which send requests through the `Backend`. A reply goes
+//! to the callback of its request, and the worker's updates are written into the signals.
+//!
+//! - The route holds the state that a link restores. `navigation` synchronises it with the address
+//!   bar in both directions, at a limited rate, since browsers refuse frequent changes.
+//! - Requests that follow the playhead must not pile up behind a busy worker. `ask_serially` and
+//!   the queue of seeks have one request under way, and then send only the latest one.
+//! - Requests for a node's status, boards and definitions bypass the worker (`node`), so they get
+//!   their responses while it folds a long log.
+//! - Real and simulated data stay apart (`origin`). A source that fails to open is never replaced
+//!   by the simulation, and only a page without a server has the simulation as its default.
 
 mod boards;
 mod commands;
@@ -45,7 +58,7 @@ pub(crate) use markers::{PlaybackStop, WatchedStop, words};
 pub(crate) use node::{Login, NodeError, json, post};
 pub(crate) use publishing::InUse;
 
-/// The seed of the cluster that is simulated if the address names no source.
+/// The seed of the cluster that is simulated if the route names no source.
 pub(crate) const FIRST_SEED: u64 = 42;
 
 /// The state that more than one component shows or changes.
@@ -120,7 +133,7 @@ pub(crate) struct TimeTravelState {
     pub(crate) capsule: RwSignal<Option<OpenedCapsule>>,
     /// The number of searches so far.
     searches: StoredValue<u32>,
-    /// The way in which the user began, and the number of steps since.
+    /// The entry point of the tour, and the number of steps since.
     pub(crate) tour: RwSignal<Option<(EntryPoint, usize)>>,
 }
 
@@ -183,14 +196,14 @@ pub(crate) enum SerialRequests {
 /// The positions to which the playhead is to move.
 struct PendingSeeks {
     queue: SeekQueue,
-    /// The address that the user opened, until its source is open.
+    /// The route that the user opened, until its source is open.
     wanted: Option<Route>,
     /// True if the browser's Back is to return to the last position.
     is_jump: bool,
 }
 
 impl Store {
-    /// Starts the worker, and opens the source that the address names.
+    /// Starts the worker, and opens the source that the route names.
     pub(crate) fn start() -> Self {
         let route = Route::from(navigation::hash().as_str());
         let store = Self {
@@ -340,7 +353,7 @@ impl Store {
         self.simulated().connection
     }
 
-    /// Shows the steps after a way to begin.
+    /// Starts the tour of an entry point.
     pub(crate) fn begin_tour(self, entry_point: EntryPoint) {
         self.travel().tour.set(Some((entry_point, 0)));
     }

@@ -56,7 +56,7 @@ pub struct Availability(u64);
 /// The number of parts in 100 %.
 pub(crate) const WHOLE: u64 = 1_000_000_000_000_000_000;
 
-/// The most digits after the point of a percentage.
+/// The maximum number of digits after the point of a percentage.
 const PERCENT_DIGITS: u32 = 16;
 
 /// The text is not a percentage that an [`Availability`] can hold.

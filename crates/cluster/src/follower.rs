@@ -2,10 +2,10 @@
 //!
 //! A [`Follower`] asks one node at a time for the events after its cursor, and applies them in
 //! order and without gaps. If the node goes quiet or is deposed, it asks the others, first at once
-//! and then with growing pauses. If the node's log differs, the node says where they part. The
-//! follower checks that against the histories, rewinds and continues. If the node no longer sends
-//! the events that the follower lacks, it sends a snapshot of a later position, which is checked
-//! too. So the follower always has a beginning of one log that a leader had.
+//! and then with backoff. If the node's log differs, the node says where they part. The follower
+//! checks that against the histories, rewinds and continues. If the node no longer sends the events
+//! that the follower lacks, it sends a snapshot of a later position, which is checked too. So the
+//! follower always has a prefix of one log that a leader had.
 //!
 //! It opens no connection and reads no clock: [`Follower::step`] gets the time and a
 //! [`FollowerInput`], and adds [`FollowerOutput`]s for the caller to carry out.
@@ -35,8 +35,8 @@ pub struct FollowerConfig {
     pub seed: u64,
     /// Whether every event is needed. Then the follower never starts from a snapshot.
     pub needs_all: bool,
-    /// The longest pause before all nodes are asked again, in milliseconds. It is never longer than
-    /// four heartbeat intervals.
+    /// The maximum backoff before all nodes are asked again, in milliseconds. It is never longer
+    /// than four heartbeat intervals.
     pub longest_pause_ms: u64,
     /// The rule that it breaks. Only the simulator sets one.
     pub(crate) weakness: BrokenRule,
@@ -274,7 +274,7 @@ impl Follower {
         session == self.session && self.node().is_some()
     }
 
-    /// Moves all times that it remembers.
+    /// Shifts all stored times, when the simulator skips idle time.
     pub(crate) fn shift(&mut self, millis: i64) {
         self.heard = self.heard.plus_millis(millis);
         match &mut self.link {
@@ -544,8 +544,7 @@ impl Follower {
         }
     }
 
-    /// Gives the connection up and asks again: first every node without a pause, then with growing
-    /// pauses.
+    /// Gives the connection up and asks again: first every node at once, then with backoff.
     fn give_up(&mut self, ctx: &mut FollowerContext<'_>, reason: GiveUpReason) {
         match (reason, self.link) {
             (

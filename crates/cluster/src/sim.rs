@@ -1,11 +1,31 @@
-//! A simulated cluster: nodes, links, a lease register and clients, on a simulated clock.
+//! A deterministic discrete-event simulator of a cluster: nodes, disks, links, a lease register and
+//! clients, on a simulated clock.
 //!
-//! The followers are those of real clients, and the lease has the rules and times of a real server.
-//! The nodes are a model of a database that replicates: real nodes leave that to their store.
+//! A [`Simulation`] takes one event at a time from its queue, gives it to a node, a server or a
+//! client, and schedules their outputs. A [`Workload`] supplies the commands, and [`Fault`]s break
+//! machines, disks, clocks and links. A [`Script`] describes a whole run as text, and [`swarm`]
+//! generates scripts from seeds. Regions with a log each have their own simulator, [`regions`].
 //!
-//! The same seed, workload and faults give the same history, byte for byte, on every platform.
-//! Everything is checked against the promises of the cluster, and a broken one stops the simulation
-//! with a [`Violation`].
+//! # From a failover to a view
+//!
+//! The leader stops renewing its lease. Another node gets the lease with a higher epoch, adopts the
+//! most advanced log of a quorum (the longest of the latest term), and begins a lineage. The
+//! client's follower sends its cursor to that node. The response is to continue, to rewind to where
+//! the histories part, or to start from a snapshot. The client's engine does so, and replays.
+//!
+//! # Invariants
+//!
+//! - The same seed, workload and faults give the same transcript, byte for byte, on every platform.
+//!   Nothing reads a real clock, and simultaneous events run in the order of scheduling.
+//! - The promises of the cluster are checked at every step, and a broken one stops the simulation
+//!   with a [`Violation`]. A [`Weakness`] breaks a rule on purpose, to show that the checks notice.
+//!
+//! # Limits
+//!
+//! The simulated nodes model a replicating database. A real node shares only their lease, timing,
+//! history and conflict rules, and a real client their follower. A real node leaves replication to
+//! `JetStream` or `PostgreSQL`, so the simulator and the model checker prove nothing about it. The
+//! tests in `tests/cluster` break real nodes.
 
 pub mod bank;
 mod checker;
@@ -92,14 +112,14 @@ pub struct SimConfig {
     pub timing: Timing,
     /// The behaviour of the links.
     pub network: NetworkConfig,
-    /// The nodes that must have an event before its client is told.
+    /// The nodes that must have an event before it is acknowledged.
     pub replication: Replication,
     /// The events that clients are sent.
     pub serve: Serve,
     /// The number of latest events that nodes send clients at least. A snapshot is made each time
     /// the log has grown by this number, for clients that lack more. `None` sends all events.
     pub retain: Option<u64>,
-    /// The most events in one message; at least 1.
+    /// The maximum number of events in one message; at least 1.
     pub batch: usize,
     /// Whether time is skipped in which there are only heartbeats. A simulated year then costs only
     /// what happens in it. With servers, nothing is skipped.

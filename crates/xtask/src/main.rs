@@ -15,6 +15,15 @@
 //! | `cargo xtask api` | checks that everything that a release offered still exists |
 //!
 //! Each command installs the tools that it needs.
+//!
+//! `test/step.rs` lists the steps of both `lint` and `test`. Of the project's own checks,
+//! `test/tidy.rs` has the rules for files and crates, `test/layers.rs` the direction of imports,
+//! and `test/manual.rs` checks the links and error codes in the docs. The files in `api` define
+//! what a release offers: Rust items, their auto traits, and the program's interface.
+//!
+//! `tool.rs` pins the versions of tools. `npm/platform.rs` builds the npm packages that contain the
+//! program, `dashboard/bundle.rs` builds the dashboard, and `bench/visit.rs` measures pages in
+//! Chromium.
 
 mod api;
 mod bench;

@@ -32,7 +32,7 @@ pub(super) fn ConnectionBar() -> impl IntoView {
             if is_said && store.route.with(has_sentence) {
                 return None;
             }
-            // The node ends its followers then, but is not to blame.
+            // The node disconnects its followers then, but is not to blame.
             if store.is_log_silent() && now.condition != Condition::Live {
                 let words = format!(
                     "{} answers, but its shared log does not. You see the data as it last had it.",
@@ -161,7 +161,7 @@ fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, Str
                 format!("The connection to {} ended. Now connected to {server}.", host(node)),
             )
         }),
-        // The cause is mostly a change of rights, and the log of the server is as it was.
+        // The cause is mostly a change of permissions, and the log of the server is as it was.
         (Condition::Live, Some(CaughtUp { rewound: Some(_), .. })) if now.is_slice() => {
             Some((Tone::Ok, "Reconnected", "The slice has changed meanwhile.".into()))
         }

@@ -95,7 +95,7 @@ pub(super) fn PresentNote() -> impl IntoView {
     let store = expect_context::<Store>();
     let is_apart = move || {
         let is_cluster = store.route.with(|route| match route.page {
-            // Real nodes, and the faults of simulated ones, say it themselves.
+            // The pages of real nodes and of simulated faults have their own notice.
             Page::Cluster(section) => section != ClusterSection::Study && store.is_simulation(),
             Page::Chaos => store.is_server(),
             _ => false,

@@ -19,7 +19,7 @@ const CHANGES: u32 = 50;
 /// A row, as the name of its view and the text of its key.
 type RowName = (String, String);
 
-/// The drawer of the row that the address names.
+/// The drawer of the row that the route names.
 #[component]
 pub(super) fn RowDrawer() -> impl IntoView {
     let store = expect_context::<Store>();

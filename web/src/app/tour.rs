@@ -1,4 +1,5 @@
-//! The steps after a way to begin. They come only when one is chosen, and can be left at any time.
+//! The guided tour. It starts only when the user chooses an entry point, and can be left at any
+//! time.
 
 use leptos::prelude::*;
 
@@ -12,7 +13,7 @@ use crate::store::Store;
 #[component]
 pub(super) fn Tour() -> impl IntoView {
     let store = expect_context::<Store>();
-    // Whoever does what a step says goes on by that.
+    // The tour advances when the user does what a step says.
     let is_view = Memo::new(move |_| store.route.with(|route| matches!(route.page, Page::View(_))));
     react(move || {
         if is_view.get() && store.travel().tour.get_untracked() == Some((EntryPoint::Events, 0)) {

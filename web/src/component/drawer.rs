@@ -30,7 +30,7 @@ pub(crate) struct DrawerCalls {
 #[component]
 pub(crate) fn Drawer(
     #[prop(into)] event: Signal<EventDetail>,
-    /// The address of the events of its stream.
+    /// The route of the events of its stream.
     #[prop(into)]
     stream_link: Signal<String>,
     /// The last position of the log.

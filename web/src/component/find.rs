@@ -11,7 +11,7 @@ use crate::model::route::{ClusterSection, Page, Route};
 use crate::reactive::{part, react};
 use crate::store::Store;
 
-/// The most views that are listed.
+/// The maximum number of views that are listed.
 const MAX_VIEWS: usize = 12;
 
 /// The pages, with other words by which people look for them.

@@ -1,4 +1,7 @@
 //! A table of any length, of which only the visible rows are in the document.
+//!
+//! The grid reports its visible range, and its owner loads those rows. Rows that are not loaded yet
+//! show a placeholder. `model/virtual_list.rs` converts between rows and the scroll bar.
 
 mod head;
 mod row;

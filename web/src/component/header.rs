@@ -28,7 +28,7 @@ pub(crate) fn Header(
     session: Signal<Option<SessionState>>,
     /// The connection, which may have moved to another node than the one that was opened.
     connection: RwSignal<Option<ConnectionState>>,
-    /// The current address.
+    /// The current route.
     #[prop(into)]
     route: Signal<Route>,
     /// True if no source could be opened.
@@ -106,7 +106,7 @@ pub(crate) fn Header(
     }
 }
 
-/// Links to the pages, which keep the rest of the address. A narrow screen shows them as a list
+/// Links to the pages, which keep the rest of the route. A narrow screen shows them as a list
 /// under the name of the current one.
 #[component]
 fn Pages(route: Signal<Route>) -> impl IntoView {

@@ -5,7 +5,7 @@ use web_sys::HtmlInputElement;
 
 use crate::component::dialog::Dialog;
 
-/// Forms for a file, its address, a server, and the simulated cluster.
+/// Forms for a file, its URL, a server, and the simulated cluster.
 #[component]
 pub(crate) fn Opener(
     /// True while the dialog is open.
@@ -16,10 +16,10 @@ pub(crate) fn Opener(
     /// Called with true if files are to be sorted by time.
     #[prop(into)]
     on_sort: Callback<bool>,
-    /// Called with the address of a file.
+    /// Called with the URL of a file.
     #[prop(into)]
     on_url: Callback<String>,
-    /// Called with the address of a server.
+    /// Called with the URL of a server.
     #[prop(into)]
     on_connect: Callback<String>,
     /// Called with the seed of the cluster to simulate.

@@ -42,7 +42,7 @@ pub(crate) enum AxisKind {
 impl AxisKind {
     pub(crate) const ALL: [Self; 3] = [Self::Position, Self::Clock, Self::Gap];
 
-    /// Returns its name on the page and in addresses.
+    /// Returns its name on the page and in routes.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Position => "position",
@@ -74,7 +74,7 @@ const IDLE: f64 = 0.04;
 /// The largest share that all idle times take together.
 const ALL_IDLE: f64 = 0.4;
 
-/// The most idle times.
+/// The maximum number of idle times.
 const MAX_IDLE: usize = 50;
 
 /// The shortest idle time, as a multiple of the mean time between other events.

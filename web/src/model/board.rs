@@ -1,4 +1,4 @@
-//! The words of tiles, and how changes of boards by two people come together.
+//! The titles and labels of tiles, and the three-way merge of boards that two people have changed.
 
 use everview_protocol::board::{
     BoardSpan, BoardSpec, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, TileSpec,
@@ -224,7 +224,7 @@ pub(crate) fn merge(
     (boards, disputed)
 }
 
-/// Cuts SQL into pieces, each with true if it is a keyword.
+/// Cuts SQL into chunks, each with true if it is a keyword.
 pub(crate) fn keywords(sql: &str) -> Vec<(String, bool)> {
     const KEYWORDS: &str = "SELECT FROM WHERE GROUP BY ORDER HAVING LIMIT JOIN LEFT ON AS AND OR NOT IN \
                             IS NULL DESC ASC DISTINCT CASE WHEN THEN ELSE END UNION ALL WITH COUNT \

@@ -1,4 +1,7 @@
 //! Where the parts of a chart lie. Places are in percent of its width and height.
+//!
+//! This module computes SVG paths and labels: bars here, and lines in `lines`. `component/chart.rs`
+//! draws them.
 
 use core::fmt::Write as _;
 

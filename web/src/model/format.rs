@@ -90,7 +90,7 @@ pub(crate) fn moment(milliseconds: i64, offset: Option<i32>) -> String {
     format!("{shown} {sign}{:02}:{:02}", minutes / 60, minutes % 60)
 }
 
-/// Returns the address of a server without the protocol.
+/// Returns the URL of a server without the protocol.
 pub(crate) fn host(url: &str) -> &str {
     url.split_once("://").map_or(url, |(_, host)| host)
 }

@@ -12,10 +12,10 @@ mod tests;
 /// The lag from which a node or a follower is behind: in milliseconds, or else in events.
 const BEHIND: (u64, u64) = (2_000, 1_000);
 
-/// The most problems that a sentence names.
+/// The maximum number of problems that a sentence names.
 const MAX_NAMED_PROBLEMS: usize = 2;
 
-/// The last news of the node that the page follows.
+/// The last response of the node that the page follows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) enum LastContact {
     /// It has not answered yet.
@@ -41,7 +41,7 @@ pub(crate) enum Severity {
     Outage,
 }
 
-/// The place that tells more.
+/// The subject of a clause, which decides the page that it links to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum HealthSubject {
     Nodes,
@@ -144,7 +144,7 @@ impl Health {
         let mut health = Self::default();
         let unheard = names(report, Liveness::Unknown);
         if let Some(ms) = report.store.as_ref().and_then(|store| store.silent_ms) {
-            // The node cannot tell a store that is down from its own broken line.
+            // The node cannot distinguish a store that is down from its own broken connection.
             let silent = format!(" has not answered {} for {}", own.node, age(ms));
             let reads = format!(", and {} still answers reads", own.node);
             health.state = vec![
@@ -335,7 +335,7 @@ fn of_node(node: &NodeStatus, report: &StatusReport) -> Option<HealthClause> {
     Some(HealthClause::new(Severity::Warning, &before, &key, "").about(HealthSubject::Nodes))
 }
 
-/// Returns the trouble of the database whose tables the nodes read.
+/// Returns the failure of the database whose tables the nodes read.
 fn of_database(source: &SourceStatus) -> Option<HealthClause> {
     let clause = match source.phase {
         SourcePhase::Stopped => {

@@ -16,7 +16,7 @@ const MINUTE_MS: u64 = 60_000;
 /// started gets the shortest.
 const SPANS: [(u64, u64); 3] = [(10, 2), (30, 5), (60, 10)];
 
-/// The most bars.
+/// The maximum number of bars.
 const MAX_BARS: u64 = 60;
 
 /// The powers of ten that the plot of lag spans, from a millisecond.
@@ -44,7 +44,7 @@ pub(crate) struct Stroke {
     pub(crate) label: Option<(f64, f64)>,
 }
 
-/// The plots of writes, answer times and lag.
+/// The plots of writes, response times and lag.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct HourPlots {
     from_ms: u64,

@@ -131,7 +131,7 @@ pub(crate) struct Lanes {
     pub(crate) waited: String,
     /// The outline of the age of what people saw, 100 high.
     pub(crate) age: String,
-    /// The most writes that waited at once, and the greatest age.
+    /// The maximum number of writes that waited at once, and the greatest age.
     pub(crate) max_waiting: u64,
     pub(crate) oldest_ms: u64,
 }

@@ -28,7 +28,7 @@ const SHORTENED: i64 = 500;
 /// background does not jump.
 const MAX_ELAPSED_MS: u32 = 250;
 
-/// The most events that are played at once, even if more happened at the same time.
+/// The maximum number of events that are played at once, even if more happened at the same time.
 const MAX_EVENTS: u64 = 10_000;
 
 /// Returns the next faster or slower pace.

@@ -59,7 +59,7 @@ fn removed_beside_views(run: &DryRun) -> Vec<(String, u64)> {
     kinds.into_iter().filter_map(of_kind).chain(events).chain(module).collect()
 }
 
-/// Returns the answer of a dry run.
+/// Returns the headline of a dry run's result.
 pub(crate) fn headline(run: &DryRun) -> Vec<Statement> {
     let views = |fate| run.views.iter().filter(|view| view.change == fate).count() as u64;
     let counts = [
@@ -98,7 +98,7 @@ pub(crate) fn headline(run: &DryRun) -> Vec<Statement> {
     all
 }
 
-/// Returns the sentences below the answer.
+/// Returns the sentences below the headline.
 pub(crate) fn summary(run: &DryRun) -> String {
     let refused = match run.newly_refused + run.still_refused {
         0 => "none".into(),

@@ -1,4 +1,8 @@
-//! The part of the page's address after `#`, which has the state of the page.
+//! The route: the part of the page's URL after `#`, which has the state of the page.
+//!
+//! A `Route` names the page, the source, the playhead and the user's selections, so a link leads to
+//! the same content. Parsing never fails and ignores what it does not know, since links are typed
+//! by users and written by other releases.
 
 use everview_protocol::session::{Filter, Sort, Source};
 
@@ -46,7 +50,7 @@ pub(crate) struct Route {
     pub(crate) rows: String,
     /// The form in which a view is shown.
     pub(crate) form: ViewForm,
-    /// The failover that is told, by its start in simulated milliseconds.
+    /// The failover that is shown, by its start in simulated milliseconds.
     pub(crate) incident: Option<u64>,
     /// The view that a draft is about.
     pub(crate) edited: Option<String>,
@@ -67,7 +71,7 @@ pub(crate) enum ViewForm {
 }
 
 impl ViewForm {
-    /// All forms, with their names in addresses and on the page.
+    /// All forms, with their names in routes and on the page.
     pub(crate) const ALL: [(Self, &str, &str); 3] = [
         (Self::Both, "both", "Both"),
         (Self::Table, "table", "Table"),
@@ -222,7 +226,7 @@ impl ClusterSection {
         Self::Followers,
     ];
 
-    /// Returns its name in addresses.
+    /// Returns its name in routes.
     pub(crate) const fn path(self) -> &'static str {
         match self {
             Self::Map => "map",
@@ -238,7 +242,7 @@ impl ClusterSection {
     }
 }
 
-/// A source of events in an address.
+/// A source of events in a route.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum SourceLink {
     /// The simulated cluster with a seed.
@@ -247,9 +251,9 @@ pub(crate) enum SourceLink {
     Played(u64, Vec<(u64, String)>),
     /// The simulated cluster of a scenario, with its script.
     Scenario(String),
-    /// A file at an address.
+    /// A file at a URL.
     Url(String),
-    /// The server at an address.
+    /// The server at a URL.
     Server(String),
     /// A session that the browser keeps, with its name.
     File(String),
@@ -297,7 +301,7 @@ impl Route {
         }
     }
 
-    /// Returns the address of another page of the same session.
+    /// Returns the route of another page of the same session.
     pub(crate) fn on(&self, page: Page) -> Self {
         let is_other = self.page != page;
         let mut route = Self { page, event: None, pane: None, ..self.clone() };
@@ -311,25 +315,25 @@ impl Route {
         route
     }
 
-    /// Returns the address that explains a cell of a view, in the same session.
+    /// Returns the route that explains a cell of a view, in the same session.
     pub(crate) fn on_cell(&self, view: &str, key: &str, column: Option<&str>) -> Self {
         let selected = SelectedRow { key: key.into(), column: column.map(Into::into) };
         let pane = Some(DrawerPane::Why);
         Self { selected: Some(selected), pane, ..self.on(Page::View(view.into())) }
     }
 
-    /// Returns the address of the draft, at the definition of a view.
+    /// Returns the route of the draft, at the definition of a view.
     pub(crate) fn on_draft(&self, view: &str) -> Self {
         Self { edited: Some(view.into()), refused: None, ..self.on(Page::Definitions) }
     }
 
-    /// Returns the address of the draft, with a refused event. Without a position, the page of the
+    /// Returns the route of the draft, with a refused event. Without a position, the page of the
     /// definitions shows the first one.
     pub(crate) fn on_repair(&self, position: u64) -> Self {
         Self { edited: None, refused: Some(position), ..self.on(Page::Definitions) }
     }
 
-    /// Returns the address of the list of a stream's events.
+    /// Returns the route of the list of a stream's events.
     pub(crate) fn on_stream(&self, stream: &str) -> Self {
         let filter = Filter { stream: Some(stream.into()), ..Filter::default() };
         Self { filter, ..self.on(Page::Streams) }

@@ -8,10 +8,10 @@ mod tests;
 /// The longest link that other programs pass on whole.
 const MAX_LINK_LENGTH: usize = 6_000;
 
-/// The letters of base64 for addresses.
+/// The letters of base64 for URLs.
 const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-/// Returns a link to a capsule from this page's address, unless it would be too long.
+/// Returns a link to a capsule from this page's URL, unless it would be too long.
 pub(crate) fn link(base: &str, capsule: &[u8]) -> Option<String> {
     let mut link = base.split('#').next().unwrap_or_default().to_owned();
     // Writing to a String cannot fail.
@@ -19,7 +19,7 @@ pub(crate) fn link(base: &str, capsule: &[u8]) -> Option<String> {
     (link.len() <= MAX_LINK_LENGTH).then_some(link)
 }
 
-/// Encodes bytes for an address.
+/// Encodes bytes for a URL.
 pub(crate) fn text_from_bytes(bytes: &[u8]) -> String {
     let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
     for chunk in bytes.chunks(3) {

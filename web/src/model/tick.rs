@@ -10,7 +10,7 @@ use super::line::TimeScale;
 #[cfg(test)]
 mod tests;
 
-/// The most ticks on a line.
+/// The maximum number of ticks on a line.
 const MAX_TICKS: i64 = 9;
 
 /// The least distance between two ticks, in percent of the line, so that their texts do not overlap.

@@ -1,9 +1,9 @@
-//! The steps that follow each way to begin.
+//! The steps of the guided tour for each entry point.
 
 #[cfg(test)]
 mod tests;
 
-/// A way to begin.
+/// An entry point on the simulation's first page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EntryPoint {
     /// Opening a file.

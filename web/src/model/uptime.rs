@@ -28,12 +28,12 @@ pub(crate) struct Uptime {
 }
 
 impl Uptime {
-    /// Returns that of the last 30 days.
+    /// Returns the uptime of the last 30 days.
     pub(crate) fn of_month(report: &HistoryReport) -> Self {
         Self::between(report, report.now_ms.saturating_sub(DAYS * DAY_MS), report.now_ms)
     }
 
-    /// Returns that of each day until now, in a time zone that is so much ahead of UTC.
+    /// Returns the uptime of each day until now, in a time zone at an offset from UTC.
     pub(crate) fn of_days(report: &HistoryReport, ahead_ms: i64) -> Vec<Self> {
         let today =
             report.now_ms.saturating_sub(report.now_ms.saturating_add_signed(ahead_ms) % DAY_MS);

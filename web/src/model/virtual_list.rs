@@ -7,7 +7,7 @@
 #[cfg(test)]
 mod tests;
 
-/// The most pixels that the scroll bar travels.
+/// The maximum number of pixels that the scroll bar travels.
 const MAX_SCROLL_PIXELS: f64 = 8_000_000.0;
 
 /// The visible part of a list.

@@ -1,4 +1,8 @@
 //! A board: tiles that all follow the time bar.
+//!
+//! All parts share a `BoardState`. `reading` requests the contents of the tiles, from the worker
+//! or, while the tab lacks the log, from the node. Edits of tiles are saved by `store/boards.rs`.
+//! The range and the filters belong to the reader, so they are in the route and never saved.
 
 mod alert;
 mod bar;
@@ -32,9 +36,9 @@ pub(crate) use why::FigureDrawer;
 /// The state of the page, which all its parts share.
 #[derive(Clone, Copy)]
 struct BoardState {
-    /// Behind one handle, since every closure copies the desk.
+    /// Behind one handle, since every closure copies this state.
     outside: StoredValue<(Store, Zone)>,
-    /// The name in the address; empty for the first board.
+    /// The name in the route; empty for the first board.
     name: StoredValue<String>,
     outline: RwSignal<Option<Outline>>,
     /// All boards. While none is saved, this is the proposed one.

@@ -1,4 +1,8 @@
 //! A view that is built by choosing. The result shows while one chooses.
+//!
+//! `ViewBuilder` turns the choices into the text of a definition, and finds the choices for a text
+//! that the user edits. The view is defined beside the others for the preview, and removed again
+//! unless the user keeps it.
 
 mod choices;
 mod filters;
@@ -360,7 +364,7 @@ fn table(page: &ViewPage, recipe: Option<&Recipe>) -> AnyView {
     .into_any()
 }
 
-/// The same as text, what the events say to it, and one of them.
+/// The view's definition as text, its check against the events, and a sample event.
 #[component]
 fn Words(building: ViewBuilder, shown: Signal<String>) -> impl IntoView {
     let store = building.store();

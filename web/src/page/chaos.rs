@@ -1,4 +1,7 @@
 //! Faults that the user injects into the simulated cluster, and their effects.
+//!
+//! Each fault is a step of a simulator script, so the steps so far can be played again. Only `real`
+//! acts on real processes, those of `cargo xtask cluster`.
 
 mod done;
 mod inject;

@@ -1,4 +1,7 @@
 //! The simulated cluster or the followed server: its leader, failovers, conflicts and availability.
+//!
+//! `real`, `node` and `server_conflicts` show what real nodes report. The other files show the
+//! worker's simulation, whose past is recorded, so that they can follow the playhead.
 
 mod conflicts;
 mod failovers;

@@ -1,4 +1,7 @@
 //! The page for commands to the simulated cluster or to a server.
+//!
+//! The simulated shop has a fixed form, and a server's form is made from the JSON Schemas of its
+//! commands. Both send through `store/commands.rs`, which adds the idempotency key.
 
 mod form;
 mod history;

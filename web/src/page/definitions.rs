@@ -1,4 +1,8 @@
 //! The draft of the definitions, what a replay with it changes, and its release.
+//!
+//! When the user stops typing, `drafting` starts a dry run: in the tab if that has all events, and
+//! else on the node. `effect` shows the cells that differ, and `cause` a refused event. The views
+//! in use stay as they are until `release` publishes the draft or applies it to the tab.
 
 mod cause;
 mod drafting;

@@ -18,7 +18,7 @@ const MEASURE_INTERVAL: Duration = Duration::from_secs(1);
 /// The bytes of a megabyte, as it is displayed.
 const MEGABYTE: u64 = 1_000_000;
 
-/// The most memory that a page can have.
+/// The maximum memory that a page can have.
 const MAX_MEGABYTES: u64 = 4_096;
 
 /// The kept sessions, and the state of the open one.

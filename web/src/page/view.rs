@@ -1,4 +1,7 @@
 //! The page of a view, as a chart and as a table.
+//!
+//! The page requests only the visible rows, which arrive sorted and filtered. The sorting, the
+//! filter and the selected cell are in the route.
 
 mod changed;
 pub(super) mod chart;
@@ -52,7 +55,7 @@ impl OpenView {
     }
 }
 
-/// The rows of the view that the address names.
+/// The rows of the view that the route names.
 #[component]
 pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
     let store = expect_context::<Store>();

@@ -18,13 +18,13 @@ use crate::model::board::merge;
 use crate::model::route::Page;
 use crate::reactive::react;
 
-/// The time between two looks at the server's boards.
+/// The interval at which the server's boards are polled.
 const POLL: Duration = Duration::from_secs(4);
 
 /// The time for which changes are collected. Every save stays in the server's log.
 const COLLECTING: Duration = Duration::from_millis(600);
 
-/// The most saves in a row that may find a newer version.
+/// The maximum number of saves in a row that may find a newer version.
 const MAX_ATTEMPTS: usize = 5;
 
 /// The boards of the open source.
@@ -37,7 +37,7 @@ pub(crate) struct Boards {
     pub(crate) saving: RwSignal<SaveState>,
     /// The figure that the drawer explains.
     pub(crate) why: RwSignal<Option<AskedFigure>>,
-    /// A number that grows with each source, so that late answers about another are dropped.
+    /// A number that grows with each source, so that late responses about another are dropped.
     source: StoredValue<u32>,
 }
 

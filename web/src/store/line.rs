@@ -44,7 +44,7 @@ impl Store {
         self.route.update(|route| route.zoom = shown.map(LogRange::rounded));
     }
 
-    /// Shows the part that a newly opened address names.
+    /// Shows the part that a newly opened route names.
     pub(super) fn keep_zoom(self) {
         let zoom = Memo::new(move |_| self.route.with(|route| route.zoom));
         react(move || {

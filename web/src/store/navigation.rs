@@ -14,7 +14,7 @@ use crate::model::route::{Route, SourceLink};
 /// The time between two changes of the address bar, since browsers refuse more frequent ones.
 const LAG: Duration = Duration::from_millis(250);
 
-/// Returns the part of the page's address from `#` on.
+/// Returns the part of the page's URL from `#` on.
 pub(super) fn hash() -> String {
     location().hash().unwrap_or_default()
 }
@@ -26,7 +26,7 @@ impl Store {
         self.send(Request::Filter(self.route.with_untracked(|route| route.filter.clone())));
     }
 
-    /// Keeps the address bar and the store's address the same.
+    /// Keeps the address bar and the store's route the same.
     pub(super) fn sync_route(self) {
         // The address bar's text when it was last read or written.
         let known = StoredValue::new(hash());
@@ -70,7 +70,7 @@ impl Store {
                     history.replace_state_with_url(&JsValue::NULL, "", Some(&text))
                 }
             });
-            // If the browser refuses, the address bar keeps an older address of the same source.
+            // If the browser refuses, the address bar keeps an older route of the same source.
             drop(written);
             known.set_value(hash());
         }
@@ -82,7 +82,7 @@ impl Store {
         self.visit(route);
     }
 
-    /// Opens an address that the user followed or typed.
+    /// Opens a route that the user followed or typed.
     fn visit(self, route: &Route) {
         let before = self.route.get_untracked();
         // A link without a source stays in the open one, so that a reload does too. On a server's own
@@ -130,19 +130,19 @@ impl Store {
         }
     }
 
-    /// Makes the browser's Back return from the next address to the current one.
+    /// Makes the browser's Back return from the next route to the current one.
     pub(super) fn note_jump(self) {
         self.seeks.update_value(|seeks| seeks.is_jump = true);
     }
 
-    /// Writes the fork that is shown to the address.
+    /// Writes the fork that is shown to the route.
     pub(super) fn note_fork(self, fork: Option<u64>) {
         if self.route.with_untracked(|route| route.fork != fork) {
             self.route.update(|route| route.fork = fork);
         }
     }
 
-    /// Writes the position of the playhead to the address.
+    /// Writes the position of the playhead to the route.
     pub(super) fn note_playhead(self, position: u64, is_following: bool) {
         let at = (!is_following).then_some(position);
         if self.route.with_untracked(|route| route.at != at) {

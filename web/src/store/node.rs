@@ -39,7 +39,7 @@ pub(crate) enum NodeError {
     Unreadable,
 }
 
-/// The answer of a node.
+/// The response of a node.
 pub(crate) struct NodeResponse {
     response: Response,
     pub(crate) text: String,
@@ -162,7 +162,7 @@ pub(crate) fn json(value: &impl Serialize) -> String {
     JSON::stringify(&value).map(String::from).unwrap_or_default()
 }
 
-/// Posts nothing to an address that is no node's, and returns the text of the answer.
+/// Posts an empty body to a URL that is not a node's, and returns the text of the response.
 pub(crate) async fn post(url: &str) -> Result<String, NodeError> {
     let result = fetch("POST", url, &[], None, None).await;
     Ok(result.map_err(|_| NodeError::Unreachable)?.accepted()?.text)

@@ -19,7 +19,7 @@ pub(super) fn known(server: &str) -> Vec<String> {
 }
 
 impl Store {
-    /// Returns the address with which the open server was opened.
+    /// Returns the URL with which the open server was opened.
     pub(crate) fn server(self) -> Option<String> {
         self.session.with_untracked(|open| match &open.as_ref()?.source {
             Source::Server { url } => Some(url.clone()),

@@ -1,4 +1,4 @@
-//! Opening files, addresses, servers and simulations.
+//! Opening files, URLs, servers and simulations.
 
 use everview_protocol::session::{Reply, Request, Source, StepState};
 use leptos::prelude::*;
@@ -28,7 +28,7 @@ impl Store {
         }
     }
 
-    /// Opens the file at an address, which may be relative to this page.
+    /// Opens the file at a URL, which may be relative to this page.
     pub(crate) fn open_url(self, url: &str) {
         self.begin_opening();
         let base = location().href().unwrap_or_default();
@@ -38,7 +38,7 @@ impl Store {
         }
     }
 
-    /// Opens the log of the server at an address, and follows it.
+    /// Opens the log of the server at a URL, and follows it.
     pub(crate) fn connect(self, url: &str) {
         self.begin_opening();
         let url = url.trim_end_matches('/').to_owned();

@@ -19,7 +19,7 @@ pub(crate) struct Origin {
     pub(crate) is_choosing: RwSignal<bool>,
     /// True if the first source did not open. It means nothing once one is open.
     pub(crate) is_stranded: RwSignal<bool>,
-    /// The name of the real source that was left for the simulation, and the address there.
+    /// The name of the real source that was left for the simulation, and the route there.
     left: RwSignal<Option<(String, String)>>,
 }
 
@@ -35,7 +35,7 @@ impl Default for Origin {
 }
 
 impl Origin {
-    /// Returns the name and the address of the last real source, or else of the page's own server.
+    /// Returns the name and the route of the last real source, or else of the page's own server.
     pub(crate) fn way_back(self) -> Option<(String, String)> {
         self.left.get().or_else(|| {
             let url = own_server()?;
@@ -46,12 +46,12 @@ impl Origin {
     }
 }
 
-/// Returns the address of the server that sent this page, as a source has it.
+/// Returns the URL of the server that sent this page, as a source has it.
 pub(super) fn own_server() -> Option<String> {
     server_of_page().map(|url| url.trim_end_matches('/').to_owned())
 }
 
-/// Returns the source of an address. Without one, it is the page's own server. Only a page that has
+/// Returns the source of a route. Without one, it is the page's own server. Only a page that has
 /// no server begins with the simulation.
 pub(super) fn link(route: &Route) -> SourceLink {
     let named = route.source.clone().or_else(|| own_server().map(SourceLink::Server));
@@ -70,7 +70,7 @@ impl Store {
             self.session.with_untracked(|open| open.as_ref().map(|open| open.source.clone()));
         let Some(source) = open.filter(|source| !source.is_simulated()) else { return };
         let route = self.route.get_untracked();
-        // A link has changed the address already, and the place was remembered before that.
+        // A link has changed the route already, and the place was remembered before that.
         if route.source.as_ref().is_some_and(SourceLink::is_simulated) {
             return;
         }
@@ -82,7 +82,7 @@ impl Store {
     }
 
     /// Stays with what is open, after another source did not open. If nothing is, nothing is shown,
-    /// and the address stays, so that a reload tries it again.
+    /// and the route stays, so that a reload tries it again.
     pub(super) fn stay(self) {
         self.seeks.update_value(|seeks| seeks.wanted = None);
         match self.session.with_untracked(|open| Some(SourceLink::of(&open.as_ref()?.source))) {

@@ -13,7 +13,7 @@ use crate::model::json_tree::indented;
 pub(crate) struct InUse {
     /// Their text. That of an operator has the slices, the reactions and the module.
     pub(crate) text: String,
-    /// Their version, if a node that has versions tells it.
+    /// Their version, if the node reports one.
     pub(crate) version: Option<u64>,
 }
 

@@ -26,7 +26,7 @@ impl Store {
         })
     }
 
-    /// Opens the capsule in an address.
+    /// Opens the capsule in a route.
     pub(crate) fn open_capsule(self, text: &str) {
         self.begin_opening();
         match bytes_from_text(text) {

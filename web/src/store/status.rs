@@ -1,4 +1,4 @@
-//! The health of the source, and the reports that the page asks its node for again and again.
+//! The health of the source, and the reports that the page polls its node for.
 
 use std::rc::Rc;
 
@@ -54,7 +54,7 @@ impl Store {
         report
     }
 
-    /// Reads the status of the node, while that tells one.
+    /// Reads the status of the node, while the node reports one.
     pub(crate) fn with_status<T>(self, read: impl FnOnce(&StatusReport) -> T) -> Option<T> {
         self.status.contact.with(|contact| match contact {
             LastContact::Reported(report) => Some(read(report)),

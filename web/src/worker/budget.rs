@@ -6,7 +6,7 @@ use everview_protocol::session::MemoryState;
 /// The budget until the user sets another.
 const FIRST_BUDGET: u64 = 512_000_000;
 
-/// The most memory that an engine can take, whatever its budget: a tab has 4 GiB in all, and a
+/// The maximum memory that an engine can take, whatever its budget: a tab has 4 GiB in all, and a
 /// growing allocation briefly needs its own size again.
 const MAX_MEMORY: u64 = 2_500 << 20;
 
@@ -17,7 +17,7 @@ const BETWEEN: u32 = 64;
 #[derive(Debug)]
 pub(super) struct MemoryBudget {
     bytes: u64,
-    /// The most memory that an engine can take, whatever the budget.
+    /// The maximum memory that an engine can take, whatever the budget.
     most: u64,
     is_thinned: bool,
     waited: u32,

@@ -1,4 +1,9 @@
 //! The simulated cluster, which is the source when no file is open.
+//!
+//! `Cluster` advances the simulator of `everview_cluster` by the real time that has passed, and
+//! feeds the events of the first client, or of one region, into the page's engine. A second engine
+//! folds the cluster's own log, so that the page can compare both digests. `chaos` records the
+//! injected steps as a script, and `past` records states of the cluster for the time bar.
 
 mod chaos;
 mod conflicts;
@@ -30,7 +35,7 @@ const HISTORY: u64 = 3_000;
 /// The time step for these events, in milliseconds.
 const HISTORY_STEP: i64 = 1_000;
 
-/// The most milliseconds that are simulated at once: a page that was suspended does not catch up.
+/// The maximum number of milliseconds that are simulated at once: a page that was suspended does not catch up.
 const MAX_TICK: i64 = 1_000;
 
 /// The time between two observations of the client, in milliseconds.
@@ -45,7 +50,7 @@ const MAX_WAIT: i64 = 3_600_000;
 /// The time after which an undecided command is reported, in milliseconds.
 const TIMEOUT: i64 = 10_000;
 
-/// The most events that are folded at once after a log was reordered.
+/// The maximum number of events that are folded at once after a log was reordered.
 const MAX_FOLDED: usize = 5_000;
 
 /// A cluster, its undecided commands, and a fold of its log to compare the client's views with.

@@ -2,7 +2,7 @@
 
 use everview_core::{Log, Position, Timestamp};
 
-/// The most stretches that are measured, since a line has no more pixels.
+/// The maximum number of stretches that are measured, since a line has no more pixels.
 const MAX_RANGES: usize = 4_096;
 
 /// Returns the events per second between consecutive edges, on a logarithmic scale from 0.1 to 1.

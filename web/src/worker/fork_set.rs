@@ -46,7 +46,7 @@ pub(super) enum WhatIfError {
 }
 
 impl ForkSet {
-    /// Creates the futures of an engine, without forks.
+    /// Creates the set for an engine, without forks.
     pub(super) fn new(root: Engine) -> Self {
         Self { root, ..Self::default() }
     }

@@ -23,7 +23,7 @@ const SAMPLE_BYTES: usize = 1 << 16;
 /// The bytes from which the mapping and the views of other files are guessed.
 const TABLE_SAMPLE_BYTES: usize = 4 << 20;
 
-/// The most records from which the mapping is guessed.
+/// The maximum number of records from which the mapping is guessed.
 const SAMPLE_RECORDS: usize = 50_000;
 
 /// The limits for a file. Ten million events take some gigabytes. A tab can hold sixty million if
@@ -102,7 +102,7 @@ pub(super) enum OpeningError {
     /// It is empty.
     #[error("it is empty")]
     Empty,
-    /// It is HTML or XML, which servers send for wrong addresses. It would be read as CSV.
+    /// It is HTML or XML, which servers send for wrong URLs. It would be read as CSV.
     #[error("it is HTML or XML; events are read from NDJSON, a JSON array or CSV")]
     Markup,
     /// It has another format.
@@ -244,7 +244,7 @@ impl FileOpener {
         self.is_shown
     }
 
-    /// Reads a piece of the file. `shown` is the engine that [`FileOpener::show`] returned, if it did.
+    /// Reads a chunk of the file. `shown` is the engine that [`FileOpener::show`] returned, if it did.
     ///
     /// # Errors
     ///

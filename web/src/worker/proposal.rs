@@ -27,7 +27,7 @@ add = { writes = "1" }
 /// The event type that every log of orders contains.
 const ORDER_PLACED: &str = "OrderPlaced";
 
-/// The most records of a file that get a row each. A longer one gets totals, which take less memory.
+/// The maximum number of records of a file that get a row each. A longer one gets totals, which take less memory.
 const MAX_TABLE_ROWS: u64 = 1_000_000;
 
 /// Returns the definitions for a log. `has_orders` is true if it contains orders.

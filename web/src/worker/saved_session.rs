@@ -13,13 +13,13 @@ use super::fork_set::ForkSet;
 use super::opening::{LIMITS, OpenedLog};
 use crate::model::format::host;
 
-/// The most bytes of a description.
+/// The maximum number of bytes of a description.
 const MAX_ABOUT_BYTES: u64 = 64 << 20;
 
-/// The most bytes of all kept sessions together.
+/// The maximum number of bytes of all kept sessions together.
 pub(super) const MAX_KEPT: u64 = 1 << 30;
 
-/// The most bytes of the events in a capsule. Every release opens capsules of up to 64 MiB, and the
+/// The maximum number of bytes of the events in a capsule. Every release opens capsules of up to 64 MiB, and the
 /// rest is left for definitions and forks.
 const INSIDE_BYTES: usize = 60 << 20;
 
@@ -114,7 +114,7 @@ impl SessionParts {
     }
 }
 
-/// Returns true for the name of a server's log, which is its address. No file has such a name.
+/// Returns true for the name of a server's log, which is its URL. No file has such a name.
 pub(super) fn is_log(name: &str) -> bool {
     name.starts_with("http://") || name.starts_with("https://")
 }
@@ -136,7 +136,7 @@ pub(super) fn reopen(about: &[u8], events: &[u8]) -> Result<OpenedLog, ReopenErr
     let capsule = Capsule::from_bytes(about, MAX_ABOUT_BYTES)?;
     let mut engine = replay(&capsule, events)?;
     match capsule.check(&mut engine) {
-        // The views were just folded from the events. A release may have corrected their answers.
+        // The views were just folded from the events. A release may have corrected their results.
         Ok(_) | Err(Divergence::Views { .. }) => {}
         Err(error) => return Err(error.into()),
     }

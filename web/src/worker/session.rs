@@ -1,4 +1,11 @@
 //! The open log with its views and its playhead. [`Session::handle`] answers the page's requests.
+//!
+//! A session does no I/O. It queues messages for the page, jobs that need the browser, and
+//! inquiries to a node, and the shell takes them from these queues. `Session::work` advances long
+//! work by one time slice. The state that only one kind of source has is in `SessionMode`.
+//!
+//! Updates are sent before the reply to the request that caused them, so the page's callback sees
+//! the new state.
 
 mod arriving;
 mod boards;
@@ -47,7 +54,7 @@ const TOO_MANY: &str =
 /// The events in one step of building the past. With tables and sums, they take a few milliseconds.
 const PAST_STEP_EVENTS: usize = 8_192;
 
-/// The most refused records that are sent to the page.
+/// The maximum number of refused records that are sent to the page.
 const MAX_REFUSED: usize = 500;
 
 /// The open log, and what the page shows of it.

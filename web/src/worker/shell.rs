@@ -1,4 +1,10 @@
 //! The worker's connection to the browser: messages, time, files and the network.
+//!
+//! After each request and each tick of its timer, the shell runs the jobs that the session has
+//! queued, sends its messages, and continues its long work in time slices.
+//!
+//! Opening a source is asynchronous, so each attempt has a number. The current number grows when
+//! another attempt begins or the user cancels, which makes the earlier attempt obsolete.
 
 mod cipher;
 mod inquiry;
@@ -38,7 +44,7 @@ const SLICE: f64 = 20.0;
 /// being opened.
 const TICK_MS: u32 = 100;
 
-/// The most bytes that a capsule unpacks to.
+/// The maximum number of bytes that a capsule unpacks to.
 const MAX_CAPSULE_BYTES: u64 = 64 << 20;
 
 /// The state of the worker.
@@ -160,7 +166,7 @@ fn end_of_slice() -> impl FnMut() -> bool {
     move || SLICE < js_sys::Date::now() - begun
 }
 
-/// Does the session's longer work in slices, so that messages are answered in between.
+/// Does the session's longer work in time slices, so that messages are answered in between.
 fn work(shell: &Rc<Shell>) {
     if shell.is_working.replace(true) {
         return;
@@ -370,7 +376,7 @@ fn open_blob(shell: &Rc<Shell>, name: String, file: &Blob) {
     }
 }
 
-/// Opens the file at an address.
+/// Opens the file at a URL.
 pub(super) fn open_url(shell: &Rc<Shell>, url: String) {
     let shell = Rc::clone(shell);
     spawn_local(async move {

@@ -11,7 +11,7 @@ use everview_protocol::session::{DesignState, DesignVerdict, StudyQuery, StudyRo
 /// The number of failures of each kind that are simulated, the same as in `everview study`.
 const FAILURES: u32 = 50;
 
-/// The most years for each design.
+/// The maximum number of years for each design.
 const MAX_YEARS: u32 = 10_000;
 
 /// A study and its progress.

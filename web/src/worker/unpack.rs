@@ -1,4 +1,4 @@
-//! Unpacks plain or gzipped bytes in pieces of limited size.
+//! Unpacks plain or gzipped bytes in chunks of limited size.
 
 use std::io::Write as _;
 
@@ -10,10 +10,10 @@ mod tests;
 /// The first bytes of a gzip file.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
-/// The most bytes of a plain input that are returned at once.
+/// The maximum number of bytes of a plain input that are returned at once.
 const CHUNK: usize = 1 << 16;
 
-/// Unpacks its input in pieces, since a few bytes can stand for gigabytes and the caller must be
+/// Unpacks its input in chunks, since a few bytes can stand for gigabytes and the caller must be
 /// able to stop in between.
 #[derive(Debug, Default)]
 pub(super) struct Unpacker {
@@ -70,7 +70,7 @@ impl Unpacker {
         }
     }
 
-    /// Returns the next piece, or nothing if more input is needed or everything is unpacked.
+    /// Returns the next chunk, or nothing if more input is needed or everything is unpacked.
     ///
     /// # Errors
     ///

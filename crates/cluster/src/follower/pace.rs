@@ -1,4 +1,4 @@
-//! For callers that know more about the connection than the follower does.
+//! Control of the follower's cursor, backoff and timeouts, for callers that own the connection.
 
 use alloc::vec::Vec;
 
@@ -18,17 +18,18 @@ impl Follower {
         } = cursor;
     }
 
-    /// Returns true during the pause before it asks a node again.
+    /// Returns true during the backoff before it asks a node again.
     pub const fn is_pausing(&self) -> bool {
         matches!(self.link, Link::Waiting { .. })
     }
 
-    /// Gives the connection up without blaming the node, and asks that again at a time.
+    /// Gives the connection up without blaming the node, and asks that node again at a given time.
     pub const fn pause_until(&mut self, until: Timestamp) {
         self.link = Link::Waiting { until };
     }
 
-    /// Ends that pause with the next step. All nodes are asked before the next one, since only some may be back.
+    /// Ends the backoff with the next step. All nodes are asked before the next backoff, since only
+    /// some may be back.
     pub fn end_pause(&mut self, now: Timestamp) {
         self.failures = 0;
         if let Link::Waiting { until } = &mut self.link {
@@ -36,7 +37,7 @@ impl Follower {
         }
     }
 
-    /// Keeps the connection at least until a time, even if the node sends nothing whole.
+    /// Keeps the connection at least until a given time, even if no complete message arrives.
     pub fn keep_until(&mut self, time: Timestamp) {
         if let Link::Asking { until, .. } | Link::Following { until, .. } = &mut self.link {
             *until = time.max(*until);

@@ -37,7 +37,7 @@ impl MemoryRegister {
         MemoryRegisterAt { register: self, now }
     }
 
-    /// Moves all times that it remembers.
+    /// Shifts all stored times, when the simulator skips idle time.
     pub(crate) fn shift(&mut self, millis: i64) {
         if let Some((_, until)) = &mut self.grant {
             *until = until.plus_millis(millis);

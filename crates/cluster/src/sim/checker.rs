@@ -1,4 +1,9 @@
 //! The promises of the cluster, checked at every step of every run.
+//!
+//! The `InvariantChecker` sees all nodes and clients, and holds its own copy of the committed log.
+//! It checks that an epoch has one leader, that committed events never change, and that followers
+//! get each event once and in order. Events that an asynchronous promotion loses are counted
+//! instead. Logs are compared by the hashes of their events, so that they need not be read again.
 
 mod seen;
 mod violation;

@@ -1,4 +1,4 @@
-//! The queue of future happenings, by time and then by the order in which they were planned.
+//! The queue of future simulation events, by time and then in the order of scheduling.
 
 use alloc::collections::BinaryHeap;
 use alloc::vec::Vec;
@@ -12,7 +12,7 @@ use super::SimEvent;
 pub(super) struct EventQueue<H = SimEvent> {
     order: BinaryHeap<Reverse<(Timestamp, u64, usize)>>,
     decided_on: u64,
-    /// The happenings. The heap holds only their indices, so that it moves little data.
+    /// The events. The heap holds only their indices, so that it moves little data.
     sim_events: Vec<Option<H>>,
     free: Vec<usize>,
 }
@@ -35,7 +35,7 @@ impl<H> EventQueue<H> {
         self.order.push(Reverse((at, self.decided_on, place)));
     }
 
-    /// Removes and returns the next happening, if its time has come by `to`.
+    /// Removes and returns the next event, if its time has come by `to`.
     pub(super) fn take(&mut self, to: Timestamp) -> Option<(Timestamp, H)> {
         let Reverse((at, ..)) = self.order.peek()?;
         if to < *at {
@@ -48,7 +48,7 @@ impl<H> EventQueue<H> {
 }
 
 impl EventQueue {
-    /// Returns the time of the first happening that `is_such` accepts.
+    /// Returns the time of the first event that `is_such` accepts.
     pub(super) fn next(&self, is_such: impl Fn(&SimEvent) -> bool) -> Option<Timestamp> {
         let such = self
             .order
@@ -57,7 +57,7 @@ impl EventQueue {
         such.map(|Reverse((at, ..))| *at).min()
     }
 
-    /// Moves all happenings that move with the cluster.
+    /// Shifts the times of the cluster's own events, when idle time is skipped.
     pub(super) fn shift(&mut self, millis: i64) {
         let order = core::mem::take(&mut self.order).into_iter();
         self.order = order

@@ -87,13 +87,13 @@ impl Simulation {
 }
 
 impl SimEvent {
-    /// Returns true for commands and remedies. They were planned from outside the cluster, so they
-    /// keep their time.
+    /// Returns true for commands and the ends of faults. They were scheduled from outside the
+    /// cluster, so they keep their time.
     fn is_from_outside(&self) -> bool {
         matches!(self, Self::Arrival(_) | Self::FaultEnd(_))
     }
 
-    /// Moves a happening and the times in it, unless it is from outside.
+    /// Moves an event and the times in it, unless it is from outside.
     pub(super) fn shift(&mut self, at: &mut Timestamp, millis: i64) {
         if self.is_from_outside() {
             return;

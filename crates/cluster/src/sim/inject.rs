@@ -15,7 +15,7 @@ use crate::{Input, NodeId, Place, Role};
 pub(super) enum FaultEnd {
     /// Another fault undoes it, if it still applies.
     Fault(Fault),
-    /// The trouble on some links ends.
+    /// The fault on some links ends.
     Condition(ConditionId, Fault),
     /// Power returns to a place.
     Power(Fault),
@@ -153,7 +153,7 @@ impl Simulation {
         }
     }
 
-    /// Applies a fault, and returns its remedy.
+    /// Applies a fault, and returns the way to end it.
     fn apply_fault(&mut self, fault: Fault) -> Result<Option<FaultEnd>, Violation> {
         if let Some((which, link_fault)) = link_fault(fault) {
             match fault {

@@ -26,7 +26,7 @@ pub(super) struct Machine {
     pub(super) seen: EventHashes,
     /// The highest epoch that its node has promised a candidate.
     pub(super) promised: Epoch,
-    /// When any node last heard its node.
+    /// When another node last received a message from this machine's node.
     pub(super) heard: Option<Timestamp>,
     /// The outage that keeps it from starting.
     pub(super) outage: Option<Outage>,

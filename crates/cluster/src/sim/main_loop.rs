@@ -1,4 +1,4 @@
-//! The main loop of the simulation: one happening at a time.
+//! The main loop of the simulation: one event at a time.
 
 use alloc::vec::Vec;
 

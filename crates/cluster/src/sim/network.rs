@@ -1,7 +1,7 @@
 //! Simulated links, which can be slow or cut, and lose, repeat or reorder messages.
 //!
-//! Trouble on links is kept as a list of conditions, each of which can end on its own. Their
-//! combined effect on each link is computed when the list changes, so that sending is fast.
+//! Link faults are stored as a list of conditions, each of which can end on its own. Their combined
+//! effect on each link is computed when the list changes, so that sending is fast.
 
 use alloc::vec::Vec;
 use core::fmt;

@@ -1,4 +1,4 @@
-//! Records which of the states that a swarm must reach are reached.
+//! Records coverage: the states that a run reaches, of those that a swarm must reach.
 
 use everview_core::command::Outcome;
 use everview_core::{Epoch, Timestamp};

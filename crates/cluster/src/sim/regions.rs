@@ -50,7 +50,7 @@ const SYNC_MS: (u64, u64) = (1, 4);
 /// A change that took longer than this was held up by more than a slow link, in milliseconds.
 const PARTED_MS: i64 = 1_000;
 
-/// The most trace lines that are kept until they are read.
+/// The maximum number of trace lines that are kept until they are read.
 const MAX_TRACE_LINES: usize = 10_000;
 
 /// Simulated regions with a log each.

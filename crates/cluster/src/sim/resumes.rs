@@ -345,7 +345,7 @@ impl World {
         let mut is_rewound = false;
         let mut is_damaged = false;
         let mut session = None;
-        // Long enough that the follower no longer pauses.
+        // Long enough for the follower's backoff to end.
         self.now = self.now.plus_millis(10);
         let now = Timestamp::from_millis(self.done.count.cast_signed() * 10_000);
         while let Some(input) = inputs.pop() {

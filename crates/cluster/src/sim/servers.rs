@@ -193,7 +193,7 @@ impl Simulation {
         }
     }
 
-    /// Applies a fault to a server, and returns its remedy.
+    /// Applies a fault to a server, and returns the way to end it.
     pub(super) fn apply_server_fault(
         &mut self,
         id: ServerId,

@@ -11,7 +11,7 @@ use super::{Decided, Endpoint, Fault, Simulation};
 use crate::clock::Stamp;
 use crate::{ClientId, NodeId, Note, ServerId, ServerNote, SnapshotRefused, Ticket};
 
-/// The most lines that are kept until they are read.
+/// The maximum number of lines that are kept until they are read.
 const MAX_TRACE_LINES: usize = 10_000;
 
 /// A line of a trace.

@@ -1,4 +1,4 @@
-//! Writes an address as text, and reads it back.
+//! Writes a route as text, and reads it back.
 
 use core::fmt::{self, Write as _};
 
@@ -264,7 +264,7 @@ fn source_from_text(text: &str) -> Option<SourceLink> {
     (!text.is_empty()).then(|| SourceLink::Url(text.into()))
 }
 
-/// Percent-encodes characters with a meaning in addresses, and those that are not ASCII.
+/// Percent-encodes characters with a meaning in URLs, and those that are not ASCII.
 fn encoded(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for byte in text.bytes() {

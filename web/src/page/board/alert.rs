@@ -18,7 +18,7 @@ use crate::model::unit::{amount, read};
 use crate::reactive::part;
 use crate::store::{NodeError, Store};
 
-/// The most attempts to discard the work of an ended alert, and the time between two.
+/// The maximum number of attempts to discard the work of an ended alert, and the time between two.
 const MAX_DISCARDS: usize = 20;
 const DISCARD_BACKOFF: Duration = Duration::from_millis(500);
 

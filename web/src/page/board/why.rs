@@ -14,7 +14,7 @@ use crate::reactive::{When, part, react};
 use crate::store::{AskedFigure, SerialRequests, Store};
 
 impl BoardState {
-    /// Tells the drawer which figure is asked for, and again whenever its tile has changed.
+    /// Passes the chosen figure to the drawer, and again whenever its tile has changed.
     pub(super) fn keep_asking(self) {
         let why = self.store().boards().why;
         let asked = Memo::new(move |_| {

@@ -1,4 +1,4 @@
-//! The choices for a view: events, a row for each what, and a number or a duration.
+//! The choices for a view: its events, its grouping, and a number or a duration.
 
 use everview_protocol::proposal::{
     Duration, EVERY, Group, Recipe, Unit, ViewDraft, Way, Work, field_name, fields_of, groups,

@@ -10,7 +10,7 @@ use crate::model::incident::{cause, led_after, rounded_duration};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// All failovers, the latest first, beside the one that the address names or the latest.
+/// All failovers, the latest first, beside the one that the route names or the latest.
 #[component]
 pub(crate) fn Failovers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let store = expect_context::<Store>();

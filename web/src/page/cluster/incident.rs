@@ -29,7 +29,7 @@ pub(super) fn Incident(
     let known = RwSignal::new(IncidentState::default());
     let at_ms = failover.at_ms;
     let failover = StoredValue::new(failover);
-    // While it goes on, and for a while after it, there is more to tell.
+    // The incident's data grows during the failover, and for a while after it.
     let wanted = failover.with_value(|failover| {
         failover.total_ms.map_or(u64::MAX, |total| at_ms + total + total.max(400))
     });

@@ -102,7 +102,7 @@ pub(crate) fn Members() -> impl IntoView {
     view! { <HealthFacts /> <Moment status /> <NodeMap status /> }
 }
 
-/// Returns the last status that the node has told. It stays while the node does not answer.
+/// Returns the last status that the node has reported. It stays while the node does not respond.
 fn last_status(store: Store) -> Memo<StatusReport> {
     Memo::new(move |before: Option<&StatusReport>| match store.status.contact.get() {
         LastContact::Reported(status) => *status,

@@ -14,7 +14,7 @@ use crate::model::sheet::upper;
 use crate::reactive::{part, react};
 use crate::zone::Zone;
 
-/// The most fields of the event that are shown, and the most characters of each.
+/// The maximum number of fields of the event that are shown, and the most characters of each.
 const MAX_FIELDS: usize = 16;
 const LENGTH: usize = 80;
 

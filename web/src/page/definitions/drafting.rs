@@ -17,10 +17,10 @@ use crate::store::{DraftText, InUse, NodeError, Store};
 /// The pause in typing after which a draft is replayed, in milliseconds.
 const TYPING_MS: u32 = 350;
 
-/// The pause before a node that is busy or silent is asked again, in milliseconds.
+/// The backoff before a node that is busy or silent is asked again, in milliseconds.
 const RETRY_MS: u32 = 1_000;
 
-/// The time between two looks at a node's definitions.
+/// The interval at which a node's definitions are polled.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The result of the last replay.
@@ -216,7 +216,8 @@ impl DraftEditor {
         self.step.set(ReleaseStep::Sending);
         spawn_local(async move {
             let step = match store.publish(&in_use, &draft.text, &reason).await {
-                // A node that does not answer may have taken it, which the next look shows.
+                // A node that does not respond may have accepted the draft, which the next poll
+                // shows.
                 Ok(_) | Err(NodeError::Unreachable) => ReleaseStep::Building(draft.text, (0, 0)),
                 Err(error) => ReleaseStep::Failed(error.to_string()),
             };
@@ -250,7 +251,7 @@ impl DraftEditor {
         });
         react(move || match views.get() {
             _ if self.is_server => spawn_local(self.poll()),
-            // Meanwhile the worker tells the text that is being built.
+            // Meanwhile the worker returns the text that is being built.
             Some((_, true)) if self.in_use.with_untracked(Option::is_some) => {}
             _ => store.ask(Request::Definitions, move |reply| {
                 if let Reply::Definitions(text) = reply {
@@ -291,7 +292,7 @@ impl DraftEditor {
             }
             Err(_) => return,
         };
-        // The answer is about the time before a release.
+        // The response is from before a release.
         if std::mem::discriminant(&step) != self.step.with_untracked(std::mem::discriminant) {
             return;
         }
@@ -438,7 +439,7 @@ impl DraftEditor {
             Some(ReplayResult::Mistake(mistake)) => shown.set(marks(Some(mistake), &[], None)),
             _ => shown.set(String::new()),
         });
-        // The cursor goes to what the address names, once for each address.
+        // The cursor goes to what the route names, once for each route.
         let store = self.store();
         let pointed = StoredValue::new(None::<(Option<u64>, Option<String>)>);
         react(move || {

@@ -20,7 +20,7 @@ use crate::store::Store;
 const FIRST_ROWS: usize = 4;
 const FIRST_CELLS: usize = 3;
 
-/// The most views between which arrows are drawn.
+/// The maximum number of views between which arrows are drawn.
 const MAX_JOINED_VIEWS: usize = 4;
 
 pub(super) fn result(drafting: DraftEditor) -> AnyView {
@@ -52,7 +52,7 @@ pub(super) fn result(drafting: DraftEditor) -> AnyView {
     .into_any()
 }
 
-/// Returns the answer, the sentence below it, and what can be done about it.
+/// Returns the headline, the sentence below it, and what can be done about it.
 fn words(drafting: DraftEditor) -> (Vec<Statement>, String, Option<AnyView>) {
     let one = |key: &str, rest: &str| vec![(key.to_owned(), rest.to_owned())];
     let again = || Some(button("link", "Replay again", move || untrack(|| drafting.replay())));

@@ -1,4 +1,4 @@
-//! Three ways to begin.
+//! The three entry points: opening a file, killing the leader, and comparing designs.
 
 use everview_protocol::session::{Leadership, Request};
 use leptos::prelude::*;

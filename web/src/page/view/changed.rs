@@ -10,7 +10,7 @@ use crate::reactive::react;
 use crate::store::{SerialRequests, Store};
 use crate::zone::Zone;
 
-/// The most rows that are marked. An event that changes more of them changes about all.
+/// The maximum number of rows that are marked. An event that changes more of them changes about all.
 const MAX_ROWS: u32 = 200;
 
 /// The changed cells of each row, by its key and the column.

@@ -15,7 +15,7 @@ use crate::model::route::{DrawerPane, Page, SelectedRow, ViewForm};
 use crate::reactive::{When, part, react};
 use crate::store::{SerialRequests, Store};
 
-/// The most groups of a chart above a table.
+/// The maximum number of groups of a chart above a table.
 const MAX_GROUPS: usize = 7;
 
 /// Returns the chart of a view at the playhead. It draws the chosen column, or the one by which the

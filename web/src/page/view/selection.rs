@@ -31,7 +31,7 @@ impl VisibleRows {
     }
 }
 
-/// Connects the selection of a grid with the one in the address.
+/// Connects the selection of a grid with the one in the route.
 pub(super) fn cursor(store: Store, visible: Signal<VisibleRows>) -> GridCursor {
     // A selected cell whose row is not loaded yet.
     let wanted = RwSignal::new(None::<(u64, usize)>);

@@ -6,10 +6,10 @@ use everview_protocol::session::{ChaosState, FaultState, StepState};
 
 use super::world::World;
 
-/// The most future steps that are sent to the page.
+/// The maximum number of future steps that are sent to the page.
 const MAX_FUTURE_STEPS: usize = 20;
 
-/// The most past steps that are sent to the page.
+/// The maximum number of past steps that are sent to the page.
 const MAX_PAST_STEPS: usize = 200;
 
 /// The time at the end of a script for all to agree after everything was mended, in milliseconds.

@@ -16,7 +16,7 @@ use super::{Cluster, StepError};
 /// Three regions with two writes a second, to few rows.
 const BESIDE: &str = "seed 42\nplaces 1.1 2.2 3.3\nedits every 500 ms in 6 rows until 1800 s\n";
 
-/// The most conflicts that are sent to the page.
+/// The maximum number of conflicts that are sent to the page.
 const MAX_CONFLICTS: usize = 50;
 
 impl Cluster {

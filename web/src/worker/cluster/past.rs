@@ -9,13 +9,13 @@ use super::reader::RegionsSeen;
 #[cfg(test)]
 mod tests;
 
-/// The most moments that are kept.
+/// The maximum number of moments that are kept.
 const MAX_MOMENTS: usize = 4_096;
 
 /// The longest time between two kept moments, in milliseconds, even if nothing changes.
 const MAX_GAP_MS: i64 = 1_000;
 
-/// The most terms that are kept, since more could not be told apart on a line.
+/// The maximum number of terms that are kept, since more could not be told apart on a line.
 const MAX_TERMS: usize = 200;
 
 /// The recorded past of the cluster.

@@ -6,7 +6,7 @@ use everview_core::json::Json;
 use everview_core::{Engine, Format, Mapping, RefuseReason, TimeProblem};
 use everview_protocol::session::{InputFormat, MappingQuestion, SampleRecord};
 
-/// The most fields from which the user can choose.
+/// The maximum number of fields from which the user can choose.
 const MAX_FIELDS: usize = 100;
 
 /// The number of records whose fields are offered.

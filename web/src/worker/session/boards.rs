@@ -19,7 +19,7 @@ impl Session {
         question: &TileQuestion,
         is_due: &mut dyn FnMut() -> bool,
     ) -> TileAnswer {
-        // The page has asked before it heard that the engine has only a part of the log.
+        // The page has asked before it learned that the engine has only a part of the log.
         if self.mode.remote().is_some() {
             return TileAnswer::Later;
         }

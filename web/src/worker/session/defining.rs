@@ -6,7 +6,7 @@ use everview_protocol::session::Reply;
 
 use super::Session;
 
-/// The number of events that are folded into new views between two looks at the clock.
+/// The number of events that are folded into new views between two checks of the clock.
 const BUILT: usize = 5_000;
 
 /// The reason why views cannot be defined while a fork is shown.

@@ -9,7 +9,7 @@ use everview_protocol::session::{DraftRequest, Reply};
 
 use super::Session;
 
-/// The events that are folded between two looks at the clock, and the rows that are compared. A
+/// The events that are folded between two checks of the clock, and the rows that are compared. A
 /// draft may be slow, and the next edit must not wait for it.
 const STEP: (usize, usize) = (256, 5_000);
 

@@ -1,4 +1,8 @@
-//! The server that is followed.
+//! Following a server: applies the client's events to the engine, and reports the connection's
+//! health and interruptions to the page.
+//!
+//! `copy` decides when the tab loads the log, when its engine takes over from the node, and when
+//! the browser stores the log.
 
 mod copy;
 
@@ -33,7 +37,7 @@ const SETTLED: i64 = 1_000;
 /// The time for which the end of an interruption is reported, in milliseconds.
 const RECOVERY_NOTICE_MS: i64 = 20_000;
 
-/// What the page is told about the connection to a server.
+/// The state of the connection to a server, as it is reported to the page.
 pub(super) struct FollowedServer {
     /// The number of the opening that it came from.
     opening: u32,
@@ -81,7 +85,7 @@ pub(in crate::worker) enum FollowError {
 
 impl Session {
     /// Opens the log of a server, given the definitions of its views and its list of commands.
-    /// [`Session::apply_server_updates`] adds the events. With the address of a node and its head, that node
+    /// [`Session::apply_server_updates`] adds the events. With the URL of a node and its head, that node
     /// answers until they are there.
     ///
     /// # Errors
@@ -155,7 +159,7 @@ impl Session {
         self.mode.server().is_some_and(|server| server.opening == opening)
     }
 
-    /// Takes over the news of a client after a step at `now`. `date` is the time since 1970.
+    /// Applies the updates of a client after a step at `now`. `date` is the time since 1970.
     pub(in crate::worker) fn apply_server_updates(
         &mut self,
         client: &mut Client,
@@ -278,7 +282,7 @@ impl FollowedServer {
         }
     }
 
-    /// Returns the addresses of all known nodes.
+    /// Returns the URLs of all known nodes.
     pub(super) fn nodes(&self) -> &[String] {
         &self.state.nodes
     }

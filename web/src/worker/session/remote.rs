@@ -12,16 +12,18 @@ use everview_protocol::session::{Condition, ConnectionState, Reply, Request, Ses
 
 use super::Session;
 
-/// The shortest and the longest pause between two questions for the head, in milliseconds.
+/// The minimum and the maximum interval between two polls of the head, in milliseconds.
 const POLL_INTERVAL_MS: (i64, i64) = (200, 3_000);
 
-/// The pause after such a question has failed.
+/// The backoff after a poll has failed.
 const RETRY_MS: i64 = 400;
 
-/// The time after which a node that has not told its head counts as silent. It answers within one second.
+/// The time after which a node that has not sent its head counts as silent. It responds within one
+/// second.
 const SILENT_MS: i64 = 3_000;
 
-/// The pause is this many times the slowest answer, since each new head makes the page ask again.
+/// The poll interval is this many times the slowest response, since each new head makes the page
+/// ask again.
 const POLL_INTERVAL_FACTOR: i64 = 4;
 
 /// A question on its way to a node.
@@ -33,10 +35,10 @@ pub(in crate::worker) struct Inquiry {
     pub(in crate::worker) at: Option<u64>,
 }
 
-/// The reason why a question has no answer.
+/// The reason why an inquiry has failed.
 #[derive(Debug, thiserror::Error)]
 pub(in crate::worker) enum InquiryError {
-    /// It may have one later, or from another node.
+    /// It may succeed later, or at another node.
     #[error("{0}")]
     Lost(String),
     /// The node wants a login, or another one.
@@ -69,7 +71,7 @@ pub(super) struct RemoteLog {
     times: (u64, Vec<Option<i64>>),
 }
 
-/// A question without an answer yet.
+/// An inquiry that waits for its response.
 struct PendingInquiry {
     question: Question,
     at: Option<u64>,
@@ -77,7 +79,7 @@ struct PendingInquiry {
     is_lost: bool,
 }
 
-/// The use of an answer.
+/// The purpose of an inquiry, which decides where its result goes.
 enum InquiryPurpose {
     Page(u32, Request),
     /// A move of the playhead, and the reply once it is there.
@@ -239,7 +241,7 @@ impl Session {
             || new.position == old.position && new.views != old.views;
         let wanted = remote.wanted;
         let end = remote.end().get();
-        // A node that hangs never ends its answers.
+        // A node that hangs never completes its responses.
         let lost: Vec<_> = remote.pending.extract_if(.., |_, it| is_back || it.is_lost).collect();
         for (_, PendingInquiry { question, at, purpose, .. }) in lost {
             self.ask(question, at, purpose);
@@ -279,7 +281,7 @@ impl Session {
         engine.seek(wanted.map_or(engine.head(), Position::new));
         self.is_following = wanted.is_none();
         self.previous = None;
-        // Some answers of the node were bounded.
+        // Some results of the node were bounded.
         self.generation += 1;
         self.diff.clear();
         self.handle_open_requests(pending, deferred);

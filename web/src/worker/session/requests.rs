@@ -1,4 +1,4 @@
-//! The answer to each request of the page.
+//! Dispatches the requests of the page.
 
 use std::rc::Rc;
 
@@ -131,8 +131,8 @@ impl Session {
         self.reply(id, reply);
     }
 
-    /// Replies to a request. News are sent first, so that the page shows a change before the reply
-    /// to it arrives.
+    /// Replies to a request. Updates are sent first, so that the page shows a change before the
+    /// reply to it arrives.
     pub(super) fn reply(&mut self, id: u32, reply: Reply) {
         self.send_updates();
         self.outbox.push(WorkerMessage::Reply { id, reply });
@@ -143,7 +143,7 @@ impl Session {
         self.jobs.push(Box::new(job));
     }
 
-    /// Leaves a job to the shell, which sends the result as news.
+    /// Leaves a job to the shell, which sends the result as an update.
     fn begin(&mut self, job: impl FnOnce(&Rc<Shell>) + 'static) -> Reply {
         self.leave(job);
         Reply::Done

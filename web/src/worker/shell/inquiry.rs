@@ -12,7 +12,8 @@ use web_sys::{AbortSignal, RequestCache, RequestInit};
 use super::{Shell, flush, stream, with};
 use crate::worker::session::{Inquiry, InquiryError};
 
-/// The time for an answer about the head, and for any other, in milliseconds. The far past takes long.
+/// The timeouts of a poll of the head and of any other inquiry, in milliseconds. The far past takes
+/// long.
 const TIMEOUT_MS: (u32, u32) = (6_000, 300_000);
 
 /// Makes the inquiries that the session has decided on.
@@ -59,7 +60,7 @@ pub(super) async fn inquire(
     })
 }
 
-/// Returns the status of an answer and its JSON, which is null if it has none.
+/// Returns the status of a response and its JSON, which is null if it has none.
 async fn get(url: &str, timeout_ms: u32) -> Result<(u16, JsValue), JsValue> {
     let init = RequestInit::new();
     init.set_cache(RequestCache::NoStore);

@@ -8,7 +8,8 @@ use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{DedicatedWorkerGlobalScope, File, MessageEvent};
 
-/// The things that come beside a request, whose type is public and gets no further fields.
+/// The attachments of a request. They are separate because its type is public and gets no further
+/// fields.
 pub(super) struct RequestAttachments {
     pub(super) file: Option<File>,
     pub(super) keeps_order: bool,

@@ -27,7 +27,7 @@ const ABOUT: &str = "about";
 /// The file with a session's events.
 const EVENTS: &str = "events";
 
-/// The most sessions that are kept.
+/// The maximum number of sessions that are kept.
 const MAX_SESSIONS: u32 = 10;
 
 /// The folder in which sessions are kept.

@@ -16,7 +16,7 @@ use super::inquiry::inquire;
 use super::{Shell, begin, fail, flush, record_store, with};
 use crate::worker::session::InquiryError;
 
-/// The pause before a node is asked again for its head, in milliseconds.
+/// The backoff before a node is asked again for its head, in milliseconds.
 const RETRY_MS: u32 = 1_000;
 
 /// The connection to a server.

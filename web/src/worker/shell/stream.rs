@@ -1,4 +1,4 @@
-//! The bytes of a file or an address, in chunks.
+//! The bytes of a file or a URL, in chunks.
 
 use js_sys::{Promise, Reflect, Uint8Array};
 use wasm_bindgen::prelude::*;
@@ -48,7 +48,7 @@ impl ByteStream {
         Self::of(&blob.stream())
     }
 
-    /// Returns the bytes at an address.
+    /// Returns the bytes at a URL.
     pub(super) async fn of_url(url: &str) -> Result<Self, StreamError> {
         let response = fetch(url, &RequestInit::new()).await?;
         if !response.ok() {

@@ -9,7 +9,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
     encoder.finish().unwrap()
 }
 
-/// Unpacks chunks. Returns the bytes and the length of the longest piece.
+/// Unpacks chunks. Returns the bytes and the length of the longest chunk.
 fn unpacked(chunks: &[&[u8]]) -> Result<(Vec<u8>, usize), UnpackError> {
     let mut unpacker = Unpacker::default();
     let mut bytes = Vec::new();

@@ -42,10 +42,10 @@ use crate::broken_rule::BrokenRule;
 use crate::clock::{HybridClock, HybridTime, Inbox, MergedLog, Region, Stamp, VersionVector};
 use crate::conflict::{Change, ChangeError, Deed, Policy, Resolved, Row};
 
-/// The most changes that are held back until their causes are there.
+/// The maximum number of changes that are held back until their causes are there.
 const MAX_HELD_BACK: usize = 10_000;
 
-/// The most milliseconds by which a change may be ahead of a site's clock.
+/// The maximum number of milliseconds by which a change may be ahead of a site's clock.
 const MAX_AHEAD_MS: i64 = 300_000;
 
 /// The settings of a site.
@@ -57,9 +57,9 @@ pub struct SiteConfig {
     pub peers: Vec<Region>,
     /// The policy for conflicting changes; the same in all regions.
     pub policy: Arc<Policy>,
-    /// The milliseconds between two messages that tell the others which changes are here; at least 1.
+    /// The milliseconds between two announcements of the site's version vector; at least 1.
     pub every_ms: i64,
-    /// The most changes in one message; at least 1.
+    /// The maximum number of changes in one message; at least 1.
     pub batch: usize,
     /// The rule that it breaks. Only the simulator sets one.
     pub(crate) weakness: BrokenRule,
@@ -145,7 +145,7 @@ pub struct Site {
     log: Vec<Arc<Change>>,
     merged: MergedLog<Arc<Change>>,
     rows: BTreeMap<String, Row>,
-    /// When the others are next told which changes are here.
+    /// When the site next announces its version vector.
     due: Timestamp,
 }
 

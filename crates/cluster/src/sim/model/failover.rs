@@ -56,14 +56,14 @@ pub struct NodeConfig {
     pub peers: Vec<NodeId>,
     /// The intervals and timeouts.
     pub timing: Timing,
-    /// The nodes that must have an event before its client is told.
+    /// The nodes that must have an event before it is acknowledged.
     pub replication: Replication,
     /// The events that clients are sent.
     pub serve: Serve,
     /// The number of events before its latest snapshot that clients are still sent. A client that
     /// lacks earlier ones gets the snapshot, unless it needs every event.
     pub retain: u64,
-    /// The most events in one message; at least 1.
+    /// The maximum number of events in one message; at least 1.
     pub batch: usize,
     /// The seed of the node's randomness.
     pub seed: u64,
@@ -278,7 +278,7 @@ impl Node {
         self.detector.phi_milli(peer, now)
     }
 
-    /// Moves all times that it remembers.
+    /// Shifts all stored times, when the simulator skips idle time.
     pub(crate) fn shift(&mut self, millis: i64) {
         self.detector.shift(millis);
         self.next_heartbeat = self.next_heartbeat.plus_millis(millis);

@@ -42,10 +42,10 @@ pub enum ScriptProblem {
     },
 }
 
-/// The most nodes, since letters name them.
+/// The maximum number of nodes, since letters name them.
 const MAX_NODES: usize = 26;
 const MAX_STEPS: usize = 10_000;
-/// The most events that can be retained. Without `retain`, nodes send all events.
+/// The maximum number of events that can be retained. Without `retain`, nodes send all events.
 const MAX_RETAINED: u64 = 1_000_000;
 const DAY_MS: i64 = 86_400_000;
 

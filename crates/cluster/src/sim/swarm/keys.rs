@@ -9,7 +9,7 @@ use everview_core::{Event, Position};
 use super::{Simulation, Violation, bank};
 use crate::Ticket;
 
-/// The most time for the answers, now that there are no more faults.
+/// The timeout for the replies, now that there are no more faults.
 const TIMEOUT_MS: i64 = 5_000;
 
 /// A committed payment, the ticket of its repetition, and that of another payment with its key.

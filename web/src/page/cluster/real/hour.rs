@@ -1,4 +1,4 @@
-//! Writes, answer times and lag of the last hour, on one axis of time.
+//! Writes, response times and lag of the last hour, on one axis of time.
 
 use everview_protocol::wire::{HistoryReport, Liveness, StatusReport};
 use leptos::prelude::*;

@@ -20,7 +20,7 @@ use crate::reactive::{When, part};
 use crate::store::Store;
 use crate::zone::Zone;
 
-/// The most dots for followers.
+/// The maximum number of dots for followers.
 const MAX_DOTS: u64 = 28;
 
 /// The map, with a button for each standby that an operator may hand over to.

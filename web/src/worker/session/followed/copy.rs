@@ -10,14 +10,14 @@ use crate::worker::saved_session::{SessionParts, TooLarge, log_in};
 use crate::worker::session::remote::RemoteLog;
 use crate::worker::shell;
 
-/// The most events that are loaded at once. With more, the first rows go first; and a tab that is
-/// so many behind lets the node answer again.
+/// The maximum number of events that are loaded without delay. With more, the node's first rows are
+/// fetched first. A tab that is this far behind lets the node serve the rows again.
 const FEW_EVENTS: u64 = 20_000;
 
-/// The time that the first rows have for themselves, in milliseconds.
+/// The delay before a long log is loaded, which lets the first rows arrive, in milliseconds.
 const HEAD_START_MS: i64 = 1_000;
 
-/// The log is kept anew when one in so many events is new, but not within so many milliseconds.
+/// The log is saved again when one in so many events is new, but not within so many milliseconds.
 const RESAVE_THRESHOLD: (u64, i64) = (50, 5_000);
 
 /// The state of the copy.
@@ -49,7 +49,7 @@ enum CopyStage {
 }
 
 impl LogCopy {
-    /// Creates the state for a log with so many events, if the node has told that.
+    /// Creates the state for a log with so many events, if the node has reported their number.
     pub(super) fn new(events: Option<u64>, now: Timestamp) -> Self {
         let pause = |events| if events <= FEW_EVENTS { 0 } else { HEAD_START_MS };
         let waiting = |events| CopyStage::Waiting(now.plus_millis(pause(events)));
@@ -215,7 +215,7 @@ impl Session {
         self.keeping = Keeping::Kept;
         self.budget.begin(&engine);
         self.fork_set = ForkSet::new(engine);
-        // The views are built in slices, so the page is answered meanwhile.
+        // The views are built in time slices, so the page is answered meanwhile.
         self.define_as_server(self.definitions.clone());
     }
 

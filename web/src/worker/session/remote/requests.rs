@@ -1,4 +1,4 @@
-//! The question for each request of the page, and the reply for each answer.
+//! Translates the page's requests into inquiries to the node, and their results into replies.
 
 use everview_protocol::inquiry::question::{Finding, MOST_ASKED, Question, SHORT_VIEW};
 use everview_protocol::session::{

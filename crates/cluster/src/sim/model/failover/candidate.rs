@@ -81,7 +81,7 @@ impl Node {
         let timing = self.config.timing;
         let pause_ms = match reason {
             StepDown::LeaseLost | StepDown::Deposed(_) => timing.heartbeat_ms,
-            // A node that reaches a quorum, or the heir, should get the lease first.
+            // A node that reaches a quorum, or the successor, should get the lease first.
             StepDown::NoQuorum | StepDown::HandedOver(_) => timing.lease_ms,
         };
         let successor =

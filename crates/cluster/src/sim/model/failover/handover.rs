@@ -1,8 +1,8 @@
 //! A planned handover, as before maintenance, without losing a request.
 //!
-//! The leader refuses new commands and points clients to its heir. It waits until the heir and a
-//! quorum have the whole log, and releases the lease. Once the register has confirmed that the
-//! lease is free, it tells the heir.
+//! The leader refuses new commands and points clients to its successor. It waits until the
+//! successor and a quorum have the whole log, and releases the lease. Once the register has
+//! confirmed that the lease is free, the leader notifies the successor.
 
 use everview_core::{Epoch, Timestamp};
 
@@ -33,7 +33,7 @@ impl Node {
         }
     }
 
-    /// Releases the lease once the heir has everything, or cancels a handover that takes too long.
+    /// Releases the lease once the successor has everything, or cancels a handover that takes too long.
     pub(super) fn finish_handover(&mut self, ctx: &mut StepContext<'_>) {
         let head = self.durable.log.head();
         let committed = self.committed;

@@ -10,7 +10,7 @@ use super::handover::Successor;
 use super::{Node, Replication, RoleState, StepContext, StepDown};
 use crate::{NodeId, PeerMessage, Term};
 
-/// The most events that a leader sends ahead of what a standby has confirmed.
+/// The maximum number of events that a leader sends ahead of what a standby has confirmed.
 const WINDOW: u64 = 256;
 
 #[derive(Debug, Clone)]

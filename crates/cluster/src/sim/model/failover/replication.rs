@@ -1,4 +1,4 @@
-//! The nodes that must have an event before its client is told.
+//! The nodes that must have an event before it is acknowledged.
 
 use core::fmt;
 

@@ -13,7 +13,7 @@ pub(super) struct Standby {
     pub(super) ask_at: Timestamp,
     /// When it asked, if the answer is outstanding.
     pub(super) asked: Option<Timestamp>,
-    /// The node to tell once the lease is free, if this node released it for that one.
+    /// The successor to notify once the lease is free, if this node released it in a handover.
     pub(super) successor: Option<NodeId>,
 }
 
