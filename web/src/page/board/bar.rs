@@ -21,7 +21,7 @@ impl BoardState {
     }
 
     /// Returns where the board is saved, more about that, and true if it is safe there.
-    fn playhead_label(self) -> (&'static str, String, bool) {
+    fn save_status(self) -> (&'static str, String, bool) {
         let boards = self.store().boards();
         let none = String::new();
         let keeping = self.store().session.with(|open| open.as_ref().map(|it| it.keeping.clone()));
@@ -79,9 +79,9 @@ pub(super) fn BoardBar(board_state: BoardState) -> impl IntoView {
             .map(|date| view! { ", as of "<b>{format!("{}, {}", date.long(), date.clock)}</b> });
         Some(view! { <p class="board-past">"All tiles show the past"{moment}</p> })
     };
-    let playhead_label = Memo::new(move |_| board_state.playhead_label());
+    let save_status = Memo::new(move |_| board_state.save_status());
     let saved = move || {
-        let (words, more, is_safe) = playhead_label.get();
+        let (words, more, is_safe) = save_status.get();
         view! { <span title=more>{is_safe.then(|| Icon::Check.draw())}{words}</span> }
     };
     let add = move |_| {
