@@ -50,7 +50,7 @@ pub(crate) fn router(
         .layer(Extension(Arc::clone(&forwarder)))
         .layer(from_fn_with_state((forwarder, Arc::clone(&node)), forward::forward))
         .layer(from_fn(preconditions::check))
-        .layer(from_fn_with_state(Arc::clone(&node), routes::views::tell_source))
+        .layer(from_fn_with_state(Arc::clone(&node), routes::views::add_source_status))
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(
             body_limits::RequestMemory::new(node.memory, node.views.clone()),

@@ -34,7 +34,7 @@ pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a client may go on sending after the last answer, and how long it may pause meanwhile.
 const LINGER_TIMEOUT: Duration = Duration::from_secs(30);
-const LINGER_PAUSE: Duration = Duration::from_secs(5);
+const LINGER_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A socket that accepts connections.
 #[derive(Debug)]
@@ -162,5 +162,7 @@ async fn serve_http1(
 /// unread bytes resets it, and the client would get a broken pipe in place of its answer.
 async fn linger(mut stream: impl AsyncRead + Unpin) {
     let mut buffer = vec![0; 16 << 10];
-    while let Ok(Ok(1..)) = tokio::time::timeout(LINGER_PAUSE, stream.read(&mut buffer)).await {}
+    while let Ok(Ok(1..)) =
+        tokio::time::timeout(LINGER_IDLE_TIMEOUT, stream.read(&mut buffer)).await
+    {}
 }

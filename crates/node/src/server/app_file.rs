@@ -14,10 +14,10 @@ use crate::rules::{AbandonedThreads, AppDescription, AppModule, RulesError};
 use crate::writer::WriteError;
 
 /// The pause between two looks at the file.
-const WATCH_PAUSE: Duration = Duration::from_millis(250);
+const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The most bytes of a module, as in the body of a request.
-const MODULE_BYTES: u64 = 16 << 20;
+const MAX_MODULE_BYTES: u64 = 16 << 20;
 
 /// A file with a module that can be run.
 pub(super) struct AppFile {
@@ -27,8 +27,8 @@ pub(super) struct AppFile {
 }
 
 fn read(path: &Path) -> io::Result<AppModule> {
-    if MODULE_BYTES < fs::metadata(path)?.len() {
-        return Err(io::Error::other(format!("expected at most {} MiB", MODULE_BYTES >> 20)));
+    if MAX_MODULE_BYTES < fs::metadata(path)?.len() {
+        return Err(io::Error::other(format!("expected at most {} MiB", MAX_MODULE_BYTES >> 20)));
     }
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     Ok(AppModule::new(name.into(), fs::read_to_string(path)?))
@@ -60,7 +60,7 @@ impl AppFile {
         let mut seen = self.module.hash.clone();
         loop {
             tokio::select! {
-                () = tokio::time::sleep(WATCH_PAUSE) => {}
+                () = tokio::time::sleep(WATCH_INTERVAL) => {}
                 () = node.stopping() => return,
             }
             let module = read(&self.path);

@@ -29,11 +29,11 @@ use crate::writer::ClusterJob;
 use everview_protocol::wire::NodeHeartbeat;
 
 /// The most connections at once, and the number of files that the log and the rest need.
-const CONNECTIONS: usize = 15_000;
+const MAX_CONNECTIONS: usize = 15_000;
 const FILES: usize = 64;
 
 /// The time until a node that starts says how far it is, and between two such lines.
-const PROGRESS_PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(5)];
+const PROGRESS_DELAYS: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(5)];
 
 /// The addresses at which a program may serve the routes of its node.
 #[derive(Clone, Copy)]
@@ -209,13 +209,13 @@ fn spawn_regular_tasks(runtime: &NodeRuntime, services: &Arc<Services>) {
 
 /// Says now and then how far the shared log is copied, until it is.
 async fn print_progress(copied: watch::Receiver<CopyProgress>) {
-    tokio::time::sleep(PROGRESS_PAUSES[0]).await;
+    tokio::time::sleep(PROGRESS_DELAYS[0]).await;
     while copied.has_changed().is_ok() {
         let now = *copied.borrow();
         if now.entries < now.total {
             logging::unpaced!(INFO, "{now}");
         }
-        tokio::time::sleep(PROGRESS_PAUSES[1]).await;
+        tokio::time::sleep(PROGRESS_DELAYS[1]).await;
     }
 }
 
@@ -253,9 +253,10 @@ async fn read_again(
 /// Returns how many connections the system's limit for open files allows.
 fn connections() -> usize {
     // The usual limit is about a thousand open files, but a process may raise it.
-    let files = rlimit::increase_nofile_limit((CONNECTIONS + FILES) as u64);
-    let files = files.map_or(CONNECTIONS, |files| usize::try_from(files).unwrap_or(CONNECTIONS));
-    files.saturating_sub(FILES).clamp(1, CONNECTIONS)
+    let files = rlimit::increase_nofile_limit((MAX_CONNECTIONS + FILES) as u64);
+    let files =
+        files.map_or(MAX_CONNECTIONS, |files| usize::try_from(files).unwrap_or(MAX_CONNECTIONS));
+    files.saturating_sub(FILES).clamp(1, MAX_CONNECTIONS)
 }
 
 /// A running node. Call [`Running::stop`] to end it.

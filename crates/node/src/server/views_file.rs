@@ -27,7 +27,7 @@ use crate::writer::{ClusterJob, NodeLog, WriteError};
 const MODULE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The pause between two looks at a store that is away.
-const STORE_PAUSE: Duration = Duration::from_millis(50);
+const STORE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A definitions file or a module that the node's views are made from.
 pub(super) struct ViewsFile {
@@ -237,7 +237,7 @@ pub(super) fn keep_definitions(
         if let Some(cluster) = &node.cluster {
             // Sharing locks the definitions, which clients read while the store is away.
             while !node.is_in_sync() {
-                tokio::time::sleep(STORE_PAUSE).await;
+                tokio::time::sleep(STORE_POLL_INTERVAL).await;
             }
             let is_changed = file.as_ref().is_some_and(|file| file.replaced.is_some());
             if can_share

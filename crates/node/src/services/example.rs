@@ -48,7 +48,7 @@ pub(crate) async fn run(node: Arc<Node>, rate: f64, past: ExamplePast) {
     let continues_week = has_history && past == ExamplePast::WeekIfNew;
     let rate = if continues_week { WEEK_RATE } else { rate };
     let has_rhythm = continues_week || matches!(past, ExamplePast::Days(_));
-    let mut turn = tokio::time::interval(pause(rate));
+    let mut ticks = tokio::time::interval(command_interval(rate));
     let mut done = placed(&node).await;
     // `cargo xtask demo` waits for this line.
     logging::info!(events = done, "the example shop opens");
@@ -60,11 +60,11 @@ pub(crate) async fn run(node: Arc<Node>, rate: f64, past: ExamplePast) {
     for (index, generated) in (0..).zip(orders) {
         while done <= index {
             tokio::select! {
-                _ = turn.tick() => {}
+                _ = ticks.tick() => {}
                 () = node.stopping() => return,
             }
             if has_rhythm {
-                turn.reset_after(pause(rate * history::busyness(clock::now())));
+                ticks.reset_after(command_interval(rate * history::busyness(clock::now())));
             }
             done = match node.writer.dispatch(generated.to_command()).await {
                 // The leader runs the shop, and this node goes on from there if it takes over.
@@ -97,7 +97,7 @@ async fn placed(node: &Node) -> u64 {
 }
 
 /// Returns the time between two commands, from 100 µs to 100 s. Programs may pass any rate, even 0.
-fn pause(rate: f64) -> Duration {
+fn command_interval(rate: f64) -> Duration {
     let shortest = Duration::from_micros(100);
     let longest = Duration::from_secs(100);
     Duration::try_from_secs_f64(1.0 / rate).unwrap_or(longest).clamp(shortest, longest)
@@ -109,10 +109,10 @@ mod tests {
 
     #[test]
     fn any_rate_gives_a_pause() {
-        assert_eq!(pause(5.0), Duration::from_millis(200));
-        assert_eq!(pause(f64::INFINITY), Duration::from_micros(100));
+        assert_eq!(command_interval(5.0), Duration::from_millis(200));
+        assert_eq!(command_interval(f64::INFINITY), Duration::from_micros(100));
         for rate in [0.0, -1.0, f64::NAN] {
-            assert_eq!(pause(rate), Duration::from_secs(100), "{rate}");
+            assert_eq!(command_interval(rate), Duration::from_secs(100), "{rate}");
         }
     }
 }

@@ -100,7 +100,7 @@ impl DeclaredReactions {
                 let old = reaction.old;
                 journal.change(&reaction.name, LedgerChange::Begin { cursor, old });
                 // Rows may have come while it was away.
-                journal.outdate_census(&reaction.name);
+                journal.outdate_skipped_rows(&reaction.name);
             }
         }
     }
@@ -126,12 +126,12 @@ pub(crate) struct Reactions {
     /// Notified when a request needs the worker to take a turn.
     changed: Notify,
     /// The position up to which the worker has followed the views, or has tried all it can.
-    looked: watch::Sender<u64>,
+    polled_until: watch::Sender<u64>,
     /// The time at which the last complete sync with the source began.
     synced_until: AtomicI64,
     summary: Mutex<ReactionsSummary>,
     /// Locked by the worker. A program may listen at several addresses, and each starts one.
-    seat: tokio::sync::Mutex<()>,
+    task_lock: tokio::sync::Mutex<()>,
 }
 
 impl Reactions {
@@ -141,10 +141,10 @@ impl Reactions {
             declared: watch::Sender::new(Arc::new(DeclaredReactions::new(definitions, head))),
             journal: tokio::sync::Mutex::default(),
             changed: Notify::new(),
-            looked: watch::Sender::new(u64::MAX),
+            polled_until: watch::Sender::new(u64::MAX),
             synced_until: AtomicI64::new(i64::MIN),
             summary: Mutex::default(),
-            seat: tokio::sync::Mutex::default(),
+            task_lock: tokio::sync::Mutex::default(),
         }
     }
 
@@ -154,11 +154,11 @@ impl Reactions {
 
     /// Returns why this node cannot do the work of a reaction, whatever its view is.
     fn problem(&self, reaction: &Reaction, journal: &ReactionJournal) -> Option<ReactionProblem> {
-        if let Err(unfit) = self.settings.function(reaction) {
-            return Some(ReactionProblem::Function(unfit));
+        if let Err(invalid) = self.settings.function(reaction) {
+            return Some(ReactionProblem::Function(invalid));
         }
-        if let Err(unfit) = self.settings.check(reaction) {
-            return Some(ReactionProblem::Unfit(unfit));
+        if let Err(invalid) = self.settings.check(reaction) {
+            return Some(ReactionProblem::Invalid(invalid));
         }
         if let Some(known) = &*self.declared().commands.borrow()
             && let Some(name) =
@@ -220,9 +220,10 @@ impl Services {
         if !self.reactions.declared().reactions.is_empty() {
             self.reactions.changed.notify_one();
             // A store may lose its last events meanwhile.
-            let has_seen = |looked: &u64| head.min(self.node.feed.head().get()) <= *looked;
+            let has_seen =
+                |polled_until: &u64| head.min(self.node.feed.head().get()) <= *polled_until;
             // This cannot fail: the sender is a field of the node.
-            let _ = self.reactions.looked.subscribe().wait_for(has_seen).await;
+            let _ = self.reactions.polled_until.subscribe().wait_for(has_seen).await;
         }
     }
 

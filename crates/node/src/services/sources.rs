@@ -25,7 +25,7 @@ pub use settings::Source;
 const SYNC_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// How often it looks whether another node has told its progress.
-const SYNC_PAUSE: Duration = Duration::from_millis(50);
+const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A node's knowledge of its source.
 #[derive(Debug)]
@@ -39,7 +39,7 @@ pub(crate) struct SourceWatch {
     sample_wanted: Notify,
     /// Locked by the worker. A program may listen at several addresses, and each starts one.
     #[cfg(feature = "postgres")]
-    seat: tokio::sync::Mutex<()>,
+    task_lock: tokio::sync::Mutex<()>,
 }
 
 /// The ends of the database's WAL that the log may not have reached yet, the oldest first.
@@ -66,7 +66,7 @@ impl SourceWatch {
             wal: watch::Sender::default(),
             sample_wanted: Notify::new(),
             #[cfg(feature = "postgres")]
-            seat: tokio::sync::Mutex::default(),
+            task_lock: tokio::sync::Mutex::default(),
         };
         watch.define(definitions);
         watch
@@ -146,7 +146,7 @@ impl Services {
             let has_end = |it: SourceStatus| it.phase == SourcePhase::Following && end <= it.lsn;
             let mut own = self.source.own.subscribe();
             while !self.source_status().is_none_or(has_end) {
-                let _ = timeout(SYNC_PAUSE, own.changed()).await;
+                let _ = timeout(SYNC_POLL_INTERVAL, own.changed()).await;
             }
             self.node.writer.in_cluster(ClusterJob::CatchUp).await.ok()
         };

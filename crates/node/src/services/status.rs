@@ -71,7 +71,7 @@ pub(crate) struct StatusState {
     /// True once the members were read from the log.
     has_roster: tokio::sync::watch::Sender<bool>,
     /// Locked by the observer. A program may listen at several addresses, and each starts one.
-    seat: tokio::sync::Mutex<()>,
+    task_lock: tokio::sync::Mutex<()>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -100,13 +100,13 @@ fn lag(feed: &CommitFeed, position: u64, at: Instant) -> Lag {
 }
 
 /// Returns the beginning of a text from outside, so that a bulletin stays small.
-fn shortened(text: &str, most: usize) -> String {
-    text.chars().take(most).collect()
+fn shortened(text: &str, max_chars: usize) -> String {
+    text.chars().take(max_chars).collect()
 }
 
 /// Logs a fault of the log in a memo that the next turn tries again. Other errors are outages, which have their own lines.
-fn log_failure(memo: &str, result: Result<(), WriteError>) {
+fn log_failure(record: &str, result: Result<(), WriteError>) {
     if let Err(WriteError::Log(error)) = result {
-        logging::warn!("{memo} cannot be kept in the log: {error}");
+        logging::warn!("{record} cannot be kept in the log: {error}");
     }
 }

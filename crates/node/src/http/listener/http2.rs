@@ -25,7 +25,7 @@ use tokio::time::timeout;
 use super::MAX_HEADER_BYTES;
 
 /// The most requests at once in a connection. Browsers open no more.
-const STREAMS: u32 = 256;
+const MAX_STREAMS: u32 = 256;
 
 /// The most bytes of one request, and of all in a connection, that may arrive before they are read.
 /// Bodies that wait for memory then leave room for those that have it.
@@ -70,15 +70,15 @@ pub(super) async fn serve(
                 place = first.acquire_owned() => place.ok(),
                 place = others.acquire_owned() => place.ok(),
             };
-            let pieces = |body| ChunkedBody { body, rest: Bytes::new(), _place: place };
-            Ok::<_, Infallible>(answer.await?.map(pieces))
+            let chunked = |body| ChunkedBody { body, rest: Bytes::new(), _place: place };
+            Ok::<_, Infallible>(answer.await?.map(chunked))
         }
     });
     let (running, mut counts) = watch::channel(None);
     let mut builder = Builder::new(StreamExecutor { running, blocked });
     builder
         .max_header_list_size(MAX_HEADER_BYTES.into())
-        .max_concurrent_streams(STREAMS)
+        .max_concurrent_streams(MAX_STREAMS)
         .initial_stream_window_size(STREAM_WINDOW)
         .initial_connection_window_size(CONNECTION_WINDOW)
         .max_send_buf_size(2 * CHUNK_BYTES);

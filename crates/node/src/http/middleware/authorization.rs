@@ -293,9 +293,9 @@ fn while_allowed(
         let expiry = Expiry::of(&identity);
         let ended = async move {
             while access.knows(&identity) {
-                let pause =
+                let delay =
                     expiry.map_or(CHECK_INTERVAL, |expiry| expiry.left().min(CHECK_INTERVAL));
-                tokio::time::sleep(pause).await;
+                tokio::time::sleep(delay).await;
             }
         };
         // A timer may be late, so each part also asks the clock.

@@ -43,14 +43,14 @@ pub(crate) const FORWARDED: &str = "everview-forwarded";
 
 /// How long it may take to connect, and to get the answer. A leader gives up after about 10 s.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a write is tried again after a failure. The lease of a lost leader ends within it.
 const TIMEOUT: Duration = Duration::from_secs(2);
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// The largest answer, in bytes. That to a batch has a number for each event.
-const MAX_ANSWER_BYTES: usize = 16 << 20;
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
 /// The way from this node to the others.
 #[derive(Debug)]
@@ -105,7 +105,7 @@ pub(crate) async fn forward(
             sent = forwarder.send(&leader, &about, body.clone()) => sent,
             () = replaced(cluster, &leader) => Err(ForwardFailure::Unanswered("it is silent".into())),
         };
-        let is_patient = first_failure.get_or_insert_with(Instant::now).elapsed() < TIMEOUT;
+        let has_time_left = first_failure.get_or_insert_with(Instant::now).elapsed() < TIMEOUT;
         match sent {
             Ok(answer) if answer.status() != StatusCode::TEMPORARY_REDIRECT => {
                 if answer.status().is_success() {
@@ -114,8 +114,8 @@ pub(crate) async fn forward(
                 }
                 return answer;
             }
-            Ok(_) | Err(ForwardFailure::Down(_)) if is_patient => {}
-            Err(ForwardFailure::Unanswered(_)) if is_patient && may_repeat => {}
+            Ok(_) | Err(ForwardFailure::Down(_)) if has_time_left => {}
+            Err(ForwardFailure::Unanswered(_)) if has_time_left && may_repeat => {}
             Ok(_) => return own,
             Err(ForwardFailure::Down(reason) | ForwardFailure::Unfit(reason)) => {
                 forwarder.print(&leader, &reason);
@@ -130,14 +130,14 @@ pub(crate) async fn forward(
                     .into_response();
             }
         }
-        sleep(PAUSE).await;
+        sleep(RETRY_DELAY).await;
     }
 }
 
 /// Waits until the node at an address has fallen silent, and another one takes the writes.
 async fn replaced(cluster: &Cluster, address: &str) {
     while !cluster.members().is_replaced(address, Instant::now()) {
-        sleep(PAUSE).await;
+        sleep(RETRY_DELAY).await;
     }
 }
 
@@ -160,7 +160,7 @@ impl Forwarder {
         let sent =
             tokio::time::timeout(CONNECT_TIMEOUT, self.send(node, about, Bytes::new())).await;
         let response = sent.ok()?.ok().filter(|response| response.status().is_success())?;
-        to_bytes(response.into_body(), MAX_ANSWER_BYTES).await.ok()
+        to_bytes(response.into_body(), MAX_RESPONSE_BYTES).await.ok()
     }
 
     async fn send(
@@ -185,7 +185,7 @@ impl Forwarder {
             tls.map_err(|error| unfit(&error))?,
             http_client::ProxyPolicy::Direct,
         );
-        let client = builder.connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT).build();
+        let client = builder.connect_timeout(CONNECT_TIMEOUT).timeout(RESPONSE_TIMEOUT).build();
         let mut request = client
             .map_err(|error| unfit(&error))?
             .request(about.method.clone(), url)
@@ -199,7 +199,7 @@ impl Forwarder {
         let answer = request.body(body).send().await.map_err(|error| failure(&error))?;
         let (mut about, body) = Response::<reqwest::Body>::from(answer).into_parts();
         about.headers.remove(header::CONNECTION);
-        let body = to_bytes(Body::new(body), MAX_ANSWER_BYTES).await;
+        let body = to_bytes(Body::new(body), MAX_RESPONSE_BYTES).await;
         let body = body.map_err(|error| ForwardFailure::Unanswered(http_client::reason(&error)))?;
         Ok((about.status, about.headers, body).into_response())
     }

@@ -191,7 +191,7 @@ mod tests {
         let edges = [0, 1, 1_023, 1_024, 32_768, 65_535, 65_536, 131_070];
         for length in edges.into_iter().chain((20_000..140_000).step_by(step)) {
             for level in [Compression::fast(), Compression::default()] {
-                let pieces = [0x3f, 0xff, 0, 0x7f].map(|mask| noise(length, mask));
+                let inputs = [0x3f, 0xff, 0, 0x7f].map(|mask| noise(length, mask));
                 let mut body = GzipBody {
                     body: Body::empty(),
                     level,
@@ -199,13 +199,13 @@ mod tests {
                     has_header: false,
                     is_ended: false,
                 };
-                let packed = pieces.each_ref().map(|chunk| body.chunk(chunk));
+                let packed = inputs.each_ref().map(|chunk| body.chunk(chunk));
                 let whole = [packed.concat(), body.end()].concat();
 
                 let mut unpacked = Vec::new();
                 let read = GzDecoder::new(&*whole).read_to_end(&mut unpacked);
                 assert!(
-                    read.is_ok() && unpacked == pieces.concat(),
+                    read.is_ok() && unpacked == inputs.concat(),
                     "{length}, {level:?}: {read:?}"
                 );
                 assert!(packed[0].len() < length * 9 / 10 + MIN_PACKED_BYTES, "{length}");

@@ -27,7 +27,7 @@ use crate::reads::slice::preview::preview;
 use crate::slices::AccessScope;
 
 /// The most commands in a response.
-const LISTED: usize = 200;
+const MAX_LISTED: usize = 200;
 
 /// The most bytes of a user's name, which the audit keeps.
 const MAX_NAME_BYTES: usize = 1_000;
@@ -78,7 +78,7 @@ pub(super) async fn commands(
         }
     }
     report.commands.sort_by_key(|command| Reverse(command.time_ms));
-    report.commands.truncate(LISTED);
+    report.commands.truncate(MAX_LISTED);
     Json(report)
 }
 

@@ -33,10 +33,10 @@ use crate::writer::Writer;
 const MAX_BYTES: usize = 128 << 10;
 
 /// The most saves within a minute.
-const SAVES_A_MINUTE: u64 = 60;
+const MAX_SAVES_PER_MINUTE: u64 = 60;
 
 /// The time for which the views work on an answer before they do other work.
-const TURN: Duration = Duration::from_millis(20);
+const TIME_SLICE: Duration = Duration::from_millis(20);
 
 /// The time after which an answer is sent as it is.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -49,7 +49,8 @@ async fn text_of(writer: &Writer, version: u64) -> Result<Option<String>, Proble
 async fn saved(writer: &Writer, version: u64) -> Result<SavedSpecs, Problem> {
     let Some(text) = text_of(writer, version).await? else { return Ok(SavedSpecs::default()) };
     serde_json::from_str(&text).map_err(|error| {
-        let detail = format!("the memo `{}` cannot be read: {error}", BOARDS.name(version));
+        let detail =
+            format!("the metadata record `{}` cannot be read: {error}", BOARDS.name(version));
         LogError::Corrupt { detail }.into()
     })
 }
@@ -105,15 +106,16 @@ pub(crate) async fn save(
     next.version = version.saturating_add(1);
     next.by = by;
     next.time_ms = Some(now);
-    let earlier = saved(&node.writer, next.version.saturating_sub(SAVES_A_MINUTE)).await?;
+    let earlier = saved(&node.writer, next.version.saturating_sub(MAX_SAVES_PER_MINUTE)).await?;
     if earlier.time_ms.is_some_and(|time| time.abs_diff(now) < 60_000) {
-        let detail = format!("expected at most {SAVES_A_MINUTE} saves a minute; try again later");
+        let detail =
+            format!("expected at most {MAX_SAVES_PER_MINUTE} saves a minute; try again later");
         return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "boards-too-often", detail));
     }
-    let memo = (BOARDS.name(next.version), json!(next).to_string());
+    let record = (BOARDS.name(next.version), json!(next).to_string());
     let follows = version == 0 || text_of(&node.writer, version).await?.is_some();
     let add = async move {
-        Ok::<_, Problem>(follows && node.writer.add_metadata_records(vec![memo]).await?)
+        Ok::<_, Problem>(follows && node.writer.add_metadata_records(vec![record]).await?)
     };
     if to_its_end(add).await?? {
         return Ok(Json(next));
@@ -190,7 +192,7 @@ fn reader_for(node: &Node, tiles: usize) -> TileReader {
 
 fn end_of_turn() -> impl FnMut() -> bool {
     let begun = Instant::now();
-    move || TURN < begun.elapsed()
+    move || TIME_SLICE < begun.elapsed()
 }
 
 /// Repeats a turn until its answer is complete. Each turn brings all tiles to one position.

@@ -110,9 +110,9 @@ pub(crate) async fn changes(
         let (follower, rows) = KeyedFollower::open(&node.views, selection, slice).await?;
         (ViewFollower::Keyed(follower), events::changes(&rows))
     };
-    let pause = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
+    let heartbeat_period = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
     let check = Instant::now();
-    let heartbeat = Instant::now() + pause;
+    let heartbeat = Instant::now() + heartbeat_period;
     let connected = new_follower.register(&reads, node.views.state().position);
     let mut changes = ChangeStream {
         node,
@@ -120,7 +120,7 @@ pub(crate) async fn changes(
         follower,
         check,
         heartbeat,
-        pause,
+        heartbeat_period,
         is_source_current: true,
     };
     let source = changes.news_of_source().unwrap_or_default();
@@ -161,7 +161,7 @@ struct ChangeStream {
     /// The times of the next check and of the next comment, which changes of other rows do not move.
     check: Instant,
     heartbeat: Instant,
-    pause: Duration,
+    heartbeat_period: Duration,
     /// The state of the source as the client was told it.
     is_source_current: bool,
 }
@@ -191,7 +191,7 @@ impl ChangeStream {
                     }
                 }
                 () = sleep_until(self.heartbeat) => {
-                    self.heartbeat = Instant::now() + self.pause;
+                    self.heartbeat = Instant::now() + self.heartbeat_period;
                     return Ok(Some(": alive\n\n".into()));
                 }
                 () = self.node.stopping() => return Ok(None),

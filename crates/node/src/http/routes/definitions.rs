@@ -25,7 +25,7 @@ use crate::writer::WriteError;
 const BUILD_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The most characters of the reason for a version.
-const REASON_LENGTH: usize = 500;
+const MAX_REASON_CHARS: usize = 500;
 
 /// The query of the address that returns the definitions.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -109,9 +109,9 @@ fn publication(
     headers: &HeaderMap,
 ) -> Result<Publication, Problem> {
     let length = reason.chars().count();
-    if REASON_LENGTH < length {
+    if MAX_REASON_CHARS < length {
         let detail =
-            format!("expected a reason of at most {REASON_LENGTH} characters, found {length}");
+            format!("expected a reason of at most {MAX_REASON_CHARS} characters, found {length}");
         return Err(Problem::bad_request("reason-too-long", detail));
     }
     let expected = precondition(headers)?.one_of;

@@ -12,7 +12,7 @@ use everview_core::{NewEvent, Position};
 use everview_protocol::wire::{Frame, Resume, ResumeError};
 use futures_util::stream;
 use http_body_util::StreamBody;
-use hyper::body::Frame as Piece;
+use hyper::body::Frame as BodyFrame;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -162,10 +162,11 @@ async fn answer(
         // An `EventSource` then comes back with an id, and is not taken for the npm package.
         fields = format!("{fields}id: {}\n", cursor_at(&history, shared));
     }
-    let pause = heartbeat_pause(query.heartbeat);
+    let heartbeat_period = heartbeat_interval(query.heartbeat);
     answer.write(&mut fields);
     let start = FollowStart { history, position: shared, wanted };
-    let mut events = FollowerStream::new(node, start, fields, pause, new_follower, limited, slice);
+    let mut events =
+        FollowerStream::new(node, start, fields, heartbeat_period, new_follower, limited, slice);
     events.takes_chunks = event_stream::takes_chunks(headers);
     Ok((cursor, event_stream::response(events.body())).into_response())
 }
@@ -177,7 +178,7 @@ pub(crate) fn resume(after: Option<&str>) -> Result<Resume, Problem> {
 }
 
 /// Returns the time between two heartbeats for the milliseconds that a request asks for.
-pub(super) fn heartbeat_pause(millis: Option<u64>) -> Duration {
+pub(super) fn heartbeat_interval(millis: Option<u64>) -> Duration {
     Duration::from_millis(millis.unwrap_or(500).clamp(100, 60_000))
 }
 
@@ -244,7 +245,7 @@ fn listing(
                     lines.push('\n');
                 }
             }
-            Some((Ok(Piece::data(Bytes::from(lines))), (pager, last)))
+            Some((Ok(BodyFrame::data(Bytes::from(lines))), (pager, last)))
         }
     });
     // After a restore or an erasure, the same version stands for other events.

@@ -14,7 +14,7 @@ use everview_protocol::wire::digests::{ViewDigests, write_heartbeat};
 use everview_protocol::wire::{PulseNotes, transaction};
 use futures_util::{Stream, StreamExt as _, stream};
 use http_body_util::StreamBody;
-use hyper::body::Frame as Piece;
+use hyper::body::Frame as BodyFrame;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
@@ -56,7 +56,7 @@ pub(super) struct FollowerStream {
     heads: watch::Receiver<Position>,
     /// Notifies of new events in the stream that is followed, if it is only one.
     stream: Arc<Notify>,
-    pause: Duration,
+    heartbeat_period: Duration,
     heartbeat: Instant,
     /// True after the reason was sent why no more events come.
     has_failed: bool,
@@ -72,7 +72,7 @@ impl FollowerStream {
         node: Arc<Node>,
         start: FollowStart,
         text: String,
-        pause: Duration,
+        heartbeat_period: Duration,
         new_follower: NewFollower,
         limited: IsLimited,
         slice: Option<Slice>,
@@ -104,7 +104,7 @@ impl FollowerStream {
             answer,
             heads,
             stream,
-            pause,
+            heartbeat_period,
             heartbeat,
             has_failed,
             followed,
@@ -145,7 +145,7 @@ impl FollowerStream {
                 if self.node.feed.head() <= self.position && !self.node.is_in_sync() {
                     return None;
                 }
-                self.heartbeat = Instant::now() + spread(self.pause);
+                self.heartbeat = Instant::now() + spread(self.heartbeat_period);
                 let mut own = PulseNotes::default();
                 own.sent = (!self.wanted.is_all()).then_some(self.position);
                 return Some(heartbeat(&self.node, FollowerKind::Log, self.limited, own));
@@ -254,7 +254,7 @@ pub(super) fn until_next_history(
             .then(|| heartbeat(&node, followed, limited, PulseNotes::default()))
     };
     let chunks = chunks.take_until(ended).chain(stream::iter(iter::once_with(last).flatten()));
-    Body::new(StreamBody::new(chunks.map(|bytes| Ok::<_, Infallible>(Piece::data(bytes)))))
+    Body::new(StreamBody::new(chunks.map(|bytes| Ok::<_, Infallible>(BodyFrame::data(bytes)))))
 }
 
 /// Returns the next heartbeat. That of a limited follower has no digest of the views, against which
@@ -287,7 +287,7 @@ pub(super) fn heartbeat(
 
 /// Shortens a pause by up to a fifth, at random. Otherwise followers that reconnected together
 /// after a restart would get their heartbeats at the same moment for ever.
-pub(super) fn spread(pause: Duration) -> Duration {
+pub(super) fn spread(heartbeat_period: Duration) -> Duration {
     let chance = getrandom::u32().unwrap_or_default();
-    pause.mul_f64(1.0 - f64::from(chance) / f64::from(u32::MAX) / 5.0)
+    heartbeat_period.mul_f64(1.0 - f64::from(chance) / f64::from(u32::MAX) / 5.0)
 }

@@ -121,9 +121,10 @@ async fn answer(
     let _lease = slice.load_patterns(&node.views).await?;
     let (following, change) =
         slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
-    let pause = events::heartbeat_pause(query.heartbeat);
+    let heartbeat_period = events::heartbeat_interval(query.heartbeat);
     let start = SliceStart { history, position: shared, claim };
-    let mut sending = SliceStream::new(node, start, following, change, pause, new_follower);
+    let mut sending =
+        SliceStream::new(node, start, following, change, heartbeat_period, new_follower);
     sending.takes_chunks = event_stream::takes_chunks(headers);
     let is_large = sending.is_large();
     let mut response = event_stream::response(sending.body(first));

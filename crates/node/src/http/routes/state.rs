@@ -47,8 +47,8 @@ pub(crate) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static 
     match node.health().worst_failure() {
         None => Ok("ready\n"),
         Some(NodeFailure::Ended(part)) => Err(needs_restart(*part)),
-        Some(trouble) => {
-            Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", trouble.to_string()))
+        Some(failure) => {
+            Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure.to_string()))
         }
     }
 }

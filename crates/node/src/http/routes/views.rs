@@ -206,7 +206,7 @@ pub(super) async fn list(
 }
 
 /// Says beside rows whether they have the latest changes of the source.
-pub(crate) async fn tell_source(
+pub(crate) async fn add_source_status(
     State(node): State<Arc<Node>>,
     request: Request,
     next: Next,

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use super::{Everview, Result};
 
 /// The most source rows that explain a cell of a derived view.
-const CONTRIBUTIONS: usize = 1_000;
+const MAX_CONTRIBUTIONS: usize = 1_000;
 
 /// A view at the position that its [`Everview`] showed: a past one, or always the latest.
 #[derive(Debug, Clone)]
@@ -79,7 +79,9 @@ impl NamedView {
         let name = self.name.clone();
         let key = key.into_key();
         let column = column.to_owned();
-        Ok(self.everview.ask(move |engine| engine.why(&name, &key, &column, CONTRIBUTIONS))??)
+        Ok(self
+            .everview
+            .ask(move |engine| engine.why(&name, &key, &column, MAX_CONTRIBUTIONS))??)
     }
 }
 

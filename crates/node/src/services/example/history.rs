@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use everview_core::orders::{Generated, OrderEvent, OrderStream};
 use everview_core::{Position, Timestamp};
 
-use super::{SEED, pause, placed};
+use super::{SEED, command_interval, placed};
 use crate::node::Node;
 use crate::platform::{clock, logging};
 use crate::writer::{AppendRequest, as_line};
@@ -99,7 +99,7 @@ pub(super) async fn fill(node: &Node, rate: f64, days: u16) {
             logging::info!(days_left, "the example shop writes its past orders");
         }
         while events.len() < BATCH {
-            let gap = pause(rate * busyness(time)).as_millis().max(1);
+            let gap = command_interval(rate * busyness(time)).as_millis().max(1);
             let next = time.plus_millis(i64::try_from(gap).unwrap_or(HOUR_MS));
             let Some(mut event) = (next <= now).then(|| orders.next()).flatten() else { break };
             time = next;

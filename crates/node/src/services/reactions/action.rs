@@ -29,7 +29,7 @@ const IDENTITY: &str = "$reaction";
 const REFUSALS: [u16; 5] = [400, 402, 413, 415, 422];
 
 /// The things that all attempts need.
-pub(super) struct WorkSender {
+pub(super) struct JobSender {
     pub(super) services: Arc<Services>,
     pub(super) client: Result<WebhookClient, NoResponse>,
     /// The keys that sign for receivers without their own.
@@ -38,7 +38,7 @@ pub(super) struct WorkSender {
 
 /// Work whose time has come, with its row at the head.
 #[derive(Debug)]
-pub(super) struct DueWork {
+pub(super) struct DueJob {
     pub(super) reaction: Arc<Reaction>,
     pub(super) columns: Arc<ReactionColumns>,
     pub(super) id: HashedId,
@@ -103,8 +103,8 @@ pub(super) fn commands_of(reaction: &Reaction) -> Vec<&String> {
     }
 }
 
-impl DueWork {
-    pub(super) async fn run(&mut self, sender: &WorkSender) -> AttemptResult {
+impl DueJob {
+    pub(super) async fn run(&mut self, sender: &JobSender) -> AttemptResult {
         let services = &sender.services;
         let mut row = String::new();
         self.columns.all.write_object(&self.row, &mut row);
@@ -115,14 +115,15 @@ impl DueWork {
             Some(reply) => reply,
             None => match self.call(sender, &row).await {
                 Ok(reply) => reply,
-                Err(ending) => return ending,
+                Err(attempt_result) => return attempt_result,
             },
         };
         // The receiver has acted, so the rules must learn of it even if the row has left.
-        let ending = self.send(services, &reply.command_type, reply.data.clone(), None).await;
-        match (ending, &self.reply.insert(reply).failure) {
+        let attempt_result =
+            self.send(services, &reply.command_type, reply.data.clone(), None).await;
+        match (attempt_result, &self.reply.insert(reply).failure) {
             (AttemptResult::Done, Some(reason)) => AttemptResult::Rejected(reason.clone()),
-            (ending, _) => ending,
+            (attempt_result, _) => attempt_result,
         }
     }
 
@@ -161,11 +162,7 @@ impl DueWork {
     }
 
     /// Calls the receiver. Returns the command that follows, or else the end of the attempt.
-    async fn call(
-        &mut self,
-        sender: &WorkSender,
-        row: &str,
-    ) -> Result<ReplyCommand, AttemptResult> {
+    async fn call(&mut self, sender: &JobSender, row: &str) -> Result<ReplyCommand, AttemptResult> {
         let needs_body = !commands_of(&self.reaction).is_empty();
         // A node may have failed between the command and its record in the journal.
         if needs_body
@@ -256,12 +253,12 @@ impl DueWork {
     /// Returns the command for a final failure, unless the receiver has accepted an earlier attempt.
     fn after_failure(
         &self,
-        ending: AttemptResult,
+        attempt_result: AttemptResult,
         row: &str,
         response: Option<WebhookResponse>,
     ) -> Result<ReplyCommand, AttemptResult> {
         let was_accepted = self.work.delivery == Some(DeliveryState::Accepted);
-        match (ending, self.reaction.webhook.on_failure.clone()) {
+        match (attempt_result, self.reaction.webhook.on_failure.clone()) {
             (AttemptResult::Failed { reason, wait, .. }, Some(command_type))
                 if (self.is_last || wait.is_none()) && !was_accepted =>
             {
@@ -272,7 +269,7 @@ impl DueWork {
                     format!(r#"{{"row":{row},"status":{status},"body":{body},"reason":{told}}}"#);
                 Ok(ReplyCommand { command_type, data, failure: Some(reason) })
             }
-            (ending, _) => Err(ending),
+            (attempt_result, _) => Err(attempt_result),
         }
     }
 }

@@ -16,7 +16,7 @@ const MAX_DEPTH: u32 = 100;
 const MAX_COMMANDS: u32 = 10_000;
 
 /// The most chains whose commands are counted at a time.
-const COUNTED_CHAINS: usize = 100_000;
+const MAX_COUNTED_CHAINS: usize = 100_000;
 
 /// The beginning of the keys of commands. No header can hold it.
 const KEY_PREFIX: &str = "reaction·";
@@ -76,7 +76,7 @@ impl ChainCounts {
             return Err(ChainLimitError::Depth);
         }
         if 1 < depth {
-            if COUNTED_CHAINS <= self.0.len() {
+            if MAX_COUNTED_CHAINS <= self.0.len() {
                 self.0.clear();
             }
             let count = self.0.entry(root).or_default();

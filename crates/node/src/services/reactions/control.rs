@@ -19,7 +19,7 @@ use crate::writer::{ClusterJob, WriteError};
 
 /// How long an import or an erasure waits for the worker, and how often it looks.
 const WORKER_TIMEOUT: Duration = Duration::from_secs(20);
-const POLL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The work that a request is about.
 #[derive(Debug, Clone, Deserialize, IntoParams)]
@@ -212,18 +212,18 @@ impl Services {
     /// Returns the first result of a look at the latest journal, or none if the worker takes long.
     async fn wait_for_journal<T>(
         &self,
-        look: impl Fn(&ReactionJournal) -> Option<T>,
+        probe: impl Fn(&ReactionJournal) -> Option<T>,
     ) -> Result<Option<T>, WriteError> {
         let start = Instant::now();
         while start.elapsed() < WORKER_TIMEOUT {
             let mut journal = self.reactions.journal.lock().await;
             journal.read(self).await?;
-            if let Some(result) = look(&journal) {
+            if let Some(result) = probe(&journal) {
                 return Ok(Some(result));
             }
             drop(journal);
             // The worker may be another node, whose records nothing here announces.
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(None)
     }
@@ -239,13 +239,14 @@ impl Services {
 
 fn resolve_skipped(journal: &mut ReactionJournal, name: &str, decision: OperatorDecision) -> u64 {
     let ledger = journal.ledger(name);
-    let is_open = |census: &SkippedRows| 0 < ledger.skipped() && census.decision.is_none();
-    let Some(census) = ledger.census.filter(is_open) else { return 0 };
+    let is_open =
+        |skipped_count: &SkippedRows| 0 < ledger.skipped() && skipped_count.decision.is_none();
+    let Some(skipped_count) = ledger.skipped_count.filter(is_open) else { return 0 };
     journal.change(
         name,
-        LedgerChange::Census(Some(SkippedRows { decision: Some(decision), ..census })),
+        LedgerChange::Census(Some(SkippedRows { decision: Some(decision), ..skipped_count })),
     );
-    census.skipped
+    skipped_count.skipped
 }
 
 /// Returns false if it was so before.

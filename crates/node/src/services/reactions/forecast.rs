@@ -39,7 +39,8 @@ impl Services {
         for reaction in reactions {
             let mut journal = self.reactions.journal.lock().await;
             journal.read(self).await?;
-            let ledger = journal.ledgers.get(&reaction.name).filter(|it| it.census.is_some());
+            let ledger =
+                journal.ledgers.get(&reaction.name).filter(|it| it.skipped_count.is_some());
             let open = ledger.into_iter().flat_map(|it| it.open.values());
             drafted.push(DraftReaction {
                 view: self.reactions.declared().get(&reaction.name).map(|it| it.view.clone()),

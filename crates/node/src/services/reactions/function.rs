@@ -23,7 +23,7 @@ use tokio::sync::oneshot;
 use super::action::{AttemptResult, failed};
 use super::ledger::shortened;
 use super::settings::InvalidReaction;
-use super::webhook::{MAX_BODY_KIB, MAX_PAUSE};
+use super::webhook::{MAX_BODY_KIB, MAX_RETRY_AFTER};
 
 /// One attempt of a reaction at a row.
 #[derive(Debug, Clone)]
@@ -85,9 +85,10 @@ impl From<ReactionError> for AttemptResult {
         match retry {
             RetryPolicy::WithBackoff => failed(&reason, true),
             RetryPolicy::Never => failed(&reason, false),
-            RetryPolicy::AfterPause(pause) => {
-                Self::Throttled { reason, wait: pause.min(MAX_PAUSE).as_millis().try_into().ok() }
-            }
+            RetryPolicy::AfterPause(pause) => Self::Throttled {
+                reason,
+                wait: pause.min(MAX_RETRY_AFTER).as_millis().try_into().ok(),
+            },
         }
     }
 }

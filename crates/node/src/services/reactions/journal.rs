@@ -20,7 +20,7 @@ use crate::services::Services;
 use crate::writer::{WriteError, Writer};
 
 /// The most changes in a record, so that a store takes it as one entry.
-const RECORD_CHANGES: usize = 400;
+const MAX_RECORD_CHANGES: usize = 400;
 
 /// The fewest changes between two checkpoints.
 const CHECKPOINT_CHANGES: usize = 2_000;
@@ -87,7 +87,8 @@ pub(super) struct ReactionJournal {
 }
 
 fn corrupt(name: &str, error: &dyn std::fmt::Display) -> WriteError {
-    LogError::Corrupt { detail: format!("the memo `{name}` cannot be read: {error}") }.into()
+    LogError::Corrupt { detail: format!("the metadata record `{name}` cannot be read: {error}") }
+        .into()
 }
 
 /// Returns the records from a number on, up to the first that is missing.
@@ -98,7 +99,9 @@ async fn records<T: DeserializeOwned>(
 ) -> Result<Vec<T>, WriteError> {
     let page = (first..first + PAGE_RECORDS).map(move |number| metadata_records.name(number));
     let texts: Vec<String> = writer
-        .with_metadata_records(|memo| page.map_while(|name| memo(&name).transpose()).collect())
+        .with_metadata_records(|read_record| {
+            page.map_while(|name| read_record(&name).transpose()).collect()
+        })
         .await?;
     let read = |(number, text): (u64, String)| {
         serde_json::from_str(&text).map_err(|error| corrupt(&metadata_records.name(number), &error))
@@ -209,9 +212,14 @@ impl ReactionJournal {
     }
 
     /// Notes that the census of a reaction fits no view, so that the worker takes a new one.
-    pub(super) fn outdate_census(&mut self, reaction: &str) {
-        if let Some(census) = self.ledger(reaction).census.filter(|it| it.view.is_some()) {
-            self.change(reaction, LedgerChange::Census(Some(SkippedRows { view: None, ..census })));
+    pub(super) fn outdate_skipped_rows(&mut self, reaction: &str) {
+        if let Some(skipped_count) =
+            self.ledger(reaction).skipped_count.filter(|it| it.view.is_some())
+        {
+            self.change(
+                reaction,
+                LedgerChange::Census(Some(SkippedRows { view: None, ..skipped_count })),
+            );
         }
     }
 
@@ -261,7 +269,7 @@ impl ReactionJournal {
         changes: &[(String, LedgerChange)],
         from: u64,
     ) -> Result<bool, WriteError> {
-        let mut parts = changes.chunks(RECORD_CHANGES);
+        let mut parts = changes.chunks(MAX_RECORD_CHANGES);
         while let Some(part) = parts.next() {
             let from = if parts.len() == 0 { from } else { self.from };
             if !self.add(writer, self.record(from, part)).await? {

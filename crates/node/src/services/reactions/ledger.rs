@@ -13,10 +13,10 @@ use super::skipped_rows::{KnownRows, SkippedRows};
 use crate::views::JOB_BYTES;
 
 /// The most characters of a reason that are kept.
-const REASON_CHARS: usize = 240;
+const MAX_REASON_CHARS: usize = 240;
 
 /// The most keys in a change, which is then about as long as one with work.
-const CHANGE_KEYS: usize = 32;
+const MAX_CHANGE_KEYS: usize = 32;
 
 /// The estimated bytes of a known row.
 const KNOWN_ROW_BYTES: u64 = 20;
@@ -112,7 +112,7 @@ impl JobFailure {
 }
 
 pub(super) fn shortened(reason: &str) -> String {
-    reason.chars().take(REASON_CHARS).collect()
+    reason.chars().take(MAX_REASON_CHARS).collect()
 }
 
 /// The ways in which work ends.
@@ -162,7 +162,7 @@ pub(super) enum LedgerChange {
 
 impl LedgerChange {
     pub(super) fn remembering(keys: &[ShortId]) -> impl Iterator<Item = Self> {
-        keys.chunks(CHANGE_KEYS).map(|keys| Self::Remember(ShortIds(keys.into())))
+        keys.chunks(MAX_CHANGE_KEYS).map(|keys| Self::Remember(ShortIds(keys.into())))
     }
 
     /// Returns true if a node of an earlier release can work without it. Such changes and the others
@@ -189,7 +189,7 @@ pub(super) struct JobLedger {
     pub(super) is_paused: bool,
     pub(super) backoff: Option<ReceiverBackoff>,
     /// None until the rows at the cursor are known.
-    pub(super) census: Option<SkippedRows>,
+    pub(super) skipped_count: Option<SkippedRows>,
     pub(super) known: KnownRows,
     /// True if a release without a census has last moved the cursor.
     pub(super) is_of_earlier_release: bool,
@@ -198,7 +198,7 @@ pub(super) struct JobLedger {
 impl JobLedger {
     /// Returns the number of rows that have got no work.
     pub(super) fn skipped(&self) -> u64 {
-        self.cursor.and(self.census).map_or(0, |census| census.skipped)
+        self.cursor.and(self.skipped_count).map_or(0, |skipped_count| skipped_count.skipped)
     }
 
     /// Returns the memory that it takes on the node that does the work. Any node may come to do so.
@@ -208,7 +208,7 @@ impl JobLedger {
 
     /// Returns about the number of changes that restate it.
     pub(super) fn length(&self) -> usize {
-        self.open.len() + self.known.len() / CHANGE_KEYS
+        self.open.len() + self.known.len() / MAX_CHANGE_KEYS
     }
 
     pub(super) fn apply(&mut self, change: LedgerChange) {
@@ -235,10 +235,10 @@ impl JobLedger {
             LedgerChange::Totals(totals) => self.totals = totals,
             LedgerChange::Paused(is_paused) => self.is_paused = is_paused,
             LedgerChange::Backoff(backoff) => self.backoff = backoff,
-            LedgerChange::Census(census) => {
-                self.census = census;
+            LedgerChange::Census(skipped_count) => {
+                self.skipped_count = skipped_count;
                 self.is_of_earlier_release = false;
-                if census.is_none() {
+                if skipped_count.is_none() {
                     self.known = KnownRows::default();
                 }
             }
@@ -277,7 +277,9 @@ impl JobLedger {
         changes.extend(self.is_paused.then_some(LedgerChange::Paused(true)));
         changes.push(LedgerChange::Backoff(self.backoff.clone()));
         changes.extend(LedgerChange::remembering(&self.known.iter().copied().collect::<Vec<_>>()));
-        changes.extend(self.census.map(|census| LedgerChange::Census(Some(census))));
+        changes.extend(
+            self.skipped_count.map(|skipped_count| LedgerChange::Census(Some(skipped_count))),
+        );
         changes
     }
 }

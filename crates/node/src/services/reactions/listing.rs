@@ -103,8 +103,8 @@ struct LedgerExcerpt {
 }
 
 impl Services {
-    /// Returns each reaction with its numbers and up to `most` pieces of open work, failed ones first.
-    pub(crate) async fn reactions_report(&self, most: usize) -> Result<ReactionList, WriteError> {
+    /// Returns each reaction with its numbers and up to `limit` pieces of open work, failed ones first.
+    pub(crate) async fn reactions_report(&self, limit: usize) -> Result<ReactionList, WriteError> {
         // A test needs the work of all events so far. An operator needs an answer also from a worker that lags.
         if clock::stopped().is_some() {
             self.let_reactions_catch_up().await;
@@ -117,17 +117,18 @@ impl Services {
             _ => None,
         };
         let mut reactions = Vec::new();
-        for (name, tally) in ReactionsSummary::new(self, &journal, false, known).reactions {
+        for (name, reaction_counts) in ReactionsSummary::new(self, &journal, false, known).reactions
+        {
             let reaction = self.reactions.declared().get(&name).cloned();
-            let has_rows = 0 < tally.skipped + tally.states.iter().sum::<u64>();
+            let has_rows = 0 < reaction_counts.skipped + reaction_counts.states.iter().sum::<u64>();
             let salt = if has_rows { journal.salt(&self.node.writer).await? } else { [0; 32] };
             let ledger = &journal.ledgers[&name];
             let mut open: Vec<_> = ledger.open.iter().collect();
             open.sort_by_key(|(_, work)| (work.state(), work.position));
             let excerpt = LedgerExcerpt {
-                open: open.into_iter().take(most).map(|(id, it)| (*id, it.clone())).collect(),
+                open: open.into_iter().take(limit).map(|(id, it)| (*id, it.clone())).collect(),
                 known: Arc::clone(&ledger.known),
-                max_skipped: most.min(tally.skipped.try_into().unwrap_or(most)),
+                max_skipped: limit.min(reaction_counts.skipped.try_into().unwrap_or(limit)),
                 resumes: reaction
                     .as_ref()
                     .and_then(|it| journal.backoff(it))
@@ -135,7 +136,8 @@ impl Services {
                 reaction,
                 salt,
             };
-            let listed = ListedReaction::new(name, &tally, excerpt.reaction.as_deref(), &journal);
+            let listed =
+                ListedReaction::new(name, &reaction_counts, excerpt.reaction.as_deref(), &journal);
             let listed =
                 self.node.views.run_on_latest(move |engine| excerpt.add_rows(listed, engine));
             reactions.push(listed.await.map_err(|_| WriteError::Stopped)?);
@@ -148,12 +150,12 @@ impl Services {
 impl ListedReaction {
     fn new(
         name: String,
-        tally: &ReactionCounts,
+        reaction_counts: &ReactionCounts,
         reaction: Option<&Reaction>,
         journal: &ReactionJournal,
     ) -> Self {
-        let [failed, retrying, held, waiting] = tally.states;
-        let [done, rejected, left, discarded] = tally.totals;
+        let [failed, retrying, held, waiting] = reaction_counts.states;
+        let [done, rejected, left, discarded] = reaction_counts.totals;
         let (post, command) = match reaction.map(|reaction| reaction.action.clone()) {
             Some(ReactionAction::Post(url)) => (Some(url), None),
             Some(ReactionAction::Command { command_type, .. }) => (None, Some(command_type)),
@@ -164,9 +166,9 @@ impl ListedReaction {
             (clock::now() < until).then(|| format!("until {until}, since {}", backoff.reason))
         });
         Self {
-            problem: tally.problem.as_ref().map(ReactionProblem::to_string),
-            is_paused: tally.pause == Some(PauseReason::Operator),
-            pause: tally.pause.map(|pause| pause.reason().into()).or(backoff),
+            problem: reaction_counts.problem.as_ref().map(ReactionProblem::to_string),
+            is_paused: reaction_counts.pause == Some(PauseReason::Operator),
+            pause: reaction_counts.pause.map(|pause| pause.reason().into()).or(backoff),
             rejection: journal.ledgers[&name].rejection.clone(),
             name,
             failed,
@@ -177,7 +179,7 @@ impl ListedReaction {
             rejected,
             left,
             discarded,
-            skipped: tally.skipped,
+            skipped: reaction_counts.skipped,
             skipped_rows: Vec::new(),
             post,
             command,
@@ -243,9 +245,9 @@ impl LedgerExcerpt {
 
 /// Gives a reason to due work that waits behind work in trouble.
 fn explain_waiting(reactions: &mut [ListedReaction]) {
-    let troubled = reactions.iter().flat_map(|it| &it.work).filter(|work| work.reason.is_some());
+    let failing = reactions.iter().flat_map(|it| &it.work).filter(|work| work.reason.is_some());
     let blocked: BTreeMap<_, _> =
-        troubled.filter_map(|it| Some((it.lane?, it.id.clone()))).collect();
+        failing.filter_map(|it| Some((it.lane?, it.id.clone()))).collect();
     for work in reactions.iter_mut().flat_map(|it| &mut it.work).filter(|it| it.reason.is_none()) {
         let earlier = work.lane.and_then(|lane| blocked.get(&lane));
         work.reason =

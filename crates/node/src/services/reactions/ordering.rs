@@ -57,7 +57,7 @@ impl DeliveryLanes {
         self.busy.extend(self.by_work.get(&work).map(|place| (work, place.lane)));
     }
 
-    pub(super) fn land(&mut self, work: HashedId) {
+    pub(super) fn finish_attempt(&mut self, work: HashedId) {
         self.moved.extend(self.busy.remove(&work));
     }
 

@@ -9,8 +9,8 @@ use super::journal::ReactionJournal;
 use super::ledger::LedgerChange;
 
 /// The first pause that a receiver has not measured itself, which doubles with each one, and the longest.
-const FIRST_PAUSE_MILLIS: i64 = 1_000;
-const MAX_PAUSE_MILLIS: i64 = 300_000;
+const INITIAL_BACKOFF_MILLIS: i64 = 1_000;
+const MAX_BACKOFF_MILLIS: i64 = 300_000;
 
 /// Names the receiver of a reaction, if it has one.
 pub(super) fn receiver_of(reaction: &Reaction) -> Option<HashedId> {
@@ -49,15 +49,20 @@ impl ReactionJournal {
     }
 
     /// Begins, lengthens or ends the pause of a receiver, as the end of an attempt says.
-    pub(super) fn note_response(&mut self, reaction: &Reaction, ending: &AttemptResult, now: i64) {
+    pub(super) fn note_response(
+        &mut self,
+        reaction: &Reaction,
+        attempt_result: &AttemptResult,
+        now: i64,
+    ) {
         let Some(receiver) = receiver_of(reaction) else { return };
         let known = self.backoff(reaction);
         let known_end = known.map_or(now, |it| it.until.unwrap_or(i64::MAX));
         // Requests that were under way when the pause began say nothing about the time after it.
         let is_over = known_end <= now;
         let earlier = known.map_or(0, |it| it.earlier.saturating_add(is_over.into()));
-        let doubled = (FIRST_PAUSE_MILLIS << earlier.min(20)).min(MAX_PAUSE_MILLIS);
-        let (reason, wait) = match ending {
+        let doubled = (INITIAL_BACKOFF_MILLIS << earlier.min(20)).min(MAX_BACKOFF_MILLIS);
+        let (reason, wait) = match attempt_result {
             AttemptResult::Gone(reason) => (reason, None),
             AttemptResult::Throttled { reason, wait } => (reason, wait.or(Some(doubled))),
             AttemptResult::Failed { reason, wait, is_overloaded: true } => {
@@ -70,7 +75,7 @@ impl ReactionJournal {
                 return;
             }
         };
-        let until = wait.map(|wait| now + wait.max(FIRST_PAUSE_MILLIS));
+        let until = wait.map(|wait| now + wait.max(INITIAL_BACKOFF_MILLIS));
         if known_end < until.unwrap_or(i64::MAX) {
             self.end_backoff(reaction);
             let backoff = ReceiverBackoff { receiver, until, reason: reason.clone(), earlier };

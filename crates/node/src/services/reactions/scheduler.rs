@@ -12,7 +12,7 @@ use std::sync::Arc;
 use everview_core::{Key, Row, Stale, Timestamp};
 use everview_protocol::definitions::reactions::Reaction;
 
-use super::action::{DueWork, ReplyCommand};
+use super::action::{DueJob, ReplyCommand};
 use super::chain::ChainCounts;
 use super::columns::ReactionColumns;
 use super::id::HashedId;
@@ -27,7 +27,7 @@ use super::view_poll::{PollResult, ViewPoll};
 const STALE_MILLIS: i64 = 2_000;
 
 /// The most events that are revisited in a turn.
-const REVISITS: usize = 1_000;
+const MAX_REVISITS: usize = 1_000;
 
 /// The things that all agendas need in a turn.
 pub(super) struct SchedulerContext<'a> {
@@ -79,7 +79,7 @@ pub(super) struct Scheduler {
     /// Work whose key the view no longer has, by the position of its event.
     lost: BTreeMap<u64, Vec<HashedId>>,
     /// The work that is under way, each with its key at the start.
-    flights: BTreeMap<HashedId, HashedId>,
+    in_flight: BTreeMap<HashedId, HashedId>,
     /// The responses whose commands could not be decided yet.
     replies: BTreeMap<HashedId, ReplyCommand>,
     /// The time at which it last began work.
@@ -104,11 +104,11 @@ impl Scheduler {
 
     /// Forgets the rows, since the ledger or the view may have others now.
     pub(super) fn forget(&mut self, lanes: &mut DeliveryLanes) {
-        let Self { name, cursor, rows, flights, replies, started, .. } = std::mem::take(self);
+        let Self { name, cursor, rows, in_flight, replies, started, .. } = std::mem::take(self);
         for id in rows.into_keys() {
             lanes.leave(id);
         }
-        *self = Self { name, cursor, flights, replies, started, ..Self::default() };
+        *self = Self { name, cursor, in_flight, replies, started, ..Self::default() };
     }
 
     /// Follows the events after a position again, and those of an open transaction in any case.
@@ -124,7 +124,7 @@ impl Scheduler {
 
     /// Returns the number of attempts that are under way.
     pub(super) fn flying(&self) -> usize {
-        self.flights.len()
+        self.in_flight.len()
     }
 
     /// Returns the time of its next work.
@@ -138,17 +138,17 @@ impl Scheduler {
             || self.is_at_head && self.stage < SchedulerStage::Counted && self.lost.is_empty()
     }
 
-    /// Returns the next question to the views, with up to `most` pieces of due work.
+    /// Returns the next question to the views, with up to `limit` pieces of due work.
     pub(super) fn ask(
         &mut self,
         reaction: &Arc<Reaction>,
-        turn: &mut SchedulerContext<'_>,
-        most: usize,
+        ctx: &mut SchedulerContext<'_>,
+        limit: usize,
     ) -> ViewPoll {
-        let due = self.due(turn, if SchedulerStage::Located <= self.stage { most } else { 0 });
-        let ledger = turn.journal.ledger(&self.name);
+        let due = self.due(ctx, if SchedulerStage::Located <= self.stage { limit } else { 0 });
+        let ledger = ctx.journal.ledger(&self.name);
         let saved = ledger.cursor.unwrap_or_default();
-        let wants_old = ledger.wants_old || ledger.census.is_none();
+        let wants_old = ledger.wants_old || ledger.skipped_count.is_none();
         self.cursor = if wants_old { saved } else { self.cursor.max(saved) };
         if self.open.after != self.cursor || wants_old {
             self.open = OpenTransaction::after(self.cursor);
@@ -164,7 +164,7 @@ impl Scheduler {
                 ledger.open.values().flat_map(|work| [work.key, work.identity]).flatten().collect()
             }),
             known: counts.then(|| Arc::clone(&ledger.known)),
-            revisited: self.lost.keys().copied().take(REVISITS).collect(),
+            revisited: self.lost.keys().copied().take(MAX_REVISITS).collect(),
             due,
             start: (!ledger.wants_old).then_some(self.cursor),
             poll_result: PollResult::default(),
@@ -173,13 +173,13 @@ impl Scheduler {
     }
 
     /// Returns due work with its keys. That which waits for its lane leaves the queue until it is woken.
-    fn due(&mut self, turn: &SchedulerContext<'_>, most: usize) -> Vec<(HashedId, Key)> {
+    fn due(&mut self, ctx: &SchedulerContext<'_>, limit: usize) -> Vec<(HashedId, Key)> {
         let mut due = Vec::new();
         let mut waiting = Vec::new();
-        for &(slot, id) in self.queue.iter().take_while(|((time, _), _)| turn.is_due(*time)) {
-            if due.len() == most {
+        for &(slot, id) in self.queue.iter().take_while(|((time, _), _)| ctx.is_due(*time)) {
+            if due.len() == limit {
                 break;
-            } else if turn.lanes.is_next(id) {
+            } else if ctx.lanes.is_next(id) {
                 due.extend(self.rows.get(&id).map(|(key, _)| (id, Arc::clone(key))));
             } else {
                 waiting.push((slot, id));
@@ -197,21 +197,25 @@ impl Scheduler {
     }
 
     /// Takes in the answer of the views. Returns the work to do once the journal is saved.
-    pub(super) fn take(&mut self, look: ViewPoll, turn: &mut SchedulerContext<'_>) -> Vec<DueWork> {
+    pub(super) fn take(
+        &mut self,
+        view_poll: ViewPoll,
+        ctx: &mut SchedulerContext<'_>,
+    ) -> Vec<DueJob> {
         let ViewPoll { reaction, cursor, open, sought, known, due, poll_result, problem, .. } =
-            look;
+            view_poll;
         self.reaction = Some(Arc::clone(&reaction));
         // The ledger would have to copy the set to change it.
         drop(known);
         if problem.is_some() {
-            self.forget(turn.lanes);
+            self.forget(ctx.lanes);
             self.problem = problem;
             return Vec::new();
         }
         let has_moved = self.cursor < open.reached();
         self.columns = Arc::new(poll_result.columns);
         self.view = HashedId::of(
-            &turn.definitions,
+            &ctx.definitions,
             format!("{}{}", reaction.view, reaction.identity.join(",")).as_bytes(),
         );
         self.open = open;
@@ -219,47 +223,47 @@ impl Scheduler {
             !poll_result.is_at_head && has_moved || !poll_result.appeared.is_empty();
         self.problem = None;
         self.is_at_head = poll_result.is_at_head;
-        self.outdate_census(turn);
+        self.outdate_skipped_rows(ctx);
         if let Some(old) = poll_result.old {
-            self.begin(turn, old, poll_result.head);
+            self.begin(ctx, old, poll_result.head);
         }
-        self.follow(turn, poll_result.changes);
+        self.follow(ctx, poll_result.changes);
         self.cursor = cursor;
-        self.note_missing(turn, poll_result.gone_missing);
+        self.note_missing(ctx, poll_result.gone_missing);
         for (cause, keys) in poll_result.appeared {
-            self.find_again(turn, cause, &keys);
+            self.find_again(ctx, cause, &keys);
         }
         if self.is_at_head && sought.is_some() {
-            self.locate(turn, &poll_result.found, &poll_result.missing);
+            self.locate(ctx, &poll_result.found, &poll_result.missing);
         }
         if let Some(unknown) = poll_result.unknown {
-            self.count(turn, unknown);
+            self.count(ctx, unknown);
         }
-        let start = |((id, _), row)| self.start(turn, &reaction, id, row);
+        let start = |((id, _), row)| self.start(ctx, &reaction, id, row);
         due.into_iter().zip(poll_result.rows).filter_map(start).collect()
     }
 
-    fn work(&self, turn: &mut SchedulerContext<'_>, id: HashedId) -> Option<ReactionJob> {
-        turn.journal.ledger(&self.name).open.get(&id).cloned()
+    fn work(&self, ctx: &mut SchedulerContext<'_>, id: HashedId) -> Option<ReactionJob> {
+        ctx.journal.ledger(&self.name).open.get(&id).cloned()
     }
 
-    fn record(&self, turn: &mut SchedulerContext<'_>, change: LedgerChange) {
-        turn.journal.change(&self.name, change);
+    fn record(&self, ctx: &mut SchedulerContext<'_>, change: LedgerChange) {
+        ctx.journal.change(&self.name, change);
     }
 
     /// Lets work wait for a row that may be missing. Without `at`, its place in its lane is known.
     fn hold_missing(
         &mut self,
-        turn: &mut SchedulerContext<'_>,
+        ctx: &mut SchedulerContext<'_>,
         id: HashedId,
         work: &ReactionJob,
         row: &MissingRow,
     ) {
         self.rows.insert(id, (Arc::clone(&row.key), None));
         if let Some(lane) =
-            self.columns.lane(&turn.salt, work, &[]).filter(|_| self.columns.at.is_none())
+            self.columns.lane(&ctx.salt, work, &[]).filter(|_| self.columns.at.is_none())
         {
-            turn.lanes.enter(LanePlace {
+            ctx.lanes.enter(LanePlace {
                 lane,
                 due: 0,
                 position: work.order(),
@@ -267,34 +271,31 @@ impl Scheduler {
                 work: id,
             });
         }
-        self.hold(turn, id, &row.cause);
+        self.hold(ctx, id, &row.cause);
     }
 
     /// Lets work wait for a stale row.
-    fn hold(&mut self, turn: &mut SchedulerContext<'_>, id: HashedId, stale: &Stale) {
-        let work = self.work(turn, id).filter(|work| work.state() != WorkState::Failed);
+    fn hold(&mut self, ctx: &mut SchedulerContext<'_>, id: HashedId, stale: &Stale) {
+        let work = self.work(ctx, id).filter(|work| work.state() != WorkState::Failed);
         let Some(work) = work else { return };
         // The journal keeps the reason, and must not have values.
         let held = JobFailure::new(WorkState::Held, &format!("a row is stale, since {stale:#}"));
         if work.trouble.is_none_or(|known| known.reason != held.reason) {
-            self.record(
-                turn,
-                LedgerChange::Trouble(id, Some(JobFailure { next: turn.now, ..held })),
-            );
+            self.record(ctx, LedgerChange::Trouble(id, Some(JobFailure { next: ctx.now, ..held })));
         }
-        self.enqueue(id, Some((turn.now + STALE_MILLIS, work.position)));
+        self.enqueue(id, Some((ctx.now + STALE_MILLIS, work.position)));
     }
 
-    fn finish(&mut self, turn: &mut SchedulerContext<'_>, id: HashedId, outcome: JobOutcome) {
-        self.unplan(turn, id);
+    fn finish(&mut self, ctx: &mut SchedulerContext<'_>, id: HashedId, outcome: JobOutcome) {
+        self.unplan(ctx, id);
         self.replies.remove(&id);
-        self.record(turn, LedgerChange::Finish(id, outcome));
+        self.record(ctx, LedgerChange::Finish(id, outcome));
     }
 
-    fn unplan(&mut self, turn: &mut SchedulerContext<'_>, id: HashedId) {
+    fn unplan(&mut self, ctx: &mut SchedulerContext<'_>, id: HashedId) {
         self.enqueue(id, None);
         self.rows.remove(&id);
-        turn.lanes.leave(id);
+        ctx.lanes.leave(id);
     }
 
     fn enqueue(&mut self, id: HashedId, slot: Option<ScheduleKey>) {
@@ -309,36 +310,36 @@ impl Scheduler {
     /// for something else.
     fn plan(
         &mut self,
-        turn: &mut SchedulerContext<'_>,
+        ctx: &mut SchedulerContext<'_>,
         id: HashedId,
         key: Key,
         row: &Row,
     ) -> Option<i64> {
-        let work = self.work(turn, id)?;
-        let identity = self.columns.identity_id(&turn.salt, row);
+        let work = self.work(ctx, id)?;
+        let identity = self.columns.identity_id(&ctx.salt, row);
         if identity != work.identity {
-            self.record(turn, LedgerChange::Note(id, ReactionJob { identity, ..work.clone() }));
+            self.record(ctx, LedgerChange::Note(id, ReactionJob { identity, ..work.clone() }));
         }
-        self.remember(turn, work.key.into_iter().chain(identity));
-        self.unplan(turn, id);
+        self.remember(ctx, work.key.into_iter().chain(identity));
+        self.unplan(ctx, id);
         self.rows.insert(id, (Arc::clone(&key), None));
         let due = self.columns.due(row).map(|due| due.map_or(0, Timestamp::millis));
-        if let (Some(lane), Ok(due)) = (self.columns.lane(&turn.salt, &work, row), &due) {
-            turn.lanes.enter(LanePlace { lane, due: *due, position: work.order(), key, work: id });
+        if let (Some(lane), Ok(due)) = (self.columns.lane(&ctx.salt, &work, row), &due) {
+            ctx.lanes.enter(LanePlace { lane, due: *due, position: work.order(), key, work: id });
         }
         // The end of the work under way for this key queues it, which keeps their order.
         let is_behind =
-            self.flights.iter().any(|(other, key)| *other == id || Some(*key) == work.key);
+            self.in_flight.iter().any(|(other, key)| *other == id || Some(*key) == work.key);
         if work.state() == WorkState::Failed || is_behind {
             return None;
         }
         let held =
             due.as_ref().err().map(|error| JobFailure::new(WorkState::Held, &error.to_string()));
         // Only the next attempt shows whether a row is still stale.
-        let may_be_stale = work.is_stale() && matches!(due, Ok(due) if due <= turn.now);
+        let may_be_stale = work.is_stale() && matches!(due, Ok(due) if due <= ctx.now);
         let is_released = work.state() == WorkState::Held && !may_be_stale;
         if held != work.trouble && (held.is_some() || is_released) {
-            self.record(turn, LedgerChange::Trouble(id, held));
+            self.record(ctx, LedgerChange::Trouble(id, held));
         }
         let time = due.ok()?.max(work.trouble.as_ref().map_or(0, |trouble| trouble.next));
         self.enqueue(id, Some((time, work.order())));

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use crate::platform::clock;
 use crate::services::Services;
 
-const SYNC_PAUSE: Duration = Duration::from_millis(500);
+const SYNC_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Services {
     /// Returns the time up to which the views have all changes, in milliseconds since 1970. Work with a
@@ -31,7 +31,7 @@ impl Services {
                 self.reactions.synced_until.store(start, Ordering::Relaxed);
                 self.reactions.changed.notify_one();
             }
-            sleep(SYNC_PAUSE).await;
+            sleep(SYNC_INTERVAL).await;
         }
     }
 }

@@ -19,7 +19,7 @@ use crate::services::Services;
 #[derive(Debug, Clone, thiserror::Error)]
 pub(super) enum ReactionProblem {
     #[error(transparent)]
-    Unfit(InvalidReaction),
+    Invalid(InvalidReaction),
     /// Its function cannot be called. Unlike the URL of a webhook, the reason is no secret.
     #[error(transparent)]
     Function(InvalidReaction),
@@ -60,7 +60,7 @@ impl ReactionsSummary {
         problem: impl Fn(&str) -> Option<String>,
     ) -> Self {
         let declared = services.reactions.declared();
-        let tally = |(name, ledger): (&String, &JobLedger)| {
+        let reaction_counts = |(name, ledger): (&String, &JobLedger)| {
             let problem = match declared.get(name) {
                 Some(reaction) => services
                     .reactions
@@ -69,7 +69,7 @@ impl ReactionsSummary {
                 None if ledger.open.is_empty() => return None,
                 None => Some(ReactionProblem::Removed),
             };
-            let tally = ReactionCounts {
+            let reaction_counts = ReactionCounts {
                 states: ledger.states,
                 totals: ledger.totals,
                 skipped: ledger.skipped(),
@@ -77,23 +77,23 @@ impl ReactionsSummary {
                 pause: journal.pause(services, name, clock::now().millis()),
                 lacks_identity: declared.without_identity.contains(name),
             };
-            Some((name.clone(), tally))
+            Some((name.clone(), reaction_counts))
         };
-        Self { is_working, reactions: journal.ledgers.iter().filter_map(tally).collect() }
+        Self { is_working, reactions: journal.ledgers.iter().filter_map(reaction_counts).collect() }
     }
 
     /// Returns a sentence for each thing that needs an operator, after a name for it. Viewers read
     /// them too, so they have neither addresses nor reasons.
     pub(crate) fn notices(&self) -> Vec<(String, String)> {
         let mut notices = Vec::new();
-        for (name, tally) in &self.reactions {
+        for (name, reaction_counts) in &self.reactions {
             let mut add = |text: &str, count: Option<u64>| {
                 let text = format!("the reaction `{name}` {text}");
                 let more = count.map(|count| format!(": {count}. See /reactions"));
                 notices.push((text.clone(), text + &more.unwrap_or_default()));
             };
-            let open = Some(tally.states.iter().sum());
-            match &tally.problem {
+            let open = Some(reaction_counts.states.iter().sum());
+            match &reaction_counts.problem {
                 Some(ReactionProblem::UnknownCommand(command)) => {
                     add(
                         &format!(
@@ -102,29 +102,29 @@ impl ReactionsSummary {
                         open,
                     );
                 }
-                Some(ReactionProblem::Function(unfit)) => {
-                    add(&format!("cannot go on, since {unfit}; open work"), open);
+                Some(ReactionProblem::Function(invalid)) => {
+                    add(&format!("cannot go on, since {invalid}; open work"), open);
                 }
                 Some(_) => add("cannot go on; open work", open),
                 None => {}
             }
-            if let Some(pause) = tally.pause {
+            if let Some(pause) = reaction_counts.pause {
                 add(&format!("waits, since {}; open work", pause.reason()), open);
             }
-            let [failed, retrying, held, _] = tally.states;
+            let [failed, retrying, held, _] = reaction_counts.states;
             let troubles = [
                 (failed, "has work that failed and waits for an operator"),
                 (retrying, "has work that failed and is tried again"),
                 (held, "has rows without a time or a stream, or stale ones"),
                 (
-                    tally.skipped,
+                    reaction_counts.skipped,
                     "has skipped rows that an import, a copy, an erasure or a release has brought",
                 ),
             ];
             for (count, text) in troubles.into_iter().filter(|(count, _)| 0 < *count) {
                 add(text, Some(count));
             }
-            if tally.lacks_identity {
+            if reaction_counts.lacks_identity {
                 let text = "reads an outer join, so a row is work again when its joined row comes or \
                             goes. Name the columns that tell its rows apart in `identity`";
                 add(text, None);
@@ -135,9 +135,9 @@ impl ReactionsSummary {
 
     /// Returns the numbers of each reaction, which viewers may read too.
     pub(crate) fn statuses(&self) -> Vec<ReactionStatus> {
-        let status = |(name, tally): (&String, &ReactionCounts)| {
-            let [failed, retrying, held, waiting] = tally.states;
-            let is_stopped = tally.problem.is_some() || tally.pause.is_some();
+        let status = |(name, reaction_counts): (&String, &ReactionCounts)| {
+            let [failed, retrying, held, waiting] = reaction_counts.states;
+            let is_stopped = reaction_counts.problem.is_some() || reaction_counts.pause.is_some();
             ReactionStatus {
                 name: name.clone(),
                 waiting: held + waiting,
@@ -156,20 +156,20 @@ impl ReactionsSummary {
         let paused = Gauges::default();
         let skipped = Gauges::default();
         let outcomes = Family::<Vec<(&'static str, String)>, Counter>::default();
-        for (name, tally) in &self.reactions {
+        for (name, reaction_counts) in &self.reactions {
             // The encoder writes labels as they are.
             let name = ("reaction", name.replace(['\\', '"', '\n'], "_"));
-            for (state, count) in STATES.into_iter().zip(tally.states) {
+            for (state, count) in STATES.into_iter().zip(reaction_counts.states) {
                 work.get_or_create(&vec![name.clone(), ("state", state.into())]).set(count);
             }
-            for (outcome, count) in OUTCOMES.into_iter().zip(tally.totals) {
+            for (outcome, count) in OUTCOMES.into_iter().zip(reaction_counts.totals) {
                 let labels = vec![name.clone(), ("outcome", outcome.into())];
                 outcomes.get_or_create(&labels).inc_by(count);
             }
             let labels = vec![name];
-            stopped.get_or_create(&labels).set(tally.problem.is_some().into());
-            paused.get_or_create(&labels).set(tally.pause.is_some().into());
-            skipped.get_or_create(&labels).set(tally.skipped);
+            stopped.get_or_create(&labels).set(reaction_counts.problem.is_some().into());
+            paused.get_or_create(&labels).set(reaction_counts.pause.is_some().into());
+            skipped.get_or_create(&labels).set(reaction_counts.skipped);
         }
         let working = Gauge::<u64, AtomicU64>::default();
         working.set(self.is_working.into());

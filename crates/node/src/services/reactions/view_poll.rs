@@ -23,7 +23,7 @@ use crate::log::ERASED_STREAM;
 use crate::views::{FoldError, RewoundViews};
 
 /// How long the views follow events before other tasks get their turn.
-const TURN_TIME: Duration = Duration::from_millis(10);
+const TIME_SLICE: Duration = Duration::from_millis(10);
 
 /// Returns the name of a row's key.
 pub(super) fn key_id(salt: &[u8; 32], key: &[Value]) -> HashedId {
@@ -168,8 +168,9 @@ pub(super) struct ViewSubscriptions(BTreeMap<String, u64>);
 
 impl ViewSubscriptions {
     /// Ends the subscriptions that these looks do not need.
-    pub(super) fn keep_for(&mut self, looks: &[ViewPoll], engine: &mut Engine) {
-        let is_idle = |view: &String| looks.iter().all(|look| look.reaction.view != *view);
+    pub(super) fn keep_for(&mut self, polls: &[ViewPoll], engine: &mut Engine) {
+        let is_idle =
+            |view: &String| polls.iter().all(|view_poll| view_poll.reaction.view != *view);
         for (_, number) in self.0.extract_if(.., |view, _| is_idle(view)) {
             engine.unsubscribe(number);
         }
@@ -178,39 +179,40 @@ impl ViewSubscriptions {
     /// Answers looks, as far as there is time.
     pub(super) fn answer(
         &mut self,
-        looks: &mut [ViewPoll],
+        polls: &mut [ViewPoll],
         past: &mut RewoundViews<'_>,
         salt: &[u8; 32],
     ) {
-        self.keep_for(looks, past.engine());
-        for look in &mut *looks {
-            match ReactionColumns::of(&look.reaction, past.engine()) {
-                Ok(columns) => look.poll_result.columns = columns,
-                Err(unfit) => look.problem = Some(unfit.problem),
+        self.keep_for(polls, past.engine());
+        for view_poll in &mut *polls {
+            match ReactionColumns::of(&view_poll.reaction, past.engine()) {
+                Ok(columns) => view_poll.poll_result.columns = columns,
+                Err(invalid) => view_poll.problem = Some(invalid.problem),
             }
-            look.poll_result.head = past.head.get();
-            look.check_budget(past.engine());
+            view_poll.poll_result.head = past.head.get();
+            view_poll.check_budget(past.engine());
         }
         // An engine that has forgotten the events after a cursor gets them back later.
         let known = past.engine().log().base().get()..=past.head.get();
-        let place = |look: &ViewPoll| look.problem.is_none().then_some(look.open.reached());
-        looks.sort_by_key(place);
-        for group in looks.chunk_by_mut(|one, other| place(one) == place(other)) {
+        let place =
+            |view_poll: &ViewPoll| view_poll.problem.is_none().then_some(view_poll.open.reached());
+        polls.sort_by_key(place);
+        for group in polls.chunk_by_mut(|one, other| place(one) == place(other)) {
             if place(&group[0]).is_some_and(|cursor| known.contains(&cursor))
                 && let Err(problem) = self.follow(group, past)
             {
-                for look in group {
-                    look.problem = Some(problem.to_string());
+                for view_poll in group {
+                    view_poll.problem = Some(problem.to_string());
                 }
             }
         }
-        for look in looks.iter_mut().filter(|look| look.problem.is_none()) {
-            let seen = self.revisit(look, past).and_then(|()| Ok(past.go_to(past.head)?));
-            let seen = seen.and_then(|()| Ok(look.find_missing(past, salt)?));
-            look.problem = seen.err().map(|error| error.to_string());
-            look.check_budget(past.engine());
-            if look.cursor == past.head.get() && look.problem.is_none() {
-                look.read_rows(past.engine(), salt);
+        for view_poll in polls.iter_mut().filter(|view_poll| view_poll.problem.is_none()) {
+            let seen = self.revisit(view_poll, past).and_then(|()| Ok(past.go_to(past.head)?));
+            let seen = seen.and_then(|()| Ok(view_poll.find_missing(past, salt)?));
+            view_poll.problem = seen.err().map(|error| error.to_string());
+            view_poll.check_budget(past.engine());
+            if view_poll.cursor == past.head.get() && view_poll.problem.is_none() {
+                view_poll.read_rows(past.engine(), salt);
             }
         }
     }
@@ -218,24 +220,25 @@ impl ViewSubscriptions {
     /// Follows the events after the cursor that some looks share.
     fn follow(
         &mut self,
-        looks: &mut [ViewPoll],
+        polls: &mut [ViewPoll],
         past: &mut RewoundViews<'_>,
     ) -> Result<(), PollError> {
-        let mut cursor = looks[0].open.reached();
+        let mut cursor = polls[0].open.reached();
         let start = Instant::now();
-        for look in looks.iter_mut().filter(|look| look.wants_old) {
+        for view_poll in polls.iter_mut().filter(|view_poll| view_poll.wants_old) {
             past.go_to(Position::new(cursor))?;
-            look.poll_result.old = {
-                let rows = all_rows(past.engine(), &look.reaction.view).collect();
-                Some(if look.start.is_none() {
-                    oldest_first(past.engine(), &look.reaction.view, rows)
+            view_poll.poll_result.old = {
+                let rows = all_rows(past.engine(), &view_poll.reaction.view).collect();
+                Some(if view_poll.start.is_none() {
+                    oldest_first(past.engine(), &view_poll.reaction.view, rows)
                 } else {
                     rows
                 })
             };
-            look.wants_old = false;
+            view_poll.wants_old = false;
         }
-        let views: BTreeSet<String> = looks.iter().map(|look| look.reaction.view.clone()).collect();
+        let views: BTreeSet<String> =
+            polls.iter().map(|view_poll| view_poll.reaction.view.clone()).collect();
         let views: Vec<&str> = views.iter().map(String::as_str).collect();
         let mut is_read = BTreeMap::new();
         let mut allowed = None;
@@ -247,23 +250,25 @@ impl ViewSubscriptions {
                 if allowed.is_none() {
                     self.begin_at(past, &views, cursor - 1)?;
                     // A long way back must not be all that a turn does.
-                    allowed = Some(TURN_TIME + 3 * start.elapsed());
+                    allowed = Some(TIME_SLICE + 3 * start.elapsed());
                 }
                 past.go_to(Position::new(cursor))?;
                 for view in &views {
                     let deltas = self.poll(past.engine(), view)?;
-                    for look in looks.iter_mut().filter(|look| look.reaction.view == *view) {
-                        look.open.add(&look.poll_result.columns, cause, &deltas);
+                    for view_poll in
+                        polls.iter_mut().filter(|view_poll| view_poll.reaction.view == *view)
+                    {
+                        view_poll.open.add(&view_poll.poll_result.columns, cause, &deltas);
                     }
                 }
             }
-            for look in &mut *looks {
-                look.open.events += 1;
+            for view_poll in &mut *polls {
+                view_poll.open.events += 1;
                 if cause.is_end {
-                    look.end_transaction(past.engine());
+                    view_poll.end_transaction(past.engine());
                 }
             }
-            if allowed.unwrap_or(TURN_TIME) < start.elapsed() {
+            if allowed.unwrap_or(TIME_SLICE) < start.elapsed() {
                 break;
             }
         }
@@ -272,20 +277,20 @@ impl ViewSubscriptions {
 
     fn revisit(
         &mut self,
-        look: &mut ViewPoll,
+        view_poll: &mut ViewPoll,
         past: &mut RewoundViews<'_>,
     ) -> Result<(), PollError> {
-        let view = &*look.reaction.view;
+        let view = &*view_poll.reaction.view;
         let base = past.engine().log().base().get();
         let mut start = None;
-        for &position in look.revisited.iter().take_while(|position| base < **position) {
+        for &position in view_poll.revisited.iter().take_while(|position| base < **position) {
             let (_, cause) = cause_at(past, position)?;
             self.begin_at(past, &[view], position - 1)?;
             past.go_to(Position::new(position))?;
             let added =
                 self.poll(past.engine(), view)?.into_iter().filter(|it| it.before.is_none());
-            look.poll_result.appeared.push((cause, added.map(|delta| delta.key).collect()));
-            if TURN_TIME < start.get_or_insert_with(Instant::now).elapsed() {
+            view_poll.poll_result.appeared.push((cause, added.map(|delta| delta.key).collect()));
+            if TIME_SLICE < start.get_or_insert_with(Instant::now).elapsed() {
                 break;
             }
         }

@@ -22,7 +22,7 @@ use super::settings::{InvalidReaction, ReactionSettings, key_of};
 use crate::platform::clock;
 use body::WebhookBody;
 pub(super) use client::WebhookClient;
-pub(super) use response::{MAX_BODY_KIB, MAX_PAUSE, NoResponse, WebhookResponse};
+pub(super) use response::{MAX_BODY_KIB, MAX_RETRY_AFTER, NoResponse, WebhookResponse};
 pub(super) use secrets::NamedSecrets;
 pub(super) use template::{RowError, TemplateInputs};
 use template::{Template, TemplatePart};

@@ -17,7 +17,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use super::DeclaredReactions;
-use super::action::{AttemptResult, DueWork, WorkSender, commands_of};
+use super::action::{AttemptResult, DueJob, JobSender, commands_of};
 use super::chain::ChainCounts;
 use super::id::HashedId;
 use super::journal::ReactionJournal;
@@ -39,13 +39,13 @@ use crate::writer::WriteError;
 const TICK: Duration = Duration::from_millis(250);
 
 /// The shortest pause between two turns, in which events and outcomes collect.
-const SHORTEST_PAUSE: Duration = Duration::from_millis(2);
+const MIN_TURN_DELAY: Duration = Duration::from_millis(2);
 
 /// How often a cursor is saved that has only passed events without work.
-const CURSOR_PAUSE: Duration = Duration::from_secs(10);
+const CURSOR_SAVE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How long a stop waits for work that is under way, and as long again for the journal.
-const STOP_TIME: Duration = Duration::from_secs(1);
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The bytes by which the memory of a reaction's work has to change before the views are told.
 const MEMORY_STEP: u64 = 256 << 10;
@@ -60,7 +60,7 @@ impl WorkerHandle {
     pub(crate) fn start(runtime: &Handle, services: Arc<Services>) -> Self {
         let (stop, stopped) = oneshot::channel();
         // A release right after the start has to wait for the first turn.
-        services.reactions.looked.send_replace(0);
+        services.reactions.polled_until.send_replace(0);
         let worker = ReactionWorker::new(Arc::clone(&services));
         let supervisor = services.node.supervisor.clone();
         let task = runtime.spawn(supervisor.watch("reactions", async move {
@@ -76,7 +76,7 @@ impl WorkerHandle {
     pub(crate) async fn stop(self) {
         drop(self.stop);
         // Work without an outcome is done again under the same name.
-        let _ = timeout(2 * STOP_TIME, self.task).await;
+        let _ = timeout(2 * STOP_TIMEOUT, self.task).await;
     }
 }
 
@@ -98,9 +98,9 @@ struct ReactionWorker {
     /// The last time at which the rules were asked for their commands, or none if they must be now.
     rules_asked: Option<Instant>,
     subscriptions: ViewSubscriptions,
-    flights: JoinSet<Vec<(DueWork, AttemptResult)>>,
+    in_flight: JoinSet<Vec<(DueJob, AttemptResult)>>,
     /// The attempts whose ends the log does not have yet.
-    landed: Vec<(DueWork, AttemptResult)>,
+    finished: Vec<(DueJob, AttemptResult)>,
     /// The last time at which the cursors were saved, or none if they must be now.
     saved: Option<Instant>,
     /// How long the views have worked for the last turn.
@@ -113,7 +113,7 @@ struct ReactionWorker {
 
 impl Drop for ReactionWorker {
     fn drop(&mut self) {
-        self.services.reactions.looked.send_replace(u64::MAX);
+        self.services.reactions.polled_until.send_replace(u64::MAX);
     }
 }
 
@@ -131,8 +131,8 @@ impl ReactionWorker {
             next_turn: None,
             rules_asked: None,
             subscriptions: ViewSubscriptions::default(),
-            flights: JoinSet::new(),
-            landed: Vec::new(),
+            in_flight: JoinSet::new(),
+            finished: Vec::new(),
             saved: None,
             took: Duration::ZERO,
             printed: BTreeSet::new(),
@@ -143,46 +143,46 @@ impl ReactionWorker {
 
     async fn run(mut self, mut stopped: oneshot::Receiver<()>) {
         let services = Arc::clone(&self.services);
-        let _seat = tokio::select! {
-            seat = services.reactions.seat.lock() => seat,
+        let _task_lock = tokio::select! {
+            task_lock = services.reactions.task_lock.lock() => task_lock,
             _ = &mut stopped => return,
         };
         let mut states = services.node.views.states();
         let mut declared = services.reactions.declared.subscribe();
         loop {
             let head = services.node.feed.head().get();
-            let has_failed = !self.turn(true).await;
+            let has_failed = !self.run_turn(true).await;
             services
                 .reactions
-                .looked
+                .polled_until
                 .send_replace(self.behind().filter(|_| !has_failed).unwrap_or(head));
             // The views get two thirds of their time for writes and readers.
-            sleep(if has_failed { TICK } else { (2 * self.took).clamp(SHORTEST_PAUSE, TICK) })
+            sleep(if has_failed { TICK } else { (2 * self.took).clamp(MIN_TURN_DELAY, TICK) })
                 .await;
             let is_idle = self.is_settled && self.declared.reactions.is_empty() && !has_failed;
-            let pause = self.pause();
+            let delay = self.delay();
             let follows_views = self.is_working && !is_idle;
             tokio::select! {
                 biased;
                 _ = &mut stopped => break,
-                Some(landed) = self.flights.join_next() => self.landed.extend(landed.unwrap_or_default()),
+                Some(finished) = self.in_flight.join_next() => self.finished.extend(finished.unwrap_or_default()),
                 _ = declared.changed() => {}
                 () = services.reactions.changed.notified() => {}
                 Ok(()) = states.changed(), if follows_views => {}
-                () = sleep(pause), if !is_idle || !self.printed.is_empty() => {}
+                () = sleep(delay), if !is_idle || !self.printed.is_empty() => {}
             }
         }
-        let landing = async {
-            while let Some(landed) = self.flights.join_next().await {
-                self.landed.extend(landed.unwrap_or_default());
+        let finishing = async {
+            while let Some(finished) = self.in_flight.join_next().await {
+                self.finished.extend(finished.unwrap_or_default());
             }
         };
-        let _ = timeout(STOP_TIME, landing).await;
+        let _ = timeout(STOP_TIMEOUT, finishing).await;
         if self.is_working {
             // The next start may bring other definitions.
-            while self.turn(false).await && self.behind().is_some() {}
+            while self.run_turn(false).await && self.behind().is_some() {}
             self.saved = None;
-            self.turn(false).await;
+            self.run_turn(false).await;
             self.rest();
         }
     }
@@ -193,22 +193,22 @@ impl ReactionWorker {
     }
 
     /// Returns the time until the next work is due, or until the next tick.
-    fn pause(&self) -> Duration {
+    fn delay(&self) -> Duration {
         let wake = self.next_turn.filter(|_| self.services.node.health().allows_reactions());
         let millis = wake.map(|wake| wake.saturating_sub(clock::now().millis()).max(0));
         millis.map_or(TICK, |millis| Duration::from_millis(millis.unsigned_abs()).min(TICK))
     }
 
     /// Takes a turn, and tells how the reactions are. Returns false if it could not be taken.
-    async fn turn(&mut self, may_act: bool) -> bool {
+    async fn run_turn(&mut self, may_act: bool) -> bool {
         let services = Arc::clone(&self.services);
         let mut journal = services.reactions.journal.lock().await;
         self.took = Duration::ZERO;
         let result = self.try_turn(&mut journal, may_act).await;
         if journal.has_unsaved() {
             // The work that was found must be found again.
-            for agenda in self.schedulers.values_mut() {
-                agenda.rewind(0);
+            for scheduler in self.schedulers.values_mut() {
+                scheduler.rewind(0);
             }
             return false;
         }
@@ -250,12 +250,12 @@ impl ReactionWorker {
         may_act: bool,
     ) -> Result<bool, WriteError> {
         let services = Arc::clone(&self.services);
-        while let Some(landed) = self.flights.try_join_next() {
-            self.landed.extend(landed.unwrap_or_default());
+        while let Some(finished) = self.in_flight.try_join_next() {
+            self.finished.extend(finished.unwrap_or_default());
         }
-        for (task, _) in &self.landed {
-            if let Some(agenda) = self.schedulers.get_mut(&task.reaction.name) {
-                agenda.release(&mut self.lanes, task.id);
+        for (task, _) in &self.finished {
+            if let Some(scheduler) = self.schedulers.get_mut(&task.reaction.name) {
+                scheduler.release(&mut self.lanes, task.id);
             }
         }
         journal.read(&services).await?;
@@ -265,7 +265,7 @@ impl ReactionWorker {
             return Ok(false);
         }
         let name = services.node.node_heartbeat().node;
-        let is_wanted = !self.declared.reactions.is_empty() || !self.landed.is_empty();
+        let is_wanted = !self.declared.reactions.is_empty() || !self.finished.is_empty();
         if !is_wanted || !may_work(&services, journal.worker.as_deref()) {
             self.rest();
             return Ok(true);
@@ -308,13 +308,13 @@ impl ReactionWorker {
                 history.terms().iter().map(plain).collect::<History>()
             });
             let shared = old.parting(self.services.node.feed.head(), &new).get();
-            for agenda in self.schedulers.values_mut() {
-                agenda.rewind(shared);
+            for scheduler in self.schedulers.values_mut() {
+                scheduler.rewind(shared);
             }
             self.history = history;
         }
         if is_outdated {
-            self.schedulers.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
+            self.schedulers.values_mut().for_each(|scheduler| scheduler.forget(&mut self.lanes));
         }
     }
 
@@ -338,9 +338,9 @@ impl ReactionWorker {
 
     /// Leaves the work to another node, or to nobody.
     fn rest(&mut self) {
-        self.landed.clear();
+        self.finished.clear();
         if std::mem::take(&mut self.is_working) {
-            self.schedulers.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
+            self.schedulers.values_mut().for_each(|scheduler| scheduler.forget(&mut self.lanes));
             let mut subscriptions = std::mem::take(&mut self.subscriptions);
             self.services
                 .node
@@ -370,7 +370,7 @@ impl ReactionWorker {
         }
         let mut chains = std::mem::take(&mut self.chains);
         let mut lanes = std::mem::take(&mut self.lanes);
-        let mut turn = SchedulerContext {
+        let mut ctx = SchedulerContext {
             journal,
             chains: &mut chains,
             lanes: &mut lanes,
@@ -381,14 +381,14 @@ impl ReactionWorker {
             synced_until: services.synced_until(),
             attempts: settings.attempts,
         };
-        for (task, ending) in &self.landed {
-            if let Some(agenda) = self.schedulers.get_mut(&task.reaction.name) {
-                agenda.land(&mut turn, task, ending);
+        for (task, attempt_result) in &self.finished {
+            if let Some(scheduler) = self.schedulers.get_mut(&task.reaction.name) {
+                scheduler.finish_attempt(&mut ctx, task, attempt_result);
             }
         }
-        self.wake(turn.lanes);
-        let tasks = self.look(&mut turn, may_act).await;
-        self.wake(turn.lanes);
+        self.wake(ctx.lanes);
+        let tasks = self.poll_views(&mut ctx, may_act).await;
+        self.wake(ctx.lanes);
         self.chains = chains;
         self.lanes = lanes;
         let tasks = tasks?;
@@ -396,17 +396,17 @@ impl ReactionWorker {
         let saved = journal.save(&services.node.writer).await;
         if !matches!(saved, Ok(true)) {
             for task in &tasks {
-                if let Some(agenda) = self.schedulers.get_mut(&task.reaction.name) {
-                    agenda.release(&mut self.lanes, task.id);
+                if let Some(scheduler) = self.schedulers.get_mut(&task.reaction.name) {
+                    scheduler.release(&mut self.lanes, task.id);
                 }
             }
             return saved;
         }
-        self.landed.clear();
+        self.finished.clear();
         let (commands, posts): (Vec<_>, Vec<_>) = tasks
             .into_iter()
             .partition(|task| matches!(task.reaction.action, ReactionAction::Command { .. }));
-        let sender = Arc::new(WorkSender {
+        let sender = Arc::new(JobSender {
             services: Arc::clone(&services),
             client: self.client.clone(),
             keys,
@@ -420,71 +420,71 @@ impl ReactionWorker {
 
     fn wake(&mut self, lanes: &mut DeliveryLanes) {
         for id in lanes.take_woken() {
-            self.schedulers.values_mut().for_each(|agenda| agenda.wake(id));
+            self.schedulers.values_mut().for_each(|scheduler| scheduler.wake(id));
         }
     }
 
     /// Returns the question of each reaction to the views.
-    fn ask(&mut self, turn: &mut SchedulerContext<'_>, may_act: bool) -> Vec<ViewPoll> {
+    fn ask(&mut self, ctx: &mut SchedulerContext<'_>, may_act: bool) -> Vec<ViewPoll> {
         let mut reactions = self.declared.reactions.clone();
-        reactions.retain(|it| turn.journal.ledger(&it.name).cursor.is_some());
+        reactions.retain(|it| ctx.journal.ledger(&it.name).cursor.is_some());
         // Those that share a rate take turns. Commands keep the order of their reactions.
         reactions.sort_by_cached_key(|it| {
             receiver_of(it).and(self.schedulers.get(&it.name)).map(|it| it.started)
         });
-        let mut looks = Vec::<ViewPoll>::new();
+        let mut polls = Vec::<ViewPoll>::new();
         for reaction in &reactions {
             let is_taken =
-                looks.iter().any(|it| it.reaction.action == reaction.action && !it.due.is_empty());
-            let allowance = self.allowance(reaction, turn.journal, turn.now);
-            let allowance = allowance
-                .filter(|it| may_act && it.from <= turn.now && !(it.is_shared && is_taken));
+                polls.iter().any(|it| it.reaction.action == reaction.action && !it.due.is_empty());
+            let allowance = self.allowance(reaction, ctx.journal, ctx.now);
+            let allowance =
+                allowance.filter(|it| may_act && it.from <= ctx.now && !(it.is_shared && is_taken));
             let name = &reaction.name;
-            let agenda =
+            let scheduler =
                 self.schedulers.entry(name.clone()).or_insert_with(|| Scheduler::new(name));
-            looks.push(agenda.ask(reaction, turn, allowance.map_or(0, |it| it.most)));
+            polls.push(scheduler.ask(reaction, ctx, allowance.map_or(0, |it| it.limit)));
         }
-        looks
+        polls
     }
 
     /// Asks the views for all reactions, and returns the work that is due.
-    async fn look(
+    async fn poll_views(
         &mut self,
-        turn: &mut SchedulerContext<'_>,
+        ctx: &mut SchedulerContext<'_>,
         may_act: bool,
-    ) -> Result<Vec<DueWork>, WriteError> {
-        let mut looks = self.ask(turn, may_act);
+    ) -> Result<Vec<DueJob>, WriteError> {
+        let mut polls = self.ask(ctx, may_act);
         let declared = Arc::clone(&self.declared);
-        let salt = turn.salt;
+        let salt = ctx.salt;
         let mut subscriptions = std::mem::take(&mut self.subscriptions);
-        let cursor = looks.iter().map(ViewPoll::first).min();
+        let cursor = polls.iter().map(ViewPoll::first).min();
         let answered = self.services.node.views.run_in_past(cursor, move |past| {
             let start = Instant::now();
             if *past.engine().definitions() == declared.definitions {
-                subscriptions.answer(&mut looks, past, &salt);
+                subscriptions.answer(&mut polls, past, &salt);
             } else if past.engine().build_error().is_some() {
                 let problem = "the views of its definitions could not be built";
-                for look in &mut looks {
-                    look.problem = Some(problem.into());
+                for view_poll in &mut polls {
+                    view_poll.problem = Some(problem.into());
                 }
             }
-            (looks, subscriptions, start.elapsed())
+            (polls, subscriptions, start.elapsed())
         });
-        let (looks, subscriptions, took) = answered.await.map_err(|_| WriteError::Stopped)?;
+        let (polls, subscriptions, took) = answered.await.map_err(|_| WriteError::Stopped)?;
         self.subscriptions = subscriptions;
         self.took = took;
         // Another process may have announced these events since the journal was read.
-        let has_changes = looks.iter().any(|it| {
+        let has_changes = polls.iter().any(|it| {
             !it.poll_result.changes.is_empty() || !it.poll_result.gone_missing.is_empty()
         });
         while has_changes
             && self.services.node.cluster.is_some()
-            && turn.journal.read_imports(&self.services.node.writer).await?
+            && ctx.journal.read_imports(&self.services.node.writer).await?
         {}
         let mut tasks = Vec::new();
-        for look in looks {
-            if let Some(agenda) = self.schedulers.get_mut(&look.reaction.name) {
-                tasks.extend(agenda.take(look, turn));
+        for view_poll in polls {
+            if let Some(scheduler) = self.schedulers.get_mut(&view_poll.reaction.name) {
+                tasks.extend(scheduler.take(view_poll, ctx));
             }
         }
         Ok(tasks)
@@ -493,8 +493,8 @@ impl ReactionWorker {
     /// Adds the cursors to a record that is written anyway, or to one of their own now and then.
     fn note_cursors(&mut self, journal: &mut ReactionJournal) {
         // An erasure waits for the cursors.
-        let pause = if self.services.node.is_erasing() { TICK } else { CURSOR_PAUSE };
-        let is_recent = self.saved.is_some_and(|saved| saved.elapsed() < pause);
+        let delay = if self.services.node.is_erasing() { TICK } else { CURSOR_SAVE_INTERVAL };
+        let is_recent = self.saved.is_some_and(|saved| saved.elapsed() < delay);
         // An import waits for the cursors at its end.
         let reached = self
             .declared
@@ -507,10 +507,10 @@ impl ReactionWorker {
         if !journal.has_unsaved() && is_recent && !ends_batch {
             return;
         }
-        for (name, agenda) in &self.schedulers {
+        for (name, scheduler) in &self.schedulers {
             let ledger = journal.ledger(name);
-            if !ledger.wants_old && ledger.cursor.is_some_and(|saved| saved < agenda.cursor) {
-                journal.change(name, LedgerChange::Cursor(agenda.cursor));
+            if !ledger.wants_old && ledger.cursor.is_some_and(|saved| saved < scheduler.cursor) {
+                journal.change(name, LedgerChange::Cursor(scheduler.cursor));
             }
         }
         if journal.has_unsaved() {
@@ -518,19 +518,22 @@ impl ReactionWorker {
         }
     }
 
-    fn begin(&mut self, mut tasks: Vec<DueWork>, sender: Arc<WorkSender>) {
+    fn begin(&mut self, mut tasks: Vec<DueJob>, sender: Arc<JobSender>) {
         let Some(first) = tasks.first() else { return };
-        if let Some(agenda) = self.schedulers.get_mut(&first.reaction.name) {
-            agenda.started = clock::now().millis();
+        if let Some(scheduler) = self.schedulers.get_mut(&first.reaction.name) {
+            scheduler.started = clock::now().millis();
         }
-        self.flights.spawn(self.services.node.supervisor.watch("reaction attempts", async move {
-            let mut attempts = FuturesOrdered::new();
-            for task in &mut tasks {
-                attempts.push_back(task.run(&sender));
-            }
-            let endings: Vec<AttemptResult> = attempts.collect().await;
-            tasks.into_iter().zip(endings).collect()
-        }));
+        self.in_flight.spawn(self.services.node.supervisor.watch(
+            "reaction attempts",
+            async move {
+                let mut attempts = FuturesOrdered::new();
+                for task in &mut tasks {
+                    attempts.push_back(task.run(&sender));
+                }
+                let attempt_results: Vec<AttemptResult> = attempts.collect().await;
+                tasks.into_iter().zip(attempt_results).collect()
+            },
+        ));
     }
 }
 

@@ -16,8 +16,8 @@ use everview_protocol::wire::EventStamp;
 const SEARCHED: u64 = 10_000;
 
 /// The most conflicts that are returned, and the most changes of a row that are compared.
-const MOST: usize = 50;
-const CHANGES: usize = 200;
+const MAX_CONFLICTS: usize = 50;
+const MAX_CHANGES: usize = 200;
 
 /// Returns the latest conflicts in the views whose key is the subject.
 pub(crate) fn conflicts(engine: &mut Engine) -> Vec<ConflictState> {
@@ -26,7 +26,7 @@ pub(crate) fn conflicts(engine: &mut Engine) -> Vec<ConflictState> {
     for (stream, regions) in contested(engine) {
         for (view, definition) in &views {
             let ViewDefinition::Table(table) = definition else { continue };
-            let Ok(history) = engine.history(view, &[Value::text(&stream)], CHANGES) else {
+            let Ok(history) = engine.history(view, &[Value::text(&stream)], MAX_CHANGES) else {
                 continue;
             };
             let mut row = Row::new(Arc::new(Policy::by_field()));
@@ -44,7 +44,7 @@ pub(crate) fn conflicts(engine: &mut Engine) -> Vec<ConflictState> {
     found.sort_by_key(|conflict| {
         std::cmp::Reverse(conflict.versions.last().map(|last| last.number))
     });
-    found.truncate(MOST);
+    found.truncate(MAX_CONFLICTS);
     found
 }
 

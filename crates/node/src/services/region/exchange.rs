@@ -29,10 +29,10 @@ use crate::platform::{clock, logging};
 use crate::writer::{AppendRequest, WriteError};
 
 /// The time between two requests, as in the simulation.
-const PAUSE: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// How long a peer may take to begin its answer, and may be silent within it.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The most microseconds by which an event may be ahead of this machine's clock.
 const MAX_AHEAD: u64 = 300_000_000;
@@ -96,7 +96,7 @@ impl RegionExchange {
                 (Some(_), None) => logging::info!("events of the other region arrive again"),
                 _ => {}
             }
-            thread::sleep(PAUSE);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -108,25 +108,25 @@ impl RegionExchange {
         if std::mem::replace(&mut self.rewrites, held()?.feed.rewrites()) != self.rewrites {
             self.cursor.clear();
         }
-        let answer = self.ask().map_err(|error| http_client::reason(&*error))?;
-        if answer.status() == 410 {
+        let response = self.ask().map_err(|error| http_client::reason(&*error))?;
+        if response.status() == 410 {
             self.cursor.clear();
             return Ok(());
         }
-        let cursor = answer
+        let cursor = response
             .headers()
             .get("everview-cursor")
-            .ok_or_else(|| format!("it answers {}", answer.status()))?
+            .ok_or_else(|| format!("it answers {}", response.status()))?
             .to_str()?
             .to_owned();
-        let region = answer
+        let region = response
             .headers()
             .get("everview-region")
             .and_then(|text| text.to_str().ok()?.parse().ok());
         if region.is_none_or(|region: u8| region == self.settings.number) {
             return Err("expected a node with another --region".into());
         }
-        let mut lines = BufReader::new(answer);
+        let mut lines = BufReader::new(response);
         let mut events = Vec::new();
         let mut bytes = 0;
         loop {
@@ -154,7 +154,7 @@ impl RegionExchange {
         let events = format!("{}/events", self.settings.peers[0].trim_end_matches('/'));
         let url = Url::parse_with_params(&events, [("after", &self.cursor)])?;
         let builder = || http_client::builder(self.tls.clone(), ProxyPolicy::to(&events));
-        let new = || http_client::blocking(builder(), Some(ANSWER_TIMEOUT));
+        let new = || http_client::blocking(builder(), Some(RESPONSE_TIMEOUT));
         let client = self.client.take().map_or_else(new, Ok)?;
         Ok(self.client.insert(client).get(url).headers(http_client::key()).send()?)
     }

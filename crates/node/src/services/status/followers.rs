@@ -19,8 +19,8 @@ use crate::services::Services;
 const RETURN: Duration = Duration::from_secs(5);
 
 /// The most characters of a name, and the most groups, that are kept of a follower.
-const NAME_LENGTH: usize = 64;
-const GROUPS: usize = 4;
+const MAX_NAME_CHARS: usize = 64;
+const MAX_GROUPS: usize = 4;
 
 /// The position of a follower that has been sent all that it asked for.
 const CURRENT: u64 = u64::MAX;
@@ -74,9 +74,13 @@ impl ClientIdentity {
         let browser = browsers.into_iter().find(|(sign, _)| agent.contains(sign));
         let client = browser.map_or(agent.split(' ').next().unwrap_or_default(), |(_, name)| name);
         Self {
-            name: name.map(|name| shortened(name, NAME_LENGTH)),
-            groups: groups.iter().take(GROUPS).map(|it| shortened(it, NAME_LENGTH)).collect(),
-            client: shortened(client, NAME_LENGTH / 2),
+            name: name.map(|name| shortened(name, MAX_NAME_CHARS)),
+            groups: groups
+                .iter()
+                .take(MAX_GROUPS)
+                .map(|it| shortened(it, MAX_NAME_CHARS))
+                .collect(),
+            client: shortened(client, MAX_NAME_CHARS / 2),
         }
     }
 }
@@ -90,7 +94,7 @@ impl Services {
         position: Position,
     ) -> FollowerRegistration {
         self.status.followers.add(
-            (visitor, shortened(reads, NAME_LENGTH)),
+            (visitor, shortened(reads, MAX_NAME_CHARS)),
             position,
             Instant::now(),
         )

@@ -10,7 +10,7 @@ use crate::log::metadata::MEMBERS;
 use crate::services::Services;
 use crate::writer::WriteError;
 
-const PAUSE: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Services {
     /// Reads the list from the log, and returns it with its number.
@@ -18,7 +18,10 @@ impl Services {
         let (number, text) =
             self.node.writer.last_metadata(MEMBERS).await?.unwrap_or((0, "{}".into()));
         let roster = serde_json::from_str(&text).map_err(|error| LogError::Corrupt {
-            detail: format!("the memo `{}` cannot be read: {error}", MEMBERS.name(number)),
+            detail: format!(
+                "the metadata record `{}` cannot be read: {error}",
+                MEMBERS.name(number)
+            ),
         })?;
         cluster.members().set_roster(&roster, Instant::now(), now_ms());
         self.status.has_roster.send_replace(true);
@@ -53,7 +56,7 @@ impl Services {
         };
         loop {
             log_failure("the list of members", self.change_roster(cluster, update).await);
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -61,7 +64,7 @@ impl Services {
     pub(super) async fn wait_for_roster(&self) {
         let mut has_roster = self.status.has_roster.subscribe();
         let _ = tokio::time::timeout(
-            PAUSE,
+            POLL_INTERVAL,
             has_roster.wait_for(|it| *it || self.node.cluster.is_none()),
         )
         .await;

@@ -23,10 +23,10 @@ const GOSSIP_INTERVAL: Duration = Duration::from_secs(1);
 const BUFFER_DRAIN_TIME: Duration = Duration::from_millis(250);
 
 /// The time without any answer after which waiting writes count as not accepted.
-const STALL: Duration = Duration::from_secs(10);
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The most bytes of a bulletin. `PostgreSQL` passes on 8,000, which has them in Base64.
-const GOSSIP_BYTES: usize = 5_600;
+const MAX_GOSSIP_BYTES: usize = 5_600;
 const GOSSIP_FOLLOWERS: usize = 50;
 
 /// The most bytes of observations in a bulletin. The others follow once these are in the log.
@@ -68,7 +68,7 @@ struct StatusObserver {
     /// The last time at which a write was answered, or none waited.
     answered: Instant,
     /// The answers that the other nodes have not been told.
-    untold: LatencyCounts,
+    unsent_latencies: LatencyCounts,
     told: Instant,
     /// True if the last bulletin said that the log refuses this node's writes.
     told_write_failure: bool,
@@ -77,7 +77,7 @@ struct StatusObserver {
 impl Services {
     /// Observes the node for as long as it listens.
     pub(crate) async fn observe(self: Arc<Self>) {
-        let _seat = self.status.seat.lock().await;
+        let _task_lock = self.status.task_lock.lock().await;
         let now = Instant::now();
         let started_ms = now_ms();
         let name = self.observed_name();
@@ -93,7 +93,7 @@ impl Services {
             head: self.node.feed.head().get(),
             trusts_heartbeats_from: now,
             answered: now,
-            untold: LatencyCounts::default(),
+            unsent_latencies: LatencyCounts::default(),
             told: now,
             told_write_failure: false,
         };
@@ -128,9 +128,9 @@ impl StatusObserver {
         if !is_waiting || !answers.is_empty() {
             self.answered = now;
         }
-        *lock(&services.status.stall) = (STALL < now - self.answered)
-            .then(|| format!("no write was answered for more than {STALL:?}"));
-        self.untold.add(&answers);
+        *lock(&services.status.stall) = (STALL_TIMEOUT < now - self.answered)
+            .then(|| format!("no write was answered for more than {STALL_TIMEOUT:?}"));
+        self.unsent_latencies.add(&answers);
         let news = services.node.cluster.as_ref().map(|cluster| cluster.members().take_gossips());
         let peers = services.peers(now);
         for gossip in news.iter().flatten() {
@@ -269,7 +269,7 @@ impl StatusObserver {
             connected: own.followers,
             followers: Vec::new(),
             arrived: down.map(arrived).take(8).collect(),
-            answers: std::mem::take(&mut self.untold),
+            answers: std::mem::take(&mut self.unsent_latencies),
             uptime: self.observations_to_gossip(),
             source: self.services.source.own_status().map(|mut source| {
                 source.problem = source.problem.map(|problem| shortened(&problem, 600));
@@ -281,8 +281,8 @@ impl StatusObserver {
         let mut bytes = serde_json::to_vec(&gossip).ok()?.len();
         gossip.followers = status.followers.list(&self.services.node.feed, GOSSIP_FOLLOWERS, now);
         gossip.followers.retain(|follower| {
-            bytes += serde_json::to_vec(follower).map_or(GOSSIP_BYTES, |json| json.len() + 1);
-            bytes <= GOSSIP_BYTES
+            bytes += serde_json::to_vec(follower).map_or(MAX_GOSSIP_BYTES, |json| json.len() + 1);
+            bytes <= MAX_GOSSIP_BYTES
         });
         Some(gossip)
     }

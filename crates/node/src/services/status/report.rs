@@ -20,7 +20,7 @@ use crate::platform::metrics::{Fact, TimeInterval};
 use crate::services::Services;
 
 /// The most followers of its own that a node lists.
-const LISTED: usize = 500;
+const MAX_LISTED: usize = 500;
 
 /// A node that runs sends a bulletin each second. After this time, its last one says nothing.
 const GOSSIP_LIFE: Duration = Duration::from_secs(3);
@@ -29,7 +29,7 @@ const GOSSIP_LIFE: Duration = Duration::from_secs(3);
 const VIEWS_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The most refused events that are told apart. Beyond it, one that two views refuse counts twice.
-const DISTINCT_REFUSED: usize = 10_000;
+const MAX_DISTINCT_REFUSED: usize = 10_000;
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -157,7 +157,9 @@ impl Services {
         let mut all = Vec::new();
         for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Running) {
             let (listed, age) = match &peer.gossip {
-                _ if peer.is_own => (self.status.followers.list(&self.node.feed, LISTED, now), 0),
+                _ if peer.is_own => {
+                    (self.status.followers.list(&self.node.feed, MAX_LISTED, now), 0)
+                }
                 Some((gossip, told)) => (gossip.followers.clone(), millis(now - *told)),
                 None => continue,
             };
@@ -251,9 +253,9 @@ impl Services {
             return RefusedEventsCache::default();
         }
         let found =
-            self.node.views.run_on_latest(|it| it.set_aside(Position::START, DISTINCT_REFUSED));
+            self.node.views.run_on_latest(|it| it.set_aside(Position::START, MAX_DISTINCT_REFUSED));
         if let Ok(Ok(positions)) = tokio::time::timeout(VIEWS_TIMEOUT, found).await {
-            let is_all = positions.len() < DISTINCT_REFUSED;
+            let is_all = positions.len() < MAX_DISTINCT_REFUSED;
             let events = if is_all { positions.len() as u64 } else { refusals };
             *lock(&self.status.refused) =
                 RefusedEventsCache { events, first: positions.first().map(|it| it.get()) };

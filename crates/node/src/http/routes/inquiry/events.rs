@@ -21,10 +21,10 @@ use crate::slices::closing::fold;
 use crate::views::NodeStopped;
 
 /// The most events that are looked at for one answer.
-const STRETCH: u64 = 8_192;
+const MAX_SCANNED_EVENTS: u64 = 8_192;
 
 /// The most events of a stream that are looked at for one answer.
-const OF_STREAM: usize = 200;
+const MAX_STREAM_EVENTS: usize = 200;
 
 /// The events of a node.
 enum NodeEvents<'a> {
@@ -95,9 +95,9 @@ impl NodeEvents<'_> {
                 part.next = part.next.or((from <= read && read < to).then(|| read + 1));
                 Finding::Export(part)
             }
-            Question::Fields => {
-                Finding::Fields(fields(self.log(head.saturating_sub(STRETCH) + 1, head)?))
-            }
+            Question::Fields => Finding::Fields(fields(
+                self.log(head.saturating_sub(MAX_SCANNED_EVENTS) + 1, head)?,
+            )),
             _ => return Err(unanswerable("this node does not know the question")),
         })
     }
@@ -118,7 +118,7 @@ impl NodeEvents<'_> {
         if (1..=head).contains(&first) && engine.log().get(Position::new(first)).is_none() {
             // The event before is needed for the time between the two.
             let before = first.saturating_sub(2);
-            let count = (last.clamp(first, head) - before).min(STRETCH + 1);
+            let count = (last.clamp(first, head) - before).min(MAX_SCANNED_EVENTS + 1);
             let mut records = reader.read(Position::new(before), count.try_into().unwrap_or(1))?;
             if records.last().is_some_and(|record| record.position.get() < first) {
                 records.extend(reader.read(Position::new(first - 1), 1)?);
@@ -164,10 +164,10 @@ impl NodeEvents<'_> {
         // The log's index has an erased stream by its earlier name.
         let stream = filter.stream.as_ref().filter(|stream| !stream.starts_with(ERASED_STREAM));
         let (Some(stream), Self::Stored(reader, ..)) = (stream, &mut *self) else {
-            let until = (after + STRETCH).min(head);
+            let until = (after + MAX_SCANNED_EVENTS).min(head);
             return Ok(search(self.log(after + 1, until)?, filter, after, until));
         };
-        let records = reader.stream(stream, Position::new(after), OF_STREAM)?;
+        let records = reader.stream(stream, Position::new(after), MAX_STREAM_EVENTS)?;
         let reached = records.last().map_or(head, |record| record.position.get().min(head));
         let mut positions = Vec::new();
         for at in records.iter().map(|record| record.position.get()).filter(|at| *at <= head) {

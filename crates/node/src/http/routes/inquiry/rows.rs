@@ -14,7 +14,7 @@ use crate::reads;
 use crate::views::PointInTime;
 
 /// The most events between the two positions of a difference.
-const COMPARED: u64 = 100_000;
+const MAX_DIFF_EVENTS: u64 = 100_000;
 
 impl InquiryTarget {
     pub(super) async fn page(&self, mut query: ViewQuery) -> Result<Option<ViewPage>, Problem> {
@@ -66,7 +66,7 @@ impl InquiryTarget {
                 "the node compares only nearby positions, and events {from} and {to} are too far apart"
             ))
         };
-        if COMPARED < from.abs_diff(to) {
+        if MAX_DIFF_EVENTS < from.abs_diff(to) {
             return Err(far());
         }
         let count = query.count.min(MOST_ASKED.try_into().unwrap_or(u32::MAX));

@@ -57,7 +57,7 @@ pub(super) struct SliceStream {
     lacks_end: bool,
     /// The sum of the JSON that was sent.
     sent: SliceSum,
-    pause: Duration,
+    heartbeat_period: Duration,
     heartbeat: Instant,
     is_ended: bool,
     /// Counts this follower while it is connected.
@@ -73,7 +73,7 @@ impl SliceStream {
         SliceStart { history, position, claim }: SliceStart,
         following: SliceSubscription,
         change: SliceChange,
-        pause: Duration,
+        heartbeat_period: Duration,
         new_follower: NewFollower,
     ) -> Self {
         Self {
@@ -90,7 +90,7 @@ impl SliceStream {
             unsent: Vec::new(),
             lacks_end: false,
             sent: SliceSum::default(),
-            pause,
+            heartbeat_period,
             heartbeat: Instant::now(),
             is_ended: false,
         }
@@ -105,20 +105,20 @@ impl SliceStream {
     pub(super) fn body(self, first: String) -> Body {
         let node = Arc::clone(&self.node);
         let history = self.history.clone();
-        let patience = self.pause * 3 / 2;
-        let pieces =
+        let keepalive_timeout = self.heartbeat_period * 3 / 2;
+        let chunks =
             stream::unfold(self, |mut sending| async { Some((sending.next().await?, sending)) });
         // A large slice may take long to look up. Its follower must not take the node for dead.
         let alive =
-            stream::unfold((Box::pin(pieces), Arc::clone(&node)), move |mut state| async move {
-                let chunk = timeout(patience, state.0.next()).await;
+            stream::unfold((Box::pin(chunks), Arc::clone(&node)), move |mut state| async move {
+                let chunk = timeout(keepalive_timeout, state.0.next()).await;
                 let beat = || {
                     heartbeat(&state.1, FollowerKind::Slice, IsLimited(true), PulseNotes::default())
                 };
                 Some((chunk.unwrap_or_else(|_| Some(beat()))?, state))
             });
-        let pieces = stream::iter([first.into()]).chain(alive);
-        until_next_history(node, FollowerKind::Slice, &history, IsLimited(true), pieces)
+        let chunks = stream::iter([first.into()]).chain(alive);
+        until_next_history(node, FollowerKind::Slice, &history, IsLimited(true), chunks)
     }
 
     /// Returns the next bytes to send, or none to end the connection.
@@ -170,7 +170,7 @@ impl SliceStream {
             written?;
         }
         if self.unsent.is_empty() && self.heartbeat <= Instant::now() {
-            self.heartbeat = Instant::now() + spread(self.pause);
+            self.heartbeat = Instant::now() + spread(self.heartbeat_period);
             let mut notes = PulseNotes::default();
             notes.is_closed = self.following.is_closed();
             notes.sent = Some(self.position);

@@ -55,7 +55,7 @@ pub(in crate::http) async fn slice_snapshot(
     let history = node.feed.history_of(FollowerKind::Slice);
     super::wait_for_permissions(&node).await?;
     if !node.is_in_sync() {
-        return Err(super::not_ready("the node does not know the latest rights"));
+        return Err(super::not_ready("the node does not know the latest permissions"));
     }
 
     let text = node.definitions_for_followers(is_limited).await;
@@ -68,9 +68,9 @@ pub(in crate::http) async fn slice_snapshot(
 
     let headers = snapshot_headers(cursor_at(&history, snapshot.position), snapshot.digest);
     let bytes = Bytes::from(snapshot.bytes);
-    let pieces: Vec<Result<Bytes, Infallible>> =
+    let chunks: Vec<Result<Bytes, Infallible>> =
         bytes.chunks(CHUNK_BYTES).map(|chunk| Ok(bytes.slice_ref(chunk))).collect();
-    Ok((headers, Extension(HighCompression), Body::from_stream(stream::iter(pieces)))
+    Ok((headers, Extension(HighCompression), Body::from_stream(stream::iter(chunks)))
         .into_response())
 }
 

@@ -13,10 +13,10 @@ use crate::services::reactions::ledger::shortened;
 pub(in crate::services::reactions) const MAX_BODY_KIB: usize = 256;
 
 /// The longest wait for a body that no command needs.
-const BODY_TIME: Duration = Duration::from_millis(250);
+const BODY_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The longest pause that a receiver can ask for.
-pub(in crate::services::reactions) const MAX_PAUSE: Duration = Duration::from_hours(24);
+pub(in crate::services::reactions) const MAX_RETRY_AFTER: Duration = Duration::from_hours(24);
 
 /// Why there is no response, or no body of it.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -60,7 +60,7 @@ impl WebhookResponse {
         let body = if needs_body {
             body.await
         } else {
-            tokio::time::timeout(BODY_TIME, body).await.unwrap_or(Err(NoResponse::Timeout))
+            tokio::time::timeout(BODY_TIMEOUT, body).await.unwrap_or(Err(NoResponse::Timeout))
         };
         Self {
             status: response.status(),
@@ -104,12 +104,12 @@ async fn read_body(response: &mut reqwest::Response) -> Result<Value, NoResponse
 pub(super) fn retry_after(headers: &HeaderMap) -> Option<i64> {
     let text = |name| headers.get(name)?.to_str().ok();
     let date = |name| httpdate::parse_http_date(text(name)?).ok();
-    let pause = if let Ok(seconds) = text(RETRY_AFTER)?.parse() {
+    let delay = if let Ok(seconds) = text(RETRY_AFTER)?.parse() {
         Duration::try_from_secs_f64(seconds).ok()?
     } else {
         date(RETRY_AFTER)?
             .duration_since(date(DATE).unwrap_or_else(SystemTime::now))
             .unwrap_or_default()
     };
-    pause.min(MAX_PAUSE).as_millis().try_into().ok()
+    delay.min(MAX_RETRY_AFTER).as_millis().try_into().ok()
 }

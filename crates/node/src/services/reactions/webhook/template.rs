@@ -29,7 +29,7 @@ pub(in crate::services::reactions) enum RowError {
     #[error("the row is nested too deeply")]
     Depth,
     #[error(transparent)]
-    Unfit(#[from] InvalidReaction),
+    Invalid(#[from] InvalidReaction),
 }
 
 #[derive(Debug)]

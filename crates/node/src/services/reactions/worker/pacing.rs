@@ -9,13 +9,13 @@ use crate::services::reactions::scheduler::Scheduler;
 
 /// The most work of a reaction that is under way at a time. Each command may need a commit of its own,
 /// and the writes of clients wait behind them.
-const AT_ONCE: usize = 16;
+const MAX_IN_FLIGHT: usize = 16;
 
 /// The work that a reaction may begin.
 pub(super) struct JobAllowance {
     /// The earliest time, in milliseconds since 1970.
     pub(super) from: i64,
-    pub(super) most: usize,
+    pub(super) limit: usize,
     /// True if only one reaction of its receiver may use it.
     pub(super) is_shared: bool,
 }
@@ -28,7 +28,7 @@ impl ReactionWorker {
         journal: &ReactionJournal,
         now: i64,
     ) -> Option<JobAllowance> {
-        let free = AT_ONCE.saturating_sub(self.schedulers.get(&reaction.name)?.flying());
+        let free = MAX_IN_FLIGHT.saturating_sub(self.schedulers.get(&reaction.name)?.flying());
         let is_stopped = self.services.reactions.problem(reaction, journal).is_some();
         if free == 0 || is_stopped || journal.pause(&self.services, &reaction.name, now).is_some() {
             return None;
@@ -53,19 +53,19 @@ impl ReactionWorker {
             started.saturating_add(gap.as_millis().try_into().unwrap_or(i64::MAX)).saturating_add(1)
         });
         Some(match backoff.max(by_rate) {
-            Some(from) => JobAllowance { from, most: 1, is_shared: true },
-            None => JobAllowance { from: i64::MIN, most: free, is_shared: false },
+            Some(from) => JobAllowance { from, limit: 1, is_shared: true },
+            None => JobAllowance { from: i64::MIN, limit: free, is_shared: false },
         })
     }
 
     /// Returns the time at which a turn has something to do without further events, if there is one.
     pub(super) fn next_turn(&self, journal: &ReactionJournal, now: i64) -> Option<i64> {
         let of = |reaction: &Reaction| {
-            let agenda = self.schedulers.get(&reaction.name)?;
-            if agenda.is_busy() {
+            let scheduler = self.schedulers.get(&reaction.name)?;
+            if scheduler.is_busy() {
                 return Some(now);
             }
-            let due = agenda.next_due().filter(|due| *due <= self.services.synced_until())?;
+            let due = scheduler.next_due().filter(|due| *due <= self.services.synced_until())?;
             Some(due.max(self.allowance(reaction, journal, now)?.from))
         };
         self.declared.reactions.iter().filter_map(|reaction| of(reaction)).min()

@@ -18,7 +18,7 @@ use crate::services::sources::Source;
 
 /// How long the database may take for a login, and for a statement that reads no table.
 pub(super) const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
-pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The settings of every connection. Copy and stream have to write each value alike, and a frozen
 /// node must not keep its locks.
@@ -119,7 +119,7 @@ impl SourceDatabase {
 
     /// Runs statements. The names in them must be quoted.
     pub(super) async fn run(&self, statements: &str) -> Result<(), SourceError> {
-        Ok(timeout(ANSWER_TIMEOUT, self.client.batch_execute(statements)).await??)
+        Ok(timeout(RESPONSE_TIMEOUT, self.client.batch_execute(statements)).await??)
     }
 
     /// Returns the result of a query for one text of JSON. No row counts as `null`.
@@ -138,7 +138,7 @@ impl SourceDatabase {
             };
             self.client.query(&statement, &parameters).await
         };
-        let rows = timeout(ANSWER_TIMEOUT, asking).await??;
+        let rows = timeout(RESPONSE_TIMEOUT, asking).await??;
         let json: Option<&str> = rows.first().map_or(Ok(None), |row| row.try_get(0))?;
         serde_json::from_str(json.unwrap_or("null"))
             .map_err(|_| SourceError::Unexpected("a part of its catalogue"))

@@ -31,8 +31,8 @@ const VERSIONS: &str = "
     ) described";
 
 /// The pauses while a commit is in the WAL but does not show yet, as when it waits for a standby.
-const FIRST_PAUSE: Duration = Duration::from_millis(1);
-const MAX_PAUSE: Duration = Duration::from_millis(200);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(1);
+const MAX_BACKOFF: Duration = Duration::from_millis(200);
 
 pub(super) struct CatalogGuard {
     database: Arc<SourceDatabase>,
@@ -84,7 +84,7 @@ impl CatalogGuard {
 
     /// Returns [`SourceError::Changed`] if there was DDL, up to and with the transactions so far.
     pub(super) async fn check(&mut self) -> Result<(), SourceError> {
-        let mut pause = FIRST_PAUSE;
+        let mut backoff = INITIAL_BACKOFF;
         loop {
             let CatalogVersions { running, next, versions } = self.ask().await?;
             if versions != self.versions {
@@ -96,8 +96,8 @@ impl CatalogGuard {
             if self.unchecked.is_empty() {
                 return Ok(());
             }
-            sleep(pause).await;
-            pause = MAX_PAUSE.min(2 * pause);
+            sleep(backoff).await;
+            backoff = MAX_BACKOFF.min(2 * backoff);
         }
     }
 

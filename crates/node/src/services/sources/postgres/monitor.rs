@@ -14,8 +14,8 @@ use crate::services::Services;
 use crate::services::sources::{Source, WalEnd, WalSamples};
 
 /// The usual pause between two samples, and the shortest one when requests ask for them.
-const PAUSE: Duration = Duration::from_secs(1);
-const SHORTEST_PAUSE: Duration = Duration::from_millis(50);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The most ends that are kept. Beyond that, each one replaces the last.
 const MAX_ENDS: usize = 4_096;
@@ -40,7 +40,7 @@ pub(super) async fn run(services: &Services, source: &Source) -> Infallible {
             wal.retained_bytes = None;
             wal.unanswered.get_or_insert_with(Instant::now);
         });
-        sleep(PAUSE).await;
+        sleep(SAMPLE_INTERVAL).await;
     }
 }
 
@@ -75,8 +75,8 @@ async fn watch(
             database.drop_slot().await?;
             logging::error!("the slot is dropped, since the WAL has grown beyond --source-max-wal");
         }
-        sleep(SHORTEST_PAUSE).await;
-        let _ = timeout(PAUSE, services.source.sample_wanted.notified()).await;
+        sleep(MIN_SAMPLE_INTERVAL).await;
+        let _ = timeout(SAMPLE_INTERVAL, services.source.sample_wanted.notified()).await;
     }
 }
 

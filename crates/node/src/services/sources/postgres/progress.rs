@@ -87,7 +87,10 @@ impl<T: Default + Serialize + DeserializeOwned> LatestRecord<T> {
             return Ok(Self { metadata_records, number: 0, value: T::default() });
         };
         let corrupt = |error| LogError::Corrupt {
-            detail: format!("the memo {} cannot be read: {error}", metadata_records.name(number)),
+            detail: format!(
+                "the metadata record {} cannot be read: {error}",
+                metadata_records.name(number)
+            ),
         };
         Ok(Self { metadata_records, number, value: serde_json::from_str(&text).map_err(corrupt)? })
     }

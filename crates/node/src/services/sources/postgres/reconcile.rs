@@ -25,7 +25,7 @@ use crate::services::reactions::{ImportStage, ImportStep};
 use crate::writer::WriteError;
 
 /// How often a copy asks whether it keeps somebody waiting.
-const WAITER_PAUSE: Duration = Duration::from_millis(500);
+const WAITER_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 const WAITER: &str = "
     SELECT min(pid)::text FROM pg_locks
@@ -96,7 +96,7 @@ impl SourceSession {
 /// Fails when DDL waits for the process of a copy. All queries of the application would queue behind it.
 async fn make_way(database: &SourceDatabase, pid: i32) -> Result<Infallible, SourceError> {
     loop {
-        sleep(WAITER_PAUSE).await;
+        sleep(WAITER_POLL_INTERVAL).await;
         if let Some(waiter) = database.ask(WAITER, &[&pid.to_string()]).await? {
             return Err(SourceError::InTheWay(waiter));
         }

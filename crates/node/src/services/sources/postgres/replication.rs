@@ -15,7 +15,7 @@ use tokio::time::{interval, timeout};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::fallible_iterator::FallibleIterator as _;
 
-use super::database::{ANSWER_TIMEOUT, LOGIN_TIMEOUT, SETTINGS, SourceDatabase};
+use super::database::{LOGIN_TIMEOUT, RESPONSE_TIMEOUT, SETTINGS, SourceDatabase};
 use super::error::SourceError;
 use super::login::log_in;
 
@@ -23,7 +23,7 @@ use super::login::log_in;
 const OWN_SETTINGS: &str = "SET wal_sender_timeout = '10s'; SET lock_timeout = 0";
 
 /// How often the server is told that the node lives, and is asked for the same.
-const FEEDBACK_PAUSE: Duration = Duration::from_secs(1);
+const FEEDBACK_INTERVAL: Duration = Duration::from_secs(1);
 
 const READ_BYTES: usize = 256 << 10;
 
@@ -89,7 +89,7 @@ impl ReplicationConnection {
 
     /// Returns the number that a primary shares with its replicas and physical backups.
     pub(super) async fn system(&mut self) -> Result<String, SourceError> {
-        let values = timeout(ANSWER_TIMEOUT, self.run("IDENTIFY_SYSTEM")).await??;
+        let values = timeout(RESPONSE_TIMEOUT, self.run("IDENTIFY_SYSTEM")).await??;
         values.into_iter().next().ok_or(SourceError::Unexpected("its system identifier"))
     }
 
@@ -128,7 +128,7 @@ impl ReplicationConnection {
         );
         self.sender.send(|out| frontend::query(&command, out)).await?;
         loop {
-            let frame = timeout(ANSWER_TIMEOUT, self.receiver.frame()).await??;
+            let frame = timeout(RESPONSE_TIMEOUT, self.receiver.frame()).await??;
             if frame[0] == COPY_BOTH {
                 return Ok(());
             }
@@ -208,7 +208,7 @@ impl MessageSender {
         mut self,
         mut stored: watch::Receiver<u64>,
     ) -> Result<Infallible, SourceError> {
-        let mut ticks = interval(FEEDBACK_PAUSE);
+        let mut ticks = interval(FEEDBACK_INTERVAL);
         loop {
             let wants_reply = tokio::select! {
                 _ = ticks.tick() => true,

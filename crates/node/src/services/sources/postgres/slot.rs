@@ -20,11 +20,11 @@ const SLOT: &str = "
     )::text FROM pg_replication_slots WHERE slot_name = $1";
 
 /// How long the server may take to notice that the last reader has hung up, and how often it is asked.
-const RELEASE_TIME: Duration = Duration::from_secs(2);
-const RELEASE_PAUSE: Duration = Duration::from_millis(10);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
+const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How often the server is asked whom a new slot waits for.
-const BLOCKER_PAUSE: Duration = Duration::from_secs(1);
+const BLOCKER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, Copy, Deserialize)]
 pub(super) struct ReplicationSlot {
@@ -74,10 +74,10 @@ impl SourceDatabase {
         loop {
             let slot: Option<ReplicationSlot> = self.ask(SLOT, &[name]).await?;
             let Some(pid) = slot.and_then(|slot| slot.reader) else { return Ok(slot) };
-            if RELEASE_TIME < start.elapsed() {
+            if RELEASE_TIMEOUT < start.elapsed() {
                 return Err(SourceError::SlotInUse { slot: name.into(), pid });
             }
-            sleep(RELEASE_PAUSE).await;
+            sleep(RELEASE_POLL_INTERVAL).await;
         }
     }
 
@@ -111,7 +111,7 @@ impl SourceDatabase {
         let values = {
             let mut creating = pin!(connection.run(&command));
             loop {
-                if let Ok(values) = timeout(BLOCKER_PAUSE, &mut creating).await {
+                if let Ok(values) = timeout(BLOCKER_POLL_INTERVAL, &mut creating).await {
                     break values?;
                 }
                 let blocker: Option<i32> =

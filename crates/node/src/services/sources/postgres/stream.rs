@@ -13,7 +13,7 @@ use pg_walstream::{ColumnInfo, LogicalReplicationMessage as Message, LogicalRepl
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::database::ANSWER_TIMEOUT;
+use super::database::RESPONSE_TIMEOUT;
 use super::error::SourceError;
 use super::progress::{CommitRecord, WalCursor};
 use super::replication::{MessageReceiver, ReplicationConnection, WalMessage};
@@ -22,13 +22,13 @@ use crate::platform::logging;
 use change::SentChange;
 
 /// The longest time for which the catalogue is not asked. DDL is in the WAL before it shows there.
-const CATALOG_PAUSE: Duration = Duration::from_secs(2);
+const CATALOG_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A cursor without events is stored after so much WAL or time, since memos stay for ever. The
 /// server frees WAL only at some later cursor, so the pause is short while it retains that much.
 const IDLE_BYTES: u64 = 16 << 20;
-const IDLE_PAUSE: Duration = Duration::from_mins(10);
-const RETAINING_PAUSE: Duration = Duration::from_secs(5);
+const IDLE_SAVE_INTERVAL: Duration = Duration::from_mins(10);
+const RETAINING_SAVE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The prefix of the messages in which an application names its command.
 const KEY_PREFIX: &str = "everview";
@@ -135,7 +135,7 @@ impl SlotReader<'_> {
     /// Waits for the next message, and settles before that and for each sample of the WAL.
     async fn wait(&mut self, receiver: &mut MessageReceiver) -> Result<WalMessage, SourceError> {
         let mut samples = self.session.batch.services.source.wal.subscribe();
-        let mut next = pin!(timeout(ANSWER_TIMEOUT, receiver.next()));
+        let mut next = pin!(timeout(RESPONSE_TIMEOUT, receiver.next()));
         loop {
             self.settle().await?;
             tokio::select! {
@@ -164,8 +164,12 @@ impl SlotReader<'_> {
             batch.write_state().await?;
             let unstored = batch.cursor.lsn.saturating_sub(batch.stored_lsn());
             let retained = batch.services.source.wal.borrow().retained_bytes;
-            let pause = if Some(IDLE_BYTES) < retained { RETAINING_PAUSE } else { IDLE_PAUSE };
-            if IDLE_BYTES < unstored || 0 < unstored && pause < batch.stored_at.elapsed() {
+            let save_interval = if Some(IDLE_BYTES) < retained {
+                RETAINING_SAVE_INTERVAL
+            } else {
+                IDLE_SAVE_INTERVAL
+            };
+            if IDLE_BYTES < unstored || 0 < unstored && save_interval < batch.stored_at.elapsed() {
                 batch.write().await?;
             }
         }
@@ -184,7 +188,7 @@ impl SlotReader<'_> {
         let has_caught_up = self.goal.take_if(|goal| *goal <= lsn).is_some();
         let has_sample =
             watch.wal.borrow().ends.iter().any(|end| self.reported < end.lsn && end.lsn <= lsn);
-        if has_caught_up || has_sample || CATALOG_PAUSE <= self.catalog_asked.elapsed() {
+        if has_caught_up || has_sample || CATALOG_POLL_INTERVAL <= self.catalog_asked.elapsed() {
             self.session.batch.check_catalog().await?;
             self.catalog_asked = Instant::now();
             self.reported = lsn;

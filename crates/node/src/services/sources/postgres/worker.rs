@@ -19,18 +19,18 @@ use crate::services::Services;
 use crate::writer::WriteError;
 
 /// How often a node looks whether it is the one that reads.
-const ROLE_PAUSE: Duration = Duration::from_millis(100);
+const ROLE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The usual pause after an error, and the longest.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
-const MAX_PAUSE: Duration = Duration::from_mins(1);
+const MIN_BACKOFF: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_mins(1);
 
 /// The most bytes of a row, so that its event stays below the 16 MiB that followers read.
 const MAX_ROW_BYTES: usize = 15 << 20;
 
 /// Reads the source of a node, until the future is dropped.
 pub(crate) async fn run(services: Arc<Services>) {
-    let _seat = services.source.seat.lock().await;
+    let _task_lock = services.source.task_lock.lock().await;
     let monitoring =
         async { Some(monitor::run(&services, services.source.settings.as_ref()?).await) };
     let worker = SourceWorker { services: Arc::clone(&services), max_row_bytes: MAX_ROW_BYTES };
@@ -65,8 +65,8 @@ impl SourceWorker {
                 _ = tables.changed() => SourceError::Changed,
                 () = self.until_reader_is(false) => continue,
             };
-            let pause = self.take_error(error, start.elapsed()).await;
-            let _ = timeout(pause, tables.changed()).await;
+            let backoff = self.take_error(error, start.elapsed()).await;
+            let _ = timeout(backoff, tables.changed()).await;
         }
     }
 
@@ -86,7 +86,7 @@ impl SourceWorker {
             if is_reader == wanted {
                 return;
             }
-            sleep(ROLE_PAUSE).await;
+            sleep(ROLE_POLL_INTERVAL).await;
         }
     }
 
@@ -121,7 +121,7 @@ impl SourceWorker {
         // A copy that fails for good must not keep the database busy.
         let is_copy =
             self.services.source.own_status().is_some_and(|it| it.phase == SourcePhase::Copying);
-        let pause = if is_copy && !error.may_pass() { 10 * took } else { RETRY_PAUSE };
+        let backoff = if is_copy && !error.may_pass() { 10 * took } else { MIN_BACKOFF };
         let mut is_new = false;
         self.services.source.report(|status| {
             status.phase =
@@ -137,7 +137,7 @@ impl SourceWorker {
             _ if error.may_pass() => logging::warn!("the source waits: {error}"),
             _ => logging::error!("the source has stopped: {error}"),
         }
-        pause.clamp(RETRY_PAUSE, MAX_PAUSE)
+        backoff.clamp(MIN_BACKOFF, MAX_BACKOFF)
     }
 
     async fn propose(&self) {
