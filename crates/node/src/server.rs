@@ -8,12 +8,12 @@ pub(crate) mod everview;
 mod keys;
 mod running;
 mod runtime;
+mod startup;
 mod views_file;
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use everview_core::command::CommandBus;
@@ -23,31 +23,21 @@ use everview_core::{Domain, Engine};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::auth::AccessControl;
-use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
-use crate::http::{AllowedOrigins, Forwarder};
-use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
-use crate::node::{DefinitionsText, NodeSetup};
-use crate::platform::tls::{Certificate, CertificateError, ReloadingAcceptor};
-use crate::platform::{logging, missing_feature, os};
+use crate::cluster::SharedLog;
+use crate::http::AllowedOrigins;
 use crate::services::example::ExamplePast;
 use crate::services::reactions::{
     ReactionCall, ReactionError, ReactionFunctions, ReactionSettings,
 };
-use crate::services::region::{self, Region, RegionExchange};
+use crate::services::region::Region;
 use crate::services::sources::Source;
-use crate::services::{ServiceSettings, example};
-use crate::writer::NodeLog;
-use app_file::AppFile;
 pub use check::CheckResult;
 pub(crate) use engine::new_engine;
-use engine::{RegisterViews, add_views, checking_reactions};
+use engine::{RegisterViews, add_views};
 pub use error::ServeError;
-use everview::Everview;
 pub use running::Running;
-use running::{ListenerSetup, ServiceScope};
 pub(crate) use runtime::{in_blocking_pool, outside_runtime};
-use views_file::ViewsFile;
+pub(crate) use startup::open_log;
 
 /// The settings of a node that has not started yet.
 ///
@@ -250,7 +240,8 @@ impl Server {
         self
     }
 
-    /// Encrypts the log with the keys in a file, which [`LogKeys::add`] writes.
+    /// Encrypts the log with the keys in a file, which [`LogKeys::add`](crate::log::LogKeys::add)
+    /// writes.
     pub fn log_keys(mut self, file: impl Into<PathBuf>) -> Self {
         self.log_keys = Some(file.into());
         self
@@ -379,16 +370,6 @@ impl Server {
         outside_runtime(|| self.with_budget_applied().with_tables_applied().start_on_this_thread())
     }
 
-    fn with_tables_applied(mut self) -> Self {
-        let tables = std::mem::take(&mut self.tables);
-        let register_others = self.register_views;
-        self.register_views = Box::new(|engine| {
-            register_others(engine)?;
-            add_views(tables, engine)
-        });
-        self
-    }
-
     /// Starts the node like [`Server::start`], without blocking. It needs a Tokio runtime.
     ///
     /// # Errors
@@ -397,198 +378,4 @@ impl Server {
     pub async fn start_async(self) -> Result<Running, ServeError> {
         in_blocking_pool(|| self.start()).await
     }
-
-    fn start_on_this_thread(mut self) -> Result<Running, ServeError> {
-        let mut listener_setup = self.listener_setup()?;
-        let app = self.open_app()?;
-        let source = self.checked_source()?;
-        let keys = self.open_keys()?;
-        listener_setup.functions = Arc::new(self.functions);
-        self.reactions.functions = Arc::downgrade(&listener_setup.functions);
-        let reactions = self.reactions.checked()?;
-        let mut first = self.first_definitions;
-        let mut log = if let Some(shared) = self.shared_log {
-            let replica = Replica::open(
-                shared,
-                &self.folder,
-                keys.clone(),
-                listener_setup.certificate.clone(),
-                self.is_unguarded,
-                Some(listener_setup.listen_while_copying()?),
-            )?;
-            first = replica.cluster.definitions.borrow().clone().or(first);
-            NodeLog::Shared(Box::new(replica))
-        } else {
-            let given = self.definitions.as_deref();
-            NodeLog::Own(Box::new(open_log(&self.folder, keys.clone(), given, first.is_some())?))
-        };
-        if self.region.is_none() {
-            region::note_if_left(&log);
-        }
-        let files = (self.definitions.clone(), app.as_ref());
-        let file = ViewsFile::unless_outdated(files, &self.folder, &mut log, keys.as_deref())?;
-        let given = file.as_ref().map(|file| file.path.clone());
-        let chosen = file.as_ref().map(|file| (&*file.path, &*file.text));
-        let (text, definitions) =
-            DefinitionsText::read(&self.folder, chosen, first, keys.as_deref())?;
-        if self.region.is_some() {
-            let refused = |error| ServeError::Definitions { file: "the definitions".into(), error };
-            crate::node::check_for_regions(&definitions).map_err(refused)?;
-        }
-        let are_proposed = text.are_proposed();
-        let make_engine = new_engine(self.register_views, definitions, are_proposed, given.clone());
-        let setup = NodeSetup {
-            register_commands: self.register_commands,
-            make_engine: checking_reactions(make_engine, given, &text, &reactions),
-            definitions: text,
-            module: file.as_ref().and_then(|file| file.module.clone()),
-            is_audited: listener_setup.access.is_some() || keys.is_some(),
-            keys,
-            region: self.region.as_ref().map(|region| region.number),
-            max_ahead: self.max_ahead,
-            memory: self.memory,
-        };
-        let own = self.certificate.as_ref().map(|files| &files[..]);
-        let exchange = self.region.map(|region| RegionExchange::new(region, own)).transpose()?;
-        let settings = ServiceSettings { reactions, source };
-        let everview = Everview::start(Some(self.folder.clone()), log, setup, settings)?;
-        app.iter().try_for_each(|app| app.check(everview.node()))?;
-        let running = listener_setup.open(everview)?;
-        let node = Arc::clone(running.everview().node());
-        views_file::keep_definitions(&running.runtime, Arc::clone(&node), file, are_proposed);
-        if let Some(path) = self.definitions {
-            let reloads = running.reloads.subscribe();
-            running.spawn("views file", views_file::read_again(path, Arc::clone(&node), reloads));
-        }
-        if let Some(app) = app {
-            running.spawn("module file", app.watch(Arc::clone(&node), self.folder));
-        }
-        exchange.map(|it| it.start(&node)).transpose().map_err(ServeError::System)?;
-        if let Some(rate) = self.example {
-            running.spawn("example", example::run(Arc::clone(&node), rate, self.example_past));
-        }
-        Ok(running)
-    }
-
-    fn with_budget_applied(mut self) -> Self {
-        if let Some(bytes) = self.view_budget {
-            let register = self.register_views;
-            self.register_views = Box::new(move |engine| {
-                engine.set_view_budget(bytes);
-                register(engine)
-            });
-        }
-        self
-    }
-
-    /// Returns the keys of the log, and warns if they or the data are in a bad place.
-    fn open_keys(&self) -> Result<Option<Arc<LogKeys>>, ServeError> {
-        let (keys, warning) = keys::open(self)?.unzip();
-        for warning in warning.flatten().into_iter().chain(os::network_warning(&self.folder)) {
-            logging::warn!("{warning}");
-        }
-        Ok(keys)
-    }
-
-    fn checked_source(&self) -> Result<Option<Source>, ServeError> {
-        let Some(mut source) = self.source.clone() else { return Ok(None) };
-        if self.region.is_some() {
-            return Err(ServeError::Source("expected --source or --region, found both".into()));
-        }
-        if cfg!(not(feature = "postgres")) {
-            return Err(ServeError::Source(missing_feature("postgres")));
-        }
-        source.is_unguarded = self.is_unguarded;
-        #[cfg(feature = "postgres")]
-        crate::services::sources::postgres::check_settings(&source)
-            .map_err(|error| ServeError::Source(error.to_string()))?;
-        Ok(Some(source))
-    }
-
-    fn open_app(&self) -> Result<Option<AppFile>, ServeError> {
-        if self.app.is_some() && self.definitions.is_some() {
-            return Err(ServeError::App(
-                "expected a module or a definitions file, found both".into(),
-            ));
-        }
-        self.app.clone().map(AppFile::open).transpose()
-    }
-
-    pub(crate) fn listener_setup(&self) -> Result<ListenerSetup, ServeError> {
-        let address = self.listen;
-        let access = open_access(self.access.clone())?;
-        let certificate = open_certificate(self.certificate.clone())?;
-        let is_guarded = access.is_some() && certificate.is_some();
-        if let Some(address) = address
-            && !address.ip().is_loopback()
-            && !is_guarded
-            && !self.is_unguarded
-        {
-            return Err(ServeError::Exposed { address });
-        }
-        let clients = self.client_certificates.clone();
-        let tls =
-            certificate.clone().map(|own| ReloadingAcceptor::new(own, clients)).transpose()?;
-        self.shared_log.iter().try_for_each(SharedLog::check_certificates)?;
-        let forwarder = Forwarder::new(certificate.clone(), self.shared_log.as_ref())?;
-        let service_scope = if self.is_unguarded {
-            ServiceScope::Anywhere
-        } else if self.client_certificates.is_some() {
-            ServiceScope::Nowhere
-        } else if access.is_some() {
-            ServiceScope::Anywhere
-        } else {
-            ServiceScope::Loopback
-        };
-        Ok(ListenerSetup {
-            address,
-            allowed: self.allowed.checked()?,
-            access,
-            certificate,
-            tls,
-            forwarder,
-            service_scope,
-            functions: Arc::default(),
-            socket: None,
-        })
-    }
-}
-
-/// Opens a node's own log. `given` is the definitions file that the node is started with.
-pub(crate) fn open_log(
-    folder: &Path,
-    keys: Option<Arc<LogKeys>>,
-    given: Option<&Path>,
-    has_first_definitions: bool,
-) -> Result<SqliteLog, ServeError> {
-    let failed = |error| ServeError::File { file: folder.display().to_string(), error };
-    crate::platform::os::create_folder_for_owner(folder).map_err(failed)?;
-    check_not_in_cluster(folder)?;
-    let log = SqliteLog::open_with(folder, keys)?;
-    // With `--data . --views views.toml`, every change of the stored file is meant.
-    let stored = folder.join(CHOSEN).canonicalize().ok();
-    if given.is_none_or(|given| given.canonicalize().ok() != stored) {
-        DefinitionsMismatch::repair(folder, log.keys().as_deref(), has_first_definitions)?;
-    }
-    if let Some(bytes) = log.cut() {
-        logging::warn!(
-            "removed {bytes} bytes of an unfinished write from the end of the log. \
-             No client had been told that it succeeded"
-        );
-    }
-    Ok(log)
-}
-
-fn open_access(file: Option<PathBuf>) -> Result<Option<Arc<AccessControl>>, ServeError> {
-    let open = |file: PathBuf| {
-        let failed = |error| ServeError::Access { file: file.display().to_string(), error };
-        AccessControl::open(&file).map(Arc::new).map_err(failed)
-    };
-    file.map(open).transpose()
-}
-
-fn open_certificate(
-    files: Option<[PathBuf; 2]>,
-) -> Result<Option<Arc<Certificate>>, CertificateError> {
-    files.map(|[certificate, key]| Certificate::open(certificate, key)).transpose()
 }

@@ -9,8 +9,9 @@ use everview_core::Timestamp;
 use everview_protocol::definitions::sources;
 use tokio::runtime::Runtime;
 
+use super::engine::checking_reactions;
 use super::running::ListenerSetup;
-use super::{ServeError, Server, checking_reactions, keys, new_engine};
+use super::{ServeError, Server, keys, new_engine};
 use crate::cluster::{SharedLog, check_has_no_own_log, check_not_in_cluster, store};
 use crate::log::{LogKeys, SqliteLog};
 use crate::node::{DefinitionsText, check_for_regions};
