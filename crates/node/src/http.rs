@@ -1,4 +1,26 @@
-//! The HTTP interface of a node: its routes and what every request passes through.
+//! The HTTP interface of a node: its routes and the middleware around them.
+//!
+//! Requests come from the node's own `Listener`, or from a [`NodeService`] that a program has
+//! mounted in its router. Both use `router`, whose main layers a request passes in this order:
+//!
+//! ```text
+//! observe        traces and metrics
+//! cors           refuses foreign hosts and origins
+//! gzip           compresses the response
+//! authorization  applies the access file
+//! body_limits    receives the body, within limits of size, time and memory
+//! preconditions  refuses conditional headers that cannot be checked
+//! forward        passes a write on, if its client would not survive a redirect
+//! routes         the handler, or else a file of the dashboard
+//! ```
+//!
+//! A handler fails with a `Problem`, which is sent as JSON (RFC 9457) with an error code.
+//!
+//! # Invariants
+//!
+//! - A request is authorized before its body is buffered, so a refused one reserves no memory.
+//! - A mounted node handles requests on its own runtime. A response on the program's executor would
+//!   hold the node, and a blocking stop on that executor would wait for it for ever.
 
 mod cloudevents;
 mod event_stream;

@@ -1,4 +1,22 @@
 //! Starting and stopping a node from a Rust program.
+//!
+//! [`Server`] is the builder of a node's settings, and starting it returns a [`Running`] node.
+//! `Everview` is the handle by which a program writes and reads without HTTP. `check` tests the
+//! same settings without changing anything. `startup` goes through these steps:
+//!
+//! 1. Check the settings, and load the access file, the certificates and the keys.
+//! 2. Open the node's own log, or copy the shared one. A node of a cluster already listens during
+//!    the copy, so that it can report its progress.
+//! 3. Choose the definitions. A file replaces the last ones only if it has changed, since those may
+//!    have come later, by a request or from another node.
+//! 4. Start the node's threads, then serve requests and start the background tasks.
+//!
+//! # Invariants
+//!
+//! - A node listens beyond loopback only with TLS and an access file, or [`Server::unguarded`].
+//! - A node has its own Tokio runtime instead of sharing the program's. So a busy program delays no
+//!   heartbeat, and a stop ends every task that holds the log.
+//! - The modules below this one have errors of their own, which become a [`ServeError`] here.
 
 mod app_file;
 mod check;

@@ -1,4 +1,17 @@
-//! The background work that is built on a node.
+//! The background services that are built on a node.
+//!
+//! - `reactions` runs a command, a webhook or a function for each row that appears in a view.
+//! - `sources` turns the changes of a database's tables into events.
+//! - `status` measures health, followers, uptime and incidents.
+//! - `region` exchanges events with the log of another region.
+//! - `example` sends the commands of a made-up shop.
+//!
+//! `Services` owns the `Node` and the state that the first three share with requests. Their tasks
+//! start when the node listens. The other two need only the node.
+//!
+//! The node does not import its services, since that would be a dependency cycle. Where a service
+//! must take part in a change of definitions, an erasure or a health check, the node calls
+//! `NodeHooks`. `Services` implements that trait, and the node holds it by a weak reference.
 
 pub mod example;
 pub mod reactions;

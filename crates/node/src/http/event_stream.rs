@@ -1,4 +1,5 @@
-//! What all responses with server-sent events share, so that a browser's `EventSource` can read them.
+//! The parts common to all responses with server-sent events, so that a browser's `EventSource` can
+//! read them.
 
 use axum::body::{Body, to_bytes};
 use axum::extract::{MatchedPath, Request};
@@ -17,7 +18,7 @@ pub(super) const LAST_EVENT_ID: &str = "last-event-id";
 pub(super) const FOLLOWED: [&str; 3] =
     ["/events", "/streams/{stream}/events", "/views/{view}/changes"];
 
-/// The most milliseconds by which the pause of an `EventSource` is lengthened.
+/// The maximum number of milliseconds by which the pause of an `EventSource` is lengthened.
 const RETRY_SPREAD_MS: u64 = 2_000;
 
 /// Returns true if a request asks for server-sent events.
@@ -26,7 +27,7 @@ pub(super) fn is_accepted(headers: &HeaderMap) -> bool {
     accept.is_some_and(|accept| accept.contains("text/event-stream"))
 }
 
-/// Returns true if a follower reads pieces. A proxy may have changed the spaces in the header.
+/// Returns true if a follower reads chunks. A proxy may have changed the spaces in the header.
 pub(super) fn takes_chunks(headers: &HeaderMap) -> bool {
     let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
     accept.is_some_and(|accept| accept.replace(' ', "") == ACCEPT_PIECES.replace(' ', ""))

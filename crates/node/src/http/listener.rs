@@ -20,10 +20,10 @@ use tokio_io_timeout::TimeoutStream;
 use crate::platform::logging;
 use crate::platform::tls::ReloadingAcceptor;
 
-/// The most bytes in the headers of a request.
+/// The maximum number of bytes in the headers of a request.
 const MAX_HEADER_BYTES: u16 = 32 << 10;
 
-/// How long it may take to receive the headers of a request, also since the last answer.
+/// How long it may take to receive the headers of a request, also since the last response.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a client may read nothing before its connection is closed.
@@ -32,7 +32,7 @@ pub(super) const WRITE_TIMEOUT: Duration = Duration::from_mins(1);
 /// How long current requests may take after the node was told to stop.
 pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a client may go on sending after the last answer, and how long it may pause meanwhile.
+/// How long a client may go on sending after the last response, and how long it may pause meanwhile.
 const LINGER_TIMEOUT: Duration = Duration::from_secs(30);
 const LINGER_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -147,7 +147,7 @@ async fn serve_http1(
             return;
         }
     };
-    // After other errors there is no answer that could get lost.
+    // After other errors there is no response that could get lost.
     if served.err().is_none_or(|error| error.is_parse()) {
         let stream = connection.into_parts().io.into_inner();
         tokio::select! {
@@ -159,7 +159,7 @@ async fn serve_http1(
 }
 
 /// Discards what a client still sends, such as the body of a refused request. Closing a socket with
-/// unread bytes resets it, and the client would get a broken pipe in place of its answer.
+/// unread bytes resets it, and the client would get a broken pipe in place of its response.
 async fn linger(mut stream: impl AsyncRead + Unpin) {
     let mut buffer = vec![0; 16 << 10];
     while let Ok(Ok(1..)) =

@@ -1,4 +1,7 @@
 //! The layers that every request passes.
+//!
+//! They apply to all routes, so that no handler can forget a check or a limit. The parent module
+//! stacks them, and describes their order.
 
 pub(super) mod authorization;
 pub(super) mod body_limits;

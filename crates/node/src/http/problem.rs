@@ -33,8 +33,8 @@ pub(super) struct Problem {
     rejection: Option<Box<str>>,
 }
 
-/// What a limited caller is told of a problem of the node. The reason may name files, addresses,
-/// views and events.
+/// The message that a limited caller gets for a problem of the node. The reason may name files,
+/// addresses, views and events.
 const WITHHELD: &str =
     "the node has a problem, and tells the reason only to keys that are not limited";
 
@@ -130,7 +130,7 @@ impl Problem {
     }
 }
 
-/// The address of the node that a request is sent on to.
+/// The URL of the node that a request is sent on to.
 #[derive(Clone)]
 pub(super) struct LeaderUrl(pub(super) String);
 
@@ -162,7 +162,7 @@ impl IntoResponse for Problem {
 }
 
 /// Converts plain-text errors of the HTTP library to JSON, such as those for a wrong method or for
-/// text that is not UTF-8. Completes redirects, since only here the address of the request is known.
+/// text that is not UTF-8. Completes redirects, since only here the URL of the request is known.
 pub(super) async fn explain(request: Request, next: Next) -> Response {
     let path = request.uri().path_and_query().cloned();
     let mut response = next.run(request).await;

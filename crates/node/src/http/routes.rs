@@ -1,4 +1,7 @@
-//! The handlers of the routes.
+//! The handlers of the routes, grouped by resource.
+//!
+//! `interface` registers each handler together with its `OpenAPI` description. The names and doc
+//! comments of handlers are part of that document, so users see them.
 
 pub(super) mod application;
 pub(super) mod batch;

@@ -28,7 +28,7 @@ use super::middleware::cors;
 use super::{AllowedOrigins, Problem, event_stream};
 use crate::views::NodeStopped;
 
-/// The most requests at once, event streams included. Further ones wait.
+/// The maximum number of requests at once, event streams included. Further ones wait.
 const MAX_REQUESTS: u16 = 15_000;
 
 /// The routes of a node, for `Router::nest_service` or `Router::fallback_service` of axum.

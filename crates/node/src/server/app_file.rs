@@ -13,10 +13,10 @@ use crate::platform::logging::printable;
 use crate::rules::{AbandonedThreads, AppDescription, AppModule, RulesError};
 use crate::writer::WriteError;
 
-/// The pause between two looks at the file.
+/// The interval between two polls of the file.
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The most bytes of a module, as in the body of a request.
+/// The maximum number of bytes of a module, as in the body of a request.
 const MAX_MODULE_BYTES: u64 = 16 << 20;
 
 /// A file with a module that can be run.

@@ -28,7 +28,7 @@ use crate::writer::ClusterJob;
 
 use everview_protocol::wire::NodeHeartbeat;
 
-/// The most connections at once, and the number of files that the log and the rest need.
+/// The maximum number of connections at once, and the number of files that the log and the rest need.
 const MAX_CONNECTIONS: usize = 15_000;
 const FILES: usize = 64;
 
@@ -70,7 +70,7 @@ pub(super) struct BoundSocket {
 }
 
 impl ListenerSetup {
-    /// Listens before the node has its log. Returns where to tell the progress of the copy.
+    /// Listens before the node has its log. Returns where to report the progress of the copy.
     pub(super) fn listen_while_copying(
         &mut self,
     ) -> Result<watch::Sender<CopyProgress>, ServeError> {

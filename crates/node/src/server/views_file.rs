@@ -26,7 +26,7 @@ use crate::writer::{ClusterJob, NodeLog, WriteError};
 /// How long the start of a node waits for its module.
 const MODULE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The pause between two looks at a store that is away.
+/// The interval between two polls of a store that is away.
 const STORE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A definitions file or a module that the node's views are made from.

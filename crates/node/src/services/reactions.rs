@@ -1,7 +1,30 @@
-//! Reactions: each row that appears in a view is a piece of work, a command, a post or a call of a [`function`].
+//! Reactions: a durable job queue that is fed by views.
 //!
-//! The [`journal`] in the log has the work and its outcomes. The [`worker`] of one node follows the
-//! views ([`look`]), notes work ([`agenda`]), and only then does it ([`action`]).
+//! Each row that appears in a reaction's view is a job: a command, a webhook or a call of a Rust
+//! function. A `JobLedger` has the cursor and the open jobs of one reaction, and the
+//! `ReactionJournal` stores the changes of all ledgers in the log. Every node has a
+//! `ReactionWorker` that follows the journal, and one of them runs the jobs, in this loop:
+//!
+//! ```text
+//! ViewPoll         finds the rows that were added or removed since the cursor
+//! Scheduler        turns them into jobs, and picks those that are due
+//! ReactionJournal  saves new jobs, cursors and the results of earlier attempts
+//! DueJob           makes one attempt; a failure is retried with exponential backoff
+//! ```
+//!
+//! A `Scheduler` is never stored: it is rebuilt from the ledger and the view. Rows that an import,
+//! an erasure or other definitions have brought are not news, and are counted as `SkippedRows` for
+//! an operator to decide on.
+//!
+//! # Invariants
+//!
+//! - The journal is also the worker's lease. Its records are numbered metadata records, and the log
+//!   accepts each number once, so a node that has missed a takeover cannot add one.
+//! - A job runs only after its record is written. A deposed node can therefore only repeat a job
+//!   under the same id. Delivery is at least once.
+//! - Reactions rewind the views to their cursor and advance event by event (`RewoundViews`),
+//!   instead of watching commits as they are folded. So one mechanism serves both a running node
+//!   and one that takes over, and the other nodes can fold in batches.
 
 mod action;
 mod chain;
@@ -187,7 +210,7 @@ pub(crate) fn check(
 ) -> Result<(), DefinitionsError> {
     let Some(reactions) = reactions::parse(text)? else { return Ok(()) };
     let definitions = definitions::parse(text)?;
-    // Errors in the views are told when they are built.
+    // Errors in the views are reported when they are built.
     let blank = engine.blank().and_then(|mut blank| blank.define(&definitions).map(|()| blank));
     for reaction in &reactions {
         let fits =

@@ -1,7 +1,22 @@
-//! Two regions with a log each. Both take writes at any time, and fetch those of the other.
+//! Asynchronous replication between two regions, each with a log of its own.
 //!
-//! A region stamps its events with a hybrid time. Engines fold them in the order of the stamps
+//! Both regions accept writes at any time, without waiting for each other. [`Region`] has the
+//! settings. On each region's leader, a `RegionExchange` polls `/events` of a peer and appends the
+//! other region's events. After a failure it tries the next peer.
+//!
+//! The two logs thus have their events in different orders. A region stamps its events with a
+//! hybrid time, and engines fold them in the order of the stamps
 //! ([`Merger`](everview_protocol::wire::Merger)), so regions with the same events have equal views.
+//! Concurrent writes are not prevented: `conflicts` finds the cells that both have set.
+//!
+//! # Invariants
+//!
+//! - Fetching is idempotent, since the log drops events that it already has. So the cursor is not
+//!   stored: after a start, or if either log may have lost events, all are fetched again, including
+//!   this region's own.
+//! - An event that is more than five minutes ahead of the local clock holds up the exchange.
+//! - An event that the log can never accept, such as one of an erased subject, is left out and
+//!   counted, so that it does not block those after it.
 
 mod conflicts;
 mod exchange;
@@ -80,7 +95,7 @@ impl Region {
     }
 }
 
-/// Tells an operator who may have forgotten `--region`. Leaving a region is allowed, as when the
+/// Warns an operator who may have forgotten `--region`. Leaving a region is allowed, as when the
 /// other one is gone for good.
 pub(crate) fn note_if_left(log: &NodeLog) {
     let log: &dyn EventLog = match log {

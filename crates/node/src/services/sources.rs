@@ -1,6 +1,24 @@
-//! A database whose tables become events of the log.
+//! Change data capture: the tables of a database become events of the log.
 //!
-//! One node of a cluster reads it. All nodes tell their clients how far that has got.
+//! A [`Source`] names the database, and the definitions name its tables. One node of a cluster
+//! reads it: the first by name of those that accept writes. Every node has a `SourceWatch`, reports
+//! the progress to its clients, and can make a request wait until the log has caught up with the
+//! database. The module `postgres` does the reading:
+//!
+//! ```text
+//! replication slot ─► stream ────┐
+//!                                ├─► batch of events, with the cursor ─► writer
+//! snapshot ─────────► reconcile ─┘
+//! ```
+//!
+//! # Invariants
+//!
+//! - A source has one repair, which also serves for `TRUNCATE`: it compares a table with the log
+//!   and appends the differences. So no cause of missed changes needs a recovery of its own.
+//! - The cursor is a numbered metadata record, committed in the same batch as its events. The log
+//!   accepts each number once, so a deposed node writes nothing.
+//! - A session with the database keeps nothing that the log lacks. After an error or a change of a
+//!   table's definition it simply ends, and the next session resumes from the log.
 
 #[cfg(feature = "postgres")]
 pub mod postgres;
@@ -24,7 +42,7 @@ pub use settings::Source;
 /// How long a request waits for the latest changes. Clients give up after five seconds.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// How often it looks whether another node has told its progress.
+/// How often a request checks whether another node has reported its progress.
 const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A node's knowledge of its source.
@@ -46,7 +64,7 @@ pub(crate) struct SourceWatch {
 #[derive(Debug, Default)]
 struct WalSamples {
     ends: VecDeque<WalEnd>,
-    /// The time of the first question that has no answer.
+    /// The time of the first query that has no response.
     unanswered: Option<Instant>,
     retained_bytes: Option<u64>,
 }

@@ -62,7 +62,7 @@ pub(crate) struct StatusState {
     record_cursor: tokio::sync::Mutex<saved::RecordCursor>,
     uptime_file: tokio::sync::Mutex<uptime_file::UptimeFileWriter>,
     analysis: tokio::sync::Mutex<Option<Arc<history::UptimeAnalysis>>>,
-    /// True if the next bulletin must not wait for its time.
+    /// True if the next gossip message must not wait for its time.
     has_urgent_news: AtomicBool,
     awake: Mutex<observer::AwakeTime>,
     /// The reason why writes have not been answered for long.
@@ -99,12 +99,13 @@ fn lag(feed: &CommitFeed, position: u64, at: Instant) -> Lag {
     Lag { events: last.get().saturating_sub(position), ms }
 }
 
-/// Returns the beginning of a text from outside, so that a bulletin stays small.
+/// Returns the beginning of a text from outside, so that a gossip message stays small.
 fn shortened(text: &str, max_chars: usize) -> String {
     text.chars().take(max_chars).collect()
 }
 
-/// Logs a fault of the log in a memo that the next turn tries again. Other errors are outages, which have their own lines.
+/// Logs a fault of the log in a metadata record that the next turn tries again. Other errors are
+/// outages, which have their own lines.
 fn log_failure(record: &str, result: Result<(), WriteError>) {
     if let Err(WriteError::Log(error)) = result {
         logging::warn!("{record} cannot be kept in the log: {error}");

@@ -1,7 +1,7 @@
 //! Serves a connection in HTTP/2, with the limits that HTTP/1.1 has by its nature.
 //!
 //! One connection carries many requests. So the library neither ends an idle connection, nor sees a
-//! client that reads nothing of one answer, nor limits the requests of all connections.
+//! client that reads nothing of one response, nor limits the requests of all connections.
 
 use std::convert::Infallible;
 use std::pin::{Pin, pin};
@@ -24,19 +24,20 @@ use tokio::time::timeout;
 
 use super::MAX_HEADER_BYTES;
 
-/// The most requests at once in a connection. Browsers open no more.
+/// The maximum number of requests at once in a connection. Browsers open no more.
 const MAX_STREAMS: u32 = 256;
 
-/// The most bytes of one request, and of all in a connection, that may arrive before they are read.
-/// Bodies that wait for memory then leave room for those that have it.
+/// The maximum number of bytes of one request, and of all in a connection, that may arrive before
+/// they are read. Bodies that wait for memory then leave room for those that have it.
 const STREAM_WINDOW: u32 = 256 << 10;
 const CONNECTION_WINDOW: u32 = 8 << 20;
 
-/// The most bytes of an answer that are handed on at a time, so that a slow client shows progress.
+/// The maximum number of bytes of a response that are handed on at a time, so that a slow client
+/// shows progress.
 const CHUNK_BYTES: usize = 32 << 10;
 
 tokio::task_local! {
-    /// Whether the answer of this task waits until its client takes a piece.
+    /// Whether the response of this task waits until its client takes a chunk.
     static IS_BLOCKED: watch::Sender<bool>;
 }
 
@@ -47,7 +48,7 @@ pub(super) struct Http2Limits {
     pub(super) requests: Arc<Semaphore>,
     /// How long a connection may have no request.
     pub(super) idle: Duration,
-    /// How long a client may take nothing of an answer.
+    /// How long a client may take nothing of a response.
     pub(super) blocked: Duration,
 }
 
@@ -91,7 +92,7 @@ pub(super) async fn serve(
         _ = stop.changed() => {}
     }
     connection.as_mut().graceful_shutdown();
-    // The end of the last answer may still be on its way.
+    // The end of the last response may still be on its way.
     let rest = if counts.borrow().is_some() { blocked } else { Duration::ZERO };
     let _ = timeout(rest, connection).await;
 }
@@ -126,7 +127,7 @@ impl<F: Future<Output = ()> + Send + 'static> Executor<F> for StreamExecutor {
     }
 }
 
-/// The body of an answer. The library asks for a piece when it has room for the one before.
+/// The body of a response. The library asks for a chunk when it has room for the one before.
 struct ChunkedBody {
     body: Body,
     rest: Bytes,
@@ -142,7 +143,7 @@ impl ChunkedBody {
             let Some(frame) = ready!(Pin::new(&mut self.body).poll_frame(context)?) else {
                 return Poll::Ready(None);
             };
-            // No answer has trailers.
+            // No response has trailers.
             self.rest = frame.into_data().unwrap_or_default();
         }
         Poll::Ready(Some(Ok(self.rest.split_to(self.rest.len().min(CHUNK_BYTES)))))

@@ -38,7 +38,7 @@ const COOKIE_SECONDS: u32 = 30 * 86_400;
 const LOGIN_PAGE: &str = include_str!("../login.html");
 
 /// The text of the login page is all its own, so its style may be part of it. The hash is that of
-/// its one script, which adds the part of the link after `#` to the form's address: a node never
+/// its one script, which adds the part of the link after `#` to the form's URL: a node never
 /// sees that part, and a browser keeps it across the redirect.
 const LOGIN_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; \
                             script-src 'sha256-s54FuBrH9nw5NRfjoWAtkBSXHDqqb4xDv8GB3Jm8j4Y='; \
@@ -143,7 +143,7 @@ pub(crate) fn tag_of(user: &str) -> String {
     blake3::hash(user.as_bytes()).to_hex()[..20].to_owned()
 }
 
-/// Returns the headers by which a client learns whose key it has, its rights, and when it expires.
+/// Returns the headers by which a client learns whose key it has, its permissions, and when it expires.
 fn introduce(identity: &Identity) -> HeaderMap {
     let name = utf8_percent_encode(&identity.name, NON_ALPHANUMERIC).to_string();
     let tag = identity.scope().map(|scope| scope.user.as_deref().map_or(NO_TAG.into(), tag_of));

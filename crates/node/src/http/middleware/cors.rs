@@ -163,7 +163,7 @@ pub(crate) async fn check(
     let is_member = || cluster.is_some_and(|cluster| cluster.members().has_origin(&origin));
     if !allowed.has_origin(&origin, &host) && !is_member() {
         if allowed.is_behind_proxy(&request, &origin, &host) {
-            // A page needs no permission to read an answer of its own origin, so it gets none.
+            // A page needs no permission to read a response of its own origin, so it gets none.
             return guarded(next.run(request).await);
         }
         let detail = format!(
@@ -200,7 +200,7 @@ fn text(headers: &HeaderMap, name: &HeaderName) -> Option<String> {
     headers.get(name).map(|value| value.to_str().unwrap_or("?").to_owned())
 }
 
-/// Returns the answer to a browser that asks what an allowed page may send.
+/// Returns the response to a browser that asks what an allowed page may send.
 fn preflight(headers: &HeaderMap) -> Response {
     // No list could have them all: each attribute of an event may be a header.
     let sent = text(headers, &header::ACCESS_CONTROL_REQUEST_HEADERS).unwrap_or_default();

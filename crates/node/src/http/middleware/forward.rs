@@ -1,6 +1,6 @@
 //! Passes a write on to the node that takes it, if its client would not survive a redirect.
 //!
-//! On the way to another address, clients drop their key and their cookies, and browsers no longer
+//! On the way to another URL, clients drop their key and their cookies, and browsers no longer
 //! name the origin of the page.
 
 use std::error::Error;
@@ -41,7 +41,7 @@ const PASSED: [&str; 7] =
 /// Marks a request that was passed on, so that it never goes round in a circle.
 pub(crate) const FORWARDED: &str = "everview-forwarded";
 
-/// How long it may take to connect, and to get the answer. A leader gives up after about 10 s.
+/// How long it may take to connect, and to get the response. A leader gives up after about 10 s.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -49,7 +49,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 const TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
-/// The largest answer, in bytes. That to a batch has a number for each event.
+/// The largest response, in bytes. That to a batch has a number for each event.
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
 /// The way from this node to the others.
@@ -64,7 +64,7 @@ pub(crate) struct Forwarder {
     printed: Mutex<String>,
 }
 
-/// Why a write got no answer from the other node.
+/// Why a write got no response from the other node.
 enum ForwardFailure {
     /// It was not sent, because the node does not listen.
     Down(String),
@@ -74,7 +74,7 @@ enum ForwardFailure {
     Unanswered(String),
 }
 
-/// Answers a write with the answer of the node that takes it, instead of a redirect.
+/// Answers a write with the response of the node that takes it, instead of a redirect.
 pub(crate) async fn forward(
     State((forwarder, node)): State<(Arc<Forwarder>, Arc<Node>)>,
     request: Request,
@@ -134,7 +134,7 @@ pub(crate) async fn forward(
     }
 }
 
-/// Waits until the node at an address has fallen silent, and another one takes the writes.
+/// Waits until the node at a URL has fallen silent, and another one takes the writes.
 async fn replaced(cluster: &Cluster, address: &str) {
     while !cluster.members().is_replaced(address, Instant::now()) {
         sleep(RETRY_DELAY).await;

@@ -1,7 +1,7 @@
-//! Compresses responses with gzip, piece by piece.
+//! Compresses responses with gzip, chunk by chunk.
 //!
-//! Each large piece is compressed by itself. The server then keeps only a checksum for a
-//! connection, and no earlier text, which matters with thousands of followers. Small pieces, such
+//! Each large chunk is compressed by itself. The server then keeps only a checksum for a
+//! connection, and no earlier text, which matters with thousands of followers. Small chunks, such
 //! as a single new event, are not compressed, nor are those that would not get smaller.
 
 use std::pin::Pin;
@@ -16,7 +16,7 @@ use bytes::Bytes;
 use flate2::{Compress, Compression, Crc, FlushCompress};
 use hyper::body::Frame;
 
-/// Smaller pieces are not compressed, in bytes.
+/// Smaller chunks are not compressed, in bytes.
 const MIN_PACKED_BYTES: usize = 1_024;
 
 /// The header of a gzip file without name, time and known system (RFC 1952).

@@ -15,7 +15,7 @@ const IF_NONE_MATCH: &str = "If-None-Match";
 /// The routes that compare these two with the version of a stream.
 const VERSIONED: [&str; 2] = ["/streams/{stream}/events", "/commands/{type}"];
 
-/// The conditional headers, each with whether it only spares a reader the whole answer.
+/// The conditional headers, each with whether it only spares a reader the whole response.
 const HEADERS: [(&str, bool); 6] = [
     (IF_MATCH, false),
     (IF_NONE_MATCH, true),

@@ -26,10 +26,10 @@ use crate::node::{AuditAction, Node};
 use crate::reads::slice::preview::preview;
 use crate::slices::AccessScope;
 
-/// The most commands in a response.
+/// The maximum number of commands in a response.
 const MAX_LISTED: usize = 200;
 
-/// The most bytes of a user's name, which the audit keeps.
+/// The maximum number of bytes of a user's name, which the audit keeps.
 const MAX_NAME_BYTES: usize = 1_000;
 
 /// The query of the route that lists commands.

@@ -26,7 +26,7 @@ use crate::node::Node;
 
 const MAX_COMMANDS: usize = 1_000;
 
-/// The time after which no further command is begun, so that the sender hears of progress.
+/// The time after which no further command is begun, so that the sender sees progress.
 const TIME: Duration = Duration::from_secs(1);
 
 /// The bytes of responses after which no further command is begun.

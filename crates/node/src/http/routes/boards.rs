@@ -1,7 +1,7 @@
 //! The routes of the dashboard's boards.
 //!
-//! Each save is a numbered memo with all boards. The log takes each number once, so of two saves
-//! from one version only the first counts, on whichever node it is made.
+//! Each save is a numbered metadata record with all boards. The log takes each number once, so of
+//! two saves from one version only the first counts, on whichever node it is made.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -29,16 +29,16 @@ use crate::reads;
 use crate::views::{PastEngine, PointInTime};
 use crate::writer::Writer;
 
-/// The most bytes of all boards, and of a question. Every save stays in the log.
+/// The maximum number of bytes of all boards, and of a question. Every save stays in the log.
 const MAX_BYTES: usize = 128 << 10;
 
-/// The most saves within a minute.
+/// The maximum number of saves within a minute.
 const MAX_SAVES_PER_MINUTE: u64 = 60;
 
-/// The time for which the views work on an answer before they do other work.
+/// The time for which the views work on a response before they do other work.
 const TIME_SLICE: Duration = Duration::from_millis(20);
 
-/// The time after which an answer is sent as it is.
+/// The time after which a response is sent as it is.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the text of a version, if it was saved.
@@ -195,7 +195,7 @@ fn end_of_turn() -> impl FnMut() -> bool {
     move || TIME_SLICE < begun.elapsed()
 }
 
-/// Repeats a turn until its answer is complete. Each turn brings all tiles to one position.
+/// Repeats a turn until its response is complete. Each turn brings all tiles to one position.
 async fn in_turns<A: Send + 'static>(
     node: &Node,
     at: Option<u64>,

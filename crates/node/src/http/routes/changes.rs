@@ -1,4 +1,4 @@
-//! The address that sends the rows of a view, and then their changes.
+//! The route that sends the rows of a view, and then their changes.
 
 mod events;
 
@@ -31,7 +31,7 @@ use crate::writer::ClusterJob;
 /// How often a response checks that the views still follow the log.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The query of an address that follows a view.
+/// The query of a route that follows a view.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -43,7 +43,7 @@ pub(super) struct ChangesQuery {
     /// The columns to sort by, as in `ORDER BY`. The events are then `rows`.
     #[param(example = "region DESC")]
     order: Option<String>,
-    /// The most rows. The events are then `rows`.
+    /// The maximum number of rows. The events are then `rows`.
     #[param(example = 10)]
     limit: Option<usize>,
     /// The number of rows to leave out before the first one. The events are then `rows`.
@@ -162,7 +162,7 @@ struct ChangeStream {
     check: Instant,
     heartbeat: Instant,
     heartbeat_period: Duration,
-    /// The state of the source as the client was told it.
+    /// The state of the source as last sent to the client.
     is_source_current: bool,
 }
 

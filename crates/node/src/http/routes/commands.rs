@@ -1,4 +1,4 @@
-//! The addresses for commands.
+//! The routes for commands.
 
 use std::sync::Arc;
 
@@ -55,7 +55,7 @@ pub(crate) async fn known(State(node): State<Arc<Node>>) -> Result<Json<CommandL
     Ok(Json(CommandList { commands }))
 }
 
-/// The query of an address that takes a command.
+/// The query of a route that takes a command.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -124,7 +124,7 @@ pub(crate) async fn dispatch(
     })?;
     let patterns = within.0.take_if(|scope| scope.user.is_none()).map(|scope| scope.streams);
     let slice = within.slice(&node)?;
-    // The writer would wait for the rights too, but all other writes would wait with it.
+    // The writer would wait for the permissions too, but all other writes would wait with it.
     if slice.as_ref().is_some_and(|slice| !slice.is_at(node.feed.head())) {
         slice::wait_for_permissions(&node).await?;
     }

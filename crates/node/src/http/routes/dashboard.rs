@@ -15,7 +15,7 @@ use crate::http::middleware::gzip;
 
 const INDEX: &str = "index.html";
 
-/// The tag that tells the dashboard to connect to the node that served it. Like all addresses in
+/// The tag that tells the dashboard to connect to the node that served it. Like all URLs in
 /// the page, it is relative: a proxy may have the node under any path.
 const CONNECTED: &str = "<head>\n    <meta name=\"everview-server\" content=\"./\">";
 
@@ -27,7 +27,7 @@ const MISSING: &str = "<!doctype html><title>No dashboard</title>\
 
 /// The content security policy. Scripts and styles come only from the dashboard's own files, so no
 /// text of an event can be one. Connections are not limited, because people open files and nodes by
-/// their address.
+/// their URL.
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'; \
                       style-src 'self'; style-src-attr 'unsafe-inline'; img-src 'self' data: blob:; \
                       connect-src *; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -42,14 +42,14 @@ static CONNECTED_INDEX: LazyLock<Bytes> = LazyLock::new(|| {
     packed.finish().unwrap_or_default().into()
 });
 
-/// Returns a file of the dashboard. All addresses without a route come here.
+/// Returns a file of the dashboard. All paths without a route come here.
 pub(crate) async fn read(method: Method, address: Uri, headers: HeaderMap) -> Response {
     let name = address.path().trim_start_matches('/');
     let name = if name.is_empty() { INDEX } else { name };
     let is_read = matches!(method, Method::GET | Method::HEAD);
     let Some(file) = find(&format!("{name}.gz")).filter(|_| is_read) else {
         if name == INDEX && is_read {
-            // A success, because clients see by the answer of this address that there is a node.
+            // A success, because clients see by the response of this URL that there is a node.
             return Html(MISSING).into_response();
         }
         return Problem::not_found("there is nothing at this address").into_response();

@@ -1,4 +1,4 @@
-//! The address of the definitions.
+//! The route of the definitions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,10 +24,10 @@ use crate::writer::WriteError;
 /// How long a request waits for its views, so that it can tell whether they could be built.
 const BUILD_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The most characters of the reason for a version.
+/// The maximum number of characters of the reason for a version.
 const MAX_REASON_CHARS: usize = 500;
 
-/// The query of the address that returns the definitions.
+/// The query of the route that returns the definitions.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct DefinitionsQuery {
@@ -70,7 +70,7 @@ pub(crate) async fn definitions(
     as_file(if original && is_no_operator { for_viewers(text) } else { text }, version)
 }
 
-/// Returns the answer with a text of definitions.
+/// Returns the response with a text of definitions.
 pub(super) fn as_file(text: String, version: Option<u64>) -> Response {
     let is_json = text.trim_start().starts_with('{');
     let kind = if is_json { "application/json" } else { "application/toml" };
@@ -91,7 +91,7 @@ fn tag(version: Option<u64>) -> Option<[(header::HeaderName, String); 1]> {
     version.map(|version| [(header::ETAG, format!("\"{version}\""))])
 }
 
-/// The query of the addresses that make a version.
+/// The query of the routes that make a version.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ReasonQuery {

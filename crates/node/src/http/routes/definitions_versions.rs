@@ -1,4 +1,4 @@
-//! The addresses of dry runs, and of the versions of the definitions.
+//! The routes of dry runs, and of the versions of the definitions.
 
 use std::sync::Arc;
 

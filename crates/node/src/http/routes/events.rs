@@ -1,4 +1,4 @@
-//! The addresses for reading and appending events.
+//! The routes for reading and appending events.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +28,7 @@ use crate::node::{Node, Pager};
 use crate::slices::Slice;
 use crate::writer::{AppendReceipt, AppendRequest, ClusterJob, Precondition};
 
-/// The query of an address that reads events.
+/// The query of a route that reads events.
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -96,7 +96,7 @@ pub(crate) async fn follow_stream(
     answer(node, query, new_follower, &headers, limited, slice, expected).await
 }
 
-/// `expected` is the stream of the address, and what the request expects of it.
+/// `expected` is the stream of the route, and what the request expects of it.
 async fn answer(
     node: Arc<Node>,
     query: EventsQuery,

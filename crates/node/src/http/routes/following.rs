@@ -39,11 +39,11 @@ pub(crate) struct FollowStart {
 /// The state of a follower's connection.
 pub(super) struct FollowerStream {
     node: Arc<Node>,
-    /// The history that the follower was told. The connection ends with it.
+    /// The history that the follower was sent. The connection ends with it.
     history: History,
     wanted: EventFilter,
     pager: Pager,
-    /// True if the follower reads pieces.
+    /// True if the follower reads chunks.
     pub(crate) takes_chunks: bool,
     limited: IsLimited,
     /// The slice of an end user. The stream that is followed may leave it at any time.
@@ -224,7 +224,7 @@ impl FollowerStream {
             records.truncate(at + 1);
             is_end = true;
         }
-        // A term may have begun meanwhile, which this follower was not told.
+        // A term may have begun meanwhile, which this follower was not sent.
         if self.node.feed.lineage(FollowerKind::Log) == self.history.lineage() {
             self.position = last;
         } else {
@@ -285,7 +285,7 @@ pub(super) fn heartbeat(
     text.into()
 }
 
-/// Shortens a pause by up to a fifth, at random. Otherwise followers that reconnected together
+/// Shortens an interval by up to a fifth, at random. Otherwise followers that reconnected together
 /// after a restart would get their heartbeats at the same moment for ever.
 pub(super) fn spread(heartbeat_period: Duration) -> Duration {
     let chance = getrandom::u32().unwrap_or_default();

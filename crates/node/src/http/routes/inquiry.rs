@@ -1,6 +1,6 @@
-//! The address that answers the dashboard while its tab lacks the log.
+//! The route that answers the dashboard while its tab lacks the log.
 //!
-//! The answers are computed by the functions that the dashboard's worker uses. No question folds the
+//! The responses are computed by the functions that the dashboard's worker uses. No question folds the
 //! whole log.
 
 mod causes;
@@ -36,7 +36,7 @@ const TIMEOUT: Duration = Duration::from_millis(750);
 /// The fewest events from which their usual size is measured, and the bytes of one until then.
 const SAMPLE: (u64, u64) = (4_096, 100);
 
-/// The query of the address.
+/// The query of the route.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]

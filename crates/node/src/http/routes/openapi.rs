@@ -43,7 +43,7 @@ const BEARER: &str = "bearer";
 #[derive(Debug, Clone)]
 pub(crate) struct ApiDocument(Bytes);
 
-/// Returns a document without addresses.
+/// Returns a document without routes.
 pub(crate) fn begin() -> OpenApi {
     let mut bearer = Http::new(HttpAuthScheme::Bearer);
     bearer.description = Some("An API key or a token, if the node has `--access`".into());

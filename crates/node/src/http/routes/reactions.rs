@@ -17,15 +17,15 @@ use crate::services::reactions::{
     ImportReceipt, ImportStage, ImportStep, OperatorDecision, ReactionList, WorkSelection,
 };
 
-/// The pieces of work that are listed for each reaction without `limit`.
+/// The jobs that are listed for each reaction without `limit`.
 const DEFAULT_WORK: usize = 100;
 
-/// The query of the address that lists reactions.
+/// The query of the route that lists reactions.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ListQuery {
-    /// The most pieces of work to list for each reaction; 100 by default.
+    /// The maximum number of jobs to list for each reaction; 100 by default.
     #[param(example = 10)]
     limit: Option<usize>,
 }
@@ -48,7 +48,7 @@ pub(crate) async fn list(
 /// The work that is tried again or given up.
 #[derive(Serialize, ToSchema)]
 pub(super) struct ResolvedWork {
-    /// The number of pieces.
+    /// The number of jobs.
     work: u64,
 }
 
@@ -58,7 +58,7 @@ pub(super) struct ResolvedWork {
     path = "/reactions/retry",
     params(WorkSelection),
     responses(
-        (status = 200, description = "The number of pieces that are tried again", body = ResolvedWork, example = json!({ "work": 2 })),
+        (status = 200, description = "The number of jobs that are tried again", body = ResolvedWork, example = json!({ "work": 2 })),
         (status = 404, description = "There is no such reaction"),
         (status = 507, description = "The disk is full"),
     )
@@ -71,14 +71,14 @@ pub(crate) async fn retry(
     to_its_end(resolve(services, selection, by, OperatorDecision::Retry)).await?
 }
 
-/// Gives up the work that waits for an operator, one piece in any state, skipped rows, or all work
+/// Gives up the work that waits for an operator, one job in any state, skipped rows, or all work
 /// of a reaction that is no longer defined.
 #[utoipa::path(
     post,
     path = "/reactions/discard",
     params(WorkSelection),
     responses(
-        (status = 200, description = "The number of pieces that are given up", body = ResolvedWork, example = json!({ "work": 2 })),
+        (status = 200, description = "The number of jobs that are given up", body = ResolvedWork, example = json!({ "work": 2 })),
         (status = 404, description = "There is no such reaction"),
         (status = 507, description = "The disk is full"),
     )

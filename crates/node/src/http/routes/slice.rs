@@ -1,4 +1,4 @@
-//! The address at which a key or token follows its slice. `everview_protocol::wire` has the messages.
+//! The route at which a key or token follows its slice. `everview_protocol::wire` has the messages.
 
 pub(crate) mod check;
 mod sending;
@@ -25,7 +25,7 @@ use crate::node::Node;
 use crate::slices::{AccessScope, ClaimedEvents, PatternError, Slice};
 use sending::{SliceStart, SliceStream};
 
-/// The query of the address of a slice.
+/// The query of the route of a slice.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -101,7 +101,7 @@ async fn answer(
     })?;
     let slice = of(&node, scope.unwrap_or_else(all_streams))?;
     slice.note_login();
-    // The history is read first. If a term follows, the answer ends with that history.
+    // The history is read first. If a term follows, the response ends with that history.
     let (history, _, shared) = events::place_of(&node, &resume, FollowerKind::Slice).await?;
     wait_for_permissions(&node).await?;
     let epoch = history.epoch();
@@ -148,7 +148,7 @@ pub(crate) fn of(node: &Node, scope: AccessScope) -> Result<Slice, Problem> {
     Ok(node.views.slices.of(scope))
 }
 
-/// Waits until slices have the rights of all events that the node has now.
+/// Waits until slices have the permissions of all events that the node has now.
 pub(super) async fn wait_for_permissions(node: &Node) -> Result<(), Problem> {
     node.views.run_on_latest(|_| ()).await?;
     node.views.state().failure.map_or(Ok(()), |failure| Err(not_ready(&failure)))

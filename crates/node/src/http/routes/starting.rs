@@ -1,4 +1,4 @@
-//! The answers of a node while it copies the shared log.
+//! The responses of a node while it copies the shared log.
 
 use std::sync::{Arc, OnceLock};
 

@@ -1,4 +1,4 @@
-//! The addresses for the state of a node: health, metrics and snapshots.
+//! The routes for the state of a node: health, metrics and snapshots.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -68,7 +68,7 @@ pub(super) async fn cluster(
         report.incidents = services.failovers().await.unwrap_or(report.incidents);
         return Json(report);
     }
-    // A follower of a slice needs the addresses. Digests and incidents tell of others.
+    // A follower of a slice needs the URLs. Digests and incidents tell of others.
     let mut told = ClusterReport::default();
     for MemberReport { node, address, role, epoch, is_down, silent_ms, .. } in report.nodes {
         let mut member = MemberReport::default();
@@ -101,7 +101,7 @@ pub(crate) async fn conflicts(
     Ok(Json(report))
 }
 
-/// The query of the address that changes the leader.
+/// The query of the route that changes the leader.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct LeaderQuery {

@@ -1,4 +1,4 @@
-//! The addresses for whoever is on call: health, followers, the last hour and uptime.
+//! The routes for whoever is on call: health, followers, the last hour and uptime.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -73,7 +73,7 @@ pub(crate) async fn followers(
     Json(services.followers_report(!is_no_operator))
 }
 
-/// Returns writes, answer times and lag of the last hour, the times of the last 30 days in which
+/// Returns writes, response times and lag of the last hour, the times of the last 30 days in which
 /// writes were accepted or were not, and the incidents.
 #[utoipa::path(
     get,

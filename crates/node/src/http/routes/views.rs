@@ -1,4 +1,4 @@
-//! The addresses for views and their rows.
+//! The routes for views and their rows.
 
 mod body;
 
@@ -31,7 +31,7 @@ const DEFAULT_ROWS: usize = 1_000;
 /// How long a request with `after` waits for the views.
 const POSITION_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The query of an address that reads a view.
+/// The query of a route that reads a view.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -43,7 +43,7 @@ pub(super) struct RowsQuery {
     /// The columns to sort by, as in `ORDER BY`.
     #[param(example = "region DESC")]
     order: Option<String>,
-    /// The most rows to return; 1,000 by default.
+    /// The maximum number of rows to return; 1,000 by default.
     #[param(example = 10)]
     limit: Option<usize>,
     /// The number of rows to leave out before the first one.

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 
 use super::{Everview, Result};
 
-/// The most source rows that explain a cell of a derived view.
+/// The maximum number of source rows that explain a cell of a derived view.
 const MAX_CONTRIBUTIONS: usize = 1_000;
 
 /// A view at the position that its [`Everview`] showed: a past one, or always the latest.

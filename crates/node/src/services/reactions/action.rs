@@ -1,4 +1,4 @@
-//! One attempt at a piece of work: a command, or a webhook or function and the command with its response.
+//! One attempt at a job: a command, or a webhook or function and the command with its response.
 
 use std::fmt::Display;
 use std::sync::Arc;

@@ -9,13 +9,14 @@ use serde::{Deserialize, Serialize};
 
 use super::id::HashedId;
 
-/// The most commands in a row.
+/// The maximum number of commands in a row.
 const MAX_DEPTH: u32 = 100;
 
-/// The most commands of a chain that branches, beyond those that its first command causes itself.
+/// The maximum number of commands of a chain that branches, beyond those that its first command
+/// causes itself.
 const MAX_COMMANDS: u32 = 10_000;
 
-/// The most chains whose commands are counted at a time.
+/// The maximum number of chains whose commands are counted at a time.
 const MAX_COUNTED_CHAINS: usize = 100_000;
 
 /// The beginning of the keys of commands. No header can hold it.
@@ -42,7 +43,7 @@ pub(super) struct CausationChain {
 }
 
 impl CausationChain {
-    /// Returns the chain that begins with a piece of work.
+    /// Returns the chain that begins with a job.
     pub(super) const fn begun_by(work: HashedId) -> Self {
         Self { root: (work.0 >> 64) as u64, depth: 0 }
     }

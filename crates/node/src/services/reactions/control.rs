@@ -17,7 +17,7 @@ use crate::platform::{clock, logging};
 use crate::services::Services;
 use crate::writer::{ClusterJob, WriteError};
 
-/// How long an import or an erasure waits for the worker, and how often it looks.
+/// How long an import or an erasure waits for the worker, and how often it polls.
 const WORKER_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -28,7 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) struct WorkSelection {
     /// The name of a reaction; without it, all.
     pub(crate) reaction: Option<String>,
-    /// The `id` of one piece of work.
+    /// The `id` of one job.
     pub(crate) work: Option<String>,
     /// True for the skipped rows of `reaction`, in place of its work.
     #[serde(default)]
@@ -209,7 +209,7 @@ impl Services {
         Ok(())
     }
 
-    /// Returns the first result of a look at the latest journal, or none if the worker takes long.
+    /// Returns the first result of polling the latest journal, or none if the worker takes long.
     async fn wait_for_journal<T>(
         &self,
         probe: impl Fn(&ReactionJournal) -> Option<T>,

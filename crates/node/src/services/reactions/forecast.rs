@@ -23,7 +23,7 @@ struct DraftReaction {
     view: Option<String>,
     /// None if it is new.
     known: Option<KnownRows>,
-    /// The key and the identity of each piece of open work.
+    /// The key and the identity of each open job.
     open: Vec<[Option<HashedId>; 2]>,
 }
 
@@ -32,7 +32,7 @@ impl Services {
         &self,
         draft: &str,
     ) -> Result<ReactionForecast, WriteError> {
-        // The dry run itself tells the mistakes of a draft.
+        // The dry run itself reports the mistakes of a draft.
         let reactions = reactions::parse(draft).ok().flatten().unwrap_or_default();
         let mut drafted = Vec::new();
         let mut salt = [0; 32];

@@ -7,7 +7,7 @@ use base64::prelude::BASE64_STANDARD;
 use base64::{DecodeError, Engine as _};
 use serde::{Deserialize, Serialize};
 
-/// A keyed hash: the name of a piece of work, or of a row's key.
+/// A keyed hash: the name of a job, or of a row's key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub(super) struct HashedId(pub(super) u128);

@@ -1,7 +1,7 @@
 //! The imports that reactions have to know of, since history is not news.
 //!
-//! An import announces each batch in a memo before it writes the events. So they stay as they were
-//! written, and are told from the live events between them, also after any crash.
+//! An import announces each batch in a metadata record before it writes the events. So they stay as
+//! they were written, and are told from the live events between them, also after any crash.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -56,7 +56,7 @@ pub struct ImportReceipt {
     pub skipped: Option<BTreeMap<String, u64>>,
 }
 
-/// The text of one of the memos.
+/// The text of one of the metadata records.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ImportRecord {
     /// The head of the log.
@@ -91,7 +91,7 @@ pub(super) fn event_id(source: &str, id: &str) -> HashedId {
 
 #[derive(Debug)]
 struct ImportBatch {
-    /// The number of its memo.
+    /// The number of its metadata record.
     number: u64,
     import: u32,
     is_first_copy: bool,
@@ -107,13 +107,13 @@ struct ImportBatch {
 /// The batches that some reaction has not passed yet.
 #[derive(Debug, Default)]
 pub(super) struct PendingImports {
-    /// The number of the last memo that was read.
+    /// The number of the last metadata record that was read.
     pub(super) last: u64,
     batches: VecDeque<ImportBatch>,
 }
 
 impl PendingImports {
-    /// Takes in the next memo.
+    /// Takes in the next metadata record.
     pub(super) fn add(&mut self, ImportRecord { position, time, step }: ImportRecord) {
         let ImportStep { import, stage, overdue, events: ShortIds(mut events), is_restored } = step;
         self.last += 1;
@@ -144,7 +144,7 @@ impl PendingImports {
         self.batches.retain(|batch| batch.end.is_none_or(|end| position < end));
     }
 
-    /// Returns the number of memos that no reader needs.
+    /// Returns the number of metadata records that no reader needs.
     pub(super) fn passed(&self) -> u64 {
         self.batches.front().map_or(self.last, |batch| batch.number - 1)
     }

@@ -1,4 +1,4 @@
-//! The journal: numbered memos with the changes of all ledgers.
+//! The journal: numbered metadata records with the changes of all ledgers.
 //!
 //! The log takes each number once. So a node that has missed a record, such as the one by which another
 //! node took over the work, cannot add its own.
@@ -19,13 +19,13 @@ use crate::log::metadata::{IMPORTS, JOURNAL, MetadataSeries, SEED};
 use crate::services::Services;
 use crate::writer::{WriteError, Writer};
 
-/// The most changes in a record, so that a store takes it as one entry.
+/// The maximum number of changes in a record, so that a store takes it as one entry.
 const MAX_RECORD_CHANGES: usize = 400;
 
 /// The fewest changes between two checkpoints.
 const CHECKPOINT_CHANGES: usize = 2_000;
 
-/// The most records that are read at a time.
+/// The maximum number of records that are read at a time.
 const PAGE_RECORDS: u64 = 64;
 
 #[derive(Serialize, Deserialize)]
@@ -38,7 +38,7 @@ struct JournalRecord {
     changes: Vec<(String, LedgerChange)>,
     /// The [optional](LedgerChange::is_optional) changes. Earlier releases neither write nor read them.
     more: Option<Vec<(String, LedgerChange)>>,
-    /// The number of the memos of imports that no reader needs.
+    /// The number of the metadata records of imports that no reader needs.
     #[serde(default)]
     imports: u64,
 }
@@ -49,7 +49,7 @@ impl JournalRecord {
     }
 }
 
-/// The one for whom a reaction rests. It still notes its work.
+/// Why a reaction is paused. A paused reaction still records its jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PauseReason {
     Operator,
@@ -73,7 +73,7 @@ pub(super) struct ReactionJournal {
     pub(super) worker: Option<String>,
     pub(super) ledgers: BTreeMap<String, JobLedger>,
     pub(super) imports: PendingImports,
-    /// True if the ledgers have changed by another hand than the worker's, until it has seen that.
+    /// True if the ledgers have changed outside the worker, until the worker has seen that.
     pub(super) has_news: bool,
     /// The lineage of the log that it was read from.
     lineage: Option<Lineage>,
@@ -211,7 +211,7 @@ impl ReactionJournal {
         self.unsaved.push((reaction.into(), change));
     }
 
-    /// Notes that the census of a reaction fits no view, so that the worker takes a new one.
+    /// Notes that a reaction's count of skipped rows fits no view, so that the worker takes a new one.
     pub(super) fn outdate_skipped_rows(&mut self, reaction: &str) {
         if let Some(skipped_count) =
             self.ledger(reaction).skipped_count.filter(|it| it.view.is_some())

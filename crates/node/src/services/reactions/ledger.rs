@@ -12,16 +12,16 @@ use super::receiver_backoff::ReceiverBackoff;
 use super::skipped_rows::{KnownRows, SkippedRows};
 use crate::views::JOB_BYTES;
 
-/// The most characters of a reason that are kept.
+/// The maximum number of characters of a reason that are kept.
 const MAX_REASON_CHARS: usize = 240;
 
-/// The most keys in a change, which is then about as long as one with work.
+/// The maximum number of keys in a change, which is then about as long as one with work.
 const MAX_CHANGE_KEYS: usize = 32;
 
 /// The estimated bytes of a known row.
 const KNOWN_ROW_BYTES: u64 = 20;
 
-/// A piece of work that has no outcome yet.
+/// A job that has no outcome yet.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct ReactionJob {
     /// The key of its row, or none if the row has left while the work was under way.
@@ -154,7 +154,7 @@ pub(super) enum LedgerChange {
     Totals([u64; 4]),
     Paused(bool),
     Backoff(Option<ReceiverBackoff>),
-    /// Without a census, no row is known.
+    /// Without a count of skipped rows, no row is known.
     Census(Option<SkippedRows>),
     Remember(ShortIds),
     Forget(ShortIds),
@@ -191,7 +191,7 @@ pub(super) struct JobLedger {
     /// None until the rows at the cursor are known.
     pub(super) skipped_count: Option<SkippedRows>,
     pub(super) known: KnownRows,
-    /// True if a release without a census has last moved the cursor.
+    /// True if a release that counts no skipped rows has last moved the cursor.
     pub(super) is_of_earlier_release: bool,
 }
 

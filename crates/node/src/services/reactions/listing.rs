@@ -28,7 +28,7 @@ pub(crate) struct ReactionList {
     reactions: Vec<ListedReaction>,
 }
 
-/// A reaction, with the number of its pieces of work in each state and with each outcome.
+/// A reaction, with the number of its jobs in each state and with each outcome.
 #[derive(Serialize, ToSchema)]
 struct ListedReaction {
     name: String,
@@ -60,11 +60,11 @@ struct ListedReaction {
     command: Option<String>,
     /// Null if the reaction is no longer defined.
     view: Option<String>,
-    /// Its open work, failed pieces first.
+    /// Its open work, failed jobs first.
     work: Vec<ListedWork>,
 }
 
-/// A piece of open work.
+/// An open job.
 #[derive(Serialize, ToSchema)]
 struct ListedWork {
     id: String,
@@ -98,14 +98,15 @@ struct LedgerExcerpt {
     open: Vec<(HashedId, ReactionJob)>,
     known: KnownRows,
     max_skipped: usize,
-    /// The end of its receiver's pause, as in a `Backoff`.
+    /// The end of its receiver's pause, as in a `ReceiverBackoff`.
     resumes: Option<i64>,
 }
 
 impl Services {
-    /// Returns each reaction with its numbers and up to `limit` pieces of open work, failed ones first.
+    /// Returns each reaction with its numbers and up to `limit` open jobs, failed ones first.
     pub(crate) async fn reactions_report(&self, limit: usize) -> Result<ReactionList, WriteError> {
-        // A test needs the work of all events so far. An operator needs an answer also from a worker that lags.
+        // A test needs the work of all events so far. An operator needs a response also from a
+        // worker that lags.
         if clock::stopped().is_some() {
             self.let_reactions_catch_up().await;
         }
@@ -243,7 +244,7 @@ impl LedgerExcerpt {
     }
 }
 
-/// Gives a reason to due work that waits behind work in trouble.
+/// Gives a reason to due work that waits behind a failing job.
 fn explain_waiting(reactions: &mut [ListedReaction]) {
     let failing = reactions.iter().flat_map(|it| &it.work).filter(|work| work.reason.is_some());
     let blocked: BTreeMap<_, _> =

@@ -33,7 +33,7 @@ fn missing_rows(engine: &Engine, view: &str, salt: &[u8; 32]) -> MissingRows {
 
 impl ViewPoll {
     /// Finds the rows that are missing at the head, where the views are before and after, and those
-    /// of them that have gone missing in this look.
+    /// of them that have gone missing in this poll.
     pub(super) fn find_missing(
         &mut self,
         past: &mut RewoundViews<'_>,
@@ -68,7 +68,7 @@ impl ViewPoll {
         past.go_to(past.head)
     }
 
-    /// Returns the event of this look by which a row has gone missing. An old row has none.
+    /// Returns the event of this poll by which a row has gone missing. An old row has none.
     fn cause_of(
         &self,
         row: &MissingRow,

@@ -1,4 +1,4 @@
-//! A receiver is one for all reactions with the same `post`: they share its pauses and its rate.
+//! Reactions with the same `post` have one receiver, and share its backoff and its rate limit.
 
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,8 @@ use super::id::HashedId;
 use super::journal::ReactionJournal;
 use super::ledger::LedgerChange;
 
-/// The first pause that a receiver has not measured itself, which doubles with each one, and the longest.
+/// The first backoff that a receiver has not measured itself, which doubles with each one, and the
+/// longest.
 const INITIAL_BACKOFF_MILLIS: i64 = 1_000;
 const MAX_BACKOFF_MILLIS: i64 = 300_000;
 
@@ -18,14 +19,14 @@ pub(super) fn receiver_of(reaction: &Reaction) -> Option<HashedId> {
     Some(HashedId::of(&[0; 32], url.as_bytes()))
 }
 
-/// A pause that a receiver has asked for. After it, requests go one at a time until one gets through.
+/// A backoff that a receiver has asked for. After it, requests go one at a time until one gets through.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct ReceiverBackoff {
     receiver: HashedId,
     /// In milliseconds since 1970, or none if only an operator ends it.
     pub(super) until: Option<i64>,
     pub(super) reason: String,
-    /// The number of pauses in a row before this one.
+    /// The number of backoffs in a row before this one.
     earlier: u32,
 }
 
@@ -34,21 +35,21 @@ impl ReactionJournal {
         self.backoff_with_reaction(reaction).map(|(_, backoff)| backoff)
     }
 
-    /// Returns the pause of a receiver, after the name of the reaction that was told of it.
+    /// Returns the backoff of a receiver, after the name of the reaction that was told of it.
     fn backoff_with_reaction(&self, reaction: &Reaction) -> Option<(&String, &ReceiverBackoff)> {
         let mut all =
             self.ledgers.iter().filter_map(|(name, it)| Some((name, it.backoff.as_ref()?)));
         all.find(|(_, backoff)| Some(backoff.receiver) == receiver_of(reaction))
     }
 
-    /// Returns false if the receiver had no pause.
+    /// Returns false if the receiver had no backoff.
     pub(super) fn end_backoff(&mut self, reaction: &Reaction) -> bool {
         let Some((name, _)) = self.backoff_with_reaction(reaction) else { return false };
         self.change(&name.clone(), LedgerChange::Backoff(None));
         true
     }
 
-    /// Begins, lengthens or ends the pause of a receiver, as the end of an attempt says.
+    /// Begins, lengthens or ends the backoff of a receiver, as the end of an attempt says.
     pub(super) fn note_response(
         &mut self,
         reaction: &Reaction,
@@ -58,7 +59,7 @@ impl ReactionJournal {
         let Some(receiver) = receiver_of(reaction) else { return };
         let known = self.backoff(reaction);
         let known_end = known.map_or(now, |it| it.until.unwrap_or(i64::MAX));
-        // Requests that were under way when the pause began say nothing about the time after it.
+        // Requests that were under way when the backoff began say nothing about the time after it.
         let is_over = known_end <= now;
         let earlier = known.map_or(0, |it| it.earlier.saturating_add(is_over.into()));
         let doubled = (INITIAL_BACKOFF_MILLIS << earlier.min(20)).min(MAX_BACKOFF_MILLIS);

@@ -1,4 +1,4 @@
-//! The worker's plan for one reaction: which row each piece of work has, and when it is due.
+//! The worker's plan for one reaction: which row each job has, and when it is due.
 //!
 //! None of it is stored. It is made anew from the ledger and the view.
 
@@ -23,13 +23,13 @@ use super::ordering::{DeliveryLanes, LanePlace};
 use super::transaction::OpenTransaction;
 use super::view_poll::{PollResult, ViewPoll};
 
-/// The pause before a stale row is looked at again. New definitions end it at once.
+/// The delay before a stale row is polled again. New definitions end it at once.
 const STALE_MILLIS: i64 = 2_000;
 
-/// The most events that are revisited in a turn.
+/// The maximum number of events that are revisited in a turn.
 const MAX_REVISITS: usize = 1_000;
 
-/// The things that all agendas need in a turn.
+/// The things that all schedulers need in a turn.
 pub(super) struct SchedulerContext<'a> {
     pub(super) journal: &'a mut ReactionJournal,
     pub(super) chains: &'a mut ChainCounts,
@@ -58,10 +58,10 @@ type ScheduleKey = (i64, u64);
 
 #[derive(Debug, Default)]
 pub(super) struct Scheduler {
-    /// The definition of the last look.
+    /// The definition of the last poll.
     reaction: Option<Arc<Reaction>>,
     name: String,
-    /// The columns at the last look, and a name for their view with its definitions.
+    /// The columns at the last poll, and a name for their view with its definitions.
     columns: Arc<ReactionColumns>,
     view: HashedId,
     /// It may be ahead of the ledger's, over events that made no work.
@@ -69,10 +69,10 @@ pub(super) struct Scheduler {
     open: OpenTransaction,
     pub(super) problem: Option<String>,
     is_at_head: bool,
-    /// True if the last look got further, but not to its end.
+    /// True if the last poll got further, but not to its end.
     pub(super) is_under_way: bool,
     stage: SchedulerStage,
-    /// The key of each piece of work, and its place in the queue.
+    /// The key of each job, and its place in the queue.
     rows: BTreeMap<HashedId, (Key, Option<ScheduleKey>)>,
     /// Work that waits for its lane keeps its slot, but is not in here.
     queue: BTreeSet<(ScheduleKey, HashedId)>,
@@ -86,14 +86,14 @@ pub(super) struct Scheduler {
     pub(super) started: i64,
 }
 
-/// How far an agenda has compared its ledger with the view.
+/// How far a scheduler has compared its ledger with the view.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum SchedulerStage {
     #[default]
     Unlocated,
     /// All open work is in `rows` or `lost`, or has failed.
     Located,
-    /// The census is right too.
+    /// The count of skipped rows is right too.
     Counted,
 }
 
@@ -132,13 +132,13 @@ impl Scheduler {
         self.queue.first().filter(|_| self.is_at_head).map(|((time, _), _)| *time)
     }
 
-    /// Returns true if a look has something to do, even without further events or due work.
+    /// Returns true if a poll has something to do, even without further events or due work.
     pub(super) fn is_busy(&self) -> bool {
         self.is_under_way
             || self.is_at_head && self.stage < SchedulerStage::Counted && self.lost.is_empty()
     }
 
-    /// Returns the next question to the views, with up to `limit` pieces of due work.
+    /// Returns the next poll of the view, with up to `limit` due jobs.
     pub(super) fn ask(
         &mut self,
         reaction: &Arc<Reaction>,
@@ -191,12 +191,12 @@ impl Scheduler {
         due
     }
 
-    /// Puts work back into the queue, if it is this agenda's.
+    /// Puts work back into the queue, if it is this scheduler's.
     pub(super) fn wake(&mut self, id: HashedId) {
         self.queue.extend(self.rows.get(&id).and_then(|(_, slot)| Some(((*slot)?, id))));
     }
 
-    /// Takes in the answer of the views. Returns the work to do once the journal is saved.
+    /// Takes in the result of a poll. Returns the work to do once the journal is saved.
     pub(super) fn take(
         &mut self,
         view_poll: ViewPoll,

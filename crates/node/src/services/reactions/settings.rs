@@ -127,7 +127,7 @@ impl ReactionSettings {
         self.regions.is_none_or(|(own, working)| working == Some(own))
     }
 
-    /// Returns an address in the form that is called, if its host is allowed.
+    /// Returns a URL in the form that is called, if its host is allowed.
     pub(super) fn allowed(&self, address: &str) -> Result<Url, WebhookUrlError> {
         let url = Url::parse(address).map_err(WebhookUrlError::Syntax)?;
         if !matches!(url.scheme(), "http" | "https") {
@@ -148,7 +148,7 @@ pub(super) fn is_at(url: &Url, host: &str) -> bool {
     address_of(url.scheme(), host).is_some_and(|root| root.origin() == url.origin())
 }
 
-/// Returns the root address of a host, or none if the text is more or less than a host and a port.
+/// Returns the root URL of a host, or none if the text is more or less than a host and a port.
 pub(super) fn address_of(scheme: &str, host: &str) -> Option<Url> {
     let is_host = !host.contains(['/', '\\', '*', '@', '?', '#', ',', ' ']);
     Url::parse(&format!("{scheme}://{host}")).ok().filter(|_| is_host)

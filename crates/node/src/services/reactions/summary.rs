@@ -83,7 +83,7 @@ impl ReactionsSummary {
     }
 
     /// Returns a sentence for each thing that needs an operator, after a name for it. Viewers read
-    /// them too, so they have neither addresses nor reasons.
+    /// them too, so they have neither URLs nor reasons.
     pub(crate) fn notices(&self) -> Vec<(String, String)> {
         let mut notices = Vec::new();
         for (name, reaction_counts) in &self.reactions {

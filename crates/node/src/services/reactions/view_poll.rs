@@ -1,4 +1,4 @@
-//! A turn on the thread of the views: the rows that came and went since a cursor, and some at the head.
+//! Polls a reaction's view for rows added or removed since its cursor. Runs on the views thread.
 //!
 //! A row may leave and come back within a commit, or while no node works. So the views go back to the
 //! cursor, and on from there event by event. Only the rows at the ends of transactions count.
@@ -37,7 +37,7 @@ pub(super) fn key_id(salt: &[u8; 32], key: &[Value]) -> HashedId {
     HashedId::of(salt, text.as_bytes())
 }
 
-/// Returns the rows that have these [names](Columns::names).
+/// Returns the rows that have these [names](ReactionColumns::names).
 pub(super) fn locate(
     engine: &Engine,
     view: &str,
@@ -105,7 +105,7 @@ impl CausingEvent {
     }
 }
 
-/// The question of one reaction to the views, which fill in the rest.
+/// One reaction's poll of its view. The views thread fills in the result.
 #[derive(Debug)]
 pub(super) struct ViewPoll {
     pub(super) reaction: Arc<Reaction>,
@@ -123,14 +123,14 @@ pub(super) struct ViewPoll {
     pub(super) revisited: Vec<u64>,
     /// The work whose time may have come, with its key.
     pub(super) due: Vec<(HashedId, Key)>,
-    /// The cursor before this look, or none if the rows there are work too.
+    /// The cursor before this poll, or none if the rows there are work too.
     pub(super) start: Option<u64>,
     pub(super) poll_result: PollResult,
     /// Why the view cannot be followed. Nothing else counts then.
     pub(super) problem: Option<String>,
 }
 
-/// The answer of the views.
+/// The result of a poll.
 #[derive(Debug, Default)]
 pub(super) struct PollResult {
     pub(super) columns: ReactionColumns,
@@ -146,7 +146,7 @@ pub(super) struct PollResult {
     /// True if the cursor has reached the head. Only then are there `found` and `rows`.
     pub(super) is_at_head: bool,
     pub(super) found: BTreeMap<HashedId, (Key, Row)>,
-    /// The row of each piece of due work, unless it is stale.
+    /// The row of each due job, unless it is stale.
     pub(super) rows: Vec<Result<Option<Row>, Stale>>,
     /// The rows that may be missing at the head, and those of them that are new work.
     pub(super) missing: MissingRows,
@@ -167,7 +167,7 @@ enum PollError {
 pub(super) struct ViewSubscriptions(BTreeMap<String, u64>);
 
 impl ViewSubscriptions {
-    /// Ends the subscriptions that these looks do not need.
+    /// Ends the subscriptions that these polls do not need.
     pub(super) fn keep_for(&mut self, polls: &[ViewPoll], engine: &mut Engine) {
         let is_idle =
             |view: &String| polls.iter().all(|view_poll| view_poll.reaction.view != *view);
@@ -176,7 +176,7 @@ impl ViewSubscriptions {
         }
     }
 
-    /// Answers looks, as far as there is time.
+    /// Fills in the results of polls until the time slice ends.
     pub(super) fn answer(
         &mut self,
         polls: &mut [ViewPoll],
@@ -217,7 +217,7 @@ impl ViewSubscriptions {
         }
     }
 
-    /// Follows the events after the cursor that some looks share.
+    /// Follows the events after the cursor that some polls share.
     fn follow(
         &mut self,
         polls: &mut [ViewPoll],
@@ -297,7 +297,7 @@ impl ViewSubscriptions {
         Ok(())
     }
 
-    /// Goes to a position, from which the next polls tell the changes.
+    /// Goes to a position, from which the next polls report the changes.
     fn begin_at(
         &mut self,
         past: &mut RewoundViews<'_>,

@@ -1,4 +1,8 @@
 //! The HTTP request of a reaction: its templates, the checks of a node, and the request for a row.
+//!
+//! `template` and `body` fill in values without letting them become syntax. `secrets` limits each
+//! secret to its hosts, `client` sends the request, and `response` redacts secrets that the
+//! receiver repeats. Retries are up to the scheduler.
 
 mod body;
 mod client;

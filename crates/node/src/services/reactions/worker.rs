@@ -38,7 +38,7 @@ use crate::writer::WriteError;
 /// How often the journal and the other nodes are looked at while nothing happens.
 const TICK: Duration = Duration::from_millis(250);
 
-/// The shortest pause between two turns, in which events and outcomes collect.
+/// The shortest delay between two turns, in which events and outcomes collect.
 const MIN_TURN_DELAY: Duration = Duration::from_millis(2);
 
 /// How often a cursor is saved that has only passed events without work.
@@ -88,7 +88,7 @@ struct ReactionWorker {
     /// True once the journal has the reactions of `declared`, and no others.
     is_settled: bool,
     is_working: bool,
-    /// The history of the log that the cursors of the agendas are in.
+    /// The history of the log that the cursors of the schedulers are in.
     history: History,
     schedulers: BTreeMap<String, Scheduler>,
     chains: ChainCounts,
@@ -107,7 +107,7 @@ struct ReactionWorker {
     took: Duration,
     /// The names of the notices that hold, which were printed.
     printed: BTreeSet<String>,
-    /// The memory of the work as the views were last told it.
+    /// The memory of the work as last reported to the views.
     memory: ReactionMemory,
 }
 
@@ -199,7 +199,8 @@ impl ReactionWorker {
         millis.map_or(TICK, |millis| Duration::from_millis(millis.unsigned_abs()).min(TICK))
     }
 
-    /// Takes a turn, and tells how the reactions are. Returns false if it could not be taken.
+    /// Takes a turn, and publishes the summary of the reactions. Returns false if it could not be
+    /// taken.
     async fn run_turn(&mut self, may_act: bool) -> bool {
         let services = Arc::clone(&self.services);
         let mut journal = services.reactions.journal.lock().await;
@@ -289,7 +290,8 @@ impl ReactionWorker {
         Ok(())
     }
 
-    /// Drops the plans that other definitions, an erasure or another hand's records have outdated.
+    /// Drops the plans that other definitions, an erasure or records from outside the worker have
+    /// outdated.
     fn notice_changes(&mut self, journal: &mut ReactionJournal) {
         let declared = self.services.reactions.declared();
         let history = self.services.node.feed.history();
@@ -424,7 +426,7 @@ impl ReactionWorker {
         }
     }
 
-    /// Returns the question of each reaction to the views.
+    /// Returns the poll of each reaction.
     fn ask(&mut self, ctx: &mut SchedulerContext<'_>, may_act: bool) -> Vec<ViewPoll> {
         let mut reactions = self.declared.reactions.clone();
         reactions.retain(|it| ctx.journal.ledger(&it.name).cursor.is_some());

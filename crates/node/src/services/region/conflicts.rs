@@ -15,7 +15,8 @@ use everview_protocol::wire::EventStamp;
 /// The number of latest events that are searched.
 const SEARCHED: u64 = 10_000;
 
-/// The most conflicts that are returned, and the most changes of a row that are compared.
+/// The maximum number of conflicts that are returned, and the maximum number of changes of a row
+/// that are compared.
 const MAX_CONFLICTS: usize = 50;
 const MAX_CHANGES: usize = 200;
 

@@ -31,10 +31,10 @@ use crate::writer::{AppendRequest, WriteError};
 /// The time between two requests, as in the simulation.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// How long a peer may take to begin its answer, and may be silent within it.
+/// How long a peer may take to begin its response, and may be silent within it.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The most microseconds by which an event may be ahead of this machine's clock.
+/// The maximum number of microseconds by which an event may be ahead of this machine's clock.
 const MAX_AHEAD: u64 = 300_000_000;
 
 /// The bytes of JSON after which events are appended.
@@ -205,7 +205,7 @@ fn append(node: &Node, events: &[(NewEvent, String)]) -> Result<(), WriteError> 
     }
 }
 
-/// Returns an address without the user and the password that it may have.
+/// Returns a URL without the user and the password that it may have.
 fn without_user(address: &str) -> &str {
     address.rsplit_once('@').map_or(address, |(_, rest)| rest)
 }

@@ -18,7 +18,8 @@ use crate::services::Services;
 /// A follower that is back within this time has not moved. Each new term ends all connections.
 const RETURN: Duration = Duration::from_secs(5);
 
-/// The most characters of a name, and the most groups, that are kept of a follower.
+/// The maximum number of characters of a name, and the maximum number of groups, that are kept of a
+/// follower.
 const MAX_NAME_CHARS: usize = 64;
 const MAX_GROUPS: usize = 4;
 

@@ -12,7 +12,7 @@ use super::{MAX_GAP_MS, lock, now_ms};
 use crate::platform::metrics::{Fact, Observations, TimeInterval};
 use crate::services::Services;
 
-/// The most incidents in `/status/history`, and in `/cluster`.
+/// The maximum number of incidents in `/status/history`, and in `/cluster`.
 const MAX_INCIDENTS: usize = 200;
 const MAX_FAILOVERS: usize = 10;
 

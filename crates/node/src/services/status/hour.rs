@@ -14,7 +14,7 @@ const RATE_SECONDS: u64 = 60;
 #[derive(Debug, Default)]
 pub(super) struct LastHour {
     samples: VecDeque<Sample>,
-    /// The answers of the last sample.
+    /// The write latencies of the last sample.
     answers: LatencyCounts,
     /// For each of the last seconds: its number, the events, and the milliseconds that were counted.
     seconds: VecDeque<(u64, u64, u64)>,

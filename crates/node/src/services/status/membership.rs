@@ -1,4 +1,4 @@
-//! The members of a cluster in the log: numbered memos, each with the whole list.
+//! The members of a cluster in the log: numbered metadata records, each with the whole list.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -22,14 +22,16 @@ const GOSSIP_INTERVAL: Duration = Duration::from_secs(1);
 /// The time after a freeze or a broken line in which heartbeats may come from a buffer, and so be old.
 const BUFFER_DRAIN_TIME: Duration = Duration::from_millis(250);
 
-/// The time without any answer after which waiting writes count as not accepted.
+/// The time without any response after which waiting writes count as not accepted.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The most bytes of a bulletin. `PostgreSQL` passes on 8,000, which has them in Base64.
+/// The maximum number of bytes of a gossip message. `PostgreSQL` passes on 8,000, which has them in
+/// Base64.
 const MAX_GOSSIP_BYTES: usize = 5_600;
 const GOSSIP_FOLLOWERS: usize = 50;
 
-/// The most bytes of observations in a bulletin. The others follow once these are in the log.
+/// The maximum number of bytes of observations in a gossip message. The others follow once these
+/// are in the log.
 const GOSSIP_OBSERVATION_BYTES: usize = 2_000;
 
 /// Measures for how long the process has run without a freeze.
@@ -67,10 +69,10 @@ struct StatusObserver {
     trusts_heartbeats_from: Instant,
     /// The last time at which a write was answered, or none waited.
     answered: Instant,
-    /// The answers that the other nodes have not been told.
+    /// The write latencies that have not been sent to the other nodes.
     unsent_latencies: LatencyCounts,
     told: Instant,
-    /// True if the last bulletin said that the log refuses this node's writes.
+    /// True if the last gossip message said that the log refuses this node's writes.
     told_write_failure: bool,
 }
 

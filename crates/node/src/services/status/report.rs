@@ -1,4 +1,4 @@
-//! The reports on a node and on those that it hears.
+//! The reports on a node and on the peers whose gossip it receives.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -19,16 +19,17 @@ use crate::node::NodeFailure;
 use crate::platform::metrics::{Fact, TimeInterval};
 use crate::services::Services;
 
-/// The most followers of its own that a node lists.
+/// The maximum number of followers of its own that a node lists.
 const MAX_LISTED: usize = 500;
 
-/// A node that runs sends a bulletin each second. After this time, its last one says nothing.
+/// A node that runs sends a gossip message each second. After this time, its last one says nothing.
 const GOSSIP_LIFE: Duration = Duration::from_secs(3);
 
 /// How long a report waits for views that are busy.
 const VIEWS_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// The most refused events that are told apart. Beyond it, one that two views refuse counts twice.
+/// The maximum number of refused events that are told apart. Beyond it, one that two views refuse
+/// counts twice.
 const MAX_DISTINCT_REFUSED: usize = 10_000;
 
 const DAY_MS: u64 = 86_400_000;
@@ -43,7 +44,7 @@ pub(super) struct ObservedPeer {
     gossip: Option<(Arc<StatusGossip>, Instant)>,
 }
 
-/// The events that views have refused, as they were last looked up.
+/// The events that views have refused, as they were last polled up.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct RefusedEventsCache {
     events: u64,
@@ -112,7 +113,7 @@ impl Services {
         all
     }
 
-    /// Returns the source as the node that reads it has told it.
+    /// Returns the source as the node that reads it has reported it.
     pub(crate) fn source_of_others(&self) -> Option<SourceStatus> {
         let heard = self.node.cluster.as_ref()?.members().peer_states(Instant::now());
         let running = heard.into_iter().filter(|node| node.state == Liveness::Running);
@@ -136,7 +137,7 @@ impl Services {
         status.silent_ms = millis(now - at);
         status.position = report.head.saturating_sub(report.lag);
         status.followers = report.followers;
-        // A node that runs is compared with the log as it was when the node told its position.
+        // A node that runs is compared with the log as it was when the node reported its position.
         let mut compared = (status.position, at);
         if let Some((gossip, told)) = &gossip {
             status.write_trouble.clone_from(&gossip.write_trouble);

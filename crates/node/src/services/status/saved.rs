@@ -1,4 +1,5 @@
-//! Saves observations in the log, as numbered memos, and reads those that other nodes have saved.
+//! Saves observations in the log, as numbered metadata records, and reads those that other nodes
+//! have saved.
 //!
 //! Only one node writes them, since the first write of any other node would begin a term and so
 //! end all connections. The others send it their news by gossip.
@@ -19,7 +20,8 @@ use crate::platform::metrics::{
 use crate::services::Services;
 use crate::writer::WriteError;
 
-/// The first interval between two records without news, and the longest. Memos are never removed, so they are rare.
+/// The first interval between two records without news, and the longest. Metadata records are never
+/// removed, so they are rare.
 const MIN_SAVE_INTERVAL: Duration = Duration::from_secs(30);
 const MAX_SAVE_INTERVAL: Duration = Duration::from_mins(5);
 
@@ -28,10 +30,10 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a node that stops waits for its last record.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The most observations in a record.
+/// The maximum number of observations in a record.
 const MAX_RECORD_OBSERVATIONS: usize = 100;
 
-/// The most records that are read at a time. Writes go on in between.
+/// The maximum number of records that are read at a time. Writes go on in between.
 const PAGE_RECORDS: u64 = 32;
 
 /// The number of the latest times of accepted writes that a node passes on, saved or not.

@@ -2,7 +2,7 @@
 //!
 //! A node cannot record its own death, so it overwrites this file four times a second. At the next
 //! start, the file says until when the node ran. The log cannot serve for that: it never drops a
-//! memo, and it may be the very part that is down.
+//! metadata record, and it may be the very part that is down.
 
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};

@@ -1,7 +1,7 @@
 //! Why a cell has its value, and the history of a row, although the engine has forgotten events.
 //!
 //! A row whose key is its stream follows from that stream alone, so the stream is folded again. For
-//! other rows, the answer has the events that the engine still has, and says where they begin.
+//! other rows, the response has the events that the engine still has, and says where they begin.
 
 use everview_core::{Definitions, Engine, Position, Retain, Row, ViewDefinition};
 use everview_protocol::inquiry::key::key_from_text;
@@ -16,7 +16,7 @@ use crate::http::Problem;
 use crate::log::Record;
 use crate::slices::closing::fold;
 
-/// The most events that are folded again for one answer, and their most bytes.
+/// The maximum number of events that are folded again for one response, and the limit on their bytes.
 const MOST: (usize, usize) = (10_000, 16 << 20);
 
 /// The streams from which some rows follow, with the views that fold them.

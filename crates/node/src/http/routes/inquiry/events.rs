@@ -20,10 +20,10 @@ use crate::node::Node;
 use crate::slices::closing::fold;
 use crate::views::NodeStopped;
 
-/// The most events that are looked at for one answer.
+/// The maximum number of events that are looked at for one response.
 const MAX_SCANNED_EVENTS: u64 = 8_192;
 
-/// The most events of a stream that are looked at for one answer.
+/// The maximum number of events of a stream that are looked at for one response.
 const MAX_STREAM_EVENTS: usize = 200;
 
 /// The events of a node.

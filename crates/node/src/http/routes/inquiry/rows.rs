@@ -13,7 +13,7 @@ use crate::http::Problem;
 use crate::reads;
 use crate::views::PointInTime;
 
-/// The most events between the two positions of a difference.
+/// The maximum number of events between the two positions of a difference.
 const MAX_DIFF_EVENTS: u64 = 100_000;
 
 impl InquiryTarget {

@@ -16,7 +16,8 @@ use crate::http::Problem;
 use crate::http::middleware::authorization::{IsLimited, WithinScope};
 use crate::node::Node;
 
-/// The most event types for which signatures are computed, since that runs on the views thread.
+/// The maximum number of event types for which signatures are computed, since that runs on the
+/// views thread.
 const MAX_TYPES: usize = 1_000;
 
 /// The views in Rust of a follower, and the events from which it has folded them.

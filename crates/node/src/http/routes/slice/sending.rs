@@ -24,7 +24,7 @@ use crate::platform::metrics::FollowerGuard;
 use crate::services::status::FollowerRegistration;
 use crate::slices::{MissingEvents, SliceChange, SliceSubscription};
 
-/// The most events in a piece. It also ends after [`PAGE_BYTES`].
+/// The maximum number of events in a chunk. It also ends after [`PAGE_BYTES`].
 const CHUNK_EVENTS: usize = 2_000;
 
 /// The number of missing streams from which compressing densely takes longer than it saves.
@@ -40,11 +40,11 @@ pub(super) struct SliceStart {
 /// The state of a follower's connection.
 pub(super) struct SliceStream {
     node: Arc<Node>,
-    /// The history that the follower was told. The connection ends with it.
+    /// The history that the follower was sent. The connection ends with it.
     history: History,
     following: SliceSubscription,
     pager: Pager,
-    /// True if the follower reads pieces.
+    /// True if the follower reads chunks.
     pub(super) takes_chunks: bool,
     /// The first change, until it is begun, with the sum that the follower claims to have.
     first: Option<(SliceChange, Option<SliceSum>)>,
@@ -133,7 +133,7 @@ impl SliceStream {
         }
         self.connected
             .record_position(self.unsent.last().map_or(self.position, |(next, _)| next.previous()));
-        // The events may be those of a term that this follower was not told.
+        // The events may be those of a term that this follower was not sent.
         (!text.is_empty() && self.node.feed.lineage(FollowerKind::Slice) == self.history.lineage())
             .then(|| text.into())
     }
@@ -190,7 +190,7 @@ impl SliceStream {
     }
 
     /// Waits for the next change, which is empty if only a heartbeat is due. Returns none if the node
-    /// no longer knows the latest rights.
+    /// no longer knows the latest permissions.
     async fn wait(&mut self) -> Option<(SliceChange, Option<SliceSum>)> {
         if let Some(first) = self.first.take() {
             return Some(first);
@@ -272,7 +272,7 @@ impl SliceStream {
         Ok(())
     }
 
-    /// Writes the next unsent event, into the piece if there is one. `last` is the cursor of the one
+    /// Writes the next unsent event, into the chunk if there is one. `last` is the cursor of the one
     /// before it in this text.
     fn write(
         &mut self,

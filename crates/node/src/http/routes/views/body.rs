@@ -19,7 +19,8 @@ use crate::http::Problem;
 use crate::node::{Node, PAGE_BYTES, ResponseReservation};
 use crate::reads::RowsError;
 
-/// The most bytes that are counted for the text of a page while it is written and compressed.
+/// The maximum number of bytes that are counted for the text of a page while it is written and
+/// compressed.
 const MAX_TEXT_BYTES: u64 = 32 << 20;
 
 /// Runs a query when there is memory for its rows. A small result needs no reservation.

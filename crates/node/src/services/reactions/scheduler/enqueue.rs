@@ -139,7 +139,7 @@ impl Scheduler {
         if is_own && !(is_flying && self.columns.has_receiver) {
             self.finish(ctx, id, JobOutcome::Done);
         } else if is_flying {
-            // The receiver may have removed the row itself, so its answer decides.
+            // The receiver may have removed the row itself, so its response decides.
             let delivery = work.delivery.filter(|_| !is_own);
             self.record(ctx, LedgerChange::Note(id, ReactionJob { key: None, delivery, ..work }));
         } else {
@@ -225,8 +225,9 @@ impl Scheduler {
         }
     }
 
-    /// Notes that the cursor moves on under other definitions than the census has. Otherwise a rollback
-    /// before the next census would take this one for right, and miss the rows of the events between.
+    /// Notes that the cursor moves on under other definitions than skipped rows were counted with.
+    /// Otherwise a rollback before the next count would take this one for right, and miss the rows
+    /// of the events between.
     pub(super) fn outdate_skipped_rows(&self, ctx: &mut SchedulerContext<'_>) {
         if ctx.journal.ledger(&self.name).skipped_count.is_some_and(|it| it.view != Some(self.view))
         {
@@ -243,7 +244,7 @@ impl Scheduler {
             || skipped_count.lineage != ctx.lineage
     }
 
-    /// Takes a census from the rows that were unknown before this look.
+    /// Counts the skipped rows among those that were unknown before this poll.
     pub(super) fn count(&mut self, ctx: &mut SchedulerContext<'_>, rows: Vec<(Key, Row)>) {
         let before = ctx.journal.ledger(&self.name).skipped_count.unwrap_or_default();
         let is_redefined = before.view != Some(self.view);

@@ -13,18 +13,19 @@ use crate::services::reactions::ledger::{
 };
 use crate::services::reactions::ordering::DeliveryLanes;
 
-/// The pause after the first failure, which doubles with each one, and the longest.
+/// The backoff after the first failure, which doubles with each one, and the longest.
 const INITIAL_BACKOFF_MILLIS: i64 = 1_000;
 const MAX_BACKOFF_MILLIS: i64 = 3_600_000;
 
-/// The pause of work that the node could not try.
+/// The delay of a job that the node could not try.
 const POSTPONED_MILLIS: i64 = 100;
 
-/// The most responses that wait for their commands in memory. Other work asks its receiver again.
+/// The maximum number of responses that wait for their commands in memory. Other work asks its
+/// receiver again.
 const MAX_REPLIES: usize = 256;
 
 impl Scheduler {
-    /// Returns the task for a piece of work, if it is due by its row at the head.
+    /// Returns the task for a job, if it is due by its row at the head.
     pub(super) fn start(
         &mut self,
         ctx: &mut SchedulerContext<'_>,

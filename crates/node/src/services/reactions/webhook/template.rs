@@ -9,7 +9,7 @@ use crate::platform::quoting::quoted;
 use crate::services::reactions::id::HashedId;
 use crate::services::reactions::settings::InvalidReaction;
 
-/// The values of the placeholders for one piece of work.
+/// The values of the placeholders for one job.
 pub(in crate::services::reactions) struct TemplateInputs<'a> {
     pub(in crate::services::reactions) id: HashedId,
     pub(in crate::services::reactions) timestamp: Timestamp,

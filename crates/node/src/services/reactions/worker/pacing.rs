@@ -1,4 +1,4 @@
-//! Tells when a reaction may begin work, and how much.
+//! Decides when a reaction may begin jobs, and how many.
 
 use everview_protocol::definitions::reactions::Reaction;
 
@@ -7,8 +7,8 @@ use crate::services::reactions::journal::ReactionJournal;
 use crate::services::reactions::receiver_backoff::receiver_of;
 use crate::services::reactions::scheduler::Scheduler;
 
-/// The most work of a reaction that is under way at a time. Each command may need a commit of its own,
-/// and the writes of clients wait behind them.
+/// The maximum number of jobs of a reaction that are under way at a time. Each command may need a
+/// commit of its own, and the writes of clients wait behind them.
 const MAX_IN_FLIGHT: usize = 16;
 
 /// The work that a reaction may begin.

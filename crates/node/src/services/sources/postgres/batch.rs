@@ -17,7 +17,7 @@ use crate::services::Services;
 use crate::services::reactions::{ImportStage, ImportStep};
 use crate::writer::{ClusterJob, SourceBatch, SourceEvent, SourceReceipt, table_of};
 
-/// The most bytes of a batch, unless a single change has more.
+/// The maximum number of bytes of a batch, unless a single change has more.
 const BATCH_BYTES: usize = 2 << 20;
 
 /// The bytes that a stored event has beside its texts, at most.
@@ -30,7 +30,7 @@ pub(super) struct OpenBatch {
     pub(super) reader: Box<dyn LogReader>,
     /// None while the tables are brought to a snapshot, which has its own catalogue.
     pub(super) guard: Option<CatalogGuard>,
-    /// The most bytes of a row.
+    /// The maximum number of bytes of a row.
     pub(super) max_row_bytes: usize,
     /// The progress after the collected events.
     pub(super) cursor: WalCursor,

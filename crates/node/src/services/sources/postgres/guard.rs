@@ -30,7 +30,7 @@ const VERSIONS: &str = "
         UNION ALL SELECT xmin FROM pg_publication
     ) described";
 
-/// The pauses while a commit is in the WAL but does not show yet, as when it waits for a standby.
+/// The backoffs while a commit is in the WAL but does not show yet, as when it waits for a standby.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(1);
 const MAX_BACKOFF: Duration = Duration::from_millis(200);
 

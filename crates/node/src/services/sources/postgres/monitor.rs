@@ -13,11 +13,11 @@ use crate::platform::logging;
 use crate::services::Services;
 use crate::services::sources::{Source, WalEnd, WalSamples};
 
-/// The usual pause between two samples, and the shortest one when requests ask for them.
+/// The usual interval between two samples, and the shortest one when requests ask for them.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The most ends that are kept. Beyond that, each one replaces the last.
+/// The maximum number of ends that are kept. Beyond that, each one replaces the last.
 const MAX_ENDS: usize = 4_096;
 
 const WAL_PAGE_BYTES: u64 = 8 << 10;
@@ -33,7 +33,7 @@ struct StalledSlot {
 pub(super) async fn run(services: &Services, source: &Source) -> Infallible {
     let mut standstill = None;
     loop {
-        // The session tells the operator of the same trouble.
+        // The session reports the same failure to the operator.
         let Err(error) = watch(services, source, &mut standstill).await;
         tracing::debug!("the WAL of the source is not known: {error}");
         services.source.wal.send_modify(|wal| {

@@ -1,4 +1,4 @@
-//! The memos in which the log records how far it has the database.
+//! The metadata records in which the log records how far it has the database.
 
 use std::collections::BTreeMap;
 
@@ -70,7 +70,7 @@ impl TableState {
     }
 }
 
-/// The last of some numbered memos.
+/// The last of some numbered metadata records.
 #[derive(Debug)]
 pub(super) struct LatestRecord<T> {
     metadata_records: MetadataSeries,
@@ -95,7 +95,8 @@ impl<T: Default + Serialize + DeserializeOwned> LatestRecord<T> {
         Ok(Self { metadata_records, number, value: serde_json::from_str(&text).map_err(corrupt)? })
     }
 
-    /// Returns the name and the text of the next memo. If it is not written, the session has to end.
+    /// Returns the name and the text of the next metadata record. If it is not written, the session
+    /// has to end.
     pub(super) fn next(&mut self, value: T) -> (String, String) {
         self.number += 1;
         self.value = value;

@@ -24,8 +24,9 @@ use change::SentChange;
 /// The longest time for which the catalogue is not asked. DDL is in the WAL before it shows there.
 const CATALOG_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// A cursor without events is stored after so much WAL or time, since memos stay for ever. The
-/// server frees WAL only at some later cursor, so the pause is short while it retains that much.
+/// A cursor without events is stored after so much WAL or time, since metadata records stay for
+/// ever. The server frees WAL only at some later cursor, so the interval is short while it retains
+/// that much.
 const IDLE_BYTES: u64 = 16 << 20;
 const IDLE_SAVE_INTERVAL: Duration = Duration::from_mins(10);
 const RETAINING_SAVE_INTERVAL: Duration = Duration::from_secs(5);
@@ -43,7 +44,7 @@ struct SlotReader<'a> {
     until: Option<u64>,
     /// The end of the WAL at its beginning, until it has got there.
     goal: Option<u64>,
-    /// Tells the LSNs that may be confirmed.
+    /// Carries the LSNs that may be confirmed.
     confirmed: watch::Sender<u64>,
     /// True until it has passed the transactions that the log has, and the last of them so far.
     is_repeating: bool,
@@ -153,7 +154,7 @@ impl SlotReader<'_> {
         }
     }
 
-    /// Writes what has committed, and tells the server and the status.
+    /// Writes what has committed, and reports it to the server and in the status.
     async fn settle(&mut self) -> Result<(), SourceError> {
         if self.is_repeating {
             return Ok(());
@@ -180,7 +181,7 @@ impl SlotReader<'_> {
         if batch.is_shown() { self.report().await } else { Ok(()) }
     }
 
-    /// Tells how far the views equal the tables. Only the catalogue shows that no DDL was missed, so
+    /// Reports how far the views equal the tables. Only the catalogue shows that no DDL was missed, so
     /// this is done when a sample of the WAL is reached, and not for each commit.
     async fn report(&mut self) -> Result<(), SourceError> {
         let lsn = self.session.batch.cursor.lsn;

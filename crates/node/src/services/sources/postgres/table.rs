@@ -10,7 +10,7 @@ use everview_protocol::definitions::sources::SourceTable;
 use super::error::SourceError;
 use super::values::{CatalogColumn, ConversionLoss, json_in};
 
-/// The most bytes of the id, the type or the stream of an event.
+/// The maximum number of bytes of the id, the type or the stream of an event.
 const MAX_NAME_BYTES: usize = 8 << 10;
 
 #[derive(Debug)]

@@ -18,14 +18,14 @@ use crate::rules::development;
 use crate::services::Services;
 use crate::writer::WriteError;
 
-/// How often a node looks whether it is the one that reads.
+/// How often a node checks whether it is the one that reads.
 const ROLE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The usual pause after an error, and the longest.
+/// The usual backoff after an error, and the longest.
 const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_mins(1);
 
-/// The most bytes of a row, so that its event stays below the 16 MiB that followers read.
+/// The maximum number of bytes of a row, so that its event stays below the 16 MiB that followers read.
 const MAX_ROW_BYTES: usize = 15 << 20;
 
 /// Reads the source of a node, until the future is dropped.
@@ -108,7 +108,7 @@ impl SourceWorker {
         error
     }
 
-    /// Reports the end of a session, and returns the pause before the next one.
+    /// Reports the end of a session, and returns the backoff before the next one.
     async fn take_error(&mut self, mut error: SourceError, took: Duration) -> Duration {
         if let SourceError::Write(WriteError::Log(cause)) = &error
             && let LogError::TooLarge { most, .. } = **cause
