@@ -44,7 +44,7 @@ pub(super) struct ObservedPeer {
     gossip: Option<(Arc<StatusGossip>, Instant)>,
 }
 
-/// The events that views have refused, as they were last polled up.
+/// The events that views have refused, as they were last looked up.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct RefusedEventsCache {
     events: u64,
