@@ -55,7 +55,7 @@ const OWN_TIMEOUT: Duration = Duration::from_secs(5);
 const SLOW_TIME: Duration = Duration::from_secs(2);
 
 /// The pause before a module that could not be loaded is tried again.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// The right to send the writer a command of a slow type.
 pub(crate) type SlowTurn = OwnedMutexGuard<()>;
@@ -183,17 +183,17 @@ impl Rules {
         self.stage = RulesStage::Due(Instant::now());
     }
 
-    /// Takes the next step towards a loaded module. `memo` reads a memo of the log.
+    /// Takes the next step towards a loaded module. `read_metadata` reads a memo of the log.
     pub(crate) fn advance(
         &mut self,
         bus: &mut CommandBus,
-        memo: impl FnMut(&str) -> Result<Option<String>, LogError>,
+        read_metadata: impl FnMut(&str) -> Result<Option<String>, LogError>,
     ) {
         if self.loaded().is_some_and(|loaded| loaded.borrow().sandbox.is_broken()) {
             self.unload(bus);
         }
         let step = match &self.stage {
-            RulesStage::Due(time) if *time <= Instant::now() => self.begin_load(memo),
+            RulesStage::Due(time) if *time <= Instant::now() => self.begin_load(read_metadata),
             RulesStage::Loading(module, load) => match load.try_recv() {
                 Ok(load) => load.and_then(|(sandbox, description)| {
                     self.install(module, sandbox, description, bus)
@@ -206,7 +206,7 @@ impl Rules {
         self.stage = step.unwrap_or_else(|error| {
             let trouble = Some(format!("the node cannot run its module: {error}"));
             self.status.send_modify(|status| status.trouble = trouble);
-            RulesStage::Due(Instant::now() + RETRY_PAUSE)
+            RulesStage::Due(Instant::now() + RETRY_BACKOFF)
         });
         let is_awaited = matches!(self.stage, RulesStage::Loading(..));
         self.status.send_modify(|status| status.is_awaited = is_awaited);
@@ -214,10 +214,11 @@ impl Rules {
 
     fn begin_load(
         &self,
-        memo: impl FnMut(&str) -> Result<Option<String>, LogError>,
+        read_metadata: impl FnMut(&str) -> Result<Option<String>, LogError>,
     ) -> Result<RulesStage, RulesError> {
         let hash = self.hash.as_deref().unwrap_or_default();
-        let module = AppModule::of_metadata_records(hash, memo).map_err(|error| error.to_string());
+        let module =
+            AppModule::of_metadata_records(hash, read_metadata).map_err(|error| error.to_string());
         let lacking = || format!("the log lacks {hash}: send it to PUT /app, or start with --app");
         let given = self.given.clone().filter(|given| given.hash == hash);
         let module = module.and_then(|stored| stored.map(Arc::new).or(given).ok_or_else(lacking));
@@ -263,7 +264,7 @@ impl Rules {
             description,
             kept: StateCache::default(),
             keeps_states: !self.has_regions,
-            patience: if self.is_shared { SHARED_TIMEOUT } else { OWN_TIMEOUT },
+            timeout: if self.is_shared { SHARED_TIMEOUT } else { OWN_TIMEOUT },
             head: self.head,
             spent: Duration::ZERO,
             was_slow: false,

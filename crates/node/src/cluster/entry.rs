@@ -89,10 +89,10 @@ impl EntryCodec {
 
 impl SharedLogEntry {
     /// Returns the bytes of the entry with this number.
-    pub(super) fn write(&self, number: u64, wrapping: &EntryCodec) -> Result<Vec<u8>, LogError> {
+    pub(super) fn write(&self, number: u64, codec: &EntryCodec) -> Result<Vec<u8>, LogError> {
         let mut bytes = encode(self)?;
         bytes.extend(hash(&bytes));
-        let mut wrapped = wrapping.wrap(number, &bytes)?;
+        let mut wrapped = codec.wrap(number, &bytes)?;
         if matches!(self.change, EntryChange::Erasures(_)) {
             wrapped[0] = ERASURES_FORMAT;
         }
@@ -100,8 +100,8 @@ impl SharedLogEntry {
     }
 
     /// Reads the entry with this number.
-    pub(super) fn read(number: u64, bytes: &[u8], wrapping: &EntryCodec) -> Result<Self, LogError> {
-        let bytes = wrapping.open(number, bytes)?;
+    pub(super) fn read(number: u64, bytes: &[u8], codec: &EntryCodec) -> Result<Self, LogError> {
+        let bytes = codec.open(number, bytes)?;
         let whole = bytes.split_last_chunk().filter(|(entry, sum)| hash(entry) == **sum);
         whole.and_then(|(entry, _)| postcard::from_bytes(entry).ok()).ok_or_else(|| {
             LogError::Corrupt { detail: format!("entry {number} of the shared log cannot be read") }
@@ -114,10 +114,10 @@ impl SharedLogEntry {
 pub(super) fn read_or_skip(
     number: u64,
     bytes: &[u8],
-    wrapping: &EntryCodec,
+    codec: &EntryCodec,
     skipped: &[u64],
 ) -> Result<Option<SharedLogEntry>, LogError> {
-    match SharedLogEntry::read(number, bytes, wrapping) {
+    match SharedLogEntry::read(number, bytes, codec) {
         Err(LogError::Foreign { .. }) => Ok(None),
         Err(_) if skipped.contains(&number) => Ok(None),
         read => read.map(Some),

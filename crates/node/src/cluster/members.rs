@@ -20,19 +20,19 @@ use crate::platform::metrics::Fact;
 pub(crate) use roster::Roster;
 
 /// The longest that a node leaves the next entry to one that was refused before.
-const TURN: Duration = Duration::from_millis(100);
+const TURN_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The time without an answer of the store after which a node sends its followers elsewhere.
-const OUT_OF_TOUCH: Duration = Duration::from_secs(2);
+const MAX_STALENESS: Duration = Duration::from_secs(2);
 
 /// The time after which the last heartbeat of a node is forgotten, with its URL.
 const FORGOTTEN: Duration = Duration::from_hours(1);
 
 /// The time that the other nodes get to connect again after the store was away.
-const RECONNECTING: Duration = Duration::from_secs(3);
+const RECONNECT_GRACE: Duration = Duration::from_secs(3);
 
 /// The most bulletins that wait for the observer.
-const UNREAD: usize = 256;
+const MAX_UNREAD: usize = 256;
 
 /// The holders of a lease as a node tells them apart: itself, and any other.
 pub(super) const THIS_NODE: NodeId = NodeId::new(0);
@@ -149,8 +149,8 @@ impl ClusterMembers {
         }
     }
 
-    pub(super) fn hear(&mut self, notice: Gossip, now: Instant) {
-        match notice {
+    pub(super) fn receive(&mut self, message: Gossip, now: Instant) {
+        match message {
             // A name belongs to the node that started first, unless this one does not listen yet.
             Gossip::Heartbeat { report, started, .. }
                 if report.node == self.own.node
@@ -173,7 +173,7 @@ impl ClusterMembers {
                 let gossip: Arc<StatusGossip> = gossip.into();
                 self.gossips.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
                 self.gossips.insert(gossip.node.clone(), (Arc::clone(&gossip), now));
-                self.unread.truncate(UNREAD);
+                self.unread.truncate(MAX_UNREAD);
                 self.unread.push(gossip);
             }
         }
@@ -200,7 +200,7 @@ impl ClusterMembers {
                     let is_silent = timing(|of| of.suspicion_ms) < touched - *at;
                     if is_silent { Liveness::Down } else { Liveness::Running }
                 }
-                Some(touched) if RECONNECTING < touched - self.connected => Liveness::Down,
+                Some(touched) if RECONNECT_GRACE < touched - self.connected => Liveness::Down,
                 _ => Liveness::Unknown,
             };
             let mut report = report.clone();
@@ -230,7 +230,7 @@ impl ClusterMembers {
     pub(super) fn check_name(&mut self, now: Instant) -> Result<(), LogError> {
         let name = &self.own.node;
         match self.others.get(name) {
-            Some((other, heard)) if now - *heard < OUT_OF_TOUCH => {
+            Some((other, heard)) if now - *heard < MAX_STALENESS => {
                 Err(LogError::Unsuitable(format!(
                     "the node at {} is named {name} too: give each node a --name of its own",
                     other.address.as_deref().unwrap_or_default()
@@ -258,7 +258,7 @@ impl ClusterMembers {
     pub(super) fn is_own_turn(&self, since: u64, now: Instant) -> bool {
         self.waiting.iter().all(|(node, (other, heard))| {
             *node == self.own.node
-                || TURN < now - *heard
+                || TURN_TIMEOUT < now - *heard
                 || (since, &self.own.node) < (*other, node)
         })
     }
@@ -279,7 +279,7 @@ impl ClusterMembers {
 
     /// Returns true if this node had the whole log a moment ago.
     pub(crate) fn is_in_sync(&self, now: Instant) -> bool {
-        self.staleness(now) < OUT_OF_TOUCH
+        self.staleness(now) < MAX_STALENESS
     }
 
     pub(crate) fn role(&self) -> MemberRole {
@@ -321,8 +321,8 @@ impl ClusterMembers {
 
     /// Returns the other nodes that have missed no heartbeat, by name.
     pub(crate) fn alive(&self, now: Instant) -> impl Iterator<Item = &MemberReport> {
-        let patience = 2 * timing(|of| of.heartbeat_ms);
-        self.others.values().filter(move |(_, heard)| now - *heard < patience).map(|(node, _)| node)
+        let timeout = 2 * timing(|of| of.heartbeat_ms);
+        self.others.values().filter(move |(_, heard)| now - *heard < timeout).map(|(node, _)| node)
     }
 
     /// Returns the address of another node that takes writes.
@@ -400,7 +400,8 @@ mod tests {
         members.own.node = "B".into();
         leader.node = "A".into();
         members.leader = Some("A".into());
-        members.hear(Gossip::Heartbeat { report: leader, started: (0, 0), erasure: None }, start);
+        members
+            .receive(Gossip::Heartbeat { report: leader, started: (0, 0), erasure: None }, start);
         members.touch(start);
         (members, move |millis| start + Duration::from_millis(millis))
     }
@@ -423,8 +424,10 @@ mod tests {
         let (mut members, at) = standby();
         let mut reader = members.others["A"].0.clone();
         reader.role = MemberRole::Reader;
-        members
-            .hear(Gossip::Heartbeat { report: reader, started: (0, 0), erasure: None }, at(1_400));
+        members.receive(
+            Gossip::Heartbeat { report: reader, started: (0, 0), erasure: None },
+            at(1_400),
+        );
 
         assert!(is_free(&members, at(1_500)));
     }
@@ -436,12 +439,14 @@ mod tests {
         members.own.lineage = "1".into();
         let report = members.own.clone();
         for started in [(5, 0), (6, 0)] {
-            members
-                .hear(Gossip::Heartbeat { report: report.clone(), started, erasure: None }, at(0));
+            members.receive(
+                Gossip::Heartbeat { report: report.clone(), started, erasure: None },
+                at(0),
+            );
         }
         assert!(members.check_name(at(1)).is_ok());
 
-        members.hear(Gossip::Heartbeat { report, started: (4, 9), erasure: None }, at(1));
+        members.receive(Gossip::Heartbeat { report, started: (4, 9), erasure: None }, at(1));
         assert!(members.check_name(at(2_000)).is_err() && members.role() == MemberRole::Reader);
         assert!(members.check_name(at(2_001)).is_ok() && members.role() == MemberRole::Standby);
     }
@@ -487,11 +492,11 @@ mod tests {
     #[test]
     fn the_node_that_has_waited_longest_writes_next_unless_it_is_gone() {
         let (mut members, at) = standby();
-        members.hear(Gossip::Waiting("A".into(), 7), at(0));
+        members.receive(Gossip::Waiting("A".into(), 7), at(0));
 
         assert!(members.is_own_turn(6, at(1)) && !members.is_own_turn(7, at(1)));
         assert!(members.is_own_turn(8, at(101)));
-        members.hear(Gossip::Appended("A".into(), 9), at(2));
+        members.receive(Gossip::Appended("A".into(), 9), at(2));
         assert!(members.is_own_turn(8, at(3)));
     }
 }

@@ -39,7 +39,7 @@ use start::StartTimeout;
 use write_failure::WriteFailures;
 
 /// The pause before an unavailable store is tried again.
-const RETRY_PAUSE: Duration = Duration::from_millis(50);
+const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 
 /// How often in a row a write may fail while the term after it arrives. A slow store needs that many
 /// until its timeout has grown. More would only add terms, each of which ends all followers.
@@ -62,7 +62,7 @@ pub struct Replica {
     skipped: Vec<u64>,
     erased_streams: ErasedStreams,
     /// The number of secrets that the file beside the copy is known to have.
-    kept_secrets: usize,
+    stored_secrets: usize,
     /// The number of writes in a row that a term has shown not to have arrived.
     failures: u8,
     /// False while a node that has started from its copy has not reached the store.
@@ -129,17 +129,17 @@ impl Replica {
         let mut store = StoreConnection::new(address, EntryCodec(keys.clone()), &cluster)?;
         let has_copy = SqliteLog::is_in(&folder.join(COPY))
             && (keys.is_none() || folder.join(COPY).join(SECRETS).exists());
-        let patience = if has_copy && progress.is_some() {
+        let start_timeout = if has_copy && progress.is_some() {
             StartTimeout::ToServeCopy
         } else {
             StartTimeout::ToStart
         };
-        let reached = patience.run(|| {
+        let reached = start_timeout.run(|| {
             set_up(&mut store, &cluster, &settings.skipped)?;
             store.load_secrets(0)
         });
         let is_set_up = match reached {
-            Err(LogError::Unavailable(_)) if patience == StartTimeout::ToServeCopy => {
+            Err(LogError::Unavailable(_)) if start_timeout == StartTimeout::ToServeCopy => {
                 keys.iter().try_for_each(|keys| secrets_file::load_secrets(folder, keys))?;
                 false
             }
@@ -161,7 +161,7 @@ impl Replica {
             mark: ReplicationMark::default(),
             skipped: settings.skipped,
             erased_streams: ErasedStreams::default(),
-            kept_secrets: 0,
+            stored_secrets: 0,
             failures: 0,
             is_set_up,
             is_verified: false,
@@ -174,7 +174,7 @@ impl Replica {
             starting: Some(progress.unwrap_or_default()),
         };
         replica.read_notes()?;
-        replica.begin(patience)?;
+        replica.begin(start_timeout)?;
         Ok(replica)
     }
 
@@ -254,7 +254,7 @@ impl Replica {
             if self.waiting_since.is_none() {
                 self.ask_for_turn();
             }
-            thread::park_timeout(RETRY_PAUSE);
+            thread::park_timeout(RETRY_BACKOFF);
             self.keep_up()?;
         }
         // The notice that gave this node its turn may have announced an entry.
@@ -319,7 +319,7 @@ impl Replica {
                     "{reason}. The write may have arrived: repeat it with the same key or ids"
                 )));
             }
-            thread::sleep(RETRY_PAUSE);
+            thread::sleep(RETRY_BACKOFF);
             // A new term settles it: the entry cannot arrive after that, and if it is in the log, it is
             // on as many replicas as the term.
             self.needs_term = true;
@@ -342,8 +342,8 @@ impl Replica {
     fn entry(&self, change: EntryChange) -> Result<Bytes, LogError> {
         let nonce = getrandom::u64().map_err(|error| LogError::Other(error.into()))?;
         let entry = SharedLogEntry { previous: self.mark.last, nonce, change };
-        let bytes = entry.write(self.mark.number + 1, &self.store.wrapping)?;
-        let most = self.store.current()?.most_bytes();
+        let bytes = entry.write(self.mark.number + 1, &self.store.codec)?;
+        let most = self.store.current()?.max_entry_bytes();
         let found = bytes.len();
         if most < found { Err(LogError::TooLarge { most, found }) } else { Ok(bytes.into()) }
     }
@@ -398,7 +398,7 @@ fn set_up(store: &mut StoreConnection, cluster: &Cluster, skipped: &[u64]) -> Re
     let (name, caveats) = store.call(async |store| store.set_up().await)?;
     // Wrong keys must be noticed here, or the copy would be taken for that of another log.
     for (number, bytes) in store.call(async |store| store.read(0).await)? {
-        if read_or_skip(number, &bytes, &store.wrapping, skipped)?.is_some() {
+        if read_or_skip(number, &bytes, &store.codec, skipped)?.is_some() {
             break;
         }
     }

@@ -69,7 +69,7 @@ pub(super) trait SharedLogStore: Send + Sync {
     }
 
     /// Returns the most bytes of an entry.
-    fn most_bytes(&self) -> usize;
+    fn max_entry_bytes(&self) -> usize;
 
     /// Returns for how long a deposed server of the store may answer with an earlier head.
     fn staleness(&self) -> Duration;
@@ -125,12 +125,12 @@ pub(crate) fn check(
     is_unguarded: bool,
 ) -> Result<StoreReport, LogError> {
     let address = StoreAddress::new(settings, own, is_unguarded);
-    let wrapping = EntryCodec(keys);
+    let codec = EntryCodec(keys);
     let examine = async |attempt| {
         let store = address.connect(attempt, Arc::new(|_: &[u8]| {})).await?;
         let found = store.examine(false).await?;
         for (number, bytes) in if found.has_log { store.read(0).await? } else { Vec::new() } {
-            if read_or_skip(number, &bytes, &wrapping, &settings.skipped)?.is_some() {
+            if read_or_skip(number, &bytes, &codec, &settings.skipped)?.is_some() {
                 break;
             }
         }
@@ -246,13 +246,13 @@ impl StoreAddress {
     pub(super) async fn connect(
         &self,
         attempt: usize,
-        hear: GossipHandler,
+        on_gossip: GossipHandler,
     ) -> Result<Arc<dyn SharedLogStore>, LogError> {
         let address = &self.settings.log;
         let is_pair = |(name, _): (&str, _)| !name.contains([':', '/']);
         if is_of_nats(address) {
             #[cfg(feature = "jetstream")]
-            return Ok(Arc::new(jetstream::connect(self, attempt, hear).await?));
+            return Ok(Arc::new(jetstream::connect(self, attempt, on_gossip).await?));
             #[cfg(not(feature = "jetstream"))]
             Err(LogError::Unsuitable(crate::platform::missing_feature("jetstream")))
         } else if !matches!(address.split_once("://"), Some(("postgres" | "postgresql", _)))
@@ -267,7 +267,7 @@ impl StoreAddress {
             ))
         } else {
             #[cfg(feature = "postgres")]
-            return Ok(Arc::new(postgres::connect(self, hear).await?));
+            return Ok(Arc::new(postgres::connect(self, on_gossip).await?));
             #[cfg(not(feature = "postgres"))]
             Err(LogError::Unsuitable(crate::platform::missing_feature("postgres")))
         }

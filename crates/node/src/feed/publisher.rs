@@ -49,13 +49,13 @@ impl TransactionHold {
 
     fn next(self, log: &mut dyn EventLog) -> Option<Self> {
         let number = self.number + 1;
-        let memo = log.answer(&metadata_key(&PARTS.name(number)));
-        Self::from_metadata(memo.map(|text| Some((number, text?))))
+        let record = log.answer(&metadata_key(&PARTS.name(number)));
+        Self::from_metadata(record.map(|text| Some((number, text?))))
     }
 
     /// An error is only logged, since a damaged log still serves the events that it can read.
-    fn from_metadata(memo: Result<Option<(u64, String)>, LogError>) -> Option<Self> {
-        let (number, text) = memo.unwrap_or_else(|error| {
+    fn from_metadata(record: Result<Option<(u64, String)>, LogError>) -> Option<Self> {
+        let (number, text) = record.unwrap_or_else(|error| {
             logging::error!("a large transaction may show in parts: {error}");
             None
         })?;

@@ -55,13 +55,16 @@ impl MetadataSeries {
 
     /// Returns the number and the text of the last one. It doubles the number until one is missing,
     /// and then bisects.
-    pub fn last(self, memo: &mut MetadataReader<'_>) -> Result<Option<(u64, String)>, LogError> {
+    pub fn last(
+        self,
+        read_metadata: &mut MetadataReader<'_>,
+    ) -> Result<Option<(u64, String)>, LogError> {
         let mut known = 0;
         let mut missing: Option<u64> = None;
         let mut last = None;
         while missing != Some(known + 1) {
             let number = missing.map_or(2 * known + 1, |missing| missing.midpoint(known));
-            match memo(&self.name(number))? {
+            match read_metadata(&self.name(number))? {
                 Some(text) => {
                     known = number;
                     last = Some((number, text));
@@ -94,18 +97,18 @@ pub(crate) fn module_of(definitions: &str) -> Option<String> {
 }
 
 /// Reads one of the [`VERSIONS`].
-pub(crate) fn read_definitions_version(memo: &str) -> Result<DefinitionsVersion, LogError> {
+pub(crate) fn read_definitions_version(json: &str) -> Result<DefinitionsVersion, LogError> {
     let corrupt = |error| LogError::Corrupt {
         detail: format!("a version of the definitions cannot be read: {error}"),
     };
-    serde_json::from_str(memo).map_err(corrupt)
+    serde_json::from_str(json).map_err(corrupt)
 }
 
 /// Returns the last version of the definitions that is recorded.
 pub(crate) fn last_definitions_version(
-    memo: &mut MetadataReader<'_>,
+    read_metadata: &mut MetadataReader<'_>,
 ) -> Result<Option<DefinitionsVersion>, LogError> {
-    VERSIONS.last(memo)?.map(|(_, text)| read_definitions_version(&text)).transpose()
+    VERSIONS.last(read_metadata)?.map(|(_, text)| read_definitions_version(&text)).transpose()
 }
 
 #[cfg(test)]
@@ -116,13 +119,13 @@ mod tests {
     fn the_last_of_numbered_metadata_records_is_found_with_few_reads() {
         for count in (0..70_u64).chain([1_000_000]) {
             let mut reads = 0;
-            let mut memo = |name: &str| {
+            let mut read_metadata = |name: &str| {
                 reads += 1;
                 let number: u64 = name.strip_prefix("boards/").unwrap().parse().unwrap();
                 Ok((number <= count).then(|| name.to_owned()))
             };
 
-            let last = BOARDS.last(&mut memo).unwrap();
+            let last = BOARDS.last(&mut read_metadata).unwrap();
 
             assert_eq!(last, (0 < count).then(|| (count, format!("boards/{count}"))));
             assert!(reads <= 2 * (count + 1).ilog2() + 2, "{reads} reads for {count}");

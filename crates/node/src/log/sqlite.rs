@@ -183,7 +183,7 @@ impl SqliteLog {
         let (history, end) = terms::read(&connection)?;
         let shared = SharedReadState::new(end.position, keys);
         let indexer = recovery::read_latest(&file, &connection, &shared)?;
-        recovery::check_answers(&connection)?;
+        recovery::check_receipts(&connection)?;
         recovery::check_index(&connection, &shared, indexer.indexed)?;
         Ok(Self {
             checkpointer: Checkpointer::new(&file),

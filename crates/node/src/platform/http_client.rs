@@ -61,13 +61,13 @@ pub fn builder(tls: ClientConfig, route: ProxyPolicy) -> ClientBuilder {
         .user_agent(concat!("everview/", env!("CARGO_PKG_VERSION")))
 }
 
-/// Returns a client for a thread without a runtime. `patience` is the longest wait for a response, and then
+/// Returns a client for a thread without a runtime. `timeout` is the longest wait for a response, and then
 /// for each part of its body.
 pub fn blocking(
     builder: ClientBuilder,
-    patience: Option<Duration>,
+    timeout: Option<Duration>,
 ) -> reqwest::Result<blocking::Client> {
-    blocking::ClientBuilder::from(builder).timeout(patience).build()
+    blocking::ClientBuilder::from(builder).timeout(timeout).build()
 }
 
 /// Returns the header with the key in `EVERVIEW_KEY`, or in the file that `EVERVIEW_KEY_FILE` names.

@@ -19,7 +19,7 @@ pub const TARGET: &str = "everview_server";
 pub const BURST: u32 = 10;
 
 /// The time after which it may write one more.
-const PAUSE: Duration = Duration::from_secs(15);
+const REFILL_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Lets some lines pass at once, and then one after each pause.
 #[derive(Debug)]
@@ -48,8 +48,8 @@ impl LogRateLimiter {
     }
 
     fn take(&mut self, now: Instant) -> Option<u64> {
-        let rested = self.rested.map_or(now, |rested| rested.max(now)) + PAUSE;
-        (rested <= now + self.burst * PAUSE).then(|| {
+        let rested = self.rested.map_or(now, |rested| rested.max(now)) + REFILL_INTERVAL;
+        (rested <= now + self.burst * REFILL_INTERVAL).then(|| {
             self.rested = Some(rested);
             std::mem::take(&mut self.left_out)
         })
@@ -143,14 +143,17 @@ mod tests {
 
     #[test]
     fn a_flood_becomes_a_burst_and_then_a_line_with_its_count_after_each_pause() {
-        let mut pace = LogRateLimiter::new(3);
+        let mut limiter = LogRateLimiter::new(3);
         let start = Instant::now();
-        let admitted: Vec<_> = (0..1_000).filter_map(|_| pace.admit(start)).collect();
+        let admitted: Vec<_> = (0..1_000).filter_map(|_| limiter.admit(start)).collect();
         assert_eq!(admitted, [0, 0, 0]);
-        assert_eq!(pace.take_suppressed(start + PAUSE / 2), None);
+        assert_eq!(limiter.take_suppressed(start + REFILL_INTERVAL / 2), None);
 
-        assert_eq!([0; 2].map(|_| pace.admit(start + PAUSE)), [Some(997), None]);
-        assert_eq!([0; 2].map(|_| pace.take_suppressed(start + 9 * PAUSE)), [Some(1), None]);
-        assert_eq!((0..9).filter_map(|_| pace.admit(start + 99 * PAUSE)).count(), 3);
+        assert_eq!([0; 2].map(|_| limiter.admit(start + REFILL_INTERVAL)), [Some(997), None]);
+        assert_eq!(
+            [0; 2].map(|_| limiter.take_suppressed(start + 9 * REFILL_INTERVAL)),
+            [Some(1), None]
+        );
+        assert_eq!((0..9).filter_map(|_| limiter.admit(start + 99 * REFILL_INTERVAL)).count(), 3);
     }
 }

@@ -10,24 +10,24 @@ use crate::platform::logging;
 use crate::platform::logging::printable;
 
 /// The most lines that wait, and the pause after each. Further ones are only counted.
-const WAITING_LINES: usize = 100;
-const PAUSE: Duration = Duration::from_millis(10);
+const MAX_QUEUED_LINES: usize = 100;
+const LINE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The most bytes of a line, or of an error's message.
-const LINE_BYTES: usize = 2_000;
+const MAX_LINE_BYTES: usize = 2_000;
 
 static LEFT_OUT: AtomicU64 = AtomicU64::new(0);
 
 /// Returns the beginning of a long text.
 pub(super) fn shortened(text: &str) -> &str {
-    &text[..text.floor_char_boundary(LINE_BYTES)]
+    &text[..text.floor_char_boundary(MAX_LINE_BYTES)]
 }
 
 /// Prints a line of text.
 pub(super) fn print(text: &str) {
     static LINES: OnceLock<SyncSender<String>> = OnceLock::new();
     let lines = LINES.get_or_init(|| {
-        let (lines, waiting) = sync_channel::<String>(WAITING_LINES);
+        let (lines, waiting) = sync_channel::<String>(MAX_QUEUED_LINES);
         // Without a thread, all lines are left out.
         let _ = thread::Builder::new().name("console".into()).spawn(move || {
             for line in waiting {
@@ -35,7 +35,7 @@ pub(super) fn print(text: &str) {
                 if let count @ 1.. = LEFT_OUT.swap(0, Ordering::Relaxed) {
                     logging::warn!("rules: {count} lines are left out");
                 }
-                thread::sleep(PAUSE);
+                thread::sleep(LINE_INTERVAL);
             }
         });
         lines

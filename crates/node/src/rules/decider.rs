@@ -25,11 +25,11 @@ pub(crate) const FOLD_PAGE: usize = 256;
 
 /// The length from which the state of a stream is kept. Fewer events are folded faster than a state
 /// is watched.
-const KEPT_FROM: u64 = 8;
+const CACHED_FROM: u64 = 8;
 
 /// The most events of a command, and the most bytes of the reason for a rejection.
 const MAX_EVENTS: usize = 10_000;
-const REASON_BYTES: usize = 64 << 10;
+const MAX_REASON_BYTES: usize = 64 << 10;
 
 /// A loaded module with its states.
 pub(super) struct LoadedModule {
@@ -38,7 +38,7 @@ pub(super) struct LoadedModule {
     pub(super) kept: StateCache,
     /// False with regions, where a late event may belong before those of a state.
     pub(super) keeps_states: bool,
-    pub(super) patience: Duration,
+    pub(super) timeout: Duration,
     /// The last event that is written.
     pub(super) head: Position,
     /// The time that calls have taken since the group began.
@@ -105,7 +105,7 @@ impl LoadedModule {
             events = &events[count..];
             folded = folded + count as u64;
         }
-        let may_keep = self.keeps_states && KEPT_FROM <= version;
+        let may_keep = self.keeps_states && CACHED_FROM <= version;
         let mut call = host_call(decider, folded, context, events)?;
         call.command = Some((command_json(context, command_type, data), may_keep));
         let answer = self.call(call, command_type, context)?;
@@ -132,7 +132,7 @@ impl LoadedModule {
         let terms = CallTerms {
             task: command_type,
             around: Some(around),
-            patience: self.patience,
+            timeout: self.timeout,
             row: &|view, question| rows_json(context, view, question),
         };
         // The call takes the state, and gives it back only if all goes well.
@@ -238,7 +238,7 @@ fn read_decision(command_type: &str, answer: &str) -> Result<DecisionAcross, Dis
     let failed = |problem: String| undecided(command_type, problem);
     let answer = Json::parse(answer).map_err(|error| failed(format!("its events: {error}")))?;
     if let Some(reason) = answer.as_str() {
-        return Ok(Err(reason[..reason.floor_char_boundary(REASON_BYTES)].into()));
+        return Ok(Err(reason[..reason.floor_char_boundary(MAX_REASON_BYTES)].into()));
     }
     let text = |name| answer.get(name)?.as_str().map(|it| super::console::shortened(&it).into());
     if let (Some(field), Some(problem)) = (text("field"), text("problem")) {

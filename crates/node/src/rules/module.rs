@@ -76,12 +76,14 @@ impl AppModule {
     /// Reads a module from its memos. Returns none if the log does not have it.
     pub(super) fn of_metadata_records(
         hash: &str,
-        mut memo: impl FnMut(&str) -> Result<Option<String>, LogError>,
+        mut read_metadata: impl FnMut(&str) -> Result<Option<String>, LogError>,
     ) -> Result<Option<Self>, LogError> {
         let damaged = || LogError::Corrupt { detail: format!("the module {hash} is not whole") };
-        let Some(head) = memo(&head_metadata(hash))? else { return Ok(None) };
+        let Some(head) = read_metadata(&head_metadata(hash))? else { return Ok(None) };
         let ModuleManifest { name, parts } = serde_json::from_str(&head).map_err(|_| damaged())?;
-        let part = |number| memo(&format!("{}/{number}", head_metadata(hash)))?.ok_or_else(damaged);
+        let part = |number| {
+            read_metadata(&format!("{}/{number}", head_metadata(hash)))?.ok_or_else(damaged)
+        };
         let module = Self::new(name, (0..parts).map(part).collect::<Result<_, _>>()?);
         if module.hash == hash { Ok(Some(module)) } else { Err(damaged()) }
     }

@@ -23,7 +23,7 @@ const HOST: &str = include_str!("host.bundle");
 pub(super) const MEMORY_BYTES: usize = 256 << 20;
 
 /// The most bytes of JSON that a decision or a description may have.
-const ANSWER_BYTES: usize = 16 << 20;
+const MAX_REPLY_BYTES: usize = 16 << 20;
 
 /// How long one call folds events.
 const FOLD_TIME: Duration = Duration::from_millis(20);
@@ -88,9 +88,11 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
         if runtime.is_job_pending() {
             answer = settle(&context, answer);
         }
-        if answer.as_ref().is_ok_and(|answer: &String| ANSWER_BYTES < answer.len()) {
-            answer =
-                Err(ScriptException::new(format!("expected at most {} MiB", ANSWER_BYTES >> 20)));
+        if answer.as_ref().is_ok_and(|answer: &String| MAX_REPLY_BYTES < answer.len()) {
+            answer = Err(ScriptException::new(format!(
+                "expected at most {} MiB",
+                MAX_REPLY_BYTES >> 20
+            )));
         }
         // Collecting takes as long as all kept states are large, and no command is to blame for that.
         // So QuickJS does it during a call only when memory runs out.

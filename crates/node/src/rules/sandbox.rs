@@ -29,12 +29,12 @@ const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
 const SLOW: Duration = Duration::from_millis(30);
 
 /// How often a waiting caller looks at the time, and how long a stopped thread has to answer.
-const LOOK_PAUSE: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 const GRACE: Duration = Duration::from_millis(100);
 
 /// The most abandoned threads that still run: of one type of command, and in all.
-const ABANDONED_OF_TYPE: usize = 2;
-const ABANDONED: usize = 6;
+const MAX_ABANDONED_OF_TYPE: usize = 2;
+const MAX_ABANDONED: usize = 6;
 
 /// Why a call has no answer.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -59,7 +59,7 @@ impl AbandonedThreads {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.retain(|(_, thread)| !thread.is_finished());
         let own = all.iter().filter(|(known, _)| known == task).count();
-        if own < ABANDONED_OF_TYPE && all.len() < ABANDONED {
+        if own < MAX_ABANDONED_OF_TYPE && all.len() < MAX_ABANDONED {
             return Ok(());
         }
         let problem = "rules that took too long have not ended yet: send the same again later";
@@ -74,7 +74,7 @@ pub(super) struct CallTerms<'a> {
     /// The function that an error is blamed on if it has no stack.
     pub(super) around: Option<ModulePlace>,
     /// How long the caller can wait on a busy machine.
-    pub(super) patience: Duration,
+    pub(super) timeout: Duration,
     /// Returns the rows for the name of a view and the JSON of a key or a range.
     pub(super) row: &'a dyn Fn(&str, &str) -> Option<String>,
 }
@@ -109,7 +109,7 @@ impl Sandbox {
         abandoned.check("")?;
         let mut sandbox = Self::start(module, abandoned)
             .map_err(|error| RulesError::Unavailable(format!("rules got no thread: {error}")))?;
-        let terms = CallTerms { task: "", around: None, patience: LOAD_TIMEOUT, row: &|_, _| None };
+        let terms = CallTerms { task: "", around: None, timeout: LOAD_TIMEOUT, row: &|_, _| None };
         sandbox.wait(&terms, LOAD_TIME).map(|description| (sandbox, description))
     }
 
@@ -186,7 +186,7 @@ impl Sandbox {
         let mut stopped = None::<Instant>;
         let mut is_tidying = false;
         let thrown = loop {
-            match self.replies.recv_timeout(LOOK_PAUSE) {
+            match self.replies.recv_timeout(POLL_INTERVAL) {
                 Ok(HostReply::Done { answer, is_full }) => {
                     self.is_stopped.store(false, Ordering::Relaxed);
                     self.was_slow = SLOW <= spent;
@@ -209,12 +209,12 @@ impl Sandbox {
                 let mut all = self.abandoned.0.lock().unwrap_or_else(PoisonError::into_inner);
                 all.extend(self.thread.take().map(|thread| (terms.task.into(), thread)));
                 break ScriptException::default();
-            } else if stopped.is_none() && LOOK_PAUSE <= waited {
+            } else if stopped.is_none() && POLL_INTERVAL <= waited {
                 if !is_tidying {
                     let used = self.processor_time().unwrap_or(waited);
                     spent = used.saturating_sub(*first.get_or_insert(used));
                 }
-                if limit <= spent || terms.patience <= waited {
+                if limit <= spent || terms.timeout <= waited {
                     self.is_stopped.store(true, Ordering::Relaxed);
                     stopped = Some(Instant::now());
                 }

@@ -35,7 +35,7 @@ impl BackupOptions {
             folder.display(),
             self.file.display()
         ));
-        source::tell_needed_files(&log);
+        source::print_needed_files(&log);
         eprint_line(if log.is_encrypted {
             "everview: copy both now, to another place. Keep the node's settings, access file and certificates too"
         } else {
@@ -123,7 +123,7 @@ impl RestoreOptions {
         ));
         let mut log = source::open(&folder)?;
         match self.keys()? {
-            None => source::tell_needed_files(&log),
+            None => source::print_needed_files(&log),
             Some(keys) => {
                 if let Err(error) = log.unlock(keys).and_then(|()| log.check_secrets_reach()) {
                     eprint_line(&format!("everview: note: no node can start with it yet: {error}"));

@@ -79,23 +79,23 @@ impl EraseOptions {
         let response = request.headers(http_client::key()).send().map_err(unreachable)?;
         let status = response.status().as_u16();
         let body = response.bytes().map_err(unreachable)?;
-        let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
-        let done = match (status, answer["events"].as_u64()) {
-            (200, _) if self.dry_run && answer["views"].is_array() => {
+        let response_json: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let done = match (status, response_json["events"].as_u64()) {
+            (200, _) if self.dry_run && response_json["views"].is_array() => {
                 "this was a dry run, and nothing was erased".to_owned()
             }
             (200, Some(0)) => "the subjects are erased already".to_owned(),
             (200, Some(1)) => "erased 1 event".to_owned(),
             (200, Some(events)) => format!("erased {events} events"),
-            _ if answer["code"] == "stream-erased" => {
+            _ if response_json["code"] == "stream-erased" => {
                 format!("the subject `{}` is erased already", printable(&self.subject[0]))
             }
             (401, _) => return Err(EraseError::Unknown),
             (status, _) => {
-                let detail = answer["detail"].as_str().unwrap_or("this is no Everview node");
+                let detail = response_json["detail"].as_str().unwrap_or("this is no Everview node");
                 let detail = printable(detail);
                 let is_refused =
-                    self.dry_run || status < 500 || answer["code"] == "erasure-unchecked";
+                    self.dry_run || status < 500 || response_json["code"] == "erasure-unchecked";
                 return Err(if is_refused {
                     EraseError::Refused { status, detail }
                 } else {
@@ -104,10 +104,12 @@ impl EraseOptions {
             }
         };
         eprint_line(&format!("everview: {done}"));
-        for line in self.effects(&answer["views"]) {
+        for line in self.effects(&response_json["views"]) {
             eprint_line(&format!("everview: {line}"));
         }
-        for node in answer["unreached"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        for node in
+            response_json["unreached"].as_array().into_iter().flatten().filter_map(Value::as_str)
+        {
             eprint_line(&format!(
                 "everview: the node {} could not be reached, and has the data until it reaches the shared log",
                 printable(node)

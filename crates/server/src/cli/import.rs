@@ -118,7 +118,7 @@ pub(crate) enum ImportError {
         "an answer or a memo of the source is damaged, or several, and the target may lack them. \
          All else is imported. Look at its definitions, boards and reactions"
     )]
-    DamagedAnswers,
+    DamagedReceipts,
     #[error("{node} {problem}")]
     Node { node: String, problem: String },
     #[error(

@@ -73,7 +73,7 @@ impl InputFile {
     }
 
     /// Returns the next bytes, or none at the end.
-    pub(crate) fn next_piece(&mut self) -> Result<&[u8], InputError> {
+    pub(crate) fn next_chunk(&mut self) -> Result<&[u8], InputError> {
         let mut filled = 0;
         while filled < CHUNK {
             match self.bytes.read(&mut self.chunk[filled..]) {

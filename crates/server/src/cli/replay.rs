@@ -394,7 +394,7 @@ fn read_events(
             log.expect(before + (log.engine().head().get() - before) * (size / reader.bytes()));
         }
         hand_on(&name, log)?;
-        chunk = input.next_piece()?;
+        chunk = input.next_chunk()?;
     }
     log.finish(&mut reader);
     hand_on(&name, log)
@@ -407,7 +407,7 @@ impl FileOptions {
         input: &mut InputFile,
         limits: Limits,
     ) -> Result<(Reader, Vec<u8>), ReplayError> {
-        let mut start = input.next_piece()?.to_vec();
+        let mut start = input.next_chunk()?.to_vec();
         loop {
             let reader = self.reader(input.name(), &start, limits)?;
             if !reader.needs_longer_start(&start) || !input.extend_start(&mut start)? {

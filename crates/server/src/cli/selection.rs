@@ -66,7 +66,7 @@ impl QueryOptions {
             after: self.after.clone(),
         }
         .into();
-        let answer = match &self.aggregate {
+        let result = match &self.aggregate {
             Some(aggregates) => engine.find_aggregates(&selection, aggregates, None)?,
             None => engine.find(&selection, None)?,
         };
@@ -74,21 +74,21 @@ impl QueryOptions {
             eprint_line(&format!("--where: unlike in PostgreSQL, {advice}"));
         }
         if self.explain {
-            eprint_line(&format!("found by: {}", answer.explain));
+            eprint_line(&format!("found by: {}", result.explain));
         }
-        for (key, error) in &answer.errors {
+        for (key, error) in &result.errors {
             let row: Vec<String> = key.iter().map(ToString::to_string).collect();
             eprint_line(&format!("left out: {}: {error}", printable(&row.join(", "))));
         }
-        if let Some(next) = &answer.next {
+        if let Some(next) = &result.next {
             eprint_line(&format!("there are more rows: continue with --after {next}"));
         }
         Ok(RowListing {
             name: view,
-            digest: answer.as_of.digest,
-            columns: answer.columns,
-            len: answer.rows.len(),
-            rows: Box::new(answer.rows.into_iter()),
+            digest: result.as_of.digest,
+            columns: result.columns,
+            len: result.rows.len(),
+            rows: Box::new(result.rows.into_iter()),
         })
     }
 }

@@ -69,7 +69,7 @@ pub(super) fn moment(
 }
 
 /// Prints the files without which a log cannot be read.
-pub(super) fn tell_needed_files(log: &SourceLog) {
+pub(super) fn print_needed_files(log: &SourceLog) {
     let needed = match log.locations() {
         _ if !log.is_encrypted => return,
         Some(FileLocations { keys: Some(keys), secrets, .. }) => {

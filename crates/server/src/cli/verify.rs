@@ -76,7 +76,7 @@ impl VerifyOptions {
         ));
         if !log.is_readable() {
             eprint_line("everview: note: it is encrypted. --log-keys checks that it can be read");
-            source::tell_needed_files(&log);
+            source::print_needed_files(&log);
         }
         Ok(())
     }

@@ -23,10 +23,10 @@ const INCIDENTS: &str = "incidents";
 const TIMELINE: &str = "timeline";
 
 /// The number of incidents that a node lists.
-const LISTED: usize = 10;
+const MAX_INCIDENTS: usize = 10;
 
 /// How long the server that a node reads from may lag behind the store's leader.
-const LAG: Duration = Duration::from_secs(1);
+const MAX_READ_LAG: Duration = Duration::from_secs(1);
 
 /// How far the shared log is copied.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -52,7 +52,7 @@ impl Replica {
         }
         self.read_erasures()?;
         let definitions =
-            self.copy.note(DEFINITIONS)?.map(|bytes| self.store.wrapping.open(0, &bytes));
+            self.copy.note(DEFINITIONS)?.map(|bytes| self.store.codec.open(0, &bytes));
         let definitions = definitions.transpose()?.and_then(|text| String::from_utf8(text).ok());
         self.cluster.definitions.send_replace(definitions);
         let incidents = self.copy.note(INCIDENTS)?.unwrap_or_default();
@@ -155,7 +155,7 @@ impl Replica {
     /// Returns at least one entry. The store is known to have the next one.
     pub(super) fn page(&mut self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {
         let start = Instant::now();
-        while start.elapsed() < LAG {
+        while start.elapsed() < MAX_READ_LAG {
             let page = self.store.call(async |store| store.read(after).await)?;
             if !page.is_empty() {
                 return Ok(page);
@@ -188,7 +188,7 @@ impl Replica {
                  it; otherwise restore the store"
             )));
         }
-        let entry = read_or_skip(number, bytes, &self.store.wrapping, &self.skipped);
+        let entry = read_or_skip(number, bytes, &self.store.codec, &self.skipped);
         let entry = entry.map_err(|error| {
             LogError::Unsuitable(format!(
                 "this node stops before entry {number} ({error}). If no node wrote it, start \
@@ -219,8 +219,7 @@ impl Replica {
             EntryChange::Erasure(slot) => self.erase(&[slot])?,
             EntryChange::Erasures(slots) => self.erase(&slots)?,
             EntryChange::Definitions(text) => {
-                self.copy
-                    .set_note((DEFINITIONS, &self.store.wrapping.wrap(0, text.as_bytes())?))?;
+                self.copy.set_note((DEFINITIONS, &self.store.codec.wrap(0, text.as_bytes())?))?;
                 self.cluster.definitions.send_replace(Some(text));
             }
             EntryChange::Incident(json) => self.list_incident(serde_json::from_str(&json).ok())?,
@@ -243,7 +242,7 @@ impl Replica {
                 mark.number
             );
         } else if 0 < before
-            && SharedLogEntry::read(before, &self.page(before - 1)?[0].1, &self.store.wrapping)
+            && SharedLogEntry::read(before, &self.page(before - 1)?[0].1, &self.store.codec)
                 .is_err()
         {
             // The writer of this entry read something else there, which must not be dropped.
@@ -262,7 +261,7 @@ impl Replica {
             self.catch_up()?;
             while after < self.mark.number {
                 for (number, bytes) in self.page(after)? {
-                    let change = SharedLogEntry::read(number, &bytes, &self.store.wrapping);
+                    let change = SharedLogEntry::read(number, &bytes, &self.store.codec);
                     let change = change.map(|entry| entry.change);
                     if matches!(change, Ok(EntryChange::Definitions(known)) if known == text) {
                         return Ok(true);
@@ -282,7 +281,7 @@ impl Replica {
         mark.slots = mark.slots.max(rows.slots());
         self.prepare_secrets(&rows, mark.slots)?;
         // At the start nobody needs the events. But a secret that does not fit has to be noticed.
-        let is_read = self.starting.is_none() || self.store.wrapping.0.is_some();
+        let is_read = self.starting.is_none() || self.store.codec.0.is_some();
         let events = if is_read { self.copy.drafts(&rows)? } else { Vec::new() };
         mark.head += rows.count();
         self.copy.insert(rows, (MARK, &encode(&mark)?))?;
@@ -302,7 +301,7 @@ impl Replica {
         let all = &mut members.facts.incidents;
         all.retain(|other| Some(other) != incident.as_ref());
         all.splice(..0, incident);
-        all.truncate(LISTED);
+        all.truncate(MAX_INCIDENTS);
         let json = serde_json::to_vec(all).unwrap_or_default();
         drop(members);
         self.copy.set_note((INCIDENTS, &json))

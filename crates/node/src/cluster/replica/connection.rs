@@ -32,18 +32,18 @@ pub(super) type PrefetchedPages =
     mpsc::UnboundedReceiver<(Vec<(u64, Bytes)>, OwnedSemaphorePermit)>;
 
 pub(super) struct StoreConnection {
-    pub(super) wrapping: EntryCodec,
+    pub(super) codec: EntryCodec,
     /// The slots that this node knows to be erased, and those of them that the store still has.
     pub(super) erased: BTreeSet<u32>,
     pub(super) undestroyed: BTreeSet<u32>,
     address: StoreAddress,
-    hear: GossipHandler,
+    on_gossip: GossipHandler,
     store: Option<Arc<dyn SharedLogStore>>,
     attempt: usize,
     timeout: Duration,
     /// The number of answers on this connection.
-    answers: u32,
-    last_answer: Instant,
+    responses: u32,
+    last_response: Instant,
     has_gap: bool,
     runtime: Runtime,
 }
@@ -51,17 +51,17 @@ pub(super) struct StoreConnection {
 impl StoreConnection {
     pub(super) fn new(
         address: StoreAddress,
-        wrapping: EntryCodec,
+        codec: EntryCodec,
         cluster: &Arc<Cluster>,
     ) -> Result<Self, LogError> {
         let cluster = Arc::clone(cluster);
-        let of_notices = wrapping.clone();
-        let hear = Arc::new(move |bytes: &[u8]| {
+        let of_notices = codec.clone();
+        let on_gossip = Arc::new(move |bytes: &[u8]| {
             // Later versions may send other notices.
-            if let Ok(Ok(notice)) =
+            if let Ok(Ok(gossip)) =
                 of_notices.open(0, bytes).map(|json| serde_json::from_slice(&json))
             {
-                cluster.members().hear(notice, Instant::now());
+                cluster.members().receive(gossip, Instant::now());
                 cluster.wake();
             }
         });
@@ -71,16 +71,16 @@ impl StoreConnection {
             .enable_all()
             .build()?;
         Ok(Self {
-            wrapping,
+            codec,
             erased: BTreeSet::new(),
             undestroyed: BTreeSet::new(),
             address,
-            hear,
+            on_gossip,
             store: None,
             attempt: 0,
             timeout: TIMEOUT,
-            answers: 0,
-            last_answer: Instant::now(),
+            responses: 0,
+            last_response: Instant::now(),
             has_gap: false,
             runtime,
         })
@@ -95,11 +95,11 @@ impl StoreConnection {
         if self.is_connected() {
             return Ok(false);
         }
-        let connecting = self.address.connect(self.attempt, Arc::clone(&self.hear));
+        let connecting = self.address.connect(self.attempt, Arc::clone(&self.on_gossip));
         self.attempt = self.attempt + 1;
-        self.answers = 0;
+        self.responses = 0;
         self.store = Some(self.within(3 * TIMEOUT, connecting)?);
-        self.last_answer = Instant::now();
+        self.last_response = Instant::now();
         self.has_gap = false;
         Ok(true)
     }
@@ -117,14 +117,14 @@ impl StoreConnection {
         let result = self.within(self.timeout, call(&*store));
         if matches!(result, Ok(_) | Err(LogError::Refused(_) | LogError::TooLarge { .. })) {
             let now = Instant::now();
-            self.has_gap |= GAP < now - std::mem::replace(&mut self.last_answer, now);
-            self.answers = self.answers.saturating_add(1);
-            if self.answers == RECOVERED {
+            self.has_gap |= GAP < now - std::mem::replace(&mut self.last_response, now);
+            self.responses = self.responses.saturating_add(1);
+            if self.responses == RECOVERED {
                 self.timeout = TIMEOUT;
             }
         } else {
             self.store = None;
-            if self.timeout <= start.elapsed() && (1..RECOVERED).contains(&self.answers) {
+            if self.timeout <= start.elapsed() && (1..RECOVERED).contains(&self.responses) {
                 self.timeout = MAX_TIMEOUT.min(2 * self.timeout);
             }
         }
@@ -190,8 +190,8 @@ impl StoreConnection {
     }
 
     /// Sends a notice without waiting for it. The next heartbeat makes up for a lost one.
-    pub(super) fn announce(&self, notice: &Gossip) {
-        let bytes = self.wrapping.wrap(0, &serde_json::to_vec(notice).unwrap_or_default());
+    pub(super) fn announce(&self, gossip: &Gossip) {
+        let bytes = self.codec.wrap(0, &serde_json::to_vec(gossip).unwrap_or_default());
         if let (Ok(store), Ok(bytes)) = (self.current(), bytes) {
             self.runtime.spawn(async move {
                 tokio::time::timeout(TIMEOUT, store.announce(bytes.into())).await

@@ -55,7 +55,7 @@ impl Replica {
         if are_loaded || !erased.is_empty() {
             self.publish_erasures(&[]);
         }
-        self.keep_secrets(self.kept_secrets..usize::MAX)?;
+        self.keep_secrets(self.stored_secrets..usize::MAX)?;
         self.keep_erasures(&erased)
     }
 

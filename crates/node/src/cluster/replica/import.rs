@@ -58,9 +58,9 @@ impl Replica {
     }
 
     /// Appends answers. If a node gives one of them meanwhile, that one stays.
-    pub fn import_receipts(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
+    pub fn import_receipts(&mut self, receipts: &[MovedReceipt]) -> Result<(), LogError> {
         self.import(|replica| {
-            Ok((Some(EntryChange::Group(replica.copy.prepare_receipts(answers)?)), ()))
+            Ok((Some(EntryChange::Group(replica.copy.prepare_receipts(receipts)?)), ()))
         })
     }
 

@@ -14,7 +14,7 @@ type ClusterSecrets = Vec<[u8; SLOT_BYTES]>;
 impl StoreConnection {
     /// Reads the secrets from a slot on, instead of those in memory. Erased ones stay erased.
     pub(super) fn load_secrets(&mut self, from: u32) -> Result<(), LogError> {
-        let Some(keys) = self.wrapping.0.clone() else { return Ok(()) };
+        let Some(keys) = self.codec.0.clone() else { return Ok(()) };
         let first = from.min(known(&keys)) / BLOCK;
         let mut block = first;
         let mut found = Vec::new();
@@ -35,7 +35,7 @@ impl StoreConnection {
 
     /// Reads more secrets if there are fewer than `count` in memory. Returns true if it did.
     pub(super) fn need_secrets(&mut self, count: u32) -> Result<bool, LogError> {
-        let Some(keys) = self.wrapping.0.clone().filter(|keys| known(keys) < count) else {
+        let Some(keys) = self.codec.0.clone().filter(|keys| known(keys) < count) else {
             return Ok(false);
         };
         self.load_secrets(count)?;
@@ -74,7 +74,7 @@ impl StoreConnection {
 
     /// Erases a secret in memory, and keeps it from being read again.
     pub(super) fn forget_secret(&mut self, slot: u32) -> Result<(), LogError> {
-        let keys = self.wrapping.0.clone().ok_or(LogError::NotEncrypted)?;
+        let keys = self.codec.0.clone().ok_or(LogError::NotEncrypted)?;
         if keys.subjects.get(slot)?.is_some() {
             keys.subjects.change(|slots| erase(&mut slots[slot as usize]));
             self.undestroyed.insert(slot);
@@ -107,7 +107,7 @@ impl StoreConnection {
 
     /// Returns the slots before `end` that only the store says are erased.
     pub(super) fn unknown_erasures(&self, end: u32) -> Vec<u32> {
-        let Some(keys) = &self.wrapping.0 else { return Vec::new() };
+        let Some(keys) = &self.codec.0 else { return Vec::new() };
         keys.subjects.change(|slots| {
             let erased = (0..end).zip(slots).filter(|(_, secret)| **secret == *ERASED_SECRET);
             erased.map(|(slot, _)| slot).filter(|slot| !self.erased.contains(slot)).collect()
@@ -117,7 +117,7 @@ impl StoreConnection {
     fn block(&mut self, block: u32) -> Result<Option<(u64, ClusterSecrets)>, LogError> {
         let found = self.call(async |store| store.secrets(block).await)?;
         let Some((revision, bytes)) = found else { return Ok(None) };
-        Ok(Some((revision, self.wrapping.open(place(block), &bytes)?.as_chunks().0.to_vec())))
+        Ok(Some((revision, self.codec.open(place(block), &bytes)?.as_chunks().0.to_vec())))
     }
 
     fn set_block(
@@ -126,7 +126,7 @@ impl StoreConnection {
         revision: u64,
         secrets: &ClusterSecrets,
     ) -> Result<(), LogError> {
-        let bytes = self.wrapping.wrap(place(block), secrets.as_flattened())?;
+        let bytes = self.codec.wrap(place(block), secrets.as_flattened())?;
         self.call(async |store| store.set_secrets(block, revision, bytes.into()).await)
     }
 }

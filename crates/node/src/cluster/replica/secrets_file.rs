@@ -13,7 +13,7 @@ impl Replica {
     /// Writes the secrets in these slots to the file, as far as there are any. The copy has to be a
     /// beginning of the store's log, or its own secrets would be overwritten.
     pub(super) fn keep_secrets(&mut self, slots: Range<usize>) -> Result<(), LogError> {
-        let Some(keys) = &self.store.wrapping.0 else { return Ok(()) };
+        let Some(keys) = &self.store.codec.0 else { return Ok(()) };
         // Readers need the secrets meanwhile.
         let secrets = keys.subjects.change(|all| {
             all.get(slots.start..slots.end.min(all.len())).unwrap_or_default().to_vec()
@@ -22,8 +22,8 @@ impl Replica {
             let file = self.folder.join(COPY).join(SECRETS);
             overwrite(&file, [slots.start], secrets.as_flattened())?;
         }
-        if slots.start <= self.kept_secrets {
-            self.kept_secrets = self.kept_secrets.max(slots.start + secrets.len());
+        if slots.start <= self.stored_secrets {
+            self.stored_secrets = self.stored_secrets.max(slots.start + secrets.len());
         }
         Ok(())
     }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use super::apply::ReplicationMark;
 use super::connection::PrefetchedPages;
-use super::{RETRY_PAUSE, Replica};
+use super::{RETRY_BACKOFF, Replica};
 use crate::cluster::entry::{EntryChange, SharedLogEntry, hash};
 use crate::log::{BatchRows, EventLog as _, LogError};
 use crate::platform::logging;
@@ -71,15 +71,15 @@ impl StartTimeout {
             if *deadline <= Instant::now() {
                 return result;
             }
-            thread::sleep(RETRY_PAUSE);
+            thread::sleep(RETRY_BACKOFF);
         }
     }
 }
 
 impl Replica {
     /// Brings the copy up to date. If the store is away or the disk is full, the copy may have to do.
-    pub(super) fn begin(&mut self, patience: StartTimeout) -> Result<(), LogError> {
-        let can_serve = patience == StartTimeout::ToServeCopy && 0 < self.mark.number;
+    pub(super) fn begin(&mut self, start_timeout: StartTimeout) -> Result<(), LogError> {
+        let can_serve = start_timeout == StartTimeout::ToServeCopy && 0 < self.mark.number;
         let mut until = "the shared log is back";
         if self.is_set_up || !can_serve {
             match self.copy_at_start() {
@@ -123,7 +123,7 @@ impl Replica {
     pub(super) fn read_in_batches(&mut self, last: u64) -> Result<(), LogError> {
         let mut pages = self.store.read_ahead(self.mark.number, last, BATCH_BYTES)?;
         let mut unread = VecDeque::new();
-        self.tell_progress(last);
+        self.report_progress(last);
         while self.mark.number < last {
             let mut rows = BatchRows::default();
             let mut mark = self.mark.clone();
@@ -135,7 +135,7 @@ impl Replica {
             let applied = other.and_then(|other| {
                 other.map_or(Ok(()), |(number, bytes)| self.apply(number, &bytes))
             });
-            self.tell_progress(last);
+            self.report_progress(last);
             applied?;
         }
         Ok(())
@@ -160,7 +160,7 @@ impl Replica {
                 });
                 continue;
             };
-            match SharedLogEntry::read(number, &bytes, &self.store.wrapping) {
+            match SharedLogEntry::read(number, &bytes, &self.store.codec) {
                 // The mark takes special note of the first entry.
                 Ok(SharedLogEntry { previous, change: EntryChange::Group(group), .. })
                     if previous == mark.last && number == mark.number + 1 && 1 < number =>
@@ -176,7 +176,7 @@ impl Replica {
         Ok(None)
     }
 
-    fn tell_progress(&self, total: u64) {
+    fn report_progress(&self, total: u64) {
         if let Some(starting) = &self.starting {
             let entries = self.mark.number;
             let events = self.copy.head().get();

@@ -11,7 +11,7 @@ use crate::platform::logging;
 use crate::platform::logging::printable;
 
 /// The time without an error after which the store is tried again, or the trouble is over.
-const CALM: Duration = Duration::from_secs(1);
+const QUIET_PERIOD: Duration = Duration::from_secs(1);
 
 /// The free bytes that are enough for a full store, even if it refused more.
 const ROOM: usize = 64 << 10;
@@ -29,7 +29,7 @@ pub(crate) struct WriteFailures {
     /// The lines that were written since the trouble began.
     lines: Vec<String>,
     /// The bytes that the store has to take before the node is ready. Answering reads is not enough.
-    take_suppressed: Option<usize>,
+    probe_bytes: Option<usize>,
     /// The store's limit for an entry, once it is told.
     limit: Option<usize>,
 }
@@ -48,9 +48,9 @@ impl WriteFailures {
 
     /// Records that the node has kept up with the log.
     pub(crate) fn pass(&mut self) {
-        if self.take_suppressed.is_none() {
+        if self.probe_bytes.is_none() {
             self.reason.send_replace(None);
-            if self.latest.take_if(|latest| CALM <= latest.elapsed()).is_some() {
+            if self.latest.take_if(|latest| QUIET_PERIOD <= latest.elapsed()).is_some() {
                 logging::info!("the shared log works again");
                 self.lines.clear();
             }
@@ -58,19 +58,19 @@ impl WriteFailures {
     }
 
     /// Records the store's answer to an entry of so many bytes.
-    pub(super) fn record_append(&mut self, bytes: usize, answer: &Result<bool, LogError>) {
-        match answer {
+    pub(super) fn record_append(&mut self, bytes: usize, outcome: &Result<bool, LogError>) {
+        match outcome {
             // If another entry came first, the store has taken that.
-            Ok(_) => self.take_suppressed = None,
+            Ok(_) => self.probe_bytes = None,
             Err(LogError::TooLarge { most, .. }) => {
-                self.take_suppressed = self.take_suppressed.map(|_| 0);
+                self.probe_bytes = self.probe_bytes.map(|_| 0);
                 if self.limit.replace(*most) != Some(*most) {
                     logging::warn!("the shared log refuses writes of more than {most} bytes");
                 }
             }
             Err(error) => {
                 let is_full = matches!(error, LogError::Refused(_));
-                self.take_suppressed = Some(if is_full { bytes.min(ROOM) } else { 0 });
+                self.probe_bytes = Some(if is_full { bytes.min(ROOM) } else { 0 });
                 self.fail(error);
             }
         }
@@ -81,8 +81,8 @@ impl Replica {
     /// Sends an entry without effect to a store that has not taken the last one. Clients do not
     /// find out whether it does by now, since they may wait for `/readyz`.
     pub(crate) fn try_store(&mut self) {
-        let is_due = self.trouble.latest.is_some_and(|latest| CALM <= latest.elapsed());
-        if let Some(bytes) = self.trouble.take_suppressed.filter(|_| is_due) {
+        let is_due = self.trouble.latest.is_some_and(|latest| QUIET_PERIOD <= latest.elapsed());
+        if let Some(bytes) = self.trouble.probe_bytes.filter(|_| is_due) {
             let blank = |bytes| self.entry(EntryChange::Incident(" ".repeat(bytes)));
             let blank = blank(bytes).or_else(|_| blank(0));
             // An error of the store is recorded, and fails no request.

@@ -42,8 +42,8 @@ const NOT_STORED: u64 = 10_077;
 const HEADER_BYTES: usize = 128;
 
 /// The silence after which a question is asked once more, and how often it is asked at most.
-const ASK_AGAIN: Duration = Duration::from_millis(100);
-const MAX_ASKS: usize = 10;
+const HEDGE_DELAY: Duration = Duration::from_millis(100);
+const MAX_HEDGED_REQUESTS: usize = 10;
 
 /// The nanoseconds without a sign of a replica after which it counts as down. It gives one each second.
 const SILENT_NANOS: u64 = 3_000_000_000;
@@ -68,15 +68,17 @@ pub(super) struct JetStream {
 pub(super) async fn connect(
     store: &StoreAddress,
     attempt: usize,
-    hear: GossipHandler,
+    on_gossip: GossipHandler,
 ) -> Result<JetStream, LogError> {
     let servers = NatsServers::read(&store.settings.log)?.servers.len();
-    first_answer(servers, |turn| connect_to(store, attempt + turn, GossipHandler::clone(&hear)))
-        .await
+    first_response(servers, |turn| {
+        connect_to(store, attempt + turn, GossipHandler::clone(&on_gossip))
+    })
+    .await
 }
 
 /// Makes a call, and up to `most` in all while none has succeeded. Only an error of the first one counts.
-async fn first_answer<T, F: Future<Output = Result<T, LogError>>>(
+async fn first_response<T, F: Future<Output = Result<T, LogError>>>(
     most: usize,
     call: impl Fn(usize) -> F,
 ) -> Result<T, LogError> {
@@ -86,9 +88,9 @@ async fn first_answer<T, F: Future<Output = Result<T, LogError>>>(
     loop {
         tokio::select! {
             biased;
-            answer = &mut first => return answer,
-            Some(answer) = later.next() => if Result::is_ok(&answer) { return answer },
-            () = tokio::time::sleep(ASK_AGAIN), if turn < most => {
+            response = &mut first => return response,
+            Some(response) = later.next() => if Result::is_ok(&response) { return response },
+            () = tokio::time::sleep(HEDGE_DELAY), if turn < most => {
                 later.push(call(turn));
                 turn += 1;
             }
@@ -99,7 +101,7 @@ async fn first_answer<T, F: Future<Output = Result<T, LogError>>>(
 async fn connect_to(
     store: &StoreAddress,
     attempt: usize,
-    hear: GossipHandler,
+    on_gossip: GossipHandler,
 ) -> Result<JetStream, LogError> {
     let address = NatsServers::read(&store.settings.log)?;
     let (client, denial) = login::connect(store, &address, attempt).await?;
@@ -114,14 +116,14 @@ async fn connect_to(
     let echo = async {
         connected.announce(Bytes::from_static(ECHO)).await?;
         while let Some(notice) = notices.next().await.filter(|notice| notice.payload != ECHO) {
-            hear(&notice.payload);
+            on_gossip(&notice.payload);
         }
         Ok(())
     };
     connected.unless_denied(&subject, echo).await?;
     connected.listening.spawn(async move {
         while let Some(notice) = notices.next().await {
-            hear(&notice.payload);
+            on_gossip(&notice.payload);
         }
     });
     Ok(connected)
@@ -132,7 +134,7 @@ impl JetStream {
     async fn unless_denied<T>(
         &self,
         subject: &str,
-        answer: impl Future<Output = Result<T, LogError>>,
+        response: impl Future<Output = Result<T, LogError>>,
     ) -> Result<T, LogError> {
         let mut denial = self.denial.clone();
         let denied = async move {
@@ -158,7 +160,7 @@ impl JetStream {
         tokio::select! {
             biased;
             Some(error) = denied => Err(error),
-            answer = answer => answer,
+            response = response => response,
         }
     }
 
@@ -169,16 +171,16 @@ impl JetStream {
         headers: HeaderMap,
         body: Bytes,
     ) -> Result<Value, LogError> {
-        let answer = async {
-            let answer = self.client.request_with_headers(subject.clone(), headers, body).await;
-            answer.map_err(|error| match error.kind() {
+        let response = async {
+            let response = self.client.request_with_headers(subject.clone(), headers, body).await;
+            response.map_err(|error| match error.kind() {
                 RequestErrorKind::NoResponders => self.missing(),
                 _ => unavailable(error),
             })
         };
-        let answer = self.unless_denied(&subject, answer).await?;
+        let response = self.unless_denied(&subject, response).await?;
         self.check_connection()?;
-        serde_json::from_slice(&answer.payload).map_err(unavailable)
+        serde_json::from_slice(&response.payload).map_err(unavailable)
     }
 
     /// Returns the error for a request that no server listens for.
@@ -208,8 +210,8 @@ impl JetStream {
         body: Value,
         expected: &[u64],
     ) -> Result<Option<Value>, LogError> {
-        let answer = self.ask(&path, &body).await?;
-        let Some(error) = answer.get("error") else { return Ok(Some(answer)) };
+        let response = self.ask(&path, &body).await?;
+        let Some(error) = response.get("error") else { return Ok(Some(response)) };
         if has_code(error, expected) { Ok(None) } else { Err(LogError::Unavailable(reason(error))) }
     }
 
@@ -224,12 +226,12 @@ impl JetStream {
         let mut headers = HeaderMap::new();
         let found = bytes.len();
         headers.insert(header, sequence.to_string());
-        let answer = self.request(subject, headers, bytes).await?;
-        match answer.get("error") {
+        let response = self.request(subject, headers, bytes).await?;
+        match response.get("error") {
             None => Ok(AppendOutcome::Placed),
             Some(error) if has_code(error, OTHER_SEQUENCE) => Ok(AppendOutcome::Overtaken),
             Some(error) if has_code(error, &[TOO_LARGE]) => {
-                let stream = answer["stream"].as_str().unwrap_or(&self.address.name);
+                let stream = response["stream"].as_str().unwrap_or(&self.address.name);
                 let info = self.call(format!("STREAM.INFO.{stream}"), json!({}), &[]).await?;
                 let most = info.and_then(|info| info["config"]["max_msg_size"].as_u64());
                 let most = most.and_then(|most| usize::try_from(most).ok()).unwrap_or(found);
@@ -291,7 +293,7 @@ impl SharedLogStore for JetStream {
         Ok(StoreReport { name: format!("NATS JetStream {version}"), caveats, has_log })
     }
 
-    fn most_bytes(&self) -> usize {
+    fn max_entry_bytes(&self) -> usize {
         // Headers count too.
         self.client.max_payload().saturating_sub(1_024)
     }
@@ -335,7 +337,7 @@ impl SharedLogStore for JetStream {
             let head = info.and_then(|info| info["state"]["last_seq"].as_u64());
             head.ok_or_else(|| LogError::Unavailable("JetStream has no leader".into()))
         };
-        first_answer(MAX_ASKS, ask).await
+        first_response(MAX_HEDGED_REQUESTS, ask).await
     }
 
     async fn read(&self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {
@@ -351,18 +353,18 @@ impl SharedLogStore for JetStream {
                 self.ask(&format!("STREAM.INFO.{}", self.address.name), &json!({})).await?;
             }
             let inbox = self.client.new_inbox();
-            let mut answers = self.client.subscribe(inbox.clone()).await.map_err(unavailable)?;
+            let mut responses = self.client.subscribe(inbox.clone()).await.map_err(unavailable)?;
             let asked =
                 self.client.publish_with_reply(subject.clone(), inbox, page.to_string().into());
             asked.await.map_err(unavailable)?;
-            let first = answers.next().await;
-            Ok(futures_util::stream::iter(first).chain(answers))
+            let first = responses.next().await;
+            Ok(futures_util::stream::iter(first).chain(responses))
         };
         let entries = async {
             // NATS gives the request to any replica, also to a silent one.
-            let mut answers = first_answer(MAX_ASKS, ask).await?;
+            let mut responses = first_response(MAX_HEDGED_REQUESTS, ask).await?;
             let mut entries = Vec::new();
-            while let Some(Message { status, headers, payload, .. }) = answers.next().await {
+            while let Some(Message { status, headers, payload, .. }) = responses.next().await {
                 let number =
                     headers.and_then(|all| all.get("Nats-Sequence")?.as_str().parse().ok());
                 match (status.map(|status| status.as_u16()), number) {
@@ -425,8 +427,8 @@ mod tests {
                 _ => Ok(turn),
             }
         };
-        assert_eq!(first_answer(3, call).await.ok(), Some(2));
-        assert_eq!(first_answer(3, |turn| call(turn + 1)).await.ok(), None);
+        assert_eq!(first_response(3, call).await.ok(), Some(2));
+        assert_eq!(first_response(3, |turn| call(turn + 1)).await.ok(), None);
     }
 
     #[test]

@@ -130,7 +130,7 @@ impl SharedLogStore for PostgresStore {
         Ok(StoreReport { name, caveats: caveats.chain(of_tables).collect(), has_log })
     }
 
-    fn most_bytes(&self) -> usize {
+    fn max_entry_bytes(&self) -> usize {
         64 << 20
     }
 

@@ -18,7 +18,7 @@ const WORD_BITS: u32 = 21;
 
 /// The entries that are read at a time, and how many such pages may wait for the writer: 4 MiB.
 const PAGE_ENTRIES: usize = if cfg!(test) { 7 } else { 1 << 14 };
-const WAITING_PAGES: usize = 32;
+const MAX_QUEUED_PAGES: usize = 32;
 
 /// Tells of most halves of fingerprints that the file has no entry for them.
 #[derive(Default)]
@@ -71,7 +71,7 @@ impl BloomFilter {
         open: impl FnOnce() -> Result<Connection, LogError>,
     ) -> Result<(), LogError> {
         if let Some(pages) = self.pages.take() {
-            for page in pages.try_iter().take(WAITING_PAGES) {
+            for page in pages.try_iter().take(MAX_QUEUED_PAGES) {
                 self.add_page(page?);
             }
             self.pages = Some(pages);
@@ -101,7 +101,7 @@ fn read_ahead(
     connection: Connection,
     first: i64,
 ) -> Result<Receiver<Result<HalvesPage, LogError>>, LogError> {
-    let (sender, pages) = sync_channel(WAITING_PAGES);
+    let (sender, pages) = sync_channel(MAX_QUEUED_PAGES);
     thread::Builder::new().name("filter".into()).spawn(move || {
         let mut next = Some(first);
         while let Some(first) = next {

@@ -17,10 +17,10 @@ use super::file;
 pub(super) const MAX_PAGES: i64 = 8_000;
 
 /// The fewest pages that the thread copies.
-const FEWEST_PAGES: i64 = 1_000;
+const MIN_PAGES: i64 = 1_000;
 
 /// The pause between two counts of the pages. Counting after each single write would slow it down.
-const PAUSE: Duration = Duration::from_millis(10);
+const COUNT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How long a log that is closed waits for those who read its write-ahead log.
 const READER_TIMEOUT: Duration = Duration::from_secs(1);
@@ -41,13 +41,13 @@ impl Checkpointer {
     /// Has the pages copied if there are enough. Errors are ignored, as SQLite does for its own
     /// checkpoints: the pages stay in the write-ahead log, and the writer tries again.
     pub(super) fn after_commit(&mut self, connection: &Connection) {
-        if self.counted.is_some_and(|counted| counted.elapsed() < PAUSE) {
+        if self.counted.is_some_and(|counted| counted.elapsed() < COUNT_INTERVAL) {
             return;
         }
         self.counted = Some(Instant::now());
         let count = "PRAGMA wal_checkpoint(noop)";
         let pages = connection.query_row(count, [], |row| Ok((row.get(1)?, row.get(2)?)));
-        let is_due = |(all, copied): (i64, i64)| (copied + FEWEST_PAGES..MAX_PAGES).contains(&all);
+        let is_due = |(all, copied): (i64, i64)| (copied + MIN_PAGES..MAX_PAGES).contains(&all);
         if !pages.is_ok_and(is_due) {
             return;
         }

@@ -41,9 +41,9 @@ impl DefinitionsMismatch {
         {
             return Ok(None);
         }
-        let mut memo = |name: &str| receipts::find(&connection, &metadata_key(name), keys);
+        let mut read_metadata = |name: &str| receipts::find(&connection, &metadata_key(name), keys);
         let Some(DefinitionsVersion { version, hash, via, .. }) =
-            last_definitions_version(&mut memo)?
+            last_definitions_version(&mut read_metadata)?
         else {
             return Ok(None);
         };
@@ -56,7 +56,7 @@ impl DefinitionsMismatch {
         if text.is_some_and(|text| *blake3::hash(text.as_bytes()).to_hex() == *hash) {
             return Ok(None);
         }
-        let replacement = memo(&text_metadata(&hash))?
+        let replacement = read_metadata(&text_metadata(&hash))?
             .filter(|recorded| found.is_none_or(|found| looks_damaged(&found, recorded)));
         Ok(Some(Self { file: folder.join(CHOSEN), version, replacement }))
     }

@@ -14,7 +14,7 @@ use super::terms::LogTail;
 /// The events from one sweep to the next: the length of the log divided by the last number, but
 /// within these bounds. The more pages there are, the more entries must be written together for a
 /// page to take several. The upper bound limits the memory and the time of a start.
-const SHORTEST_PERIOD: u64 = 1 << 15;
+const MIN_PERIOD: u64 = 1 << 15;
 pub(super) const MAX_PERIOD: u64 = if cfg!(test) { 1 << 8 } else { 1 << 18 };
 const PERIOD_DIVISOR: u64 = 8;
 
@@ -62,7 +62,7 @@ pub(super) struct SweepStep {
 impl Indexer {
     /// Creates the indexer of a file that has all entries up to a position.
     pub(super) const fn new(indexed: Position) -> Self {
-        Self { fewest: SHORTEST_PERIOD, indexed, lag_bytes: 0, sweep: None }
+        Self { fewest: MIN_PERIOD, indexed, lag_bytes: 0, sweep: None }
     }
 
     /// Counts the bytes of events whose entries were added to memory.

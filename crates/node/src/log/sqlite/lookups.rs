@@ -16,10 +16,10 @@ use super::index::{IndexColumn, IndexEntry, RecentEntries};
 use crate::log::LogError;
 
 /// The most results that are kept. They take 2 MB.
-const MAX_KEPT: usize = 28_000;
+const MAX_CACHED: usize = 28_000;
 
 /// The fewest events of a group that fills the filter.
-const LARGE_GROUP: usize = 64;
+const LARGE_BATCH: usize = 64;
 
 /// The position of the last event with a fingerprint, and its stream as of then.
 type LastEvent = Option<(Position, StreamEnd)>;
@@ -63,7 +63,7 @@ impl LookupCache {
     }
 
     fn keep(&mut self, name: Fingerprint, last: LastEvent) {
-        if MAX_KEPT <= self.kept.len() {
+        if MAX_CACHED <= self.kept.len() {
             self.kept.clear();
         }
         self.kept.insert(name, last);
@@ -71,7 +71,7 @@ impl LookupCache {
 
     /// Fills the filter further if a group with so many events is large.
     pub(super) fn prepare(&mut self, path: &Path, events: usize) -> Result<(), LogError> {
-        if events < LARGE_GROUP {
+        if events < LARGE_BATCH {
             return Ok(());
         }
         self.filter.fill(|| open_to_read(path))

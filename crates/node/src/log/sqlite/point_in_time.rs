@@ -60,7 +60,7 @@ impl RestorePoint {
 
 /// A version of the definitions or of the boards.
 struct SavedVersion {
-    memo: String,
+    record_name: String,
     /// The last event before it.
     position: Position,
     time: Option<Timestamp>,
@@ -97,14 +97,14 @@ impl MetadataSource<'_> {
     fn saves(self, numbered: MetadataSeries) -> Result<Vec<SavedVersion>, LogError> {
         let mut saves = Vec::new();
         loop {
-            let memo = numbered.name(saves.len() as u64 + 1);
-            let Some(row) = self.row(&memo)? else { return Ok(saves) };
-            let content: Value = self.parse(&memo)?.unwrap_or_default();
+            let record_name = numbered.name(saves.len() as u64 + 1);
+            let Some(row) = self.row(&record_name)? else { return Ok(saves) };
+            let content: Value = self.parse(&record_name)?.unwrap_or_default();
             // An import into a store gives all rows the position of its last event.
             let position = content["position"].as_u64().map_or(row.position, Position::new);
             let time = content["time"].as_str().and_then(|time| time.parse().ok());
             let time = time.or_else(|| content["time_ms"].as_i64().map(Timestamp::from_millis));
-            saves.push(SavedVersion { memo, position, time });
+            saves.push(SavedVersion { record_name, position, time });
         }
     }
 
@@ -156,16 +156,16 @@ impl RestoreRewind {
             usize::from(!versions.is_empty() && metadata_records.row(&VERSIONS.name(0))?.is_none());
         let version = count(&versions).max(first);
         let later = versions[version..].iter().chain(&boards[count(&boards)..]);
-        let later = later.map(|save| metadata_records.key(&save.memo)).collect();
+        let later = later.map(|save| metadata_records.key(&save.record_name)).collect();
         let definitions = definitions_of(version as u64, metadata_records, latest)?;
 
         let mut names = BTreeSet::new();
         for save in &versions[..version] {
             let release: DefinitionsVersion =
-                metadata_records.parse(&save.memo)?.unwrap_or_default();
+                metadata_records.parse(&save.record_name)?.unwrap_or_default();
             let text = metadata_records.text(&text_metadata(&release.hash))?.unwrap_or_default();
             names.extend(metadata_records.needed_by(&text)?);
-            names.insert(save.memo.clone());
+            names.insert(save.record_name.clone());
         }
         if let Some(definitions) = &definitions {
             names.extend(metadata_records.needed_by(&definitions.text(metadata_records.keys)?)?);

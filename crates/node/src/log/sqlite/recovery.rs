@@ -19,7 +19,7 @@ const ALWAYS_CHECKED: u64 = 4_096;
 const MAX_CHECKED_BYTES: u64 = 16 << 20;
 
 /// The fewest earlier events that two threads read.
-const FEWEST_SHARED: u64 = 4_096;
+const MIN_SHARED: u64 = 4_096;
 
 /// The most pages of a log whose table of answers is checked: 16 MB.
 const MAX_CHECKED_PAGES: i64 = 4_096;
@@ -69,7 +69,7 @@ pub(super) fn read_latest(
     let checked = checked_after(connection, head);
     let first = index_end.min(checked);
     let middle = Position::new(first.get().midpoint(checked.get()));
-    let (earlier, later) = if checked.get() - first.get() < FEWEST_SHARED {
+    let (earlier, later) = if checked.get() - first.get() < MIN_SHARED {
         (entries(connection, shared, first, checked, false)?, Vec::new())
     } else {
         thread::scope(|scope| {
@@ -93,7 +93,7 @@ pub(super) fn read_latest(
 
 /// Checks the pages with answers and memos, if that takes only a moment. No checksum shows a row that
 /// its page no longer counts.
-pub(super) fn check_answers(connection: &Connection) -> Result<(), LogError> {
+pub(super) fn check_receipts(connection: &Connection) -> Result<(), LogError> {
     let pages: i64 = connection.pragma_query_value(None, "page_count", |row| row.get(0))?;
     if MAX_CHECKED_PAGES < pages {
         return Ok(());

@@ -180,11 +180,11 @@ impl SqliteLog {
             event::insert(&transaction, &events)?;
             terms::write(&transaction, term, end)?;
         }
-        let mut last_answer = None;
+        let mut last_receipt = None;
         for answer in rows.answers {
             let answer = answer.at(end.position);
             answer.insert(&transaction)?;
-            last_answer = Some(answer.key);
+            last_receipt = Some(answer.key);
         }
         for (count, answer) in rows.appended {
             answer.at(Position::new(self.end.position.get() + count)).insert(&transaction)?;
@@ -192,7 +192,7 @@ impl SqliteLog {
         let most = self.indexer.pace(events.len(), bytes_of(&events), end);
         let step = self.indexer.write(&transaction, &self.shared.recent, most)?;
         transaction.commit()?;
-        Ok(WrittenBatch { events, end, step, answer: last_answer })
+        Ok(WrittenBatch { events, end, step, answer: last_receipt })
     }
 
     /// Returns the events of rows that follow the head, decrypted.

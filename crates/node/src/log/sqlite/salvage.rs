@@ -76,7 +76,7 @@ pub(super) fn for_each_subject(
 }
 
 /// Passes all parts of the table of answers to `take`.
-pub(super) fn for_each_answer(
+pub(super) fn for_each_receipt(
     log: &Connection,
     mut take: impl FnMut(SalvagedPart) -> Result<(), LogError>,
 ) -> Result<(), LogError> {

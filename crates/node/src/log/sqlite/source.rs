@@ -235,7 +235,7 @@ impl SourceLog {
                 || self.rewind.as_ref().is_some_and(|rewind| rewind.later.contains(&answer.key))
         };
         let mut salvage = SalvageReport::default();
-        salvage::for_each_answer(&self.reader.connection, |part| {
+        salvage::for_each_receipt(&self.reader.connection, |part| {
             match part {
                 SalvagedPart::Whole(answer) if is_later(&answer) => {}
                 SalvagedPart::Whole(answer) => take(moved(&answer, answer.text(keys)?))?,
@@ -264,15 +264,15 @@ impl SourceLog {
         !self.is_encrypted || self.keys.is_some()
     }
 
-    /// Checks all events and answers, and reads them if it can. `tell` gets the position so far.
-    pub fn verify(&self, mut tell: impl FnMut(Position)) -> Result<(), LogError> {
+    /// Checks all events and answers, and reads them if it can. `on_progress` gets the position so far.
+    pub fn verify(&self, mut on_progress: impl FnMut(Position)) -> Result<(), LogError> {
         let mut read = Position::START;
         self.reader.verify_with(|checked| {
             while self.is_readable() && read < checked {
                 let last = self.events(read)?.pop().and_then(|event| event.from);
                 read = last.map_or(checked, |last| last.position);
             }
-            tell(checked);
+            on_progress(checked);
             Ok(())
         })?;
         let Some(keys) = &self.keys else { return Ok(()) };

@@ -24,7 +24,7 @@ pub(crate) const ERASED_SECRET: &[u8; SLOT_BYTES] = b"everview: this subject is 
 
 /// The slots of the first block, and of the largest. Each has twice those of the one before.
 const FIRST_BLOCK: usize = 64;
-const LARGEST_BLOCK: usize = 16_384;
+const MAX_BLOCK: usize = 16_384;
 
 /// The slots that are read together, and the number of such pages in memory: 4 MiB.
 const PAGE_SLOTS: usize = 128;
@@ -62,7 +62,7 @@ impl SecretSlots {
         file.seek(SeekFrom::Start(offset(self.count)))?;
         let mut bytes = Vec::new();
         let file = self.file.insert(file);
-        while 0 < (&*file).take(offset(LARGEST_BLOCK)).read_to_end(&mut bytes)? {
+        while 0 < (&*file).take(offset(MAX_BLOCK)).read_to_end(&mut bytes)? {
             self.count += bytes.len() / SLOT_BYTES;
             self.erased += count_erased(bytes.as_chunks().0);
             // Another process may be adding the rest of the last slot.
@@ -222,7 +222,7 @@ impl SubjectSecrets {
         sync_folder_of(&self.file)?;
         slots.count_added(file)?;
         slots.free = first..first + slots.block;
-        slots.block = LARGEST_BLOCK.min(2 * slots.block);
+        slots.block = MAX_BLOCK.min(2 * slots.block);
         Ok(())
     }
 

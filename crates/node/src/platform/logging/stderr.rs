@@ -16,7 +16,7 @@ use tracing_subscriber::layer::{Layer as _, SubscriberExt as _};
 use super::{eprint_line, printable};
 
 /// The most lines that wait for a reader of standard error. Further ones are only counted.
-const WAITING_LINES: usize = 4_096;
+const MAX_QUEUED_LINES: usize = 4_096;
 
 /// How long a process that ends waits for that reader.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -82,7 +82,7 @@ pub struct StderrLogger {
 impl StderrLogger {
     /// Installs the subscriber, unless the program has one.
     pub fn install(format: LineFormat, level: LineLevel) -> io::Result<Self> {
-        let (queue, waiting) = sync_channel(WAITING_LINES);
+        let (queue, waiting) = sync_channel(MAX_QUEUED_LINES);
         thread::Builder::new().name("lines".into()).spawn(move || {
             for queued in waiting {
                 match queued {
@@ -109,7 +109,7 @@ impl StderrLogger {
             LineFormat::Json => layer.json().flatten_event(true).boxed(),
         };
         let subscriber =
-            tracing_subscriber::registry().with(layer).with(filter).with(filter_fn(is_told));
+            tracing_subscriber::registry().with(layer).with(filter).with(filter_fn(is_logged));
         if dispatcher::set_global_default(subscriber.into()).is_ok() {
             let usual = panic::take_hook();
             panic::set_hook(Box::new(move |panic| {
@@ -152,7 +152,7 @@ fn flush() {
 
 /// Returns true for the node's own lines, and for those about `OTEL_` variables and dropped spans.
 /// Other lines of libraries may have secrets and events, or come with each attempt.
-fn is_told(line: &Metadata<'_>) -> bool {
+fn is_logged(line: &Metadata<'_>) -> bool {
     let is_about = |word: &str| line.name().contains(word);
     line.target().starts_with("everview")
         || line.target().starts_with("opentelemetry")

@@ -44,7 +44,7 @@ pub(crate) struct RequestMetrics {
     stale: Counter,
     failed: Family<[(&'static str, u16); 1], Counter>,
     /// Each kind has its own, so that a flood of one hides no other.
-    paces: Mutex<BTreeMap<FailureKind, LogRateLimiter>>,
+    limiters: Mutex<BTreeMap<FailureKind, LogRateLimiter>>,
 }
 
 impl RequestMetrics {
@@ -73,34 +73,34 @@ impl RequestMetrics {
         if status == 412 || code == Some("command-rejected") || (status, method) == (404, "GET") {
             return;
         }
-        let mut paces = self.paces();
-        let pace = paces.entry((status, code)).or_insert(LogRateLimiter::new(BURST));
-        let Some(left_out) = pace.admit(Instant::now()) else { return };
-        drop(paces);
+        let mut limiters = self.limiters();
+        let limiter = limiters.entry((status, code)).or_insert(LogRateLimiter::new(BURST));
+        let Some(left_out) = limiter.admit(Instant::now()) else { return };
+        drop(limiters);
         let left_out = (0 < left_out).then_some(left_out);
-        let told = match (status, method, route) {
+        let summary = match (status, method, route) {
             (500.., ..) => "a request has failed",
             (_, "POST", "/events" | "/streams/{stream}/events") => "events were refused",
             (_, "POST", "/commands/{type}") => "a command was refused",
             _ => "a request was refused",
         };
-        logging::unpaced!(WARN, method, route, status, code, left_out, "{told}");
+        logging::unpaced!(WARN, method, route, status, code, left_out, "{summary}");
     }
 
     /// Tells the numbers of failures that have had no line, as at the end of a flood.
     pub(crate) fn log_suppressed(&self) {
         let now = Instant::now();
-        let take_suppressed = |(kind, pace): (&FailureKind, &mut LogRateLimiter)| {
-            Some((*kind, pace.take_suppressed(now)?))
+        let take_suppressed = |(kind, limiter): (&FailureKind, &mut LogRateLimiter)| {
+            Some((*kind, limiter.take_suppressed(now)?))
         };
-        let take_suppressed: Vec<_> = self.paces().iter_mut().filter_map(take_suppressed).collect();
-        for ((status, code), left_out) in take_suppressed {
+        let suppressed: Vec<_> = self.limiters().iter_mut().filter_map(take_suppressed).collect();
+        for ((status, code), left_out) in suppressed {
             logging::unpaced!(WARN, status, code, left_out, "more requests got this answer");
         }
     }
 
-    fn paces(&self) -> MutexGuard<'_, BTreeMap<FailureKind, LogRateLimiter>> {
-        self.paces.lock().unwrap_or_else(PoisonError::into_inner)
+    fn limiters(&self) -> MutexGuard<'_, BTreeMap<FailureKind, LogRateLimiter>> {
+        self.limiters.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn register(&self, registry: &mut Registry) {

@@ -16,7 +16,7 @@ use tokio_rustls::rustls::ClientConfig;
 use crate::platform::{http_client, logging};
 
 /// The most bytes of an answer.
-const ANSWER_BYTES: usize = 4 << 20;
+const MAX_RESPONSE_BYTES: usize = 4 << 20;
 
 /// The statuses of gRPC after which the specification lets a client try again.
 const PASSING: [&str; 6] = ["1", "4", "10", "11", "14", "15"];
@@ -44,9 +44,9 @@ impl OtlpCollector {
 
     async fn post(&self, request: Request<Bytes>) -> PostResult {
         let request = if self.is_grpc { as_grpc(request)? } else { request };
-        let answer = self.client.execute(request.try_into()?).await?;
-        let (mut about, body) = Response::<reqwest::Body>::from(answer).into_parts();
-        let body = Limited::new(body, ANSWER_BYTES).collect().await?;
+        let response = self.client.execute(request.try_into()?).await?;
+        let (mut about, body) = Response::<reqwest::Body>::from(response).into_parts();
+        let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await?;
         if !self.is_grpc || !about.status.is_success() {
             return Ok(Response::from_parts(about, body.to_bytes()));
         }
@@ -79,13 +79,13 @@ fn as_grpc(request: Request<Bytes>) -> Result<Request<Bytes>, HttpError> {
 impl HttpClient for OtlpCollector {
     async fn send_bytes(&self, request: Request<Bytes>) -> PostResult {
         // The URL may have a key, and the exporter prints its errors.
-        let answer: PostResult = self
+        let response: PostResult = self
             .runtime
             .block_on(self.post(request))
             .map_err(|error| http_client::reason(&*error).into());
-        let problem = match &answer {
-            Ok(answer) if answer.status().is_success() => None,
-            Ok(answer) => Some(format!("it answers {}", answer.status())),
+        let problem = match &response {
+            Ok(response) if response.status().is_success() => None,
+            Ok(response) => Some(format!("it answers {}", response.status())),
             Err(error) => Some(error.to_string()),
         };
         match (self.is_failing.swap(problem.is_some(), Ordering::Relaxed), problem) {
@@ -93,6 +93,6 @@ impl HttpClient for OtlpCollector {
             (true, None) => logging::info!("the collector takes traces again"),
             _ => {}
         }
-        answer
+        response
     }
 }

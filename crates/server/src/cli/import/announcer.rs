@@ -13,12 +13,12 @@ pub(super) struct ImportAnnouncer {
     /// The number of the import, from its first batch on.
     import: Option<u32>,
     /// True once the target has reactions that rest.
-    is_heard: bool,
+    has_paused_reactions: bool,
 }
 
 impl ImportAnnouncer {
     pub(super) const fn new(overdue: bool) -> Self {
-        Self { overdue, import: None, is_heard: false }
+        Self { overdue, import: None, has_paused_reactions: false }
     }
 
     /// Announces events that are written next. Returns a line when the reactions begin to rest.
@@ -33,8 +33,8 @@ impl ImportAnnouncer {
         for MovedEvent { event, .. } in events {
             step.add_event(&event.source, &event.id);
         }
-        let begins = target.announce(&step)?.has_reactions && !self.is_heard;
-        self.is_heard |= begins;
+        let begins = target.announce(&step)?.has_reactions && !self.has_paused_reactions;
+        self.has_paused_reactions |= begins;
         Ok(begins.then_some("the reactions are paused. If you interrupt this, run it again or POST /reactions/resume"))
     }
 
@@ -44,7 +44,7 @@ impl ImportAnnouncer {
         target: &mut dyn EventTarget,
         stage: ImportStage,
     ) -> Result<Vec<String>, ImportError> {
-        let Some(import) = self.import.filter(|_| self.is_heard) else {
+        let Some(import) = self.import.filter(|_| self.has_paused_reactions) else {
             let line = "--overdue has no effect, since the target has no reactions yet: define them with old = true";
             return Ok(self
                 .import

@@ -68,7 +68,7 @@ pub(super) fn import(
             if is_end {
                 break;
             }
-            chunk = input.next_piece().map_err(ReplayError::Read)?;
+            chunk = input.next_chunk().map_err(ReplayError::Read)?;
         }
     }
     if options.by_time {

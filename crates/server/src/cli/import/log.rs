@@ -67,7 +67,7 @@ pub(super) fn import(
             shared.get() + 1
         ));
     }
-    let left_out = move_answers(source, target, Some((shared, &places)), tally)?;
+    let left_out = move_receipts(source, target, Some((shared, &places)), tally)?;
     if 0 < left_out {
         let left_out = counted(left_out, "answer or memo is", "answers and memos are");
         tally.say(&format!("{left_out} left out, since the target's positions are others"));
@@ -200,7 +200,7 @@ fn move_whole(
         }
         Ok(())
     })?;
-    let others = move_answers(source, target, None, tally)?;
+    let others = move_receipts(source, target, None, tally)?;
     if 0 < others {
         let others = counted(others, "answer or memo", "answers and memos");
         tally.say(&format!("the target keeps {others} of its own under the same names"));
@@ -233,7 +233,7 @@ fn definitions(source: &SourceLog) -> Result<Option<(String, bool)>, LogError> {
 
 /// Writes the answers and memos that the target lacks, and returns the number of those that it does
 /// not get. If the logs have `parted` at a position, only the answers to commands move.
-fn move_answers(
+fn move_receipts(
     source: &SourceLog,
     target: &mut LogTarget,
     parted: Option<(Position, &NewPlaces)>,
@@ -249,7 +249,7 @@ fn move_answers(
         let (mut lacking, others) = target.log().lacking(batch)?;
         let count = lacking.len();
         if let Some((shared, places)) = parted {
-            lacking.retain_mut(|answer| renumber(answer, shared, places).is_some());
+            lacking.retain_mut(|moved_receipt| renumber(moved_receipt, shared, places).is_some());
         }
         left_out += if parted.is_some() { (count - lacking.len()) as u64 } else { others };
         target.write_receipts(&lacking)?;
@@ -257,9 +257,9 @@ fn move_answers(
         tally.bar.show(seen);
         Ok::<_, LogError>(())
     };
-    let SalvageReport { damaged, has_gaps } = source.receipts(|answer| {
-        bytes += answer.text.len() + 64;
-        batch.push(answer);
+    let SalvageReport { damaged, has_gaps } = source.receipts(|moved_receipt| {
+        bytes += moved_receipt.text.len() + 64;
+        batch.push(moved_receipt);
         if BATCH_BYTES < bytes {
             bytes = 0;
             flush(std::mem::take(&mut batch))?;
@@ -267,14 +267,14 @@ fn move_answers(
         Ok(())
     })?;
     flush(batch)?;
-    tally.lacks_answers = has_gaps || !target.log().lacking(damaged)?.0.is_empty();
+    tally.lacks_receipts = has_gaps || !target.log().lacking(damaged)?.0.is_empty();
     Ok(left_out)
 }
 
 /// Gives the answer to a command the new positions of its events. Returns none for a memo, which may
 /// name positions in a form of its own, and if one of the events was not imported.
-fn renumber(answer: &mut MovedReceipt, shared: Position, places: &NewPlaces) -> Option<()> {
-    let mut receipt: Value = serde_json::from_str(&answer.text).ok()?;
+fn renumber(moved_receipt: &mut MovedReceipt, shared: Position, places: &NewPlaces) -> Option<()> {
+    let mut receipt: Value = serde_json::from_str(&moved_receipt.text).ok()?;
     receipt.get("command")?.as_u64()?;
     receipt.get("accepted").or(receipt.get("rejected"))?;
     if let Some(accepted) = receipt.get_mut("accepted") {
@@ -289,7 +289,7 @@ fn renumber(answer: &mut MovedReceipt, shared: Position, places: &NewPlaces) -> 
     }
     receipt.as_object_mut()?.remove("last");
     // A restore up to an earlier position must not keep it without its events.
-    answer.text = receipt.to_string();
-    answer.position = Position::new(u64::MAX);
+    moved_receipt.text = receipt.to_string();
+    moved_receipt.position = Position::new(u64::MAX);
     Some(())
 }

@@ -22,7 +22,7 @@ use super::{EventTarget, ImportError};
 const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The pause before a request is repeated, unless the node asks for a longer one.
-const PAUSE: Duration = Duration::from_millis(250);
+const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
 pub(super) struct RunningNode {
     tls: ClientConfig,
@@ -45,12 +45,13 @@ impl RunningNode {
         let tls = http_client::tls(trust, own)?;
         let client = client_for(&name, &tls)?;
         let mut node = Self { tls, client, leader: name.clone(), name, head: 0 };
-        let answer =
+        let response =
             node.client.head(format!("{}/events", node.name)).headers(http_client::key()).send();
-        let answer = answer.map_err(|error| unreachable(&node.name, &error))?;
-        let cursor = header(answer.headers(), "everview-cursor").and_then(|it| it.split_once('.'));
+        let response = response.map_err(|error| unreachable(&node.name, &error))?;
+        let cursor =
+            header(response.headers(), "everview-cursor").and_then(|it| it.split_once('.'));
         let head = cursor.and_then(|(_, position)| position.parse().ok());
-        node.head = head.ok_or_else(|| node.refused(answer.status().as_u16(), &Value::Null))?;
+        node.head = head.ok_or_else(|| node.refused(response.status().as_u16(), &Value::Null))?;
         Ok(node)
     }
 
@@ -96,15 +97,16 @@ impl RunningNode {
                 .post(format!("{}{route}", self.leader))
                 .headers(key)
                 .body(lines.to_owned());
-            let answer = request.header("content-type", "application/x-ndjson").send();
-            let answer = answer.and_then(|it| Ok((it.status(), it.headers().clone(), it.bytes()?)));
+            let response = request.header("content-type", "application/x-ndjson").send();
+            let response =
+                response.and_then(|it| Ok((it.status(), it.headers().clone(), it.bytes()?)));
             let may_repeat = Instant::now() < deadline;
-            let (status, headers, body) = match answer {
-                Ok(answer) => answer,
+            let (status, headers, body) = match response {
+                Ok(response) => response,
                 Err(error) if !may_repeat => return Err(unreachable(&self.name, &error)),
                 Err(_) => {
                     self.set_leader(self.name.clone())?;
-                    thread::sleep(PAUSE);
+                    thread::sleep(RETRY_BACKOFF);
                     continue;
                 }
             };
@@ -119,16 +121,18 @@ impl RunningNode {
                     return Ok((status, serde_json::from_slice(&body).unwrap_or_default()));
                 }
             }
-            thread::sleep(asked.map_or(PAUSE, Duration::from_secs).clamp(PAUSE, TIMEOUT));
+            thread::sleep(
+                asked.map_or(RETRY_BACKOFF, Duration::from_secs).clamp(RETRY_BACKOFF, TIMEOUT),
+            );
         }
     }
 }
 
 impl EventTarget for RunningNode {
     fn announce(&mut self, step: &ImportStep) -> Result<ImportReceipt, ImportError> {
-        let (status, answer) = self.post("/imports", &json!(step).to_string())?;
+        let (status, response) = self.post("/imports", &json!(step).to_string())?;
         match status {
-            200 => ImportReceipt::deserialize(&answer).map_err(|_| self.refused(status, &answer)),
+            200 => ImportReceipt::deserialize(&response).map_err(|_| self.refused(status, &response)),
             // An earlier release lacks the route.
             403..=405 if !self.has_reactions()? => Ok(ImportReceipt::default()),
             403..=405 => Err(self.failed(format!(
@@ -136,15 +140,15 @@ impl EventTarget for RunningNode {
                  news. That needs a node of this release, and in EVERVIEW_KEY the key of a writer, or \
                  for --overdue of an operator"
             ))),
-            _ => Err(self.refused(status, &answer)),
+            _ => Err(self.refused(status, &response)),
         }
     }
 
     fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<ImportOutcome>, ImportError> {
         let lines: Vec<&str> = events.iter().map(|moved| moved.json.as_str()).collect();
-        let (status, answer) = self.post("/events", &lines.join("\n"))?;
-        let detail = answer["detail"].as_str().unwrap_or("the answer is 413").to_owned();
-        let positions = answer["positions"].as_array().filter(|all| all.len() == events.len());
+        let (status, response) = self.post("/events", &lines.join("\n"))?;
+        let detail = response["detail"].as_str().unwrap_or("the answer is 413").to_owned();
+        let positions = response["positions"].as_array().filter(|all| all.len() == events.len());
         match (status, positions, events) {
             (200 | 201, Some(positions), _) => {
                 let stored = |position: &Value| {
@@ -159,11 +163,11 @@ impl EventTarget for RunningNode {
                 Ok([self.append(first)?, self.append(second)?].concat())
             }
             (410, ..) => Ok(vec![ImportOutcome::Erased]),
-            (409 | 422, ..) if answer["code"].is_string() => {
+            (409 | 422, ..) if response["code"].is_string() => {
                 Ok(vec![ImportOutcome::Refused(detail)])
             }
             (413, _, [moved]) => Err(ImportError::too_large(moved, &detail)),
-            _ => Err(self.refused(status, &answer)),
+            _ => Err(self.refused(status, &response)),
         }
     }
 }

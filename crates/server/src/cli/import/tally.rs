@@ -26,7 +26,7 @@ pub(super) struct ImportTally {
     pub(super) own: u64,
     pub(super) refused: u64,
     /// True if the source has damaged answers or memos that the target may lack.
-    pub(super) lacks_answers: bool,
+    pub(super) lacks_receipts: bool,
     erased: u64,
     is_quiet: bool,
 }
@@ -42,7 +42,7 @@ impl ImportTally {
             answers: 0,
             own: 0,
             refused: 0,
-            lacks_answers: false,
+            lacks_receipts: false,
             erased: 0,
             is_quiet,
         }
@@ -127,8 +127,8 @@ impl ImportTally {
             Ok(()) if !self.is_quiet || 0 < self.refused + self.erased => self.say(&totals),
             _ => {}
         }
-        if done.is_ok() && self.lacks_answers {
-            return Err(ImportError::DamagedAnswers);
+        if done.is_ok() && self.lacks_receipts {
+            return Err(ImportError::DamagedReceipts);
         }
         done.map(
             |()| if 0 < self.refused { ReplayOutcome::SomeRefused } else { ReplayOutcome::Clean },

@@ -165,15 +165,15 @@ impl LogTarget {
     }
 
     /// Writes answers that the log lacks.
-    pub(super) fn write_receipts(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
+    pub(super) fn write_receipts(&mut self, receipts: &[MovedReceipt]) -> Result<(), LogError> {
         let written = match self {
-            _ if answers.is_empty() => Ok(()),
-            Self::Folder { log, .. } => log.write_receipts(answers),
-            Self::Store(store) => store.replica.import_receipts(answers),
+            _ if receipts.is_empty() => Ok(()),
+            Self::Folder { log, .. } => log.write_receipts(receipts),
+            Self::Store(store) => store.replica.import_receipts(receipts),
         };
         match written {
-            Err(LogError::TooLarge { .. }) if 1 < answers.len() => answers
-                .chunks(answers.len().div_ceil(2))
+            Err(LogError::TooLarge { .. }) if 1 < receipts.len() => receipts
+                .chunks(receipts.len().div_ceil(2))
                 .try_for_each(|half| self.write_receipts(half)),
             written => written,
         }

@@ -97,10 +97,10 @@ async fn open(
         connect(options.tls_first()).await
     });
     tokio::select! {
-        answer = &mut usual => if answer.is_some() { answer } else { tls_first.await },
-        answer = &mut tls_first => match answer {
-            Some(Ok(_)) => answer,
-            _ => usual.await.or(answer),
+        response = &mut usual => if response.is_some() { response } else { tls_first.await },
+        response = &mut tls_first => match response {
+            Some(Ok(_)) => response,
+            _ => usual.await.or(response),
         },
     }
 }

@@ -126,9 +126,9 @@ impl JetStream {
         let path = format!("STREAM.CREATE.{name}");
         settings["num_replicas"] = self.address.replicas.unwrap_or(3).into();
         settings["max_bytes"] = max_bytes.map_or(json!(-1), Value::from);
-        let answer = self.ask(&path, &settings).await?;
-        if self.address.replicas.is_some() || !has_code(&answer["error"], NO_REPLICAS) {
-            return Ok(answer);
+        let response = self.ask(&path, &settings).await?;
+        if self.address.replicas.is_some() || !has_code(&response["error"], NO_REPLICAS) {
+            return Ok(response);
         }
         settings["num_replicas"] = 1.into();
         self.ask(&path, &settings).await

@@ -43,7 +43,7 @@ const TIMELINE: &str = "
     FROM pg_control_system()";
 
 /// How often the other hosts are asked whether one of them was promoted.
-const WATCH_PAUSE: Duration = Duration::from_secs(5);
+const WATCH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// One host of an address.
 #[derive(Clone)]
@@ -51,7 +51,7 @@ struct CandidateHost {
     login: HostLogin,
     schema: Option<String>,
     writes: bool,
-    hear: GossipHandler,
+    on_gossip: GossipHandler,
 }
 
 /// A connection to a host that takes writes, and the means to end it.
@@ -60,11 +60,11 @@ type PrimaryConnection = (PostgresStore, AbortHandle);
 /// Connects to the primary with the latest timeline, or else with the longest log.
 pub(in crate::cluster) async fn connect(
     address: &StoreAddress,
-    hear: GossipHandler,
+    on_gossip: GossipHandler,
 ) -> Result<PostgresStore, LogError> {
-    let mut candidates = candidates(address, &hear)?;
+    let mut candidates = candidates(address, &on_gossip)?;
     if !address.keeps_sessions.load(Ordering::Relaxed) {
-        answers(candidates.iter().map(|host| pooler::check(&host.login)).collect()).await?;
+        responses(candidates.iter().map(|host| pooler::check(&host.login)).collect()).await?;
         address.keeps_sessions.store(true, Ordering::Relaxed);
     }
     let (index, (mut primary, end)) = newest(&candidates).await?;
@@ -85,7 +85,7 @@ pub(in crate::cluster) async fn connect(
 
 fn candidates(
     address: &StoreAddress,
-    hear: &GossipHandler,
+    on_gossip: &GossipHandler,
 ) -> Result<Vec<CandidateHost>, LogError> {
     let parameters = ConnectionParameters::read(&address.settings.log, |name| env::var(name).ok())?;
     let candidate = |host| {
@@ -93,7 +93,7 @@ fn candidates(
         let schema = parameters.get("schema");
         let schema = schema.map(String::from);
         let writes = address.writes();
-        Ok(CandidateHost { login, schema, writes, hear: Arc::clone(hear) })
+        Ok(CandidateHost { login, schema, writes, on_gossip: Arc::clone(on_gossip) })
     };
     parameters.hosts()?.iter().map(candidate).collect()
 }
@@ -110,13 +110,13 @@ async fn newest(candidates: &[CandidateHost]) -> Result<(usize, PrimaryConnectio
             Ok((rank, index, primary))
         });
     }
-    let best = answers(asked).await?.into_iter().max_by_key(|(rank, ..)| *rank);
+    let best = responses(asked).await?.into_iter().max_by_key(|(rank, ..)| *rank);
     let (_, index, primary) = best.ok_or_else(|| LogError::Unavailable("it has no host".into()))?;
     Ok((index, primary))
 }
 
 /// Returns the answers of the hosts, at least one. Once there is one, silent hosts are given up soon.
-async fn answers<T>(
+async fn responses<T>(
     mut asked: FuturesUnordered<impl Future<Output = Result<T, LogError>>>,
 ) -> Result<Vec<T>, LogError> {
     let deadline = Instant::now() + CONNECT_TIMEOUT;
@@ -129,7 +129,7 @@ async fn answers<T>(
             timeout_at(deadline, asked.next()).await.unwrap_or_default()
         };
         match next {
-            Some(Ok(answer)) => found.push(answer),
+            Some(Ok(response)) => found.push(response),
             Some(Err(LogError::Unavailable(reason))) => reasons.push(reason),
             Some(Err(other)) => return Err(other),
             None => break,
@@ -143,9 +143,9 @@ async fn answers<T>(
 /// Returns when one of the hosts is a primary that has replaced the one with this timeline.
 async fn wait_for_promotion(others: &[CandidateHost], own: PostgresTimeline) {
     loop {
-        sleep(WATCH_PAUSE).await;
+        sleep(WATCH_INTERVAL).await;
         for other in others {
-            if let Ok(Ok((other, _))) = timeout(WATCH_PAUSE, other.open()).await
+            if let Ok(Ok((other, _))) = timeout(WATCH_INTERVAL, other.open()).await
                 && other.timeline.is_some_and(|other| own.is_replaced_by(other))
             {
                 return;
@@ -158,13 +158,13 @@ impl CandidateHost {
     async fn open(&self) -> Result<PrimaryConnection, LogError> {
         let (client, mut connection) = self.login.connect().await?;
         let mut tasks = JoinSet::new();
-        let hear = Arc::clone(&self.hear);
+        let on_gossip = Arc::clone(&self.on_gossip);
         let end = tasks.spawn(async move {
             while let Some(Ok(message)) = poll_fn(|context| connection.poll_message(context)).await
             {
                 match message {
                     AsyncMessage::Notification(notice) => {
-                        hear(&BASE64_STANDARD.decode(notice.payload()).unwrap_or_default());
+                        on_gossip(&BASE64_STANDARD.decode(notice.payload()).unwrap_or_default());
                     }
                     // The answer after it would confirm a write that no standby has.
                     AsyncMessage::Notice(notice) if notice.routine() == Some(STANDBY_WAIT) => break,

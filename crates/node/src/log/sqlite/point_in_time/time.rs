@@ -8,11 +8,11 @@ use crate::log::sqlite::salvage::unless_damaged;
 use crate::log::{LogError, SourceLog};
 
 impl SourceLog {
-    /// Returns the moment at a time, or none if nothing is later. `tell` gets what is in doubt.
+    /// Returns the moment at a time, or none if nothing is later. `warn` gets what is in doubt.
     pub fn restore_point_at(
         &self,
         time: Timestamp,
-        mut tell: impl FnMut(String),
+        mut warn: impl FnMut(String),
     ) -> Result<Option<RestorePoint>, LogError> {
         if !self.is_readable() {
             let problem = "its times are encrypted: name its keys with --log-keys".into();
@@ -46,10 +46,10 @@ impl SourceLog {
             if end.is_none() {
                 return Err(LogError::Other(format!("{undated}: give --until a position").into()));
             }
-            tell(format!("{undated}. They are kept, and may be later than {time}"));
+            warn(format!("{undated}. They are kept, and may be later than {time}"));
         }
         if 0 < left_out && end != saved {
-            tell(AtTime::new(last, left_out).to_string());
+            warn(AtTime::new(last, left_out).to_string());
         }
         Ok(end.map(|position| RestorePoint { position, time: Some(time) }))
     }
