@@ -149,7 +149,7 @@ impl Node {
             archive.keep_all();
         }
         let streams = LogStreams(log.reader()?.into());
-        let (views, folding) = ViewsHandle::start::<E>(archive, move || {
+        let (views, views_thread) = ViewsHandle::start::<E>(archive, move || {
             let mut engine = (setup.make_engine)()?;
             engine.set_stream_reader(streams);
             Ok(engine)
@@ -195,7 +195,7 @@ impl Node {
             heartbeat: Mutex::default(),
             stopping: watch::Sender::new(false),
         };
-        Ok((Arc::new(node), NodeThreads(vec![writing, folding])))
+        Ok((Arc::new(node), NodeThreads(vec![writing, views_thread])))
     }
 
     /// Returns the state of the node, for heartbeats and `/cluster`.

@@ -167,9 +167,10 @@ impl ViewsHandle {
                 }
             };
             let _ = report.send(Ok(engine.rust_upcasters()));
-            let folding = ViewsThread::start(engine, archive, sender, SliceRelations::new(shared));
+            let views_thread =
+                ViewsThread::start(engine, archive, sender, SliceRelations::new(shared));
             drop(alive);
-            folding.run(&received);
+            views_thread.run(&received);
         };
         let thread = thread::Builder::new().name("views".into()).spawn(run);
         let thread = thread.map_err(|error| LogError::Other(error.into()))?;
@@ -186,7 +187,7 @@ impl ViewsHandle {
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T, PastError> {
-        self.ask(|answer| ViewsMessage::Run(Box::new(|engine| drop(answer.send(engine.map(task))))))
+        self.ask(|reply| ViewsMessage::Run(Box::new(|engine| drop(reply.send(engine.map(task))))))
             .await?
     }
 
@@ -209,9 +210,9 @@ impl ViewsHandle {
     ) -> Result<T, PastError> {
         let waiting = Arc::new(());
         let asker = Arc::downgrade(&waiting);
-        let found = self.ask(|answer| {
+        let found = self.ask(|reply| {
             let task: far_past::PastTask =
-                Box::new(|found| drop(answer.send(found.map(|(engine, at)| task(engine, at)))));
+                Box::new(|found| drop(reply.send(found.map(|(engine, at)| task(engine, at)))));
             ViewsMessage::RunAt(PastQuestion { point, engine, task, asker })
         });
         found.await?
@@ -237,10 +238,10 @@ impl ViewsHandle {
         cursor: Option<Position>,
         task: impl FnOnce(&mut RewoundViews<'_>) -> T + Send + 'static,
     ) -> Result<T, NodeStopped> {
-        let (answer, answered) = oneshot::channel();
-        let task = Box::new(move |past: &mut RewoundViews<'_>| drop(answer.send(task(past))));
+        let (reply, receiver) = oneshot::channel();
+        let task = Box::new(move |past: &mut RewoundViews<'_>| drop(reply.send(task(past))));
         self.messages.send(ViewsMessage::RunInPast(cursor, task)).map_err(|_| NodeStopped)?;
-        answered.await.map_err(|_| NodeStopped)
+        receiver.await.map_err(|_| NodeStopped)
     }
 
     /// Finds some of the latest rows. A long query lets other work go on meanwhile. Returns none if
@@ -249,7 +250,7 @@ impl ViewsHandle {
         &self,
         select: scans::SelectFn,
     ) -> Result<Option<Result<Found, ReadError>>, NodeStopped> {
-        self.ask(|answer| ViewsMessage::Query(LatestQuery { select, answer })).await
+        self.ask(|reply| ViewsMessage::Query(LatestQuery { select, reply })).await
     }
 
     /// Replays the log with a draft, while other work goes on. Dropping this future ends the dry run.
@@ -259,8 +260,7 @@ impl ViewsHandle {
         event: Option<u64>,
         forecast: ReactionForecast,
     ) -> Result<Result<DryRun, DryRunError>, NodeStopped> {
-        self.ask(|answer| ViewsMessage::DryRun(DryRunRequest { text, event, forecast, answer }))
-            .await
+        self.ask(|reply| ViewsMessage::DryRun(DryRunRequest { text, event, forecast, reply })).await
     }
 
     /// Runs a closure like [`ViewsHandle::run_on_latest`] that also asks about the forgotten events.
@@ -268,9 +268,9 @@ impl ViewsHandle {
         &self,
         task: impl FnOnce(&mut Engine, &mut ViewArchive) -> T + Send + 'static,
     ) -> Result<T, NodeStopped> {
-        let message = |answer: oneshot::Sender<T>| {
+        let message = |reply: oneshot::Sender<T>| {
             ViewsMessage::RunOnLatest(Box::new(|engine, archive| {
-                drop(answer.send(task(engine, archive)));
+                drop(reply.send(task(engine, archive)));
             }))
         };
         self.ask(message).await
@@ -281,9 +281,9 @@ impl ViewsHandle {
         &self,
         message: impl FnOnce(oneshot::Sender<T>) -> ViewsMessage,
     ) -> Result<T, NodeStopped> {
-        let (answer, answered) = oneshot::channel();
-        self.messages.send(message(answer)).map_err(|_| NodeStopped)?;
-        answered.await.map_err(|_| NodeStopped)
+        let (reply, receiver) = oneshot::channel();
+        self.messages.send(message(reply)).map_err(|_| NodeStopped)?;
+        receiver.await.map_err(|_| NodeStopped)
     }
 
     /// Runs a closure like [`ViewsHandle::run_on_latest`], without waiting for it.

@@ -165,9 +165,9 @@ enum WriterJob {
     Append(AppendRequest, ReplySender<AppendReceipt>),
     LimitedAppend(LimitedAppend, ReplySender<AppendReceipt>),
     Command(CommandJob, ReplySender<Outcome>),
-    Memos(Vec<(String, String)>, ReplySender<bool>),
+    Metadata(Vec<(String, String)>, ReplySender<bool>),
     Source(SourceBatch, ReplySender<SourceReceipt>),
-    Aside(ReadOnlyTask),
+    ReadOnly(ReadOnlyTask),
     Erase(EraseRequest, ReplySender<EraseOutcome>),
     Cluster(ClusterJob, ReplySender<()>),
 }
@@ -253,7 +253,7 @@ struct WriterThread<L> {
     /// None unless there are regions.
     clock: Option<RegionClock>,
     metrics: Metrics,
-    trouble: watch::Sender<Option<String>>,
+    failure: watch::Sender<Option<String>>,
     hold: watch::Receiver<TransactionHold>,
     /// The tables of the source, if it guards them.
     tables: Option<Vec<SourceTable>>,
@@ -274,7 +274,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         self.advance_rules();
     }
 
-    fn run_aside(&mut self, task: ReadOnlyTask) {
+    fn run_read_only(&mut self, task: ReadOnlyTask) {
         self.advance_rules();
         task(&mut self.bus, self.log.as_mut());
     }
@@ -299,10 +299,10 @@ pub(crate) struct WriterSetup {
 #[derive(Debug, Clone)]
 pub(crate) struct Writer {
     jobs: mpsc::Sender<WriterRequest>,
-    trouble: watch::Receiver<Option<String>>,
+    failure: watch::Receiver<Option<String>>,
     cluster: Option<Arc<Cluster>>,
     views: ViewsHandle,
-    answers: Arc<WriteLatency>,
+    write_latency: Arc<WriteLatency>,
     unadmitted: Counter,
     scan_permits: Arc<Semaphore>,
     pub(crate) recent: Arc<RecentCommands>,
@@ -341,17 +341,17 @@ impl Writer {
         let WriterSetup { metrics, region, views, definitions, module, hold, recent, .. } = setup;
         let (jobs, received) = channel();
         let is_damaged = log.as_mut().can_append().err().map(|error| error.to_string());
-        let (failure_sender, trouble) = watch::channel(is_damaged);
+        let (failure_sender, failure) = watch::channel(is_damaged);
         let reader = log.as_mut().reader()?;
         let (status, rules) = watch::channel(RulesStatus::default());
         let is_shared = cluster.is_some();
-        let answers = Arc::clone(&metrics.write_latency);
+        let write_latency = Arc::clone(&metrics.write_latency);
         let writer = Self {
             jobs,
-            trouble,
+            failure,
             cluster,
             views: views.clone(),
-            answers,
+            write_latency,
             unadmitted: metrics.unadmitted.clone(),
             scan_permits: Semaphore::new(MAX_SCANNING_COMMANDS).into(),
             recent,
@@ -364,7 +364,7 @@ impl Writer {
             let clock = region.map(RegionClock::new);
             let views = WriterViews::new(views);
             let rules = Rules::new(status, module, is_shared, clock.is_some());
-            let trouble = failure_sender;
+            let failure = failure_sender;
             let critical = CriticalViews::default();
             let mut thread = WriterThread {
                 log,
@@ -375,7 +375,7 @@ impl Writer {
                 rules,
                 clock,
                 metrics,
-                trouble,
+                failure,
                 hold,
                 tables: setup.guards_tables.then(Vec::new),
             };
@@ -399,7 +399,7 @@ impl Writer {
         &self,
         write: impl Future<Output = Result<T, WriteError>>,
     ) -> Result<T, WriteError> {
-        let waiting = self.answers.begin();
+        let waiting = self.write_latency.begin();
         let result = write.await;
         if !matches!(result, Err(WriteError::Elsewhere(_))) {
             waiting.end();
@@ -412,7 +412,7 @@ impl Writer {
         &self,
         append: AppendRequest,
     ) -> Result<AppendReceipt, WriteError> {
-        self.send(|answer| WriterJob::Append(append, answer)).await
+        self.send(|reply| WriterJob::Append(append, reply)).await
     }
 
     /// Decides a command, and returns when its events and its receipt are on disk.
@@ -475,7 +475,7 @@ impl Writer {
         loop {
             self.wait_for_release().await?;
             let job = CommandJob { dispatch: Arc::clone(dispatch), turn: turn.take() };
-            let decided = self.timed(self.send(|answer| WriterJob::Command(job, answer))).await;
+            let decided = self.timed(self.send(|reply| WriterJob::Command(job, reply))).await;
             if matches!(decided, Err(WriteError::RulesLate)) && start.elapsed() < RULES_TIMEOUT {
                 turn =
                     RulesStatus::wait(&self.rules, &dispatch.envelope.command.command_type).await;
@@ -493,7 +493,7 @@ impl Writer {
 
     /// Runs a job for the cluster, if there is one.
     pub(crate) async fn in_cluster(&self, job: ClusterJob) -> Result<(), WriteError> {
-        self.send(|answer| WriterJob::Cluster(job, answer)).await
+        self.send(|reply| WriterJob::Cluster(job, reply)).await
     }
 
     /// Returns the commands that the node decides.
@@ -530,16 +530,16 @@ impl Writer {
         &self,
         task: impl FnOnce(&mut CommandBus) -> T + Send + 'static,
     ) -> Result<T, WriteError> {
-        self.aside(|bus, _| task(bus)).await
+        self.read_only(|bus, _| task(bus)).await
     }
 
-    async fn aside<T: Send + 'static>(
+    async fn read_only<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut CommandBus, &mut dyn EventLog) -> T + Send + 'static,
     ) -> Result<T, WriteError> {
         // The client may have hung up.
-        let job = |answer: ReplySender<T>| {
-            WriterJob::Aside(Box::new(|bus, log| drop(answer.send(Ok(task(bus, log))))))
+        let job = |reply: ReplySender<T>| {
+            WriterJob::ReadOnly(Box::new(|bus, log| drop(reply.send(Ok(task(bus, log))))))
         };
         self.send(job).await
     }
@@ -548,23 +548,23 @@ impl Writer {
         &self,
         job: impl FnOnce(ReplySender<T>) -> WriterJob,
     ) -> Result<T, WriteError> {
-        let (answer, answered) = oneshot::channel();
-        let request = (Context::current(), job(answer), Instant::now());
+        let (reply, receiver) = oneshot::channel();
+        let request = (Context::current(), job(reply), Instant::now());
         self.jobs.send(request).map_err(|_| WriteError::Stopped)?;
         if let Some(cluster) = &self.cluster {
             cluster.wake();
         }
-        answered.await.unwrap_or(Err(WriteError::Stopped))
+        receiver.await.unwrap_or(Err(WriteError::Stopped))
     }
 
     /// Returns true if the thread is gone.
     pub(crate) fn has_ended(&self) -> bool {
-        self.trouble.has_changed().is_err()
+        self.failure.has_changed().is_err()
     }
 
     /// Returns why the log accepts no events, or None if it does.
     pub(crate) fn failure(&self) -> Option<String> {
-        self.trouble.borrow().clone()
+        self.failure.borrow().clone()
     }
 }
 

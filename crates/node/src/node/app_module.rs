@@ -51,9 +51,9 @@ impl Node {
     /// Stores the memos of a module that the log lacks.
     pub(crate) async fn store_module(&self, module: &AppModule) -> Result<(), WriteError> {
         if !self.has_module(&module.hash).await? {
-            for memo in module.metadata_records() {
+            for record in module.metadata_records() {
                 // A memo of this name has the same part, since the name has the hash.
-                self.writer.add_metadata_records(vec![memo]).await?;
+                self.writer.add_metadata_records(vec![record]).await?;
             }
         }
         Ok(())

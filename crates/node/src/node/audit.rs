@@ -17,7 +17,7 @@ use crate::views::ErasureEffect;
 use crate::writer::{AppendRequest, Writer};
 
 /// The least time between two events for the same refusal, so that strangers cannot fill the log.
-const REFUSAL_PAUSE: Duration = Duration::from_mins(1);
+const MIN_REFUSAL_INTERVAL: Duration = Duration::from_mins(1);
 
 /// An audited action. `by` is the name of a key or token, if the node asks for one.
 #[derive(Debug, Serialize)]
@@ -156,7 +156,7 @@ impl AuditLog {
         if waiting.is_empty() || is_stopping {
             let mut refusals = self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
             refusals.retain(|request, (count, recorded)| {
-                if !is_stopping && recorded.is_some_and(|at| at.elapsed() < REFUSAL_PAUSE) {
+                if !is_stopping && recorded.is_some_and(|at| at.elapsed() < MIN_REFUSAL_INTERVAL) {
                     return true;
                 }
                 let request = request.clone();

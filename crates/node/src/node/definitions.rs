@@ -36,7 +36,7 @@ pub(crate) struct DefinitionsText {
     /// Their version, once it was looked up.
     pub(super) version: Option<u64>,
     /// The texts that followers get, each with its digest: of the whole log, and of a slice.
-    told: [(String, Digest); 2],
+    follower_texts: [(String, Digest); 2],
 }
 
 /// Why definitions were not replaced.
@@ -85,11 +85,11 @@ impl DefinitionsText {
         if has_slices {
             limited = [HiddenPart::Rights.placeholder(), &limited].join("\n");
         }
-        let told = [whole, limited].map(|text| {
+        let follower_texts = [whole, limited].map(|text| {
             let digest = Digest::of(text.as_bytes());
             (text, digest)
         });
-        Self { text, are_proposed, is_chosen: !are_proposed, version: None, told }
+        Self { text, are_proposed, is_chosen: !are_proposed, version: None, follower_texts }
     }
 
     /// Returns the definitions for the start of a node: those of a given file, or else the last ones, or
@@ -141,7 +141,7 @@ impl DefinitionsText {
     /// Returns the text for followers, and its digest, by which they notice other definitions. A
     /// limited one is told neither the comments nor who sees what.
     pub(crate) fn for_followers(&self, is_limited: bool) -> &(String, Digest) {
-        &self.told[usize::from(is_limited)]
+        &self.follower_texts[usize::from(is_limited)]
     }
 
     /// Returns true if nobody chose them.
@@ -230,8 +230,8 @@ impl Node {
     ) -> (String, Option<u64>) {
         let mut current = self.definitions.lock().await;
         let version = if is_limited { None } else { self.version_of(&mut current).await };
-        let told = &current.for_followers(is_limited).0;
-        (if is_original && !is_limited { &current.text } else { told }.clone(), version)
+        let follower_text = &current.for_followers(is_limited).0;
+        (if is_original && !is_limited { &current.text } else { follower_text }.clone(), version)
     }
 
     /// Returns an error if the node would refuse definitions for another reason than their views.

@@ -24,7 +24,7 @@ pub(crate) const MAX_STORED_TEXT_BYTES: usize = 1 << 20;
 const PAGE: u64 = 100;
 
 /// How long another node gets to record the definitions that it has just shared.
-const RECORD_TIME: Duration = Duration::from_secs(1);
+const RECORD_DELAY: Duration = Duration::from_secs(1);
 
 /// How long a reader of the definitions waits for their number. The writer may wait for its store.
 const NUMBER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -102,10 +102,10 @@ impl Node {
     async fn in_use(&self, own: Option<&str>) -> Result<InUse, WriteError> {
         let cluster = self.cluster.clone();
         let own = own.map(str::to_owned);
-        let looking = self.writer.with_metadata_records(move |memo| {
+        let looking = self.writer.with_metadata_records(move |read_record| {
             // The writer's thread also copies the shared log, so both are of the same entry.
             let text = cluster.map_or(own, |cluster| cluster.definitions.borrow().clone());
-            let release = last_definitions_version(memo)?;
+            let release = last_definitions_version(read_record)?;
             let last = release.as_ref().map_or(0, |release| release.version);
             let hash = release.map(|release| release.hash);
             let version = text.as_deref().map(hash_of);
@@ -172,7 +172,7 @@ impl Node {
             let is_same = in_use.text.as_deref() == Some(text);
             if let Some(unrecorded) = in_use.unrecorded().filter(|_| !is_same) {
                 if !std::mem::replace(&mut has_waited, true) {
-                    tokio::time::sleep(RECORD_TIME).await;
+                    tokio::time::sleep(RECORD_DELAY).await;
                     continue;
                 }
                 self.add_release(anonymous(in_use.version, unrecorded), unrecorded).await;
@@ -229,16 +229,16 @@ impl Node {
     /// Stores a version and its text. A full disk must not keep definitions from being replaced, so a
     /// failure is only printed.
     async fn add_release(&self, release: DefinitionsVersion, text: &str) {
-        let memo = serde_json::to_string(&release).unwrap_or_default();
-        let memo = (VERSIONS.name(release.version), memo);
+        let record = serde_json::to_string(&release).unwrap_or_default();
+        let record = (VERSIONS.name(release.version), record);
         let text = (text.len() <= MAX_STORED_TEXT_BYTES)
             .then(|| (text_metadata(&release.hash), text.to_owned()));
         let adding = async {
-            let both = text.into_iter().chain([memo.clone()]).collect();
+            let both = text.into_iter().chain([record.clone()]).collect();
             // An earlier version may have the same text.
             Ok::<_, WriteError>(
                 self.writer.add_metadata_records(both).await?
-                    || self.writer.add_metadata_records(vec![memo]).await?,
+                    || self.writer.add_metadata_records(vec![record]).await?,
             )
         };
         if let Err(error) = adding.await {
@@ -248,9 +248,9 @@ impl Node {
     }
 
     async fn release(&self, version: u64) -> Result<Option<DefinitionsVersion>, WriteError> {
-        let memo =
+        let record =
             self.writer.metadata_records(vec![VERSIONS.name(version)]).await?.pop().flatten();
-        Ok(memo.as_deref().map(read_definitions_version).transpose()?)
+        Ok(record.as_deref().map(read_definitions_version).transpose()?)
     }
 
     async fn now_in_use(&self) -> Result<InUse, WriteError> {
@@ -267,7 +267,8 @@ impl Node {
         let metadata_records = self.writer.metadata_records(names).await?;
         let unrecorded = in_use.unrecorded().filter(|_| in_use.version < before);
         let unrecorded = unrecorded.map(|text| Ok(anonymous(in_use.version, text)));
-        let recorded = metadata_records.iter().flatten().map(|memo| read_definitions_version(memo));
+        let recorded =
+            metadata_records.iter().flatten().map(|record| read_definitions_version(record));
         let mut releases = Releases::default();
         releases.in_use = in_use.version;
         releases.versions = unrecorded.into_iter().chain(recorded).collect::<Result<_, _>>()?;

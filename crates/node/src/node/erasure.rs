@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 
 use super::{AuditAction, Node};
 use crate::log::Erasure;
-use crate::slices::GainedRight;
+use crate::slices::GainedPermission;
 use crate::views::{ErasureEffect, ErasureObjection, ErasurePlan, ErasurePreparation};
 use crate::writer::{ClusterJob, WriteError, check_unreserved};
 use coordination::ErasureTurn;
@@ -35,7 +35,7 @@ pub(crate) enum ErasureError {
         "after the erasure, {0}: record the removal of that right in another stream first, or mend \
          the event that is set aside"
     )]
-    Widens(GainedRight),
+    Widens(GainedPermission),
     #[error("the rights after the erasure cannot be computed: {0}")]
     Unchecked(String),
     #[error("the views after the erasure cannot be computed: {0}")]
@@ -70,7 +70,7 @@ pub(super) struct ErasureQueue {
 struct ErasureRequest {
     streams: Vec<String>,
     by: Option<String>,
-    answer: oneshot::Sender<Result<ErasureReport, ErasureError>>,
+    reply: oneshot::Sender<Result<ErasureReport, ErasureError>>,
 }
 
 /// An erasure that the log has. The nodes keep what they have prepared until this is dropped.
@@ -110,12 +110,12 @@ impl Node {
         streams.iter().try_for_each(|stream| check_unreserved(stream))?;
         // A misspelt name is refused at once.
         self.plan_erasure(&streams).await?;
-        let (answer, mut answered) = oneshot::channel();
-        self.erasures.waiting().push_back(ErasureRequest { streams, by, answer });
+        let (reply, mut receiver) = oneshot::channel();
+        self.erasures.waiting().push_back(ErasureRequest { streams, by, reply });
         loop {
             tokio::select! {
                 biased;
-                report = &mut answered => return report.map_err(|_| WriteError::Stopped)?,
+                report = &mut receiver => return report.map_err(|_| WriteError::Stopped)?,
                 _running = self.erasures.running.lock() => self.erase_waiting().await,
             }
         }
@@ -141,8 +141,8 @@ impl Node {
                     Ok(effects) => return Ok(effects),
                     Err(ErasureObjection::Late) => {}
                     Err(ErasureObjection::Outdated) => break,
-                    Err(ErasureObjection::Widens(right)) => {
-                        return Err(ErasureError::Widens(right));
+                    Err(ErasureObjection::Widens(permission)) => {
+                        return Err(ErasureError::Widens(permission));
                     }
                     Err(ErasureObjection::Unchecked(why)) => {
                         return Err(ErasureError::NoPreview(why));
@@ -190,7 +190,7 @@ impl Node {
                 }
                 Err(error) => {
                     for request in batch {
-                        drop(request.answer.send(Err(error.clone())));
+                        drop(request.reply.send(Err(error.clone())));
                     }
                 }
             }
@@ -232,8 +232,8 @@ impl Node {
                     }
                     Err(ErasureObjection::Late) => timeout = MAX_TIMEOUT.min(2 * timeout),
                     Err(ErasureObjection::Outdated) => continue 'plan,
-                    Err(ErasureObjection::Widens(right)) => {
-                        return Err(ErasureError::Widens(right));
+                    Err(ErasureObjection::Widens(permission)) => {
+                        return Err(ErasureError::Widens(permission));
                     }
                     Err(ErasureObjection::Unchecked(reason)) => {
                         return Err(ErasureError::Unchecked(reason));
@@ -250,14 +250,14 @@ impl Node {
             None => Some(Vec::new()),
         };
         let mut actions = Vec::new();
-        let mut answers = Vec::new();
-        for ErasureRequest { streams, by, answer } in batch {
+        let mut replies = Vec::new();
+        for ErasureRequest { streams, by, reply } in batch {
             let streams: Vec<_> = streams.iter().map(|it| committed.streams.remove(it)).collect();
             for Erasure { events, stream } in streams.iter().flatten().cloned() {
                 let views = views.clone();
                 actions.push(AuditAction::SubjectErased { by: by.clone(), stream, events, views });
             }
-            answers.push((answer, streams));
+            replies.push((reply, streams));
         }
         self.audit.record_all(&actions).await;
         self.refresh_heartbeat().await;
@@ -265,9 +265,9 @@ impl Node {
             preparation.ended().await;
         }
         let unreached = self.wait_for_other_nodes().await.map_err(ErasureError::from);
-        for (answer, streams) in answers {
+        for (reply, streams) in replies {
             let report = |unreached| ErasureReport { streams, unreached, views: views.clone() };
-            drop(answer.send(unreached.clone().map(report)));
+            drop(reply.send(unreached.clone().map(report)));
         }
     }
 }

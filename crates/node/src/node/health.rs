@@ -48,7 +48,7 @@ impl NodeHealth {
 
     /// Returns true if reactions may do their work, which needs no slices.
     pub(crate) fn allows_reactions(&self) -> bool {
-        self.0.iter().all(|trouble| *trouble == NodeFailure::SlicesClosed)
+        self.0.iter().all(|failure| *failure == NodeFailure::SlicesClosed)
     }
 
     /// Returns why the node is not ready.
@@ -58,14 +58,14 @@ impl NodeHealth {
 
     /// Does the same, unless the node only has events to fold.
     pub(crate) fn fault(&self) -> Option<&NodeFailure> {
-        self.worst_failure().filter(|trouble| !matches!(trouble, NodeFailure::Folding { .. }))
+        self.worst_failure().filter(|failure| !matches!(failure, NodeFailure::Folding { .. }))
     }
 
     /// Returns why the views may lack events, and cannot get them now.
     pub(crate) fn of_rows(&self) -> Option<&NodeFailure> {
-        self.0.iter().find(|trouble| {
+        self.0.iter().find(|failure| {
             matches!(
-                trouble,
+                failure,
                 NodeFailure::Ended(_) | NodeFailure::OutOfTouch | NodeFailure::Views(_)
             )
         })
@@ -78,7 +78,7 @@ impl Node {
         let folding = || NodeFailure::Folding { position: views.position, head: self.feed.head() };
         let closes_alone =
             views.closing_cause == Some(ClosingCause::Resources) && !self.others_close_slices();
-        let troubles = [
+        let failures = [
             self.ended_part().map(NodeFailure::Ended),
             self.writer.failure().map(NodeFailure::Writes),
             (!self.is_in_sync()).then_some(NodeFailure::OutOfTouch),
@@ -88,7 +88,7 @@ impl Node {
             closes_alone.then_some(NodeFailure::SlicesClosed),
             (!views.is_current).then(folding),
         ];
-        NodeHealth(troubles.into_iter().flatten().collect())
+        NodeHealth(failures.into_iter().flatten().collect())
     }
 
     /// Returns true if no other node of the cluster has open slices either. If all of them left the

@@ -9,11 +9,11 @@ use everview_protocol::wire::MemberReport;
 use super::Node;
 use crate::platform::logging;
 
-const PAUSE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The looks in a row after which another node counts as down, or its views as different. It may
 /// seem so for a moment after an outage, or while definitions change.
-const LOOKS: u32 = 3;
+const CONFIRMING_POLLS: u32 = 3;
 
 /// The other nodes of a cluster, each with the looks in a row at which something was wrong.
 #[derive(Default)]
@@ -31,7 +31,7 @@ impl DivergenceDetector {
         for other in others {
             let node = &*other.node;
             let position = other.position;
-            match turn(self.down.entry(node.into()).or_default(), other.is_down) {
+            match debounce(self.down.entry(node.into()).or_default(), other.is_down) {
                 Some(true) => logging::warn!(node, "another node is down"),
                 Some(false) => logging::info!(node, "another node is back"),
                 None => {}
@@ -39,22 +39,22 @@ impl DivergenceDetector {
             if other.is_down {
                 self.differing.remove(node);
             } else if (&other.lineage, position) == (&own.lineage, own.position) {
-                let looks = self.differing.entry(node.into()).or_default();
-                match turn(looks, other.digest != own.digest) {
+                let polls = self.differing.entry(node.into()).or_default();
+                match debounce(polls, other.digest != own.digest) {
                     Some(true) => logging::warn!(node, position, "another node has other views"),
                     Some(false) => logging::info!(node, "another node has the same views again"),
                     None => {}
                 }
             }
         }
-        self.differing.values().filter(|looks| LOOKS <= **looks).count()
+        self.differing.values().filter(|polls| CONFIRMING_POLLS <= **polls).count()
     }
 }
 
 /// Counts a look. Returns `is_wrong` if that is news.
-fn turn(looks: &mut u32, is_wrong: bool) -> Option<bool> {
-    let before = std::mem::replace(looks, if is_wrong { looks.saturating_add(1) } else { 0 });
-    ((LOOKS <= before) != (LOOKS <= *looks)).then_some(is_wrong)
+fn debounce(polls: &mut u32, is_wrong: bool) -> Option<bool> {
+    let before = std::mem::replace(polls, if is_wrong { polls.saturating_add(1) } else { 0 });
+    ((CONFIRMING_POLLS <= before) != (CONFIRMING_POLLS <= *polls)).then_some(is_wrong)
 }
 
 impl Node {
@@ -82,7 +82,7 @@ impl Node {
                 self.metrics.differing.set(differing.try_into().unwrap_or(i64::MAX));
             }
             self.metrics.requests.log_suppressed();
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }

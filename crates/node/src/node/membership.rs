@@ -9,7 +9,7 @@ use super::{AuditAction, Node};
 use crate::cluster::Cluster;
 
 /// How often in a second the heartbeat is brought up to date.
-const MOMENTS: u32 = 20;
+const HEARTBEAT_UPDATES_PER_SECOND: u32 = 20;
 
 impl Node {
     /// Returns false if a shared log may have events that this node has been missing for seconds.
@@ -43,7 +43,7 @@ impl Node {
 
     /// Keeps the node's heartbeat up to date.
     pub(crate) async fn watch_cluster(self: Arc<Self>, cluster: Arc<Cluster>) {
-        let mut counts = [0; MOMENTS as usize];
+        let mut counts = [0; HEARTBEAT_UPDATES_PER_SECOND as usize];
         for moment in (0..counts.len()).cycle() {
             let mut own = self.own_report();
             let count = self.metrics.events.get();
@@ -58,7 +58,7 @@ impl Node {
                 let action = AuditAction::SubjectErasedAgain { stream };
                 tokio::spawn(async move { node.audit.record(&action).await });
             }
-            tokio::time::sleep(Duration::from_secs(1) / MOMENTS).await;
+            tokio::time::sleep(Duration::from_secs(1) / HEARTBEAT_UPDATES_PER_SECOND).await;
         }
     }
 }

@@ -22,7 +22,7 @@ pub(crate) struct ClosedPermissions {
     pub(crate) is_all: bool,
     /// True if all are closed because of the node's budgets or its disk, which other nodes do not share.
     pub(super) is_own_fault: bool,
-    pub(super) permissions: BTreeSet<StaleRight>,
+    pub(super) permissions: BTreeSet<StalePermission>,
     /// Sentences for operators.
     pub(crate) notices: Vec<String>,
 }
@@ -38,7 +38,7 @@ pub(crate) enum ClosingCause {
 
 /// A row that a relation may have wrongly, or may lack. An unknown name or group stands for any.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct StaleRight {
+pub(crate) struct StalePermission {
     pub(super) relation: &'static str,
     is_missing: bool,
     /// The stream or user.
@@ -46,7 +46,7 @@ pub(crate) struct StaleRight {
     pub(crate) group: Option<String>,
 }
 
-impl StaleRight {
+impl StalePermission {
     /// Returns none if the row grants nothing, or if nobody can tell who lacks it.
     pub(crate) fn of(relation: &'static str, row: &StaleRow) -> Option<Self> {
         let part = |column| match row.cells.get(column) {
@@ -54,8 +54,8 @@ impl StaleRight {
             _ => Some(None),
         };
         let group = if relation == EVERYONE { Some(ALL_USERS.into()) } else { part(1)? };
-        let right = Self { relation, is_missing: row.is_missing, name: part(0)?, group };
-        (!right.is_missing || right.name.is_some()).then_some(right)
+        let permission = Self { relation, is_missing: row.is_missing, name: part(0)?, group };
+        (!permission.is_missing || permission.name.is_some()).then_some(permission)
     }
 
     fn notice(&self, cause: &Stale) -> String {
@@ -93,12 +93,12 @@ impl ClosedPermissions {
         let mut causes = BTreeMap::new();
         for relation in RELATIONS.into_iter().filter(|_| !is_all) {
             for row in engine.stale_rows(relation) {
-                let Some(right) = StaleRight::of(relation, &row) else { continue };
+                let Some(permission) = StalePermission::of(relation, &row) else { continue };
                 if causes.len() < MAX_NOTICES {
                     let cause = (row.cause.event, row.cause.view.clone());
-                    causes.entry(cause).or_insert_with(|| right.notice(&row.cause));
+                    causes.entry(cause).or_insert_with(|| permission.notice(&row.cause));
                 }
-                permissions.insert(right);
+                permissions.insert(permission);
             }
         }
         notices.extend(causes.into_values());
@@ -158,24 +158,28 @@ impl ClosedPermissions {
         is_missing: bool,
         name: Option<&str>,
     ) -> impl Iterator<Item = Option<&str>> {
-        let first = || StaleRight { relation, is_missing, name: name.map(Into::into), group: None };
+        let first =
+            || StalePermission { relation, is_missing, name: name.map(Into::into), group: None };
         let later = (!self.permissions.is_empty()).then(|| self.permissions.range(first()..));
-        let is_same = move |it: &&StaleRight| {
+        let is_same = move |it: &&StalePermission| {
             it.relation == relation && it.is_missing == is_missing && it.name.as_deref() == name
         };
         later.into_iter().flatten().take_while(is_same).map(|it| it.group.as_deref())
     }
 
     /// Returns the stale rows of all relations that begin with a stream.
-    pub(super) fn of_streams(&self) -> impl Iterator<Item = &StaleRight> {
-        self.permissions.iter().filter(|right| right.relation != MEMBERS)
+    pub(super) fn of_streams(&self) -> impl Iterator<Item = &StalePermission> {
+        self.permissions.iter().filter(|permission| permission.relation != MEMBERS)
     }
 
     /// Returns the streams for which two differ, or none if they may differ for any.
     pub(super) fn differing_streams<'a>(&'a self, other: &'a Self) -> Option<Vec<&'a str>> {
         (self.is_all == other.is_all).then_some(())?;
         let permissions = self.permissions.symmetric_difference(&other.permissions);
-        permissions.filter(|right| right.relation != MEMBERS).map(|it| it.name.as_deref()).collect()
+        permissions
+            .filter(|permission| permission.relation != MEMBERS)
+            .map(|it| it.name.as_deref())
+            .collect()
     }
 }
 

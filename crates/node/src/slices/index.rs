@@ -28,7 +28,7 @@ use super::lists::NamedSets;
 use super::{AccessScope, FollowerSignal, matches};
 use crate::log::is_reserved;
 use catalogue::PublicStreams;
-pub(crate) use erasure::{GainedRight, PermissionsAfter};
+pub(crate) use erasure::{GainedPermission, PermissionsAfter};
 use patterns::StreamPatterns;
 pub(crate) use patterns::{PatternError, PatternLease};
 use table::StreamTable;

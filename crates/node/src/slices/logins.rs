@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::{AccessScope, Slice, Slices};
 
 /// The number of users whose last login is known at least. It may be twice as many.
-const LOGINS: usize = 2_000;
+const MAX_LOGINS: usize = 2_000;
 
 /// The last login of the latest users. Only that tells the groups and patterns in a token.
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ impl Slice {
     pub(crate) fn note_login(&self) {
         let Some(user) = &self.scope.user else { return };
         let logins = &mut self.slices.state().logins;
-        if LOGINS <= logins.newer.len() {
+        if MAX_LOGINS <= logins.newer.len() {
             logins.older = std::mem::take(&mut logins.newer);
         }
         logins.newer.insert(user.clone(), Arc::clone(&self.scope));

@@ -16,7 +16,7 @@ use crate::log::{LogError, LogKeys, LogReader};
 
 /// The folders in the data folder, and the one snapshot of earlier releases.
 const SNAPSHOTS: &str = "views.snapshots";
-const OUTLINE: &str = "views.outline";
+const EVENT_INDEX: &str = "views.outline";
 const EARLIER: [&str; 2] = ["views.snapshot", "views.new"];
 
 /// The folder with the files of erasures that are being prepared.
@@ -37,7 +37,7 @@ pub(crate) struct ViewArchive {
     /// The end of the log when the node started.
     pub(super) head: Position,
     pub(super) snapshots: CacheFolder,
-    outline: EventIndex,
+    event_index: EventIndex,
     pub(super) budget: MemoryBudget,
     pub(super) reaction_memory: ReactionMemory,
     pub(super) spilling: SpillSettings,
@@ -69,8 +69,8 @@ impl ViewArchive {
             remove_folder(&folder.join(ERASURES));
         }
         let snapshots = cache(SNAPSHOTS);
-        let outline = EventIndex::new(cache(OUTLINE));
-        outline.folder.retain(&[event_index::LABEL], head);
+        let event_index = EventIndex::new(cache(EVENT_INDEX));
+        event_index.folder.retain(&[event_index::LABEL], head);
         let spilling = SpillSettings { folder: snapshots.path.clone(), bytes: budget.whole() };
         let keeps_all = folder.is_none();
         let reaction_memory = ReactionMemory::new();
@@ -79,7 +79,7 @@ impl ViewArchive {
             ahead: None,
             head,
             snapshots,
-            outline,
+            event_index,
             budget,
             reaction_memory,
             spilling,
@@ -106,10 +106,14 @@ impl ViewArchive {
     pub(super) fn take_over(&mut self, mut other: Self, label: &str) {
         if let Some(aside) = other.folder().map(|folder| folder.join("replaced")) {
             self.snapshots.replace_files(&other.snapshots, label, &aside);
-            self.outline.folder.replace_files(&other.outline.folder, event_index::LABEL, &aside);
+            self.event_index.folder.replace_files(
+                &other.event_index.folder,
+                event_index::LABEL,
+                &aside,
+            );
         }
-        other.outline.folder = self.outline.folder.clone();
-        self.outline = other.outline;
+        other.event_index.folder = self.event_index.folder.clone();
+        self.event_index = other.event_index;
     }
 
     /// Makes the engine keep all events: a late one of another region may belong anywhere.
@@ -121,30 +125,30 @@ impl ViewArchive {
     /// Removes all files.
     pub(super) fn clear(&mut self) {
         self.snapshots.retain(&[], Position::START);
-        self.outline.folder.retain(&[], Position::START);
+        self.event_index.folder.retain(&[], Position::START);
         self.begin_at(Position::START);
     }
 
     /// Notes that the engine begins after a position.
     pub(super) fn begin_at(&mut self, position: Position) {
-        self.outline.begin_at(position);
+        self.event_index.begin_at(position);
     }
 
     /// Stores the latest events of the outline if they end at the position of a new snapshot, so that
     /// a start from there need not read them.
-    pub(super) fn save_outline(&self, position: Position) {
-        self.outline.save_open_block(position);
+    pub(super) fn save_event_index(&self, position: Position) {
+        self.event_index.save_open_block(position);
     }
 
     /// Labels later files with this history.
     pub(super) fn set_history(&mut self, history: History) {
         self.snapshots.history = history.clone();
-        self.outline.folder.history = history;
+        self.event_index.folder.history = history;
     }
 
     /// Takes the latest events into the outline.
     pub(super) fn follow(&mut self, window: &Log) -> Result<(), FoldError> {
-        if self.keeps_all { Ok(()) } else { self.outline.follow(window, &mut *self.log) }
+        if self.keeps_all { Ok(()) } else { self.event_index.follow(window, &mut *self.log) }
     }
 
     /// Returns the position of a point, and for a time what was found there.
@@ -156,7 +160,7 @@ impl ViewArchive {
         let (PointInTime::Time(time), true) = (point, window.is_window()) else {
             return Ok(point.find(window)?);
         };
-        let at = self.follow(window).and_then(|()| self.outline.at_time(time, &mut *self.log));
+        let at = self.follow(window).and_then(|()| self.event_index.at_time(time, &mut *self.log));
         at.map(|at| (at.position, Some(at)))
             .map_err(|error| PastError::Unreachable(error.to_string()))
     }
@@ -176,7 +180,7 @@ impl ViewArchive {
             return Ok(StreamBlock { streams, last: window.head() });
         }
         self.follow(window)?;
-        self.outline.stream_block(number, &mut *self.log)
+        self.event_index.stream_block(number, &mut *self.log)
     }
 
     /// Returns for each stream its version at the head of a window, and the position of its last event
@@ -220,7 +224,7 @@ impl ViewArchive {
             return Ok(engine.snapshot_of_views());
         }
         let mut problem = self.follow(engine.log()).err();
-        let blocks = self.outline.streams(&mut *self.log);
+        let blocks = self.event_index.streams(&mut *self.log);
         let blocks = blocks.map_while(|block| block.map_err(|error| problem = Some(error)).ok());
         let bytes = engine.snapshot_of_window(blocks.flatten());
         problem.map_or(Ok(bytes), |problem| Err(PastError::Unreachable(problem.to_string())))

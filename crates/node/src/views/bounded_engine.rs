@@ -66,7 +66,7 @@ pub(super) struct BoundedEngine {
 /// Work that is done in steps.
 enum MaintenanceJob {
     Snapshot(Box<SnapshotWriter>),
-    Renewal(Box<ReplayEngine>),
+    GarbageCollection(Box<ReplayEngine>),
 }
 
 impl BoundedEngine {
@@ -99,11 +99,11 @@ impl BoundedEngine {
 
     /// Returns the bytes of its engines.
     pub(super) fn bytes(&self) -> u64 {
-        let renewed = match &self.maintenance {
-            Some(MaintenanceJob::Renewal(second)) => second.bytes(),
+        let collected = match &self.maintenance {
+            Some(MaintenanceJob::GarbageCollection(replay)) => replay.bytes(),
             _ => 0,
         };
-        self.engine().views_bytes() + self.engine().window_bytes() + self.beside + renewed
+        self.engine().views_bytes() + self.engine().window_bytes() + self.beside + collected
     }
 
     /// Goes on as another one, and returns the present engine.
@@ -136,8 +136,9 @@ impl BoundedEngine {
     }
 
     /// Gives up a renewal, because the engine may have other views written in Rust now.
-    pub(super) fn cancel_renewal(&mut self) {
-        self.maintenance.take_if(|maintenance| matches!(maintenance, MaintenanceJob::Renewal(_)));
+    pub(super) fn cancel_collection(&mut self) {
+        self.maintenance
+            .take_if(|maintenance| matches!(maintenance, MaintenanceJob::GarbageCollection(_)));
     }
 
     /// Bounds the memory and begins the chore that is due, if enough events came since the last time,
@@ -153,7 +154,7 @@ impl BoundedEngine {
         }
         self.folded.unchecked = 0;
         if self.parked.take_if(|since| PARKING_TIME < since.elapsed()).is_some() {
-            self.cancel_renewal();
+            self.cancel_collection();
         }
         self.forget(archive);
         self.check_views(archive);
@@ -166,7 +167,7 @@ impl BoundedEngine {
     }
 
     /// Uses a pause of the events for a snapshot, unless folding the new ones takes only a moment.
-    pub(super) fn save_in_pause(&mut self, archive: &ViewArchive) {
+    pub(super) fn save_while_idle(&mut self, archive: &ViewArchive) {
         let views = self.engine().views_bytes();
         let events = FEW_EVENTS.max(archive.budget.interval(views) / 8);
         self.save_after(events, FEW_BYTES.max(views), archive);
@@ -176,7 +177,7 @@ impl BoundedEngine {
     fn save_after(&mut self, events: u64, bytes: u64, archive: &ViewArchive) {
         let is_due = events <= self.unsaved() || bytes <= self.folded.unsaved_bytes;
         if self.maintenance.is_none() && !archive.keeps_all && is_due {
-            archive.save_outline(self.engine().head());
+            archive.save_event_index(self.engine().head());
             self.folded.unsaved_bytes = 0;
             let begun = SnapshotWriter::begin(self.engine(), &archive.snapshots);
             self.maintenance = begun.map(|writer| MaintenanceJob::Snapshot(writer.into()));
@@ -218,8 +219,8 @@ impl BoundedEngine {
             return archive.spilling.bound(engine);
         }
         // Events all over a large table make each checkpoint a copy of it.
-        let most = window + engine.views_bytes() / 4;
-        while most < engine.checkpointed().rows as u64 && engine.thin() {}
+        let limit = window + engine.views_bytes() / 4;
+        while limit < engine.checkpointed().rows as u64 && engine.thin() {}
     }
 
     /// Returns true if live queries have left so many constants that a renewal should remove them.
@@ -235,12 +236,12 @@ impl BoundedEngine {
         let engine = &self.folded.engine;
         let floor = archive.budget.garbage();
         let bytes = engine.views_bytes();
-        let most = engine.memory_budget().unwrap_or(u64::MAX);
+        let limit = engine.memory_budget().unwrap_or(u64::MAX);
         let unspilled = engine.storage().map_or(0, |_| engine.window_bytes());
         let all = bytes + self.beside + unspilled.saturating_sub(archive.spilling.bytes);
-        let is_over = most < all;
+        let is_over = limit < all;
         self.is_over = is_over;
-        if self.is_renewing() {
+        if self.is_collecting() {
             // The copy stays within the memory that is left, or is given up.
             return;
         }
@@ -248,13 +249,13 @@ impl BoundedEngine {
             kept > Position::START
                 && engine.head().get() <= kept.get() + archive.budget.interval(bytes)
         };
-        let may_renew = !archive.keeps_all && (is_over || self.kept_after.is_none_or(is_near));
+        let may_collect = !archive.keeps_all && (is_over || self.kept_after.is_none_or(is_near));
         let is_worn = engine.storage().is_some() && !self.is_stuck
             || self.has_many_constants(archive)
             || MAX_EVENTS < engine.head().get().saturating_sub(self.first.get());
         let has_grown = engine.log().is_window() && self.measured + self.measured / 4 < bytes;
         let mut has_garbage = false;
-        if may_renew && (is_over || has_grown && floor < bytes) {
+        if may_collect && (is_over || has_grown && floor < bytes) {
             // Derived views are taken to grow with the rows, as they did in the fresh views.
             let [rows, fresh, fresh_rows, all] =
                 [engine.rows_bytes(), self.fresh.0, self.fresh.1, bytes]
@@ -266,11 +267,11 @@ impl BoundedEngine {
             };
             self.measured = bytes;
         }
-        if may_renew
+        if may_collect
             && (has_garbage || is_worn)
             && engine.building().is_none_or(|_| engine.awaited().is_some())
         {
-            self.begin_renewal();
+            self.begin_collection();
         } else if is_over {
             self.maintenance = None;
             let of_reactions = |view: &str| archive.reaction_memory.get(view).copied().unwrap_or(0);
@@ -281,9 +282,9 @@ impl BoundedEngine {
         }
     }
 
-    fn begin_renewal(&mut self) {
-        if let Some(second) = ReplayEngine::renewing(self.engine()) {
-            self.maintenance = Some(MaintenanceJob::Renewal(second.into()));
+    fn begin_collection(&mut self) {
+        if let Some(replay) = ReplayEngine::for_collection(self.engine()) {
+            self.maintenance = Some(MaintenanceJob::GarbageCollection(replay.into()));
             self.parked = None;
         }
     }
@@ -295,14 +296,14 @@ impl BoundedEngine {
     }
 
     /// Returns true if a renewed engine would lack events that are needed.
-    fn must_wait(&self, renewed: &ReplayEngine) -> bool {
-        !self.is_over && self.kept_after.is_some_and(|kept| kept < renewed.range().0)
+    fn must_wait(&self, collected: &ReplayEngine) -> bool {
+        !self.is_over && self.kept_after.is_some_and(|kept| kept < collected.range().0)
     }
 
     pub(super) fn has_maintenance(&self) -> bool {
         match &self.maintenance {
-            Some(MaintenanceJob::Renewal(second)) => {
-                self.parked.is_none() || !self.must_wait(second)
+            Some(MaintenanceJob::GarbageCollection(replay)) => {
+                self.parked.is_none() || !self.must_wait(replay)
             }
             maintenance => maintenance.is_some(),
         }
@@ -317,31 +318,34 @@ impl BoundedEngine {
                 let has_more = writer.step(engine, &archive.snapshots);
                 self.maintenance = has_more.then_some(MaintenanceJob::Snapshot(writer));
             }
-            Some(MaintenanceJob::Renewal(second))
-                if second.definitions != *engine.definitions() =>
+            Some(MaintenanceJob::GarbageCollection(replay))
+                if replay.definitions != *engine.definitions() =>
             {
                 self.measured = 0;
             }
-            Some(MaintenanceJob::Renewal(mut second)) => {
-                second.limit(self.room_for_copy(archive));
-                match second.step(engine, engine.head(), archive) {
-                    Ok(false) => self.maintenance = Some(MaintenanceJob::Renewal(second)),
-                    Ok(true) if self.must_wait(&second) => {
+            Some(MaintenanceJob::GarbageCollection(mut replay)) => {
+                replay.limit(self.room_for_copy(archive));
+                match replay.step(engine, engine.head(), archive) {
+                    Ok(false) => self.maintenance = Some(MaintenanceJob::GarbageCollection(replay)),
+                    Ok(true) if self.must_wait(&replay) => {
                         self.parked.get_or_insert_with(Instant::now);
-                        self.maintenance = Some(MaintenanceJob::Renewal(second));
+                        self.maintenance = Some(MaintenanceJob::GarbageCollection(replay));
                     }
                     outcome => {
-                        self.end_renewal(outcome.ok().and_then(|_| second.into_bounded()), archive);
+                        self.end_collection(
+                            outcome.ok().and_then(|_| replay.into_bounded()),
+                            archive,
+                        );
                     }
                 }
             }
         }
     }
 
-    fn end_renewal(&mut self, renewed: Option<BoundedEngine>, archive: &ViewArchive) {
-        if let Some(renewed) = renewed {
+    fn end_collection(&mut self, collected: Option<BoundedEngine>, archive: &ViewArchive) {
+        if let Some(collected) = collected {
             let snapshot = self.snapshot;
-            let mut retired = self.hand_over(renewed);
+            let mut retired = self.hand_over(collected);
             retired.forget_up_to(part_of_window(&retired, 3));
             self.retired = Some(retired);
             self.snapshot = snapshot;
@@ -366,7 +370,7 @@ impl BoundedEngine {
             && (is_unfinished || is_due)
             && let Some(mut writer) = SnapshotWriter::begin(self.engine(), &archive.snapshots)
         {
-            archive.save_outline(self.engine().head());
+            archive.save_event_index(self.engine().head());
             while writer.step(self.engine(), &archive.snapshots) {}
         }
     }

@@ -47,7 +47,7 @@ pub(super) struct DryRunRequest {
     /// An event that is to be listed if it is refused.
     pub(super) event: Option<u64>,
     pub(super) forecast: ReactionForecast,
-    pub(super) answer: oneshot::Sender<Result<DryRun, DryRunError>>,
+    pub(super) reply: oneshot::Sender<Result<DryRun, DryRunError>>,
 }
 
 /// The dry run that is under way, if there is one.
@@ -70,7 +70,7 @@ impl DryRuns {
 
     /// Begins a dry run. A mistake is answered at once, also while another one is under way.
     pub(super) fn begin(&mut self, request: DryRunRequest, engine: &mut Engine) {
-        self.0.take_if(|run| run.request.answer.is_closed());
+        self.0.take_if(|run| run.request.reply.is_closed());
         let outcome = match check(engine, &request.text) {
             Err(mistake) => Err(mistake.into()),
             Ok(draft) if draft == *engine.definitions() => {
@@ -89,7 +89,7 @@ impl DryRuns {
             }
         };
         // The client may have hung up.
-        let _ = request.answer.send(outcome);
+        let _ = request.reply.send(outcome);
     }
 
     /// Ends the dry run, since events of the past have changed.
@@ -97,19 +97,19 @@ impl DryRuns {
         if let Some(run) = self.0.take() {
             let reason = "events of the past have changed meanwhile. Send it again";
             // The client may have hung up.
-            let _ = run.request.answer.send(Err(DryRunError::GivenUp(reason.into())));
+            let _ = run.request.reply.send(Err(DryRunError::GivenUp(reason.into())));
         }
     }
 
     /// Takes a step with so many bytes. Returns true if that ended a dry run.
     pub(super) fn work(&mut self, engine: &Engine, bytes: u64, archive: &mut ViewArchive) -> bool {
         let Some(mut run) = self.0.take() else { return false };
-        if run.request.answer.is_closed() {
+        if run.request.reply.is_closed() {
             return true;
         }
         match run.step(engine, bytes / 2, archive).transpose() {
             None => self.0 = Some(run),
-            Some(outcome) => drop(run.request.answer.send(outcome)),
+            Some(outcome) => drop(run.request.reply.send(outcome)),
         }
         self.0.is_none()
     }
@@ -132,20 +132,20 @@ impl DryRunReplay {
         {
             let position = self.position;
             let begin = || {
-                let mut second =
+                let mut replay =
                     ReplayEngine::new(original, definitions, purpose, position, bytes, archive)?;
-                second.pace = 1;
-                Ok::<_, FoldError>(second)
+                replay.pace = 1;
+                Ok::<_, FoldError>(replay)
             };
-            let second = slot.take().map_or_else(begin, Ok)?;
-            let second = slot.insert(second);
-            second.limit(bytes);
+            let replay = slot.take().map_or_else(begin, Ok)?;
+            let replay = slot.insert(replay);
+            replay.limit(bytes);
             let clock = Instant::now();
-            let step = second.step(original, self.position, archive);
-            let pace = if clock.elapsed() < STEP_TIME { 2 * second.pace } else { second.pace / 2 };
-            second.pace = pace.clamp(1, STEP_EVENTS);
+            let step = replay.step(original, self.position, archive);
+            let pace = if clock.elapsed() < STEP_TIME { 2 * replay.pace } else { replay.pace / 2 };
+            replay.pace = pace.clamp(1, STEP_EVENTS);
             *has_arrived = step?;
-            let Some(engine) = second.engine() else { return Ok(None) };
+            let Some(engine) = replay.engine() else { return Ok(None) };
             if purpose == ReplayPurpose::Past && has_more_failures(engine, original) {
                 return Err(no_room(archive).into());
             }
@@ -155,7 +155,7 @@ impl DryRunReplay {
             };
         }
         let [Some(before), Some(after)] =
-            self.sides.each_mut().map(|(_, second, _)| second.as_mut()?.engine())
+            self.sides.each_mut().map(|(_, replay, _)| replay.as_mut()?.engine())
         else {
             return Ok(None);
         };

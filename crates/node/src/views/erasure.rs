@@ -15,7 +15,7 @@ use tokio::sync::{oneshot, watch};
 
 use super::{ViewsHandle, ViewsMessage};
 use crate::log::LogReader;
-use crate::slices::GainedRight;
+use crate::slices::GainedPermission;
 use effects::ErasureEffect;
 
 /// The streams that are to be erased together.
@@ -32,7 +32,7 @@ pub(crate) enum ErasureObjection {
     Late,
     /// Another erasure or new definitions came first, so it has to be prepared again.
     Outdated,
-    Widens(GainedRight),
+    Widens(GainedPermission),
     /// The rights afterwards cannot be computed, for this reason.
     Unchecked(String),
 }
@@ -47,7 +47,7 @@ pub(super) enum ErasureStep {
     Preview(oneshot::Sender<Result<Vec<ErasureEffect>, ErasureObjection>>),
     Check {
         head: Position,
-        answer: mpsc::Sender<Result<(), ErasureObjection>>,
+        reply: mpsc::Sender<Result<(), ErasureObjection>>,
     },
     Abandon,
 }
@@ -111,9 +111,9 @@ impl ViewsHandle {
         head: Position,
         timeout: Duration,
     ) -> Result<(), ErasureObjection> {
-        let (answer, answered) = mpsc::channel();
-        self.send_step(plan, ErasureStep::Check { head, answer });
-        answered.recv_timeout(timeout).unwrap_or(Err(ErasureObjection::Late))
+        let (reply, receiver) = mpsc::channel();
+        self.send_step(plan, ErasureStep::Check { head, reply });
+        receiver.recv_timeout(timeout).unwrap_or(Err(ErasureObjection::Late))
     }
 
     fn send_step(&self, plan: &Arc<ErasurePlan>, step: ErasureStep) {

@@ -84,7 +84,7 @@ impl PastQuestion {
 #[derive(Default)]
 pub(super) struct FarPast {
     waiting: VecDeque<(PastQuestion, Position, Option<AtTime>)>,
-    second: Option<(ReplayEngine, Instant)>,
+    replay: Option<(ReplayEngine, Instant)>,
     /// The position for which that engine was chosen.
     chosen: Option<Position>,
 }
@@ -116,24 +116,24 @@ impl FarPast {
     }
 
     pub(super) const fn has_engine(&self) -> bool {
-        self.second.is_some()
+        self.replay.is_some()
     }
 
     pub(super) fn bytes(&self) -> u64 {
-        self.second.as_ref().map_or(0, |(second, _)| second.bytes())
+        self.replay.as_ref().map_or(0, |(replay, _)| replay.bytes())
     }
 
     /// Takes an engine that has the events before the window, unless another one is at work.
     pub(super) fn keep(&mut self, engine: Engine) {
         if !self.has_work() {
-            self.second = Some((ReplayEngine::retired(engine), Instant::now()));
+            self.replay = Some((ReplayEngine::retired(engine), Instant::now()));
             self.chosen = None;
         }
     }
 
     /// Drops an engine that was not needed for a while. Returns true if there was one.
     pub(super) fn release_if_old(&mut self) -> bool {
-        !self.has_work() && self.second.take_if(|(_, used)| KEEP_TIME < used.elapsed()).is_some()
+        !self.has_work() && self.replay.take_if(|(_, used)| KEEP_TIME < used.elapsed()).is_some()
     }
 
     /// Takes a step towards the first answer, with an engine of at most so many bytes.
@@ -145,17 +145,17 @@ impl FarPast {
         if latest.log().base() <= position {
             return question.answer_in_window(latest, position, at);
         }
-        let stepped = self.choose(latest, position, bytes, archive).and_then(|mut second| {
-            second.limit(bytes);
-            Ok((second.step(latest, position, archive)?, second))
+        let stepped = self.choose(latest, position, bytes, archive).and_then(|mut replay| {
+            replay.limit(bytes);
+            Ok((replay.step(latest, position, archive)?, replay))
         });
-        let (has_arrived, mut second) = match stepped {
+        let (has_arrived, mut replay) = match stepped {
             Ok(stepped) => stepped,
             Err(problem) => {
                 return (question.task)(Err(PastError::Unreachable(problem.to_string())));
             }
         };
-        match second.engine().filter(|it| has_arrived && it.log().base() <= position) {
+        match replay.engine().filter(|it| has_arrived && it.log().base() <= position) {
             Some(engine) => {
                 question.answer(engine, position, at);
                 // The view may fit at another position, or when there is more room.
@@ -165,7 +165,7 @@ impl FarPast {
             }
             None => self.waiting.push_front((question, position, at)),
         }
-        self.second = Some((second, Instant::now()));
+        self.replay = Some((replay, Instant::now()));
     }
 
     /// Returns the engine that is kept, unless a snapshot leads to the position much sooner.
@@ -178,22 +178,22 @@ impl FarPast {
     ) -> Result<ReplayEngine, FoldError> {
         let definitions = latest.definitions();
         let is_chosen = self.chosen.replace(position) == Some(position);
-        let serves = |second: &ReplayEngine| {
-            let (base, head) = second.range();
+        let serves = |replay: &ReplayEngine| {
+            let (base, head) = replay.range();
             let is_near = || {
                 let nearest = snapshot::nearest(
                     &archive.snapshots,
                     &snapshot::label(latest, definitions),
                     position,
                 );
-                nearest.get() <= head.get() + archive.budget.interval(second.bytes())
+                nearest.get() <= head.get() + archive.budget.interval(replay.bytes())
             };
-            second.definitions == *definitions
+            replay.definitions == *definitions
                 && base <= position
                 && (is_chosen || position <= head || is_near())
         };
-        match self.second.take().map(|(second, _)| second).filter(serves) {
-            Some(second) => Ok(second),
+        match self.replay.take().map(|(replay, _)| replay).filter(serves) {
+            Some(replay) => Ok(replay),
             None => ReplayEngine::new(
                 latest,
                 definitions,

@@ -52,11 +52,11 @@ impl LogEngine {
         &mut self,
         log: &mut dyn LogReader,
         last: Position,
-        most: usize,
+        limit: usize,
     ) -> Result<(), FoldError> {
         let head = self.engine.head();
         let left = usize::try_from(last.get().saturating_sub(head.get())).unwrap_or(usize::MAX);
-        let has_read = self.read(log, most.min(left))?;
+        let has_read = self.read(log, limit.min(left))?;
         if has_read { Ok(()) } else { Err(FoldError::MissingEvent(head.next())) }
     }
 
@@ -68,14 +68,14 @@ impl LogEngine {
         self.engine.set_versions(head, versions);
     }
 
-    /// Folds up to `most` of the next events in the log, and fewer if the views are slow. Returns
+    /// Folds up to `limit` of the next events in the log, and fewer if the views are slow. Returns
     /// false if there were none.
     ///
     /// # Errors
     ///
     /// Why the views cannot go on.
-    pub fn read(&mut self, log: &mut dyn LogReader, most: usize) -> Result<bool, FoldError> {
-        let records = log.read(self.engine.head(), most.min(self.pace)).map_err(FoldError::Log)?;
+    pub fn read(&mut self, log: &mut dyn LogReader, limit: usize) -> Result<bool, FoldError> {
+        let records = log.read(self.engine.head(), limit.min(self.pace)).map_err(FoldError::Log)?;
         self.take_records(&records)
     }
 

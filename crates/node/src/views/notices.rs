@@ -19,10 +19,10 @@ const MAX_NOTICES: usize = 100;
 const MAX_PRINTED: usize = 1_000;
 
 /// The shortest pause between two looks at the views.
-const PAUSE: Duration = Duration::from_secs(1);
+const MIN_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A look may read much of the log, so the pause is at least this many times as long as the look.
-const PAUSE_FACTOR: u32 = 100;
+const POLL_INTERVAL_FACTOR: u32 = 100;
 
 /// Returns a sentence for each thing that is wrong with the views, or may be.
 pub(crate) fn notices(
@@ -78,9 +78,9 @@ fn found(engine: &Engine, slices: &Slices, ambiguities: &[VersionAmbiguity]) -> 
     let left_out = |view: View<'_>| {
         let name = view.name();
         let (_, error) = view.errors().next()?;
-        let told = |reason| format!("the view `{name}` leaves out rows: {reason}");
-        let text = told(error.to_string());
-        let line = told("see /views".into());
+        let describe = |reason| format!("the view `{name}` leaves out rows: {reason}");
+        let text = describe(error.to_string());
+        let line = describe("see /views".into());
         Some(ViewsNotice { name: name.into(), text, line })
     };
     let left_out = engine.views().filter_map(left_out);
@@ -134,7 +134,7 @@ impl ViewsHandle {
             for line in new.map(|notice| notice.line).collect::<BTreeSet<_>>() {
                 logging::unpaced!(WARN, "{}", printable(&line));
             }
-            tokio::time::sleep(PAUSE.max(took * PAUSE_FACTOR)).await;
+            tokio::time::sleep(MIN_POLL_INTERVAL.max(took * POLL_INTERVAL_FACTOR)).await;
             let changed = tokio::select! {
                 changed = states.changed() => changed,
                 changed = rules.changed() => changed,

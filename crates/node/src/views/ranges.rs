@@ -85,8 +85,8 @@ impl ViewsHandle {
         &self,
         task: impl FnOnce(&mut Engine, &mut RangeScans) -> T + Send + 'static,
     ) -> Result<T, NodeStopped> {
-        self.ask(|answer| {
-            ViewsMessage::Ranges(Box::new(|engine, scans| drop(answer.send(task(engine, scans)))))
+        self.ask(|reply| {
+            ViewsMessage::Ranges(Box::new(|engine, scans| drop(reply.send(task(engine, scans)))))
         })
         .await
     }

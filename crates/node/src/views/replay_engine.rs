@@ -22,7 +22,7 @@ const MENDING: u64 = 8;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ReplayPurpose {
     /// The same views without garbage.
-    Renewal,
+    GarbageCollection,
     /// The same views with all events after a position.
     Whole(Position),
     /// The same views at a position before the window.
@@ -51,13 +51,13 @@ enum SecondStage {
 
 impl ReplayEngine {
     /// Begins a copy of the rows of an engine. Returns none if it is not at its head.
-    pub(super) fn renewing(engine: &Engine) -> Option<Self> {
+    pub(super) fn for_collection(engine: &Engine) -> Option<Self> {
         let definitions = engine.definitions().clone();
         let reader = TableDumpReader::new(engine.blank_tables(&definitions).ok()?);
         let stage = SecondStage::Copying((engine.image()?, reader).into());
         Some(Self {
             definitions,
-            purpose: ReplayPurpose::Renewal,
+            purpose: ReplayPurpose::GarbageCollection,
             stage,
             has_derived: false,
             pace: STEP_EVENTS,
@@ -160,7 +160,9 @@ impl ReplayEngine {
             }
         };
         let spacing = match self.purpose {
-            ReplayPurpose::Renewal | ReplayPurpose::Whole(_) | ReplayPurpose::DryRun => None,
+            ReplayPurpose::GarbageCollection | ReplayPurpose::Whole(_) | ReplayPurpose::DryRun => {
+                None
+            }
             ReplayPurpose::Past => Some(MENDING),
             ReplayPurpose::Build => Some(CATCHING_UP),
         };
@@ -209,7 +211,7 @@ impl ReplayEngine {
         if let Some(failure) = engine.failure() {
             return Err(FoldError::Spill(failure.clone()));
         }
-        if matches!(self.purpose, ReplayPurpose::Renewal | ReplayPurpose::Whole(_))
+        if matches!(self.purpose, ReplayPurpose::GarbageCollection | ReplayPurpose::Whole(_))
             && has_more_failures(engine, original)
         {
             return Err(no_room(archive));

@@ -11,7 +11,7 @@ const SHORT_ROWS: usize = 8_192;
 
 /// The rows of a step, and the time after which no more steps are taken in a turn.
 const STEP_ROWS: usize = 256;
-const TURN: Duration = Duration::from_millis(2);
+const TIME_SLICE: Duration = Duration::from_millis(2);
 
 /// The most scans at a time, since each one keeps the rows that change. Further ones wait.
 const MAX_SCANS: usize = 8;
@@ -22,13 +22,13 @@ pub(crate) type SelectFn = Box<dyn Fn(&Engine) -> Option<Selection> + Send>;
 /// A query of the latest rows.
 pub(super) struct LatestQuery {
     pub(super) select: SelectFn,
-    pub(super) answer: oneshot::Sender<Option<Result<Found, ReadError>>>,
+    pub(super) reply: oneshot::Sender<Option<Result<Found, ReadError>>>,
 }
 
 impl LatestQuery {
-    fn send(self, answer: Option<Result<Found, ReadError>>) {
+    fn send(self, result: Option<Result<Found, ReadError>>) {
         // The client may have hung up.
-        let _ = self.answer.send(answer);
+        let _ = self.reply.send(result);
     }
 }
 
@@ -47,7 +47,7 @@ impl PendingScans {
     /// Answers a short query, or begins a long one.
     pub(super) fn begin(&mut self, engine: &mut Engine, query: LatestQuery) {
         let Some(selection) = (query.select)(engine) else { return query.send(None) };
-        let answer = match engine.begin_find(&selection, SHORT_ROWS) {
+        let result = match engine.begin_find(&selection, SHORT_ROWS) {
             Ok(Some(_)) if MAX_SCANS <= self.running.len() => {
                 return self.waiting.push_back(query);
             }
@@ -55,11 +55,11 @@ impl PendingScans {
             Ok(None) => engine.find(&selection, None),
             Err(error) => Err(error),
         };
-        query.send(Some(answer));
+        query.send(Some(result));
     }
 
     /// Goes on with the next scan for a moment.
-    pub(super) fn take_turn(&mut self, engine: &mut Engine) {
+    pub(super) fn run_time_slice(&mut self, engine: &mut Engine) {
         if self.running.len() < MAX_SCANS
             && let Some(query) = self.waiting.pop_front()
         {
@@ -67,15 +67,15 @@ impl PendingScans {
         }
         let Some((query, mut scan)) = self.running.pop_front() else { return };
         let start = Instant::now();
-        while !query.answer.is_closed() {
-            let answer = match engine.find_step(&mut scan, STEP_ROWS) {
-                Ok(ScanStep::Partly) if start.elapsed() < TURN => continue,
+        while !query.reply.is_closed() {
+            let result = match engine.find_step(&mut scan, STEP_ROWS) {
+                Ok(ScanStep::Partly) if start.elapsed() < TIME_SLICE => continue,
                 Ok(ScanStep::Partly) => return self.running.push_back((query, scan)),
                 Ok(ScanStep::Found(found)) => Ok(*found),
                 Ok(_) => return self.waiting.push_back(query),
                 Err(error) => Err(error),
             };
-            return query.send(Some(answer));
+            return query.send(Some(result));
         }
     }
 }

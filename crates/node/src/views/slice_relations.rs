@@ -12,7 +12,7 @@ use crate::platform::logging;
 use crate::slices::closing::{
     ClosedPermissions, ClosingCause, RELATIONS, has_permissions, pair_of,
 };
-use crate::slices::index::{GainedRight, PatternError, PermissionsAfter, SliceIndex};
+use crate::slices::index::{GainedPermission, PatternError, PermissionsAfter, SliceIndex};
 use crate::slices::{ALL_USERS, Slices, SlicesState, TypeEffect};
 use crate::views::{ErasurePlan, ViewArchive};
 
@@ -77,7 +77,7 @@ impl SliceRelations {
         plan: &ErasurePlan,
         swap_diff: &SwapDiff,
         closed: &ClosedPermissions,
-    ) -> Option<GainedRight> {
+    ) -> Option<GainedPermission> {
         let [streams, members, readers, everyone]: [Vec<_>; 4] =
             RELATIONS.map(|view| swap_diff.deltas(view).into_iter().flatten().collect());
         let after =

@@ -129,21 +129,21 @@ async fn memory_and_a_start_do_not_grow_with_the_log() {
     let number = rig.views.run_on_latest(move |engine| engine.subscribe(&read)).await.unwrap();
     let number = number.unwrap();
     let mut known = std::collections::BTreeMap::new();
-    let mut most = 0;
+    let mut peak_bytes = 0;
     for _ in 0..30 {
         rig.append(&mut rng, 1_000).await;
         let looked = rig.views.run_on_latest(move |engine| {
             (engine.views_bytes() + engine.window_bytes(), engine.poll(number, None).unwrap())
         });
         let (bytes, batch) = looked.await.unwrap();
-        most = most.max(bytes);
+        peak_bytes = peak_bytes.max(bytes);
         for delta in batch.deltas {
             assert_eq!(known.insert(delta.key, delta.after.unwrap()), delta.before);
         }
     }
     let whole = &rig.whole.engine;
     assert!(known.into_values().eq(whole.view("latest").unwrap().rows()));
-    assert!(most < (whole.views_bytes() + whole.window_bytes()) / 3, "{most}");
+    assert!(peak_bytes < (whole.views_bytes() + whole.window_bytes()) / 3, "{peak_bytes}");
     assert!(rig.disk_bytes() < 128 * 30_000);
 
     rig.restart();

@@ -160,8 +160,8 @@ impl ViewsThread {
             self.publish_state();
             let start = Instant::now();
             let left = last.get() - self.current.engine().head().get();
-            let most = usize::try_from(left).map_or(PAGE_EVENTS, |left| left.min(PAGE_EVENTS));
-            match self.current.folded.read(&mut *self.archive.log, most) {
+            let limit = usize::try_from(left).map_or(PAGE_EVENTS, |left| left.min(PAGE_EVENTS));
+            match self.current.folded.read(&mut *self.archive.log, limit) {
                 // The followers of slices would get the state within the transaction.
                 Ok(true) if self.relations.has_index() && self.is_in_transaction(last) => {}
                 Ok(true) => self.after_folding(start),
@@ -233,7 +233,7 @@ impl ViewsThread {
             match message {
                 Ok(message) => self.handle(message),
                 Err(RecvTimeoutError::Timeout) => {
-                    self.scans.take_turn(&mut self.current.folded.engine);
+                    self.scans.run_time_slice(&mut self.current.folded.engine);
                     self.work();
                     turn = Instant::now();
                 }

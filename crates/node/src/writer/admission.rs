@@ -38,7 +38,7 @@ impl Writer {
             self.wait_for_release().await?;
             let job = LimitedAppend { append: Arc::clone(append), ticket: Arc::clone(ticket) };
             let appended =
-                self.timed(self.send(|answer| WriterJob::LimitedAppend(job, answer))).await;
+                self.timed(self.send(|reply| WriterJob::LimitedAppend(job, reply))).await;
             let is_late = matches!(appended, Err(WriteError::ViewsLate));
             if !is_late || VIEWS_TIMEOUT < start.elapsed() || !self.views.catch_up().await {
                 return appended;

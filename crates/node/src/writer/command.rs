@@ -20,7 +20,7 @@ use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
 use super::commit_batch::CommitBatch;
-use super::permissions::{WriteRight, remember_refusal};
+use super::permissions::{WritePermission, remember_refusal};
 use super::rows::{NotYet, WriterViews};
 use super::{DispatchRequest, WriteError, WriterThread, as_line, with_user};
 use crate::log::{EventLog, LogError, LogReader, Record};
@@ -77,8 +77,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let DispatchRequest { envelope, precondition, slice, row, .. } = dispatch;
         let command = &envelope.command;
         let crosses_groups = slice.is_some() && self.bus.crosses_groups(&command.command_type);
-        let right = WriteRight { dispatch, crosses_groups };
-        right.check_own(group, self.log.as_mut())?;
+        let permission = WritePermission { dispatch, crosses_groups };
+        permission.check_own(group, self.log.as_mut())?;
         if let Some(row) = row
             && !self.views.has(group, row).map_err(CommandHalt::NotYet)?
         {
@@ -102,7 +102,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         }
         let start = group.savepoint();
         let epoch = self.log.as_mut().history().epoch();
-        let (bus, mut store) = self.bus_and_store(group, right);
+        let (bus, mut store) = self.bus_and_store(group, permission);
         let outcome = bus.dispatch_envelope(&mut store, epoch, now, &envelope);
         let failure =
             store.failure.take().or(self.views.check_upcasters().err().map(CommandHalt::NotYet));
@@ -129,25 +129,25 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     ) -> Option<Outcome> {
         let command = &dispatch.envelope.command;
         let key = command.idempotency_key.as_deref()?;
-        let right = WriteRight { dispatch, crosses_groups: false };
-        let receipt = self.bus_and_store(group, right).1.receipt(key)?;
+        let permission = WritePermission { dispatch, crosses_groups: false };
+        let receipt = self.bus_and_store(group, permission).1.receipt(key)?;
         receipt.is_of(command).then_some(receipt.outcome)
     }
 
     fn bus_and_store<'a>(
         &'a mut self,
         group: &'a mut CommitBatch,
-        right: WriteRight<'a>,
+        permission: WritePermission<'a>,
     ) -> (&'a mut CommandBus, DecisionLog<'a>) {
         let Self { bus, log, reader, views, clock, .. } = self;
-        let DispatchRequest { envelope, patterns, .. } = right.dispatch;
+        let DispatchRequest { envelope, patterns, .. } = permission.dispatch;
         let store = DecisionLog {
             log_and_group: LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group }.into(),
             views: views.into(),
             command: &envelope.command,
             user: envelope.identity(),
             is_limited: patterns.is_some(),
-            right,
+            permission,
             has_regions: clock.is_some(),
             streams: ReadStreams::default(),
             failure: RefCell::default(),
@@ -246,7 +246,7 @@ struct DecisionLog<'a> {
     command: &'a Command,
     user: Option<&'a str>,
     is_limited: bool,
-    right: WriteRight<'a>,
+    permission: WritePermission<'a>,
     has_regions: bool,
     streams: ReadStreams,
     /// An error that the bus is not told. Nothing that was decided after it may be written.
@@ -300,7 +300,7 @@ impl DecisionLog<'_> {
             return Err(WriteError::TwoRegions("write to other streams than its own").into());
         }
         let LogAndGroup { log, group, .. } = self.log_and_group.get_mut();
-        others.into_iter().try_for_each(|stream| self.right.check(stream, group, &mut **log))
+        others.into_iter().try_for_each(|stream| self.permission.check(stream, group, &mut **log))
     }
 
     fn stored_receipt(&self, name: &str, key: &str) -> Option<Receipt> {

@@ -18,7 +18,7 @@ pub(super) struct CommitBatch {
     /// The last event of the log.
     pub(super) after: Position,
     pub(super) drafts: Vec<Draft>,
-    answers: Vec<IdempotencyRecord>,
+    receipts: Vec<IdempotencyRecord>,
     /// The bytes of the events' JSON, maybe also of some that were taken back.
     bytes: usize,
     /// The index of each draft with the hash of its source and id.
@@ -38,11 +38,11 @@ pub(super) struct CommitBatch {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Savepoint {
     drafts: usize,
-    answers: usize,
+    receipts: usize,
 }
 
 /// The parts of a group that are needed after writing it.
-pub(super) struct GroupParts {
+pub(super) struct BatchParts {
     pub(super) events: Vec<Draft>,
     pub(super) replies: PendingReplies,
     pub(super) spans: Spans,
@@ -70,7 +70,7 @@ impl CommitBatch {
         Self {
             after,
             drafts: Vec::new(),
-            answers: Vec::new(),
+            receipts: Vec::new(),
             bytes: 0,
             names: HashTable::new(),
             versions: HashMap::new(),
@@ -93,7 +93,7 @@ impl CommitBatch {
 
     /// Returns a savepoint, to take back what a request adds from here on.
     pub(super) const fn savepoint(&self) -> Savepoint {
-        Savepoint { drafts: self.drafts.len(), answers: self.answers.len() }
+        Savepoint { drafts: self.drafts.len(), receipts: self.receipts.len() }
     }
 
     /// Returns the events from a savepoint up to another one, or to the end.
@@ -111,13 +111,13 @@ impl CommitBatch {
         self.untried.last().is_none_or(|last| match job {
             WriterJob::Command(..) => last.dispatch.is_some(),
             WriterJob::LimitedAppend(..) => last.dispatch.is_none(),
-            other => matches!(other, WriterJob::Aside(_)),
+            other => matches!(other, WriterJob::ReadOnly(_)),
         })
     }
 
     /// Returns the events and the answers to write.
     pub(super) fn content(&self) -> (&[Draft], &[IdempotencyRecord]) {
-        (&self.drafts, &self.answers)
+        (&self.drafts, &self.receipts)
     }
 
     /// Returns the position that the draft with this index will have.
@@ -204,7 +204,7 @@ impl CommitBatch {
 
     /// Removes the events and answers that were added after a savepoint.
     pub(super) fn roll_back(&mut self, savepoint: Savepoint) {
-        self.answers.truncate(savepoint.answers);
+        self.receipts.truncate(savepoint.receipts);
         if savepoint.drafts == 0 {
             self.types.clear();
         }
@@ -216,18 +216,18 @@ impl CommitBatch {
 
     /// Returns the answer that this group stores for an idempotency key.
     pub(super) fn remembered(&self, key: &str) -> Option<&str> {
-        let same = self.answers.iter().find(|remembered| remembered.key == key);
+        let same = self.receipts.iter().find(|remembered| remembered.key == key);
         same.map(|remembered| remembered.answer.as_str())
     }
 
     /// Adds an answer to store for an idempotency key.
     pub(super) fn remember(&mut self, key: String, answer: String) {
-        self.answers.push(IdempotencyRecord { key, answer });
+        self.receipts.push(IdempotencyRecord { key, answer });
     }
 
     /// Sends a result when the group is written. A refusal waits too, because it may depend on
     /// events that are not written yet.
-    pub(super) fn answer_later<T: 'static>(
+    pub(super) fn reply_later<T: 'static>(
         &mut self,
         result: Result<T, WriteError>,
         answer: ReplySender<T>,
@@ -250,7 +250,7 @@ impl CommitBatch {
     }
 
     /// Returns what is needed after the group was written or refused.
-    pub(super) fn into_parts(self) -> GroupParts {
-        GroupParts { events: self.drafts, replies: self.replies, spans: self.spans }
+    pub(super) fn into_parts(self) -> BatchParts {
+        BatchParts { events: self.drafts, replies: self.replies, spans: self.spans }
     }
 }

@@ -38,7 +38,7 @@ impl Writer {
         for some in streams.chunks(LOOKUP_STREAMS) {
             let names = some.to_vec();
             let slots: Vec<_> = self
-                .aside(move |_, log| names.iter().map(|it| log.erased_number(it)).collect())
+                .read_only(move |_, log| names.iter().map(|it| log.erased_number(it)).collect())
                 .await?;
             for (stream, slot) in some.iter().cloned().zip(slots) {
                 match slot {
@@ -68,10 +68,8 @@ impl Writer {
         timeout: Duration,
     ) -> Result<EraseOutcome, WriteError> {
         self.wait_for_release().await?;
-        self.send(|answer| {
-            WriterJob::Erase(EraseRequest { plan: Arc::clone(plan), timeout }, answer)
-        })
-        .await
+        self.send(|reply| WriterJob::Erase(EraseRequest { plan: Arc::clone(plan), timeout }, reply))
+            .await
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use everview_core::Position;
 
-use super::commit_batch::{CommitBatch, GroupParts};
+use super::commit_batch::{BatchParts, CommitBatch};
 use super::trial::OWN_TRIAL_TIME;
 use super::{
     ClusterJob, EraseOutcome, EraseRequest, WriteError, WriterJob, WriterRequest, WriterThread,
@@ -15,7 +15,7 @@ use crate::feed::CommitPublisher;
 use crate::log::EventLog;
 
 /// How often a log that refused events is tried again while no request comes.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct OwnLog {
     pub(super) log: Box<dyn EventLog>,
@@ -51,16 +51,16 @@ impl WriterThread<OwnLog> {
     /// they send more.
     fn next(&mut self, jobs: &Receiver<WriterRequest>) -> Option<WriterRequest> {
         loop {
-            if self.trouble.borrow().is_none() && !self.rules.has_failure() {
+            if self.failure.borrow().is_none() && !self.rules.has_failure() {
                 return jobs.recv().ok();
             }
-            match jobs.recv_timeout(RETRY_PAUSE) {
+            match jobs.recv_timeout(RETRY_INTERVAL) {
                 Ok(job) => return Some(job),
                 Err(RecvTimeoutError::Disconnected) => return None,
                 Err(RecvTimeoutError::Timeout) => {
-                    let trouble =
+                    let failure =
                         self.log.as_mut().can_append().err().map(|error| error.to_string());
-                    self.trouble.send_replace(trouble);
+                    self.failure.send_replace(failure);
                     self.advance_rules();
                 }
             }
@@ -78,49 +78,49 @@ impl WriterThread<OwnLog> {
             self.end_trial(group);
         }
         match job {
-            WriterJob::Append(append, answer) => {
+            WriterJob::Append(append, reply) => {
                 let result = self.append(group, append);
-                group.answer_later(result, answer);
+                group.reply_later(result, reply);
             }
-            WriterJob::LimitedAppend(append, answer) => {
+            WriterJob::LimitedAppend(append, reply) => {
                 let result = self.take_limited(group, &append, group.requests());
-                group.answer_later(result, answer);
+                group.reply_later(result, reply);
             }
-            WriterJob::Command(command, answer) => {
+            WriterJob::Command(command, reply) => {
                 let result = loop {
                     match self.take_command(group, &command, group.requests()) {
                         Some(result) => break result,
                         None => self.begin_anew(group),
                     }
                 };
-                group.answer_later(result, answer);
+                group.reply_later(result, reply);
             }
-            WriterJob::Memos(metadata_records, answer) => {
+            WriterJob::Metadata(metadata_records, reply) => {
                 let result = self.add_metadata_records(group, &metadata_records);
-                group.answer_later(result, answer);
+                group.reply_later(result, reply);
             }
-            WriterJob::Source(batch, answer) => {
+            WriterJob::Source(batch, reply) => {
                 self.begin_anew(group);
                 let result = self.add_batch(group, batch);
-                group.answer_later(result, answer);
+                group.reply_later(result, reply);
                 self.begin_anew(group);
             }
-            WriterJob::Erase(erase, answer) => {
+            WriterJob::Erase(erase, reply) => {
                 // The group may have events of the stream, which need its key to be written.
                 self.begin_anew(group);
                 // The client may have hung up.
-                let _ = answer.send(self.erase(&erase));
+                let _ = reply.send(self.erase(&erase));
             }
             WriterJob::Cluster(
                 ClusterJob::Define(text) | ClusterJob::Replace { text, .. },
-                answer,
+                reply,
             ) => {
                 self.define(&text);
-                drop(answer.send(Ok(())));
+                drop(reply.send(Ok(())));
             }
             // A node on its own leads, has every event, and has nobody to tell.
-            WriterJob::Cluster(_, answer) => drop(answer.send(Ok(()))),
-            WriterJob::Aside(task) => self.run_aside(task),
+            WriterJob::Cluster(_, reply) => drop(reply.send(Ok(()))),
+            WriterJob::ReadOnly(task) => self.run_read_only(task),
         }
     }
 
@@ -158,23 +158,23 @@ impl WriterThread<OwnLog> {
         if let Err(error) = self.stamp(&mut group) {
             return group.into_parts().replies.answer(&Err(error.into()));
         }
-        let (events, answers) = group.content();
-        if events.is_empty() && answers.is_empty() {
+        let (events, receipts) = group.content();
+        if events.is_empty() && receipts.is_empty() {
             group.spans.end();
             return group.into_parts().replies.answer(&Ok(()));
         }
         let start = Instant::now();
-        let written = self.log.as_mut().append(events, answers);
+        let written = self.log.as_mut().append(events, receipts);
         let took = start.elapsed();
-        let GroupParts { events, replies, spans } = group.into_parts();
+        let BatchParts { events, replies, spans } = group.into_parts();
         spans.end();
         if let Err(error) = written {
-            self.trouble.send_replace(Some(error.to_string()));
+            self.failure.send_replace(Some(error.to_string()));
             return replies.answer(&Err(error.into()));
         }
         self.rules.note_written(events.len());
         self.metrics.committed(events.len(), took);
-        self.trouble.send_if_modified(|trouble| trouble.take().is_some());
+        self.failure.send_if_modified(|failure| failure.take().is_some());
         self.log.publisher.appended(&mut *self.log.log, events, spans);
         replies.answer(&Ok(()));
     }

@@ -16,7 +16,7 @@ impl Writer {
         &self,
         metadata_records: Vec<(String, String)>,
     ) -> Result<bool, WriteError> {
-        self.send(|answer| WriterJob::Memos(metadata_records, answer)).await
+        self.send(|reply| WriterJob::Metadata(metadata_records, reply)).await
     }
 
     /// Returns the texts of memos, as far as this node has the log.
@@ -24,7 +24,10 @@ impl Writer {
         &self,
         names: Vec<String>,
     ) -> Result<Vec<Option<String>>, WriteError> {
-        self.with_metadata_records(move |memo| names.iter().map(|name| memo(name)).collect()).await
+        self.with_metadata_records(move |read_record| {
+            names.iter().map(|name| read_record(name)).collect()
+        })
+        .await
     }
 
     /// Returns the number and the text of the last of some memos. It is looked for each time, since
@@ -33,12 +36,12 @@ impl Writer {
         &self,
         metadata_records: MetadataSeries,
     ) -> Result<Option<(u64, String)>, WriteError> {
-        self.with_metadata_records(move |memo| metadata_records.last(memo)).await
+        self.with_metadata_records(move |read_record| metadata_records.last(read_record)).await
     }
 
     /// Returns true if a command with this idempotency key has been decided.
     pub(crate) async fn has_receipt(&self, key: String) -> Result<bool, WriteError> {
-        Ok(self.aside(move |_, log| log.answer(&key)).await??.is_some())
+        Ok(self.read_only(move |_, log| log.answer(&key)).await??.is_some())
     }
 
     /// Runs a closure that reads memos by their names. The log does not change meanwhile.
@@ -46,7 +49,7 @@ impl Writer {
         &self,
         task: impl FnOnce(&mut MetadataReader<'_>) -> Result<T, LogError> + Send + 'static,
     ) -> Result<T, WriteError> {
-        Ok(self.aside(|_, log| task(&mut |name| read(log, name))).await??)
+        Ok(self.read_only(|_, log| task(&mut |name| read(log, name))).await??)
     }
 }
 

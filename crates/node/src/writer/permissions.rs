@@ -24,13 +24,13 @@ pub(super) fn remember_refusal(group: &mut CommitBatch, command: &Command) {
 
 /// A command's right to write to streams.
 #[derive(Clone, Copy)]
-pub(super) struct WriteRight<'a> {
+pub(super) struct WritePermission<'a> {
     pub(super) dispatch: &'a DispatchRequest,
     /// True if its rules let it write to other streams of any group.
     pub(super) crosses_groups: bool,
 }
 
-impl WriteRight<'_> {
+impl WritePermission<'_> {
     /// Checks the stream of the command. A repeated command gets its first answer in any case, since
     /// it may have ended the right itself.
     pub(super) fn check_own(

@@ -31,7 +31,7 @@ impl RegionClock {
             let stamp = found.and_then(|record| EventStamp::of(&record.json));
             // An own event sums up all before it.
             if stamp
-                .inspect(|stamp| self.hear(*stamp))
+                .inspect(|stamp| self.observe(*stamp))
                 .is_some_and(|stamp| stamp.region == self.latest.region)
             {
                 break;
@@ -40,7 +40,7 @@ impl RegionClock {
         self.known = head;
         for Draft { json, .. } in drafts {
             if let Some(stamp) = EventStamp::of(json) {
-                self.hear(stamp);
+                self.observe(stamp);
             } else {
                 self.latest.time = clock::now().micros().unsigned_abs().max(self.latest.time + 1);
                 *json = self.latest.on(json);
@@ -49,7 +49,7 @@ impl RegionClock {
         Ok(())
     }
 
-    fn hear(&mut self, stamp: EventStamp) {
+    fn observe(&mut self, stamp: EventStamp) {
         let EventStamp { time, region, seen } = &mut self.latest;
         *time = stamp.time.max(*time);
         *seen = if stamp.region == *region { stamp.seen } else { stamp.time }.max(*seen);

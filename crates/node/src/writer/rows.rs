@@ -174,13 +174,13 @@ impl WriterViews {
         if 0 < self.missed.strong_count() {
             return Err(NotYet::LateViews);
         }
-        let (result, answered) = channel();
+        let (result, receiver) = channel();
         let queued = Arc::new(());
         self.missed = Arc::downgrade(&queued);
         send(&self.views, TaskReply { queued, result });
         let has_begun = || self.missed.strong_count() == 0;
-        let later = || has_begun().then(|| answered.recv_timeout(more).ok())?;
-        answered.recv_timeout(TIMEOUT).ok().or_else(later).ok_or(NotYet::LateViews)
+        let later = || has_begun().then(|| receiver.recv_timeout(more).ok())?;
+        receiver.recv_timeout(TIMEOUT).ok().or_else(later).ok_or(NotYet::LateViews)
     }
 }
 

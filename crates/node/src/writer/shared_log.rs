@@ -56,7 +56,7 @@ struct PendingJob {
 enum JobResult {
     Append(AppendReceipt),
     Command(Outcome),
-    Memos(bool),
+    Metadata(bool),
     Source(SourceReceipt),
     Erase(EraseOutcome),
     Cluster,
@@ -68,12 +68,12 @@ type AppendAttempt = Result<Vec<Result<JobResult, WriteError>>, LogError>;
 impl WriterThread<Replica> {
     pub(super) fn run(mut self, jobs: &Receiver<WriterRequest>) {
         self.log.cluster.writer.get_or_init(thread::current);
-        self.log.trouble.reason = self.trouble.clone();
+        self.log.trouble.reason = self.failure.clone();
         let mut queue = VecDeque::new();
         let mut new = Vec::new();
         while !self.log.cluster.has_left.load(Ordering::Relaxed) {
             match jobs.try_recv() {
-                Ok((_, WriterJob::Aside(task), _)) => self.run_aside(task),
+                Ok((_, WriterJob::ReadOnly(task), _)) => self.run_read_only(task),
                 Ok((trace, job, sent)) => {
                     new.push(PendingJob { job, trace, deadline: sent + TIMEOUT });
                 }
@@ -187,8 +187,8 @@ impl WriterThread<Replica> {
             WriterJob::Append(..)
             | WriterJob::LimitedAppend(..)
             | WriterJob::Command(..)
-            | WriterJob::Memos(..)
-            | WriterJob::Aside(_) => {
+            | WriterJob::Metadata(..)
+            | WriterJob::ReadOnly(_) => {
                 return self.write_group(jobs);
             }
         };
@@ -241,8 +241,8 @@ impl WriterThread<Replica> {
                         None => break,
                     }
                 }
-                WriterJob::Memos(metadata_records, _) => {
-                    self.add_metadata_records(&mut group, metadata_records).map(JobResult::Memos)
+                WriterJob::Metadata(metadata_records, _) => {
+                    self.add_metadata_records(&mut group, metadata_records).map(JobResult::Metadata)
                 }
                 WriterJob::Source(batch, _) if jobs.len() == 1 => {
                     self.add_batch(&mut group, batch.clone()).map(JobResult::Source)
@@ -255,8 +255,8 @@ impl WriterThread<Replica> {
         self.stamp(&mut group)?;
         let start = Instant::now();
         let events = group.len();
-        let (drafts, answers) = group.content();
-        let change = self.log.group(drafts, answers)?;
+        let (drafts, receipts) = group.content();
+        let change = self.log.group(drafts, receipts)?;
         let written = self.log.append(change, group.spans, jobs[0].deadline);
         match written {
             Err(LogError::TooLarge { .. } | LogError::Refused(_)) if 1 < results.len() => {
@@ -312,7 +312,7 @@ impl WriterJob {
                 append.events.iter().any(|(event, _)| event.source != OWN_SOURCE)
             }
             Self::LimitedAppend(..) | Self::Command(..) | Self::Source(..) => true,
-            Self::Memos(..) | Self::Aside(_) | Self::Erase(..) | Self::Cluster(..) => false,
+            Self::Metadata(..) | Self::ReadOnly(_) | Self::Erase(..) | Self::Cluster(..) => false,
         }
     }
 
@@ -323,14 +323,14 @@ impl WriterJob {
                 drop(to.send(Ok(done)));
             }
             (Self::Command(_, to), Ok(JobResult::Command(done))) => drop(to.send(Ok(done))),
-            (Self::Memos(_, to), Ok(JobResult::Memos(done))) => drop(to.send(Ok(done))),
+            (Self::Metadata(_, to), Ok(JobResult::Metadata(done))) => drop(to.send(Ok(done))),
             (Self::Source(_, to), Ok(JobResult::Source(done))) => drop(to.send(Ok(done))),
             (Self::Erase(_, to), Ok(JobResult::Erase(done))) => drop(to.send(Ok(done))),
             (Self::Append(_, to) | Self::LimitedAppend(_, to), Err(error)) => {
                 drop(to.send(Err(error)));
             }
             (Self::Command(_, to), Err(error)) => drop(to.send(Err(error))),
-            (Self::Memos(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Metadata(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Source(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Erase(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Cluster(_, to), result) => drop(to.send(result.map(drop))),

@@ -59,21 +59,21 @@ impl Writer {
         &self,
         batch: SourceBatch,
     ) -> Result<SourceReceipt, WriteError> {
-        self.send(|answer| WriterJob::Source(batch, answer)).await
+        self.send(|reply| WriterJob::Source(batch, reply)).await
     }
 
     /// Returns a reader that also sees the events that are held back.
     pub(crate) async fn reader(&self) -> Result<Box<dyn LogReader>, WriteError> {
-        Ok(self.aside(|_, log| log.reader()).await??)
+        Ok(self.read_only(|_, log| log.reader()).await??)
     }
 
     /// Returns the position of the last event, also if it is held back.
     pub(crate) async fn head(&self) -> Result<Position, WriteError> {
-        self.aside(|_, log| log.head()).await
+        self.read_only(|_, log| log.head()).await
     }
 
     pub(crate) async fn is_erased(&self, stream: String) -> Result<bool, WriteError> {
-        self.aside(move |_, log| matches!(log.version(&stream), Err(LogError::Erased))).await
+        self.read_only(move |_, log| matches!(log.version(&stream), Err(LogError::Erased))).await
     }
 
     /// Waits until no transaction is written in parts.

@@ -57,9 +57,9 @@ impl EventLog for FaultyLog {
         self.log.lead()
     }
 
-    fn append(&mut self, events: &[Draft], answers: &[IdempotencyRecord]) -> Result<(), LogError> {
+    fn append(&mut self, events: &[Draft], receipts: &[IdempotencyRecord]) -> Result<(), LogError> {
         self.apply_fault()?;
-        self.log.append(events, answers)
+        self.log.append(events, receipts)
     }
 
     fn can_append(&mut self) -> Result<(), LogError> {
@@ -176,10 +176,10 @@ async fn a_disk_error_is_reported_to_clients_until_the_disk_works_again() {
     let folder = tempfile::tempdir().unwrap();
     let TestWriter { writer, disk, published, .. } = start(folder.path());
     assert_eq!(writer.append(events(0..1)).await.unwrap().positions, [Position::new(1)]);
-    for (number, (trouble, reason)) in
+    for (number, (failure, reason)) in
         (1..).zip([(Disk::Full, "the disk is full"), (Disk::Failing, "the cable is loose")])
     {
-        *disk.lock().unwrap() = trouble;
+        *disk.lock().unwrap() = failure;
 
         let refused = writer.append(events(number..number + 1)).await.unwrap_err();
 
@@ -189,7 +189,7 @@ async fn a_disk_error_is_reported_to_clients_until_the_disk_works_again() {
         assert!(writer.append(events(0..1)).await.unwrap().is_repeated);
         assert!(writer.failure().unwrap().contains(reason));
         *disk.lock().unwrap() = Disk::Sound;
-        writer.trouble.clone().wait_for(Option::is_none).await.unwrap();
+        writer.failure.clone().wait_for(Option::is_none).await.unwrap();
         let appended = writer.append(events(number..number + 1)).await.unwrap();
         assert_eq!(appended.positions, [Position::new(number + 1)]);
     }

@@ -205,8 +205,8 @@ async fn within<T>(
     time: Duration,
     call: impl Future<Output = Result<T, RedisFailure>>,
 ) -> Result<T, RedisUnavailable> {
-    let answer = timeout(time, call).await.map_err(|_| RedisUnavailable::Timeout(time))?;
-    answer.map_err(|error| match error.downcast_ref().and_then(RedisError::redirect_node) {
+    let response = timeout(time, call).await.map_err(|_| RedisUnavailable::Timeout(time))?;
+    response.map_err(|error| match error.downcast_ref().and_then(RedisError::redirect_node) {
         Some(_) => RedisUnavailable::Sharded,
         None => RedisUnavailable::Request(tls::with_hint(
             error.to_string(),

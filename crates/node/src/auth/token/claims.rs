@@ -13,7 +13,7 @@ use crate::auth::policy::{Grant, now};
 const AHEAD_SECONDS: u32 = 60;
 
 /// The most characters of a claim that an error repeats.
-const SHOWN: usize = 200;
+const MAX_SHOWN_CHARACTERS: usize = 200;
 
 /// From here on, a float no longer tells whole numbers apart: 2^53.
 const INEXACT: f64 = 9_007_199_254_740_992.0;
@@ -230,11 +230,11 @@ impl<'a> Claims<'a> {
 
     fn unexpected(&self, path: &str, expected: &str) -> UnexpectedClaim {
         let found = find(self.all, path).map_or_else(|| "no such claim".into(), Value::to_string);
-        let more = if found.chars().nth(SHOWN).is_some() { "…" } else { "" };
+        let more = if found.chars().nth(MAX_SHOWN_CHARACTERS).is_some() { "…" } else { "" };
         UnexpectedClaim {
             path: path.into(),
             expected: expected.into(),
-            found: format!("{found:.SHOWN$}{more}"),
+            found: format!("{found:.MAX_SHOWN_CHARACTERS$}{more}"),
         }
     }
 }

@@ -26,7 +26,7 @@ use crate::platform::logging;
 const RENEW_SECONDS: u32 = 300;
 
 /// The pause after a fetch that failed, and between those for unknown keys.
-const PAUSE: Duration = Duration::from_secs(5);
+const FETCH_BACKOFF: Duration = Duration::from_secs(5);
 
 /// The fetches for unknown keys that need no pause after a quiet time.
 const BURST: u32 = 3;
@@ -42,7 +42,7 @@ const MAX_BYTES: u64 = 1 << 20;
 pub(in crate::auth) struct Issuer {
     fetched: watch::Receiver<FetchedKeys>,
     wake: SyncSender<()>,
-    asked: Mutex<FetchRequests>,
+    requests: Mutex<FetchRequests>,
     /// The changes of the keys that were reported.
     reported: AtomicU64,
 }
@@ -96,8 +96,8 @@ impl Issuer {
         let now = Instant::now();
         let thread = std::thread::Builder::new().name("issuer".into());
         thread.spawn(move || source.keep_fetching(&publish, &woken))?;
-        let asked = Mutex::new(FetchRequests { last: now, rested: now });
-        Ok(Self { fetched, wake, asked, reported: AtomicU64::new(0) })
+        let requests = Mutex::new(FetchRequests { last: now, rested: now });
+        Ok(Self { fetched, wake, requests, reported: AtomicU64::new(0) })
     }
 
     pub(super) fn keys(&self) -> Arc<[SigningKey]> {
@@ -106,9 +106,9 @@ impl Issuer {
 
     /// Returns true if the issuer may have keys that could not be fetched.
     pub(in crate::auth) fn is_away(&self) -> bool {
-        let asked = self.asked.lock().unwrap_or_else(PoisonError::into_inner).last;
+        let requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner).last;
         let fetched = self.fetched.borrow();
-        !fetched.has_succeeded || fetched.begun < Some(asked)
+        !fetched.has_succeeded || fetched.begun < Some(requests)
     }
 
     /// Returns true if the thread is gone.
@@ -124,24 +124,25 @@ impl Issuer {
 
     /// Waits for fresh keys, unless they were asked for too often. Requests share a fetch.
     pub(in crate::auth) async fn renew(&self) {
-        let asked = self.ask();
+        let requests = self.ask();
         let mut fetched = self.fetched.clone();
-        let ended = fetched.wait_for(|fetched| fetched.begun >= Some(asked));
+        let ended = fetched.wait_for(|fetched| fetched.begun >= Some(requests));
         // Without an end in time, the issuer counts as away.
         let _ = tokio::time::timeout(TIMEOUT, ended).await;
     }
 
     /// Asks for a fetch if the rate allows it. Returns the time of the last one that was asked for.
     fn ask(&self) -> Instant {
-        let mut asked = self.asked.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner);
         let now = Instant::now();
-        let is_answered = self.fetched.borrow().begun >= Some(asked.last);
-        if is_answered && asked.rested <= now + PAUSE * (BURST - 1) {
-            *asked = FetchRequests { last: now, rested: asked.rested.max(now) + PAUSE };
+        let is_answered = self.fetched.borrow().begun >= Some(requests.last);
+        if is_answered && requests.rested <= now + FETCH_BACKOFF * (BURST - 1) {
+            *requests =
+                FetchRequests { last: now, rested: requests.rested.max(now) + FETCH_BACKOFF };
             // If the channel is full, the thread is about to fetch anyway.
             let _ = self.wake.try_send(());
         }
-        asked.last
+        requests.last
     }
 }
 
@@ -194,9 +195,9 @@ impl KeySource {
                 }
                 said = problem;
             }
-            let pause = if keys.is_ok() { self.renew } else { self.renew.min(PAUSE) };
+            let delay = if keys.is_ok() { self.renew } else { self.renew.min(FETCH_BACKOFF) };
             publish.send_modify(|fetched| fetched.take(begun, keys.ok()));
-            if woken.recv_timeout(pause) == Err(RecvTimeoutError::Disconnected) {
+            if woken.recv_timeout(delay) == Err(RecvTimeoutError::Disconnected) {
                 return;
             }
         }

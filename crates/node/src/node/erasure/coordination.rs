@@ -16,7 +16,7 @@ use crate::views::{ErasurePlan, ErasurePreparation};
 use crate::writer::{ClusterJob, WriteError};
 
 /// The pause between two looks at the heartbeats of the other nodes.
-const POLL: Duration = Duration::from_millis(25);
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
 /// The time after which a node that is heard, and does not confirm an erasure, counts as not reached.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -31,7 +31,7 @@ fn metadata_name(id: u64) -> String {
 
 pub(super) async fn until(condition: impl Fn() -> bool) {
     while !condition() {
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -93,7 +93,7 @@ impl Node {
         };
         loop {
             cluster.members().erasures.own.prepared = None;
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
             let Some(ticket) = first() else { continue };
             tokio::select! {
                 () = self.stay_prepared(&cluster, ticket) => {}
@@ -124,9 +124,9 @@ impl Node {
         ticket: ErasureTicket,
     ) -> Result<Option<ErasurePreparation>, WriteError> {
         self.writer.in_cluster(ClusterJob::CatchUp).await?;
-        let memo =
+        let announcement =
             self.writer.metadata_records(vec![metadata_name(ticket.id)]).await?.pop().flatten();
-        let positions = memo.and_then(|text| serde_json::from_str::<Vec<u64>>(&text).ok());
+        let positions = announcement.and_then(|text| serde_json::from_str::<Vec<u64>>(&text).ok());
         let mut streams = Vec::new();
         for position in positions
             .ok_or_else(|| LogError::Other("the log lacks the list of its streams".into()))?
@@ -161,7 +161,7 @@ impl Node {
             if deadline < now || behind.iter().all(|node| !node.is_reachable(now)) {
                 return Ok(behind.into_iter().map(|node| node.report.node).collect());
             }
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }

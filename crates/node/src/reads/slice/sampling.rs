@@ -20,11 +20,11 @@ pub(super) const MAX_EVENTS: u64 = 20_000;
 pub(super) const MAX_BYTES: usize = 8 << 20;
 
 /// The pause before each round.
-const PAUSE: Duration = Duration::from_secs(1);
+const ROUND_DELAY: Duration = Duration::from_secs(1);
 
 /// A comparison is paid for with a pause that is this many times as long. Up to `CREDIT` of earlier
 /// rest counts, so that a developer with a small log is told at once.
-const PAUSE_FACTOR: u32 = 100;
+const COST_FACTOR: u32 = 100;
 const CREDIT: Duration = Duration::from_mins(1);
 
 /// Compares slices after the views or the users have changed, until the node stops.
@@ -37,7 +37,7 @@ pub(crate) async fn sample_slices(views: ViewsHandle, readers: ReaderPool) {
             changed = states.changed() => if changed.is_err() { return },
             () = slices.joined.notified() => {}
         }
-        sleep(PAUSE).await;
+        sleep(ROUND_DELAY).await;
         let round = slices.state().samples.round();
         for scope in round {
             let start = Instant::now();
@@ -45,7 +45,7 @@ pub(crate) async fn sample_slices(views: ViewsHandle, readers: ReaderPool) {
             if let Some(notices) = compare(&views, &readers, slice).await {
                 slices.state().samples.record(&scope, notices);
             }
-            paid_until = paid_until.max(start) + start.elapsed() * PAUSE_FACTOR;
+            paid_until = paid_until.max(start) + start.elapsed() * COST_FACTOR;
             sleep_until(paid_until.checked_sub(CREDIT).unwrap_or(start)).await;
         }
     }

@@ -85,11 +85,11 @@ impl Slice {
         definitions: &Definitions,
         views: &ViewsHandle,
         readers: &ReaderPool,
-        turns: &SnapshotPermits,
+        permits: &SnapshotPermits,
     ) -> Result<SliceSnapshot, NoSnapshot> {
         let _lease = self.load_patterns(views).await?;
-        let turn = timeout(TIMEOUT, turns.0.acquire()).await;
-        let _turn = turn.map_err(|_| NoSnapshot::Busy)?;
+        let permit = timeout(TIMEOUT, permits.0.acquire()).await;
+        let _permit = permit.map_err(|_| NoSnapshot::Busy)?;
         if self.exceeds(MAX_EVENTS) {
             return Err(NoSnapshot::TooLarge);
         }

@@ -79,9 +79,10 @@ impl Node {
 /// Returns the rows of both relations that do not count.
 fn shown(closed: &ClosedPermissions) -> String {
     assert!(!closed.is_all, "{closed:?}");
-    let permissions = closed.permissions.iter().filter(|right| !right.is_missing);
-    let shown =
-        |it: &StaleRight| [&it.name, &it.group].map(|it| it.as_deref().unwrap_or("*")).join(":");
+    let permissions = closed.permissions.iter().filter(|permission| !permission.is_missing);
+    let shown = |it: &StalePermission| {
+        [&it.name, &it.group].map(|it| it.as_deref().unwrap_or("*")).join(":")
+    };
     permissions.map(shown).collect::<Vec<_>>().join(" ")
 }
 
@@ -123,7 +124,7 @@ fn a_quarantined_exclusion_closes_what_it_would_exclude() {
 }
 
 #[test]
-fn a_right_that_cannot_be_computed_is_missing_until_it_is_mended() {
+fn a_permission_that_cannot_be_computed_is_missing_until_it_is_mended() {
     let mut node = Node::new();
 
     let closed = node.add("a", "Given", r#""team":"a","project":"r","share":0"#);

@@ -65,10 +65,11 @@ impl SliceIndex {
     /// Returns the groups that have closed streams, or may lack some.
     pub(super) fn find_closed_groups(&self) -> BTreeSet<String> {
         let mut groups = BTreeSet::new();
-        for right in self.closed.of_streams() {
-            groups.extend(right.group.clone());
-            let named = right.name.as_deref().and_then(|name| self.stream(name));
-            let all = (right.name.is_none() && right.group.is_none()).then(|| self.streams.iter());
+        for permission in self.closed.of_streams() {
+            groups.extend(permission.group.clone());
+            let named = permission.name.as_deref().and_then(|name| self.stream(name));
+            let all = (permission.name.is_none() && permission.group.is_none())
+                .then(|| self.streams.iter());
             let closed = named
                 .into_iter()
                 .chain(all.into_iter().flatten())

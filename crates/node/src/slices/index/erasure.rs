@@ -11,7 +11,7 @@ use crate::slices::closing::{ClosedPermissions, pair_of};
 
 /// A right that an erasure would add.
 #[derive(Debug, Clone, thiserror::Error)]
-pub(crate) enum GainedRight {
+pub(crate) enum GainedPermission {
     #[error("the user `{user}` would gain the group `{group}`")]
     User { user: String, group: String },
     #[error("the stream `{stream}` would gain the group `{group}`")]
@@ -51,7 +51,7 @@ impl SliceIndex {
         &self,
         after: &PermissionsAfter<'_>,
         is_erased: impl Fn(&str) -> bool,
-    ) -> Option<GainedRight> {
+    ) -> Option<GainedPermission> {
         self.gained_by_user(after)
             .or_else(|| self.gained_by_stream(after, &is_erased))
             .or_else(|| self.gained_by_reader(after, &is_erased))
@@ -61,7 +61,7 @@ impl SliceIndex {
         &self,
         after: &PermissionsAfter<'_>,
         is_erased: impl Fn(&str) -> bool,
-    ) -> Option<GainedRight> {
+    ) -> Option<GainedPermission> {
         let before = |name: &str| {
             self.numbers
                 .get(name)
@@ -80,13 +80,13 @@ impl SliceIndex {
                     || self.closed.has_reader(name, group) && !after.closed.has_reader(name, group)
             })?;
             Some(match &**group {
-                ALL_USERS => GainedRight::Everyone { stream: name.into() },
-                group => GainedRight::Reader { stream: name.into(), group: group.into() },
+                ALL_USERS => GainedPermission::Everyone { stream: name.into() },
+                group => GainedPermission::Reader { stream: name.into(), group: group.into() },
             })
         })
     }
 
-    fn gained_by_user(&self, after: &PermissionsAfter<'_>) -> Option<GainedRight> {
+    fn gained_by_user(&self, after: &PermissionsAfter<'_>) -> Option<GainedPermission> {
         let before = |user: &str| self.members.get(user).cloned().unwrap_or_default();
         let mut users = changed_rows(&after.members, before);
         let opens = |user: &str, group: &str| {
@@ -110,7 +110,7 @@ impl SliceIndex {
                         && self.in_group.get(group).chain(self.read_by.get(group)).next().is_none();
                     !is_empty && (had.iter().all(|(it, _)| it != group) || opens(&user, group))
                 })?;
-                Some(GainedRight::User { user, group: group.to_string() })
+                Some(GainedPermission::User { user, group: group.to_string() })
             },
         )
     }
@@ -119,7 +119,7 @@ impl SliceIndex {
         &self,
         after: &PermissionsAfter<'_>,
         is_erased: impl Fn(&str) -> bool,
-    ) -> Option<GainedRight> {
+    ) -> Option<GainedPermission> {
         let before = |name: &str| self.stream(name).map(|it| it.rows.clone()).unwrap_or_default();
         let changed = changed_rows(&after.streams, before);
         let names = changed.keys().map(String::as_str).chain(self.reopened_streams(after.closed));
@@ -130,7 +130,7 @@ impl SliceIndex {
             let opens =
                 self.closed.has_stream(name, group) && !after.closed.has_stream(name, group);
             (is_new || opens)
-                .then(|| GainedRight::Stream { stream: name.into(), group: group.to_string() })
+                .then(|| GainedPermission::Stream { stream: name.into(), group: group.to_string() })
         })
     }
 

@@ -10,11 +10,11 @@ use crate::log::is_reserved;
 use crate::slices::{AccessScope, matches};
 
 /// The most groups that a sentence names.
-const NAMED: usize = 10;
+const MAX_NAMED_GROUPS: usize = 10;
 
 fn listed<'a>(groups: impl ExactSizeIterator<Item = &'a Arc<str>>) -> String {
-    let more = groups.len().saturating_sub(NAMED);
-    let named = groups.take(NAMED).map(|group| &**group).collect::<Vec<_>>().join(", ");
+    let more = groups.len().saturating_sub(MAX_NAMED_GROUPS);
+    let named = groups.take(MAX_NAMED_GROUPS).map(|group| &**group).collect::<Vec<_>>().join(", ");
     if more == 0 { named } else { format!("{named} and {more} more") }
 }
 

@@ -43,11 +43,11 @@ pub(super) struct LastCollection {
 
 impl BoundedEngine {
     pub(in crate::views) const fn pressure(&self) -> MemoryPressure {
-        MemoryPressure { is_collecting: self.is_renewing(), ..self.pressure }
+        MemoryPressure { is_collecting: self.is_collecting(), ..self.pressure }
     }
 
-    pub(super) const fn is_renewing(&self) -> bool {
-        matches!(self.maintenance, Some(MaintenanceJob::Renewal(_)))
+    pub(super) const fn is_collecting(&self) -> bool {
+        matches!(self.maintenance, Some(MaintenanceJob::GarbageCollection(_)))
     }
 
     /// Measures the views after new events, and begins a collection if they are crowded.
@@ -87,7 +87,7 @@ impl BoundedEngine {
     }
 
     fn collect(&mut self, archive: &ViewArchive) {
-        if archive.keeps_all || self.is_renewing() || self.engine().building().is_some() {
+        if archive.keeps_all || self.is_collecting() || self.engine().building().is_some() {
             return;
         }
         self.note_collection();
@@ -98,7 +98,7 @@ impl BoundedEngine {
             || usage.metered.iter().any(|it| usage.memory.percent() < it.percent());
         // A copy that frees nothing or is given up would only raise the peak.
         if may_help && rows < self.room_for_copy(archive) {
-            self.begin_renewal();
+            self.begin_collection();
         }
     }
 

@@ -140,17 +140,17 @@ impl ErasedLog {
 }
 
 impl LogReader for ErasedLog {
-    fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
-        self.log.read(after, most).and_then(|records| self.erase(records))
+    fn read(&mut self, after: Position, limit: usize) -> Result<Vec<Record>, LogError> {
+        self.log.read(after, limit).and_then(|records| self.erase(records))
     }
 
     fn stream(
         &mut self,
         stream: &str,
         after: Position,
-        most: usize,
+        limit: usize,
     ) -> Result<Vec<Record>, LogError> {
-        self.log.stream(stream, after, most).and_then(|records| self.erase(records))
+        self.log.stream(stream, after, limit).and_then(|records| self.erase(records))
     }
 
     fn verify(&mut self) -> Result<(), LogError> {

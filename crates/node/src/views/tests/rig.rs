@@ -94,8 +94,8 @@ pub(super) fn rows(engine: &Engine) -> Vec<String> {
 struct CountedLog(Arc<Mutex<MemoryLog>>, Arc<AtomicU64>);
 
 impl LogReader for CountedLog {
-    fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
-        let records = self.0.lock().unwrap().read(after, most)?;
+    fn read(&mut self, after: Position, limit: usize) -> Result<Vec<Record>, LogError> {
+        let records = self.0.lock().unwrap().read(after, limit)?;
         self.1.fetch_add(records.len() as u64, Ordering::Relaxed);
         Ok(records)
     }
@@ -104,9 +104,9 @@ impl LogReader for CountedLog {
         &mut self,
         name: &str,
         after: Position,
-        most: usize,
+        limit: usize,
     ) -> Result<Vec<Record>, LogError> {
-        self.0.lock().unwrap().stream(name, after, most)
+        self.0.lock().unwrap().stream(name, after, limit)
     }
 
     fn verify(&mut self) -> Result<(), LogError> {

@@ -42,7 +42,7 @@ impl ViewsThread {
         if self.goes_on() {
             self.current.tend(&self.archive);
             if self.last_events.take_if(|time| IDLE_TIME <= time.elapsed()).is_some() {
-                self.current.save_in_pause(&self.archive);
+                self.current.save_while_idle(&self.archive);
                 give_back_memory();
             }
         }
@@ -166,7 +166,7 @@ impl ViewsThread {
         }
         self.whole_needed = Some(Instant::now());
         // A task may have added a view that is written in Rust.
-        self.current.cancel_renewal();
+        self.current.cancel_collection();
         self.note_definitions();
         for question in self.past.clear() {
             self.past.ask(question, &mut self.current.folded.engine, &mut self.archive);
@@ -176,7 +176,7 @@ impl ViewsThread {
     /// Takes a step with an engine that is to replace the current one. Returns it, and true if it is at the head.
     fn advance(
         &mut self,
-        second: Option<ReplayEngine>,
+        replay: Option<ReplayEngine>,
         purpose: ReplayPurpose,
     ) -> Result<(ReplayEngine, bool), FoldError> {
         let engine = self.current.engine();
@@ -186,10 +186,10 @@ impl ViewsThread {
         let first =
             if let ReplayPurpose::Whole(position) = purpose { position } else { Position::START };
         let begin = || ReplayEngine::new(engine, definitions, purpose, first, bytes, &self.archive);
-        let mut second = second.map_or_else(begin, Ok)?;
-        second.limit(bytes);
-        let has_arrived = second.step(engine, engine.head(), &mut self.archive)?;
-        Ok((second, has_arrived))
+        let mut replay = replay.map_or_else(begin, Ok)?;
+        replay.limit(bytes);
+        let has_arrived = replay.step(engine, engine.head(), &mut self.archive)?;
+        Ok((replay, has_arrived))
     }
 
     fn work_on_whole(&mut self, position: Position) {
@@ -241,8 +241,8 @@ impl ViewsThread {
         }
     }
 
-    fn go_on_as(&mut self, second: ReplayEngine) {
-        if let Some(next) = second.into_bounded() {
+    fn go_on_as(&mut self, replay: ReplayEngine) {
+        if let Some(next) = replay.into_bounded() {
             self.current.hand_over(next);
         }
         give_back_memory();

@@ -66,8 +66,8 @@ impl ViewsThread {
             // The client may have hung up.
             ErasureStep::Preview(sender) => drop(sender.send(self.preview_erasure(&plan))),
             // The writer may have given up.
-            ErasureStep::Check { head, answer } => {
-                drop(answer.send(self.check_erasure(&plan, head)));
+            ErasureStep::Check { head, reply } => {
+                drop(reply.send(self.check_erasure(&plan, head)));
             }
             ErasureStep::Abandon => drop(self.erasing.take_if(|it| Arc::ptr_eq(&it.plan, &plan))),
         }
@@ -159,7 +159,7 @@ impl ViewsThread {
             )));
         }
         let gained = self.relations.gained_permission(plan, &views.swap_diff, &views.closed);
-        gained.map_or(Ok(()), |right| Err(ErasureObjection::Widens(right)))
+        gained.map_or(Ok(()), |permission| Err(ErasureObjection::Widens(permission)))
     }
 
     /// Goes on without the streams that have these names now. Returns false if that was not prepared.

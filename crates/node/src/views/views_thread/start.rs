@@ -86,8 +86,8 @@ fn pages(
 ) -> impl Iterator<Item = Vec<Record>> + Send {
     iter::from_fn(move || {
         let left = last.get().checked_sub(after.next().get())? + 1;
-        let most = usize::try_from(left).map_or(PAGE_EVENTS, |left| left.min(PAGE_EVENTS));
-        let page = log.read(after, most).ok()?;
+        let limit = usize::try_from(left).map_or(PAGE_EVENTS, |left| left.min(PAGE_EVENTS));
+        let page = log.read(after, limit).ok()?;
         after = page.last()?.position;
         Some(page)
     })

@@ -8,7 +8,7 @@ use everview_core::{
 use serde_json::{Map, Value};
 
 /// The most bytes of a value in a message.
-const SHOWN_BYTES: usize = 200;
+const MAX_SHOWN_BYTES: usize = 200;
 
 /// A view that could not fold the events of a command.
 #[derive(Debug, Clone)]
@@ -80,7 +80,7 @@ impl fmt::Display for BrokenView {
             None => f.write_str("a row")?,
         }
         if let Some(value) = &self.value {
-            write!(f, " from {}", &value[..value.floor_char_boundary(SHOWN_BYTES)])?;
+            write!(f, " from {}", &value[..value.floor_char_boundary(MAX_SHOWN_BYTES)])?;
         }
         write!(f, " ({})", self.problem)
     }

@@ -10,7 +10,7 @@ use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS
 use super::BrokenView;
 use crate::platform::logging;
 use crate::slices::Slice;
-use crate::slices::closing::{StaleRight, pair_of};
+use crate::slices::closing::{StalePermission, pair_of};
 use crate::writer::{DispatchRequest, WriteError};
 
 /// The relations that bring a stream into the slices of a group.
@@ -122,11 +122,11 @@ impl TrialCase {
 impl TenantSlice {
     /// Returns an error if the last command has put a stream into a group that the user lacks now, or has
     /// shared it with one. `held` are the [`held_places`] before it.
-    fn check(&self, trial: &Trial<'_>, held: &BTreeSet<StaleRight>) -> Result<(), WriteError> {
+    fn check(&self, trial: &Trial<'_>, held: &BTreeSet<StalePermission>) -> Result<(), WriteError> {
         let changes = PLACES.into_iter().flat_map(|it| net_changes(trial, it));
         let mut placed: Vec<_> =
             changes.filter_map(|(pair, count)| (0 < count).then_some(pair)).collect();
-        for StaleRight { name, group, .. } in held_places(trial).difference(held).cloned() {
+        for StalePermission { name, group, .. } in held_places(trial).difference(held).cloned() {
             let stream = name.unwrap_or_default();
             let Some(group) = group else { return Err(WriteError::SliceClosed(stream)) };
             placed.push((stream, group));
@@ -163,10 +163,10 @@ fn net_changes(trial: &Trial<'_>, relation: &str) -> BTreeMap<(String, String), 
 }
 
 /// Returns the groups that streams may get from events which wait behind quarantined ones.
-fn held_places(trial: &Trial<'_>) -> BTreeSet<StaleRight> {
+fn held_places(trial: &Trial<'_>) -> BTreeSet<StalePermission> {
     let of_relation = |relation| {
         let missing = trial.stale_rows(relation).into_iter().filter(|row| row.is_missing);
-        missing.filter_map(move |row| StaleRight::of(relation, &row))
+        missing.filter_map(move |row| StalePermission::of(relation, &row))
     };
     PLACES.into_iter().flat_map(of_relation).collect()
 }

@@ -37,7 +37,7 @@ everyone = "SELECT name FROM rights WHERE kind = 'everyone'"
 const STREAMS: u64 = 40;
 
 /// The kind of a right, its stream or user, and its group.
-type Right = (&'static str, String, &'static str);
+type Permission = (&'static str, String, &'static str);
 
 /// The streams that a follower has to drop, and those of which it lacks events, with the number it has.
 type Difference = (BTreeSet<Arc<str>>, BTreeMap<Arc<str>, u64>);
@@ -49,7 +49,7 @@ struct Node {
     archive: ViewArchive,
     slices: Arc<Slices>,
     relations: SliceRelations,
-    permissions: BTreeSet<Right>,
+    permissions: BTreeSet<Permission>,
     oracle: WholeIndex,
 }
 
@@ -112,14 +112,15 @@ impl Node {
     }
 
     /// Appends an event that gives or takes a right. Most streams have none at a time.
-    fn change_right(&mut self, rng: &mut Rng) {
+    fn change_permission(&mut self, rng: &mut Rng) {
         let kind = pick(rng, &["stream", "stream", "member", "reader", "everyone"]);
         let name = if kind == "member" { pick(rng, &USERS).into() } else { random_stream(rng) };
         let group = if kind == "everyone" { ALL_USERS } else { pick(rng, &GROUPS) };
         let existing = self.permissions.iter().nth(rng.below(30).try_into().unwrap()).cloned();
-        let right = existing.unwrap_or((kind, name, group));
-        let is_given = !self.permissions.remove(&right) && self.permissions.insert(right.clone());
-        let (kind, name, group) = right;
+        let permission = existing.unwrap_or((kind, name, group));
+        let is_given =
+            !self.permissions.remove(&permission) && self.permissions.insert(permission.clone());
+        let (kind, name, group) = permission;
         let data = format!(r#"{{"kind":"{kind}","name":"{name}","team":"{group}"}}"#);
         match kind {
             "stream" => self.oracle.count_stream(&name, group, is_given),
@@ -133,7 +134,7 @@ impl Node {
     /// Appends some events, and folds them. The log may then get one more, which the views still lack.
     fn commit(&mut self, rng: &mut Rng, other_events: u64) {
         for _ in 0..rng.below(4) {
-            self.change_right(rng);
+            self.change_permission(rng);
         }
         for _ in 0..other_events {
             self.append(random_stream(rng), "Noted", "{}".into());
@@ -165,10 +166,10 @@ impl Node {
         while let Some(chunk) = writer.next_piece(engine) {
             reader.take(&chunk).unwrap();
         }
-        let mut renewed = reader.finish().unwrap();
-        renewed.begin_derive(&definitions).unwrap();
-        renewed.build(usize::MAX);
-        engine.hand_over(renewed);
+        let mut collected = reader.finish().unwrap();
+        collected.begin_derive(&definitions).unwrap();
+        collected.build(usize::MAX);
+        engine.hand_over(collected);
     }
 
     fn restart(&mut self) {
