@@ -1,8 +1,22 @@
-//! Decides who may do what on a node.
+//! Authentication, authorisation and rate limits.
 //!
-//! An access file lists API keys, the issuer of signed tokens, and the rates. A node with such a
-//! file refuses every request that nothing in it allows. The file and the issuer's keys are read
-//! again when they change; keys at an address are fetched.
+//! An access file lists API keys, the issuer of signed tokens (JWTs), and the rates. `AccessControl` holds
+//! the parsed file, an `AccessPolicy`. The HTTP middleware uses three things for a request:
+//!
+//! - `AccessControl::authenticate` turns a key or token into an `Identity`.
+//! - `RequiredPermission` says which permission the route needs.
+//! - `AccessControl::take` charges a token bucket of that identity and permission. Nodes may share their
+//!   buckets in Redis. While Redis does not respond, each node allows its share of the rate.
+//!
+//! The module `slices` decides which streams a limited identity sees, since that depends on the log.
+//!
+//! # Invariants
+//!
+//! - **The default is to deny.** A node with an access file refuses every request that nothing in the file
+//!   allows, and nobody may use a route that `permission` does not list.
+//! - **Changes need no restart.** The file and the issuer's keys are read again when they change, and keys
+//!   at a URL are fetched. An invalid file changes nothing. `AccessControl::knows` checks whether an
+//!   identity that was authenticated earlier still has the same permissions.
 
 mod api_key;
 mod permission;
@@ -123,7 +137,7 @@ impl AccessControl {
         self.policy.get().identify(credential)
     }
 
-    /// Returns true if an identity still has the same rights.
+    /// Returns true if an identity still has the same permissions.
     pub(crate) fn knows(&self, identity: &Identity) -> bool {
         self.policy.get().knows(identity)
     }
@@ -152,7 +166,7 @@ impl AccessControl {
         matches!(policy.tokens.as_ref().and_then(TokenRules::issuer), Some(it) if it.has_ended())
     }
 
-    /// Asks the other services that the file names. Returns each with true if it answers.
+    /// Asks the other services that the file names. Returns each with true if it responds.
     pub(crate) async fn probe_services(&self) -> Vec<(&'static str, bool)> {
         let policy = self.policy.get();
         let mut services = Vec::new();

@@ -1,4 +1,24 @@
-//! A running node: connects the log, the writer, the views and the followers.
+//! A running node, which connects the log, the writer, the views and the followers.
+//!
+//! `Node::start` takes a log and a `NodeSetup`, and starts the threads of the views and the writer. All
+//! requests share the `Node`. Dropping `NodeThreads` waits for the threads, which end after the node.
+//!
+//! ```text
+//! Writer ─► log ─► CommitPublisher ─┬─► ViewsHandle ─► reads of rows
+//!                                   └─► CommitFeed ──► followers of events
+//! ```
+//!
+//! This folder has the operations that span several of these parts, such as replacing definitions, erasing
+//! streams, the audit and health checks. Services such as reactions and sources are built on the node, so
+//! it calls them only through `NodeHooks`.
+//!
+//! # Invariants
+//!
+//! - **Definitions are replaced first, and recorded as a version afterwards** (`definitions_versions`). One
+//!   entry of the shared log cannot do both without a new format. The writer appends the definitions only
+//!   if the log still has the text and the version that were checked.
+//! - **A thread or long-lived task that ends is not restarted** (`supervisor`), since a panic may have left
+//!   shared state half changed. The health probes fail instead, so that the process is replaced.
 
 mod app_module;
 mod audit;
@@ -221,7 +241,7 @@ impl Node {
     /// Returns what a heartbeat says besides the state, for a follower that is limited or not.
     pub(crate) fn heartbeat_notes(&self, is_limited: bool) -> PulseNotes {
         let mut notes = PulseNotes::default();
-        // While they are replaced, a later heartbeat tells.
+        // While they are replaced, a later heartbeat reports them.
         notes.definitions =
             self.definitions.try_lock().ok().map(|it| it.for_followers(is_limited).1);
         notes.is_source_current = self.is_source_current();

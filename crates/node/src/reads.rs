@@ -1,7 +1,19 @@
-//! The one entrance for reads of rows.
+//! The single entry point for reads of rows, which applies the permissions of the caller.
 //!
-//! It gets a selection, a position and the rights of the caller. It decides between the latest rows and the
-//! past, lets long queries take turns, and conceals what tells of the rows of other groups.
+//! A read has a `Selection`, perhaps a `PointInTime`, and a `Slice` if the caller is limited. `permissions`
+//! narrows the selection to the caller's groups, and the views thread runs it.
+//!
+//! - `find` reads once, from the latest rows or from the past. A long query of the latest rows runs in
+//!   time slices, so other work goes on.
+//! - `SharedLists` follows ordered rows, with one live list for all equal selections and groups.
+//! - `KeyedFollower` follows rows by their keys, without an order.
+//! - `slice` folds the events of one slice, instead of filtering the node's rows.
+//!
+//! # Invariants
+//!
+//! - **The permissions at the head apply, also to the past.** So a former member cannot read a group's rows
+//!   by asking for an earlier position.
+//! - **`find` conceals the digest from a caller with a slice**, since it depends on the rows of other groups.
 
 mod keyed;
 mod permissions;
@@ -45,7 +57,7 @@ pub(crate) async fn find(
 ) -> Result<(Found, Option<AtTime>), RowsError> {
     let has_slice = slice.is_some();
     let selection = resolve_cursor(views, selection, slice.clone()).await?;
-    // The rights are those of the head, also for the past.
+    // The permissions are those of the head, also for the past.
     let narrowed = move |engine: &Engine| {
         narrow(engine, &selection, slice.as_ref().map(Slice::groups).as_ref())
     };

@@ -1,8 +1,22 @@
-//! Decides which streams a key or token may read, and tells their followers what has changed.
+//! Decides which streams a key or token may read and write, and notifies followers of changes.
 //!
-//! The thread of the views brings an [`SliceIndex`] up to date after each commit and before each task.
-//! Followers, readers and the writer ask that index, so no event leaves a node before the relations
-//! of its definitions have folded it. A node has no index until it has slices.
+//! A slice is the part of the log that one caller sees. It follows from the caller's `AccessScope` (user,
+//! groups and stream patterns) and from four views of the definitions, the relations: `streams`, `members`,
+//! `readers` and `everyone`. So permissions are themselves folded from events.
+//!
+//! `Slices` holds the node's one `SliceIndex`, which exists only once the node has slices. The views thread
+//! updates the index after each commit and before each task. Readers and the writer query it through a
+//! `Slice`. A follower holds a `SliceSubscription`, from which it takes one `SliceChange` at a time.
+//!
+//! # Invariants
+//!
+//! - **No event of a slice leaves the node before the relations have folded it**, since that event may
+//!   itself change a permission.
+//! - **Permissions fail closed.** Without an index, a slice has no streams. A permission whose row is stale
+//!   is *closed*, which means suspended, since the quarantined event may be its removal (`closing`).
+//! - **A returning follower says which events it has** (`ClaimedEvents`). The node could not derive that
+//!   from the past of the relations: the token, the definitions or the history may have changed meanwhile,
+//!   and each query of the past moves the whole engine.
 
 pub(crate) mod closing;
 pub(crate) mod index;
@@ -117,7 +131,7 @@ pub(crate) struct Slice {
 }
 
 impl Slice {
-    /// Returns true if the rights are known up to a position.
+    /// Returns true if the permissions are known up to a position.
     pub(crate) fn is_at(&self, head: Position) -> bool {
         self.slices.state().index.as_ref().is_some_and(|index| head <= index.position)
     }
@@ -144,7 +158,7 @@ impl Slice {
         state.index.as_ref().map(|index| index.groups_of(&self.scope)).unwrap_or_default()
     }
 
-    /// Returns true if its user may send a command to a stream, with the rights at `head`. Returns
+    /// Returns true if its user may send a command to a stream, with the permissions at `head`. Returns
     /// none if the views do not get there soon.
     pub(crate) fn may_send(&self, stream: &str, is_new: bool, head: Position) -> Option<bool> {
         let is_behind =
@@ -161,7 +175,7 @@ impl Slice {
         Some(index.may_write(&self.scope, stream) || is_new && index.may_begin(&self.scope, stream))
     }
 
-    /// Returns true if a stream takes no commands of its user only because rights are closed, or has
+    /// Returns true if a stream takes no commands of its user only because permissions are closed, or has
     /// come to take them just now.
     pub(crate) fn may_open(&self, stream: &str, crosses_groups: bool) -> bool {
         self.slices.state().index.as_ref().is_none_or(|index| {

@@ -1,7 +1,31 @@
-//! The views of a node, on a thread of their own.
+//! The views of a node, folded on one thread.
 //!
-//! Other threads send it commits and closures over one queue. A commit is queued before its
-//! requests are answered, so a client that was answered finds its events in the views.
+//! Other threads hold a `ViewsHandle`, and send commits and closures to the `ViewsThread` over one queue.
+//! A commit is queued before its requests get their responses, so a client reads its own writes. If the
+//! views are far behind, only a position is queued, and the thread reads the events from the log.
+//!
+//! The serving engine, a `BoundedEngine`, holds the rows and only recent events. The `ViewArchive` has the
+//! rest on disk: the log, an index of its times and streams, and snapshots. Work that needs older events
+//! gets a `ReplayEngine`, which folds from a snapshot or from the start of the log, in short steps between
+//! reads. The latest rows are served meanwhile.
+//!
+//! - For new definitions or an erasure, the replay engine then replaces the serving engine.
+//! - For a read of the past, it is cached for a minute.
+//! - For a dry run, it is dropped.
+//!
+//! # Invariants
+//!
+//! - **The serving engine is a window.** It has neither the events nor the streams before `Log::base`.
+//!   Read rows with `ViewsHandle::run_on_latest` or `ViewsHandle::run_at`, because `ViewsHandle::run` folds
+//!   the whole log again.
+//! - **An erasure is folded before it is committed.** After the commit no response may contain the data,
+//!   so every reader would have to wait for the fold. The replay engine also shows which permissions
+//!   would change.
+//! - **Writes of limited keys and users are first folded into a short-lived fork** (`admission`). The
+//!   serving engine could not undo the failure of a view, nor drop the keys and texts of refused events.
+//! - **Readers give way to the views.** The streams that match the patterns of keys, engines for the past
+//!   and the constants of live queries do not count against the views' share of the `MemoryBudget`.
+//!   Otherwise one limited key could make a view fail for everybody.
 
 mod admission;
 mod archive;
@@ -67,7 +91,7 @@ use views_thread::ViewsThread;
 /// How long the start of a node waits for its views, so that the first requests find them.
 const START_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The most events that wait in memory for the views, and their most bytes.
+/// The maximum number of events that wait in memory for the views, and their maximum size.
 const MAX_WAITING_EVENTS: u64 = 20_000;
 const MAX_WAITING_BYTES: usize = 8 << 20;
 
@@ -114,7 +138,7 @@ pub(crate) struct ViewsState {
     pub(crate) position: Position,
     /// False while the whole log is folded, as at a start.
     pub(crate) is_current: bool,
-    /// The progress of new definitions. The old views answer until the new ones are complete.
+    /// The progress of new definitions. The old views serve reads until the new ones are complete.
     pub(crate) building: Option<Progress>,
     /// The number of events that views have refused.
     pub(crate) quarantined: u64,
@@ -263,7 +287,7 @@ impl ViewsHandle {
         self.ask(|reply| ViewsMessage::DryRun(DryRunRequest { text, event, forecast, reply })).await
     }
 
-    /// Runs a closure like [`ViewsHandle::run_on_latest`] that also asks about the forgotten events.
+    /// Runs a closure like [`ViewsHandle::run_on_latest`] that also asks about the evicted events.
     pub(crate) async fn run_with_archive<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut Engine, &mut ViewArchive) -> T + Send + 'static,
@@ -276,7 +300,7 @@ impl ViewsHandle {
         self.ask(message).await
     }
 
-    /// Sends a message and waits for its answer. Sending that fails if the client has hung up.
+    /// Sends a message and waits for its reply. Sending the reply fails if the client has hung up.
     async fn ask<T>(
         &self,
         message: impl FnOnce(oneshot::Sender<T>) -> ViewsMessage,

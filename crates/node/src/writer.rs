@@ -1,8 +1,27 @@
-//! The thread that appends events to the log.
+//! The single thread that decides commands and appends events to the log, with group commit.
 //!
-//! It writes all requests that wait as one group, with one sync of the disk, and answers them when
-//! the group is on disk. While a group is written, the next one collects. A refused request does
-//! not affect the others, but a group that cannot be written is refused as a whole.
+//! A `Writer` queues jobs for the `WriterThread`. The thread collects the waiting requests in a group, a
+//! `CommitBatch`, and writes it with one sync of the disk. Meanwhile the next requests queue up.
+//!
+//! ```text
+//! queue ─► check or decide ─► CommitBatch ─► trial, admission ─► log ─► publish ─► replies
+//! ```
+//!
+//! `local_log` has this loop for a node on its own. `shared_log` has it for a cluster, where requests are
+//! decided on the node's copy, and decided again if the shared log has moved on.
+//!
+//! # Invariants
+//!
+//! - **A write is acknowledged only when its group is on disk.** A refused request does not affect the
+//!   others, but a group that cannot be written is refused as a whole.
+//! - **A decider reads rows from the views, which have only written events** (`rows`). So the open group
+//!   is written first if it has a type of event that the row's view reads. Commands that change what they
+//!   read thus cost a sync each, and other commands cost no extra sync.
+//! - **Commands are tried in the engine that serves reads** (`trial`), once for a group, and rolled back
+//!   within the same task. This protects the critical views: those that permissions, rules or reactions
+//!   read. A second engine for the writer would double the memory of these views.
+//! - **The thread waits for the views only with a timeout**, since it also renews the lease. If views or
+//!   rules are late, `Writer` waits in the caller's task and sends the command again, so other writes go on.
 
 mod admission;
 mod append;
@@ -66,7 +85,7 @@ pub use trial::BrokenView;
 use trial::CriticalViews;
 pub(crate) use user::with_user;
 
-/// The most events in a group, and their most bytes. Only a single request may have more.
+/// The maximum number of events in a group, and their maximum size. Only a single request may have more.
 const MAX_GROUP_EVENTS: usize = 4_096;
 const MAX_GROUP_BYTES: usize = 8 << 20;
 
@@ -76,8 +95,8 @@ const VIEWS_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a command waits for the rules of a module, as while they fold a very long stream.
 const RULES_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// The most commands whose long ranges are scanned at a time, and the most scans for one command.
-/// Each scan takes memory, so further commands wait.
+/// The maximum number of commands whose long ranges are scanned at a time, and the maximum number of
+/// scans for one command. Each scan takes memory, so further commands wait.
 const MAX_SCANNING_COMMANDS: usize = 4;
 const MAX_RANGE_SCANS: usize = 32;
 
@@ -112,7 +131,7 @@ pub(crate) struct DispatchRequest {
     /// The streams of a limited sender that is no end user. Its idempotency key counts only within
     /// the stream, so that it cannot take the key from others.
     pub(crate) patterns: Option<Vec<String>>,
-    /// The slice of an end user, whose rights change with the log.
+    /// The slice of an end user, whose permissions change with the log.
     pub(crate) slice: Option<Slice>,
     /// Present if the sender is limited, so that its events need admission.
     pub(crate) ticket: Option<Arc<AdmissionTicket>>,
@@ -137,7 +156,7 @@ impl DispatchRequest {
     }
 }
 
-/// The answer to an [`AppendRequest`].
+/// The result of an [`AppendRequest`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct AppendReceipt {
     /// The positions of the events, in the order of the request.

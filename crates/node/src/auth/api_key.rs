@@ -7,18 +7,18 @@ use std::path::PathBuf;
 use super::AccessError;
 use super::permission::Role;
 
-/// The start of every API key, by which it is told from a token, and found by tools that look for
+/// The start of every API key, by which it is distinguished from a token, and found by tools that look for
 /// secrets.
 pub(super) const PREFIX: &str = "everview_";
 
-/// Make an API key, and write its digest and rights to an access file.
+/// Make an API key, and write its digest and permissions to an access file.
 #[derive(Debug)]
 #[cfg_attr(feature = "clap", derive(clap::Args))]
 pub struct NewKey {
     /// The name of its owner
     name: String,
 
-    /// The rights of its owner
+    /// The permissions of its owner
     #[cfg_attr(feature = "clap", arg(long, value_enum))]
     role: Role,
 

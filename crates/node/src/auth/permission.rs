@@ -1,10 +1,10 @@
-//! The permissions that the addresses of a node need.
+//! The permissions that the routes of a node need.
 
 use axum::extract::Query;
 use axum::http::{Method, Uri};
 use serde::Deserialize;
 
-/// The rights of a person or program. From the viewer on, each role also has the permissions of those
+/// The permissions of a person or program. From the viewer on, each role also has the permissions of those
 /// before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
@@ -98,8 +98,8 @@ struct StreamQuery {
 }
 
 impl RequiredPermission {
-    /// Returns the need of a request. `route` is the pattern of its address. Returns none for an
-    /// address that is not listed here, which nobody may use.
+    /// Returns the permission that a request needs. `route` is the pattern of its path. Returns none for a
+    /// route that is not listed here, which nobody may use.
     pub(crate) fn of(method: &Method, route: &str, address: &Uri) -> Option<Self> {
         use Permission::{Erase, Operate, Read, Write};
 

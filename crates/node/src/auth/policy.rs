@@ -46,13 +46,13 @@ struct KeyEntry {
 struct RateLimits {
     read: Option<NonZeroU32>,
     write: Option<NonZeroU32>,
-    /// The address of a Redis server in which several nodes count together.
+    /// The URL of a Redis server in which several nodes count together.
     redis: Option<String>,
     /// A file with its certificate or that one's signer, instead of the roots of the system.
     redis_trust: Option<PathBuf>,
     /// The files of a client certificate and its key.
     redis_certificate: Option<[PathBuf; 2]>,
-    /// The number of these nodes. Each allows its share while Redis does not answer.
+    /// The number of these nodes. Each allows its share while Redis does not respond.
     nodes: Option<NonZeroU32>,
 }
 
@@ -65,7 +65,7 @@ impl RateLimits {
     }
 }
 
-/// The rights of an identity. With a list of streams or of views, it has them only for what is
+/// The permissions of an identity. With a list of streams or of views, it has them only for what is
 /// listed, which may be nothing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Grant {
@@ -98,7 +98,7 @@ pub(crate) struct Identity {
     pub(super) proof: Credential,
 }
 
-/// What an identity was proved with, to notice when that is withdrawn.
+/// The key or token that proved an identity, kept to detect its revocation.
 #[derive(Debug, Clone)]
 pub(super) enum Credential {
     /// The digest of an API key.
@@ -184,7 +184,7 @@ impl AccessPolicy {
         })
     }
 
-    /// Describes how the keys and their rights differ from earlier ones, a sentence for each.
+    /// Describes how the keys and their permissions differ from earlier ones, a sentence for each.
     pub(super) fn changes_since(&self, earlier: &Self) -> Vec<String> {
         let deleted = earlier.keys.iter().filter(|(digest, _)| !self.keys.contains_key(*digest));
         let deleted = deleted.map(|(_, (name, _))| format!("the key of {name} was deleted"));

@@ -1,4 +1,6 @@
 //! Limits how many requests an identity sends, with a token bucket each.
+//!
+//! The buckets are in the node's memory, unless several nodes share them through `redis_buckets`.
 
 #[cfg(feature = "redis")]
 mod redis_buckets;
@@ -14,7 +16,7 @@ pub(super) use redis_buckets::{RedisSettingsError, RedisUnavailable, SharedBucke
 /// After a pause, an identity may send the requests of this many seconds at once.
 const BURST_SECONDS: f64 = 10.0;
 
-/// The most buckets. Beyond that, full ones are dropped, which changes nothing for their owners.
+/// The maximum number of buckets. Beyond that, full ones are dropped, which changes nothing for their owners.
 const MAX_BUCKETS: usize = 10_000;
 
 /// The buckets of all identities.

@@ -1,4 +1,8 @@
 //! Signed tokens (JSON Web Tokens) of another service.
+//!
+//! `TokenRules` verifies a token with the `settings` of the access file. `parts` splits the token, and
+//! `claims` checks its claims and maps them to permissions. The keys for the signature come from a file,
+//! or `issuer` fetches them.
 
 mod algorithm;
 mod claims;
@@ -22,14 +26,14 @@ use keys::SigningKey;
 use parts::TokenParts;
 pub(super) use settings::TokenSettings;
 
-/// The most keys with which a token is tried, since anybody can send one without a `kid`.
+/// The maximum number of keys with which a token is tried, since anybody can send one without a `kid`.
 const MAX_TRIED: usize = 32;
 
 /// Which tokens are accepted.
 #[derive(Debug)]
 pub(super) struct TokenRules {
     settings: TokenSettings,
-    /// The digest of the settings. With other ones, a token may have other rights.
+    /// The digest of the settings. With other ones, a token may have other permissions.
     pub(super) digest: blake3::Hash,
     keys: SigningKeys,
 }

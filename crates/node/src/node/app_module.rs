@@ -48,11 +48,11 @@ impl Node {
         Ok(description.check_beside(module, |name| in_rust.iter().any(|known| known == name)))
     }
 
-    /// Stores the memos of a module that the log lacks.
+    /// Stores the metadata records of a module that the log lacks.
     pub(crate) async fn store_module(&self, module: &AppModule) -> Result<(), WriteError> {
         if !self.has_module(&module.hash).await? {
             for record in module.metadata_records() {
-                // A memo of this name has the same part, since the name has the hash.
+                // A metadata record of this name has the same part, since the name has the hash.
                 self.writer.add_metadata_records(vec![record]).await?;
             }
         }

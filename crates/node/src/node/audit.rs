@@ -97,7 +97,7 @@ pub(crate) enum AuditAction {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(crate) struct RefusedRequest {
     pub(crate) by: Option<String>,
-    /// The method and the pattern of the address.
+    /// The method and the route.
     pub(crate) route: String,
     pub(crate) status: u16,
 }

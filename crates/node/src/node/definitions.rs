@@ -139,7 +139,7 @@ impl DefinitionsText {
     }
 
     /// Returns the text for followers, and its digest, by which they notice other definitions. A
-    /// limited one is told neither the comments nor who sees what.
+    /// limited one receives neither the comments nor who sees what.
     pub(crate) fn for_followers(&self, is_limited: bool) -> &(String, Digest) {
         &self.follower_texts[usize::from(is_limited)]
     }
@@ -151,7 +151,7 @@ impl DefinitionsText {
 }
 
 /// Returns true if only operators may read a text, since it names a module or has reactions. Their
-/// addresses may have secrets.
+/// URLs may have secrets.
 fn is_for_operators(text: &str) -> bool {
     definitions::app_of(text).is_some() || reactions::parse(text) != Ok(None)
 }
@@ -253,7 +253,7 @@ impl Node {
         hooks.check_definitions(text).await
     }
 
-    /// Begins to build the views of other definitions, while the old views answer.
+    /// Begins to build the views of other definitions, while the old views serve reads.
     /// [`Node::finish_define`] must follow.
     pub(crate) async fn begin_define(
         &self,

@@ -1,8 +1,9 @@
 //! The versions of the definitions: who chose each, when and why.
 //!
-//! They are numbered memos, written after their definitions are in use. So a text that differs from
-//! the last memo's is the next version, also if its node stopped before the memo, or is of a release
-//! without versions. It is recorded before another text replaces it.
+//! They are numbered metadata records, written after their definitions are in use. So a text that
+//! differs from the last metadata record's is the next version, also if its node stopped before the
+//! metadata record, or is of a release without versions. It is recorded before another text replaces
+//! it.
 
 use std::time::Duration;
 
@@ -17,10 +18,10 @@ use crate::log::metadata::{
 use crate::platform::{clock, logging};
 use crate::writer::{ClusterJob, VersionSet, WriteError};
 
-/// The most bytes of a text that is kept. A longer one is listed, but cannot be rolled back to.
+/// The maximum size of a text that is kept. A longer one is listed, but cannot be rolled back to.
 pub(crate) const MAX_STORED_TEXT_BYTES: usize = 1 << 20;
 
-/// The most versions in an answer.
+/// The maximum number of versions in a response.
 const PAGE: u64 = 100;
 
 /// How long another node gets to record the definitions that it has just shared.
@@ -116,7 +117,7 @@ impl Node {
     }
 
     /// Returns the version of the node's definitions, unless they are about to be replaced by those of
-    /// another node, or the log does not answer.
+    /// another node, or the log does not respond.
     pub(super) async fn version_of(&self, own: &mut DefinitionsText) -> Option<u64> {
         if own.version.is_none() {
             let found = tokio::time::timeout(NUMBER_TIMEOUT, self.in_use(own.chosen())).await;

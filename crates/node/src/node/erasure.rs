@@ -1,4 +1,4 @@
-//! Erases streams while all other work goes on, unless that would widen a right.
+//! Erases streams while all other work goes on, unless that would widen a permission.
 //!
 //! Every node first folds the log as it will be afterwards. That takes as long for one stream as for
 //! many, so the requests that come meanwhile are erased together.
@@ -18,7 +18,8 @@ use crate::views::{ErasureEffect, ErasureObjection, ErasurePlan, ErasurePreparat
 use crate::writer::{ClusterJob, WriteError, check_unreserved};
 use coordination::ErasureTurn;
 
-/// The most streams that are erased together. Other writes wait while their secrets are overwritten.
+/// The maximum number of streams that are erased together. Other writes wait while their secrets are
+/// overwritten.
 pub(crate) const MAX_ERASED_STREAMS: usize = 1_000;
 
 /// How long other writes wait for the last check. The time doubles while the views are too busy, but
@@ -53,7 +54,7 @@ pub(crate) enum ErasureError {
 pub(crate) struct ErasureReport {
     /// The streams in the order of the request. Those that were erased before are none.
     pub(crate) streams: Vec<Option<Erasure>>,
-    /// The nodes that may still answer with the data, until they reach the shared log again.
+    /// The nodes that may still serve the data, until they reach the shared log again.
     pub(crate) unreached: Vec<String>,
     /// The effects of all streams that were erased together, if the views could be compared.
     pub(crate) views: Option<Vec<ErasureEffect>>,
@@ -101,7 +102,7 @@ impl ErasureQueue {
 
 impl Node {
     /// Erases up to [`MAX_ERASED_STREAMS`], all or none. Returns when no node that can be reached
-    /// answers with their data. Other requests depend on this future, so it must run to its end.
+    /// serves their data. Other requests depend on this future, so it must run to its end.
     pub(crate) async fn erase(
         &self,
         streams: Vec<String>,

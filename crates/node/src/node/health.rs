@@ -37,7 +37,7 @@ pub(crate) enum NodeFailure {
     Folding { position: Position, head: Position },
 }
 
-/// All troubles of a node at one time, the gravest first.
+/// All failures of a node at one time, the gravest first.
 #[derive(Debug, Clone)]
 pub(crate) struct NodeHealth(Vec<NodeFailure>);
 

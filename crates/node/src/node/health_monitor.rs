@@ -1,4 +1,4 @@
-//! Looks at a node every second, and tells what has changed.
+//! Polls the health of a node every second, and logs what has changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use crate::platform::logging;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The looks in a row after which another node counts as down, or its views as different. It may
+/// The number of consecutive polls after which another node counts as down, or its views as different. It may
 /// seem so for a moment after an outage, or while definitions change.
 const CONFIRMING_POLLS: u32 = 3;
 
@@ -23,7 +23,7 @@ struct DivergenceDetector {
 }
 
 impl DivergenceDetector {
-    /// Takes the nodes as this one hears them. Returns the number of those whose views differ.
+    /// Records the reported states of the nodes. Returns the number of those whose views differ.
     fn look(&mut self, own: &MemberReport, others: &[MemberReport]) -> usize {
         let names: BTreeSet<_> = others.iter().map(|other| &other.node).collect();
         self.down.retain(|name, _| names.contains(name));
@@ -74,7 +74,7 @@ impl Node {
             if views.is_current && std::mem::replace(&mut known, views.quarantined) < known {
                 logging::warn!(events = known, "views have events in quarantine: see /views");
             }
-            // A node that is out of touch hears nobody.
+            // A node that is out of touch receives no heartbeats.
             if let [own, others @ ..] = &self.report().nodes[..]
                 && !own.is_down
             {

@@ -1,4 +1,4 @@
-//! What a node is started with.
+//! The settings and parts with which a node starts.
 
 use std::sync::Arc;
 use std::time::Duration;

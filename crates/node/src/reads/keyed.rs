@@ -32,7 +32,7 @@ struct KeyedSubscription {
     number: u64,
     asked: Selection,
     slice: Option<Slice>,
-    /// The rows of `asked` that the slice has opened, and the columns that the client was told.
+    /// The rows of `asked` that the slice has opened, and the columns that the client has received.
     opened: Selection,
     columns: Columns,
 }

@@ -16,7 +16,7 @@ use super::{RowsError, narrow};
 use crate::slices::Slice;
 use crate::views::ViewsHandle;
 
-/// The most changes that wait for a follower.
+/// The maximum number of changes that wait for a follower.
 const MAX_WAITING: usize = 32;
 
 /// The lists that are followed on a node.
@@ -53,7 +53,7 @@ struct ListFeed {
     open: Mutex<Option<(Selection, LiveList)>>,
     /// None tells the followers to join again.
     changes: broadcast::Sender<Option<Arc<ListChange>>>,
-    /// Marked after each poll, when the rights are those of the same position.
+    /// Marked after each poll, when the permissions are those of the same position.
     polled: watch::Sender<()>,
 }
 
@@ -121,7 +121,7 @@ fn keep_polling(feed: Arc<ListFeed>, views: ViewsHandle) -> impl Future<Output =
 }
 
 impl ListFeed {
-    /// Tells the followers what has changed, and returns it.
+    /// Sends the latest change to the followers, and returns it.
     fn poll(&self, engine: &mut Engine) -> Result<Option<Arc<ListChange>>, RowsError> {
         let change = self.update(engine).map(|update| update.map(shared));
         // Sending fails only if nobody follows.
@@ -167,7 +167,7 @@ impl ListFollower {
                 change = self.changes.recv() => Some(change.ok()??),
                 _ = self.polled.changed(), if self.slice.is_some() => None,
             };
-            // The rights are at least as new as the change, so no row goes to a former member.
+            // The permissions are at least as new as the change, so no row goes to a former member.
             if self.slice.as_ref().map(Slice::groups) != self.list.feed.key.groups {
                 return None;
             }

@@ -1,4 +1,4 @@
-//! Closes the rights whose rows are stale, since a quarantined event may be a removal.
+//! Closes the permissions whose rows are stale, since a quarantined event may be a removal.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,10 +13,10 @@ use crate::log::Record;
 /// The names of the views that give streams and users their groups.
 pub(crate) const RELATIONS: [&str; 4] = [STREAMS, MEMBERS, READERS, EVERYONE];
 
-/// The most causes that get a notice of their own.
+/// The maximum number of causes that get a notice of their own.
 const MAX_NOTICES: usize = 20;
 
-/// The rights that do not count for now.
+/// The permissions that do not count for now.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ClosedPermissions {
     pub(crate) is_all: bool,
@@ -76,7 +76,7 @@ impl StalePermission {
 }
 
 impl ClosedPermissions {
-    /// Returns the rights that are closed at an engine's playhead.
+    /// Returns the permissions that are closed at an engine's playhead.
     pub(crate) fn of(engine: &Engine) -> Self {
         let outgrown = engine.basis(&RELATIONS).failed().map(|view| {
             format!("the view `{view}` has outgrown its budget: change it, or raise the budget")
@@ -108,7 +108,7 @@ impl ClosedPermissions {
         Self { is_all, is_own_fault, permissions, notices }
     }
 
-    /// Returns why all rights are closed, if they are.
+    /// Returns why all permissions are closed, if they are.
     pub(crate) fn cause(&self) -> Option<ClosingCause> {
         let cause =
             if self.is_own_fault { ClosingCause::Resources } else { ClosingCause::Definitions };
@@ -126,7 +126,7 @@ impl ClosedPermissions {
             || self.missing(STREAMS, stream).any(|it| it != Some(group))
     }
 
-    /// Returns true if the right of a group, or of [`ALL_USERS`], to read a stream is closed.
+    /// Returns true if the permission of a group, or of [`ALL_USERS`], to read a stream is closed.
     pub(super) fn has_reader(&self, stream: &str, group: &str) -> bool {
         self.has(if group == ALL_USERS { EVERYONE } else { READERS }, stream, group)
     }

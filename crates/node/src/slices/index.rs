@@ -1,8 +1,8 @@
 //! The group of each stream, the groups of each user, and what each follower lacks.
 //!
-//! Before a stream or a right changes, the followers that it concerns note how many events they have
-//! of it. Only when one takes its change are the rights looked at. So a slow follower costs no more
-//! than its slice, and never gets a stream that it has had a right to only in between.
+//! Before a stream or a permission changes, the followers that it concerns note how many events they have
+//! of it. Permissions are checked only when a follower takes its change. So a slow follower costs no more
+//! than its slice, and never gets a stream that it was permitted to read only in between.
 //!
 //! The index has only the streams that are in some slice: see [`retention`].
 
@@ -33,7 +33,7 @@ use patterns::StreamPatterns;
 pub(crate) use patterns::{PatternError, PatternLease};
 use table::StreamTable;
 
-/// The most positions that a follower notes for a stream. With more, it asks the log.
+/// The maximum number of positions that a follower notes for a stream. With more, it asks the log.
 const MAX_NOTED: usize = 256;
 
 /// The bytes of a stream or a user with one group, roughly.
@@ -181,7 +181,7 @@ impl SliceFollower {
             || matches(&self.scope.streams, &stream.name)
     }
 
-    /// Notes a stream that is about to change, or whose right is.
+    /// Notes a stream that is about to change, or whose permission is.
     fn note(&mut self, stream: &IndexedStream) -> &mut PendingChanges {
         let had = if self.has(stream) { stream.version } else { 0 };
         self.signal.news.notify_one();
@@ -365,7 +365,7 @@ impl SliceIndex {
     }
 }
 
-/// Questions about rights.
+/// Permission checks.
 impl SliceIndex {
     /// Returns the groups of a user that are not closed.
     pub(crate) fn groups_of(&self, scope: &AccessScope) -> BTreeSet<String> {

@@ -8,7 +8,7 @@ use super::{AccessScope, Slice, Slices};
 /// The number of users whose last login is known at least. It may be twice as many.
 const MAX_LOGINS: usize = 2_000;
 
-/// The last login of the latest users. Only that tells the groups and patterns in a token.
+/// The last login of the latest users. Only a login shows the groups and patterns in a token.
 #[derive(Debug, Default)]
 pub(super) struct RecentLogins {
     newer: HashMap<String, Arc<AccessScope>>,
@@ -16,7 +16,7 @@ pub(super) struct RecentLogins {
 }
 
 impl Slice {
-    /// Records that its user has made a request with these rights.
+    /// Records that its user has made a request with these permissions.
     pub(crate) fn note_login(&self) {
         let Some(user) = &self.scope.user else { return };
         let logins = &mut self.slices.state().logins;

@@ -1,4 +1,4 @@
-//! All that the views have on disk: the log, its outline, and snapshots.
+//! All that the views have on disk: the log, its event index, and snapshots.
 
 use std::collections::HashMap;
 use std::fs;
@@ -25,7 +25,7 @@ const ERASURES: &str = "views.erasures";
 /// A sample of the log has this many runs of so many events.
 const SAMPLE: (u64, usize) = (1_000, 16);
 
-/// The number of events that are counted in the outline in the time of one lookup in the log, roughly.
+/// The number of events that are counted in the event index in the time of one lookup in the log, roughly.
 const LOOKUP_COST: u64 = 200;
 
 /// The past of the views, as far as their engine has forgotten it.
@@ -102,7 +102,7 @@ impl ViewArchive {
         Some(self.snapshots.path.as_ref()?.parent()?.into())
     }
 
-    /// Takes the outline and the snapshots of another archive, and leaves its own in that one's folder.
+    /// Takes the event index and the snapshots of another archive, and leaves its own in that one's folder.
     pub(super) fn take_over(&mut self, mut other: Self, label: &str) {
         if let Some(aside) = other.folder().map(|folder| folder.join("replaced")) {
             self.snapshots.replace_files(&other.snapshots, label, &aside);
@@ -134,7 +134,7 @@ impl ViewArchive {
         self.event_index.begin_at(position);
     }
 
-    /// Stores the latest events of the outline if they end at the position of a new snapshot, so that
+    /// Stores the latest events of the event index if they end at the position of a new snapshot, so that
     /// a start from there need not read them.
     pub(super) fn save_event_index(&self, position: Position) {
         self.event_index.save_open_block(position);
@@ -146,7 +146,7 @@ impl ViewArchive {
         self.event_index.folder.history = history;
     }
 
-    /// Takes the latest events into the outline.
+    /// Takes the latest events into the event index.
     pub(super) fn follow(&mut self, window: &Log) -> Result<(), FoldError> {
         if self.keeps_all { Ok(()) } else { self.event_index.follow(window, &mut *self.log) }
     }
@@ -195,7 +195,7 @@ impl ViewArchive {
         let is_forgotten = |at: &usize| window.is_window() && versions[*at].0 == 0;
         let mut forgotten: Vec<usize> = (0..names.len()).filter(is_forgotten).collect();
         if forgotten.len() as u64 * LOOKUP_COST <= head.get() {
-            // The outline can still count a stream whose last event is damaged.
+            // The event index can still count a stream whose last event is damaged.
             forgotten.retain(|&at| {
                 look_up(&mut *self.log, &names[at], head).map(|found| versions[at] = found).is_err()
             });

@@ -1,7 +1,7 @@
-//! An engine whose memory follows its rows.
+//! An engine that evicts old events, so memory grows with the rows and not with the log.
 //!
-//! It forgets its oldest events, and writes snapshots. Texts and keys that no row has any more stay
-//! in an engine, so it is *renewed* when they outweigh the rows: a copy with only the rows catches up
+//! It also writes snapshots. Texts and keys that no row has any more stay
+//! in an engine, so it is garbage-collected when they outweigh the rows: a copy with only the rows catches up
 //! with it, and takes its place.
 
 mod pressure;
@@ -17,15 +17,16 @@ use super::{LogEngine, ViewArchive};
 use pressure::LastCollection;
 pub(crate) use pressure::MemoryPressure;
 
-/// The most events since the last snapshot for which a node that stops or pauses writes none, and
-/// their most bytes.
+/// The maximum number of events since the last snapshot for which a node that stops or pauses writes
+/// none, and their maximum size.
 const FEW_EVENTS: u64 = 20_000;
 const FEW_BYTES: u64 = 8 << 20;
 
-/// The most events that an engine numbers before it is renewed. It has 32 bits for that.
+/// The maximum number of events that an engine numbers before it is garbage-collected. It has 32 bits
+/// for that.
 const MAX_EVENTS: u64 = 1 << 31;
 
-/// How long a renewal waits until the events before it are no longer needed.
+/// How long a garbage collection waits until the events before it are no longer needed.
 const PARKING_TIME: Duration = Duration::from_secs(10);
 
 /// An engine, and the work that bounds its memory.
@@ -39,18 +40,18 @@ pub(super) struct BoundedEngine {
     pub(super) spacing: Option<u64>,
     /// The bytes outside the engine that count towards its budget.
     pub(super) beside: u64,
-    /// The engine before the last renewal. It has the latest events up to there.
+    /// The engine before the last garbage collection. It has the latest events up to there.
     pub(super) retired: Option<Engine>,
     /// The fork in which limited writes were last tried.
     pub(super) trial_fork: Option<TrialFork>,
     pressure: MemoryPressure,
     last_collection: Option<LastCollection>,
     maintenance: Option<MaintenanceJob>,
-    /// Since when a complete renewal has waited, because events before it are still needed.
+    /// Since when a complete garbage collection has waited, because events before it are still needed.
     parked: Option<Instant>,
     /// True if the views took too much memory at the last look.
     is_over: bool,
-    /// True if it has spilled, and there was no room to renew it.
+    /// True if it has spilled, and there was no room to collect its garbage.
     is_stuck: bool,
     /// The positions at which the engine began, and of its last snapshot.
     first: Position,
@@ -59,7 +60,7 @@ pub(super) struct BoundedEngine {
     fresh: (u64, u64),
     /// The bytes of the views when their rows were last measured.
     measured: u64,
-    /// The bytes of the constants of live queries after the last renewal.
+    /// The bytes of the constants of live queries after the last garbage collection.
     fresh_constants: u64,
 }
 
@@ -135,7 +136,7 @@ impl BoundedEngine {
         Self { measured: bytes, ..self }
     }
 
-    /// Gives up a renewal, because the engine may have other views written in Rust now.
+    /// Gives up a garbage collection, because the engine may have other views written in Rust now.
     pub(super) fn cancel_collection(&mut self) {
         self.maintenance
             .take_if(|maintenance| matches!(maintenance, MaintenanceJob::GarbageCollection(_)));
@@ -223,7 +224,7 @@ impl BoundedEngine {
         while limit < engine.checkpointed().rows as u64 && engine.thin() {}
     }
 
-    /// Returns true if live queries have left so many constants that a renewal should remove them.
+    /// Returns true if live queries have left so many constants that a garbage collection should remove them.
     fn has_many_constants(&self, archive: &ViewArchive) -> bool {
         let added = self.engine().constants_bytes().saturating_sub(2 * self.fresh_constants);
         !archive.keeps_all
@@ -231,7 +232,8 @@ impl BoundedEngine {
             && self.engine().views_bytes() / 8 < added
     }
 
-    /// Begins a renewal if the views have much garbage, and makes one fail if they are too large without it.
+    /// Begins a garbage collection if the views have much garbage, and makes one fail if they are too
+    /// large without it.
     fn check_views(&mut self, archive: &ViewArchive) {
         let engine = &self.folded.engine;
         let floor = archive.budget.garbage();
@@ -289,13 +291,13 @@ impl BoundedEngine {
         }
     }
 
-    /// Returns the bytes that a renewed engine may take. A small copy is always worth it, since it frees
-    /// all the rest.
+    /// Returns the bytes that a garbage-collected copy may take. A small copy is always worth it, since
+    /// it frees all the rest.
     fn room_for_copy(&self, archive: &ViewArchive) -> u64 {
         archive.budget.beside(self.bytes()).max(archive.budget.bytes / 8)
     }
 
-    /// Returns true if a renewed engine would lack events that are needed.
+    /// Returns true if a garbage-collected copy would lack events that are needed.
     fn must_wait(&self, collected: &ReplayEngine) -> bool {
         !self.is_over && self.kept_after.is_some_and(|kept| kept < collected.range().0)
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-/// The most bytes of the latest events, with their streams and their undo history.
+/// The maximum size of the latest events, with their streams and their undo history.
 const WINDOW_BYTES: u64 = 16 << 20;
 
 /// The bytes that are left for the log, the feed and requests, within an eighth and a half of all.
@@ -47,8 +47,8 @@ impl MemoryBudget {
         OWN_BYTES.clamp(self.bytes / 8, self.bytes / 2)
     }
 
-    /// Returns the most bytes that one request may need beside views of so many bytes. A small node takes
-    /// as much as a larger one, since each must accept the largest event.
+    /// Returns the maximum number of bytes that one request may need beside views of so many bytes. A
+    /// small node takes as much as a larger one, since each must accept the largest event.
     pub(crate) fn max_request(self, views: u64) -> u64 {
         self.bytes.max(MIN_BOUNDED_BYTES) - views.min(self.views())
     }
@@ -64,7 +64,7 @@ impl MemoryBudget {
         self.bytes - self.requests()
     }
 
-    /// Returns the bytes of the views that answer. They leave room for a renewal.
+    /// Returns the bytes of the serving views. They leave room for a garbage collection.
     pub(super) fn views(self) -> u64 {
         (self.bytes / 2).min(self.engines() - self.bytes / 8)
     }

@@ -1,7 +1,7 @@
 //! A dry run of a draft, in short steps between the tasks of the views.
 //!
-//! Two second engines stop at the position at which it began, one with the definitions in use and one
-//! with the draft. The engine that answers goes on meanwhile.
+//! Two replay engines stop at the position at which it began, one with the definitions in use and one
+//! with the draft. The serving engine goes on meanwhile.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use super::replay_engine::{ReplayEngine, ReplayPurpose, STEP_EVENTS, has_more_failures, no_room};
 use super::{FoldError, ViewArchive};
 
-/// The most rows that are compared in a step.
+/// The maximum number of rows that are compared in a step.
 const STEP_ROWS: usize = 10_000;
 
 /// How long a step should take. Everybody who reads all events may send a draft, however slow.

@@ -1,7 +1,7 @@
 //! Prepares the views for an erasure, so that nobody waits when it is committed.
 //!
-//! A second engine folds the log as it will be afterwards, beside the one that answers. It shows which
-//! rights would change, and takes the other one's place at the commit.
+//! A replay engine folds the log as it will be afterwards, beside the serving engine. It shows which
+//! permissions would change, and takes the other one's place at the commit.
 
 pub(super) mod effects;
 pub(super) mod erased_views;
@@ -103,7 +103,7 @@ impl ViewsHandle {
         ErasurePreparation { views: self.clone(), plan: Arc::clone(plan), is_ready, effects }
     }
 
-    /// Checks that an erasure is prepared, and widens no right in a log that ends at `head`. This
+    /// Checks that an erasure is prepared, and widens no permission in a log that ends at `head`. This
     /// blocks the writer, so that no event comes between the check and the commit.
     pub(crate) fn check_erasure(
         &self,

@@ -1,7 +1,7 @@
 //! The times and the streams of all events, on disk in blocks.
 //!
-//! An engine that has forgotten events cannot tell which position a time has, or which streams there
-//! are. The outline can, from a few bytes for each event. A block that is missing is made from the log.
+//! An engine that has evicted events cannot tell which position a time has, or which streams there
+//! are. The event index can, from a few bytes for each event. A block that is missing is made from the log.
 //! The open block is stored with each snapshot, since its events may be too large to read at a start.
 
 use std::collections::HashMap;

@@ -1,4 +1,4 @@
-//! Questions about a position, which a second engine answers if it lies before the window.
+//! Questions about a position, which a replay engine answers if it lies before the window.
 
 use std::collections::VecDeque;
 use std::sync::Weak;
@@ -34,7 +34,7 @@ pub(crate) enum PastEngine {
 }
 
 impl PastEngine {
-    /// Returns the engine for a caller who has limited rights or not.
+    /// Returns the engine for a caller who has limited permissions or not.
     pub(crate) const fn for_caller(is_limited: bool) -> Self {
         if is_limited { Self::Fork } else { Self::Shared }
     }
@@ -48,7 +48,7 @@ pub(super) struct PastQuestion {
     pub(super) point: PointInTime,
     pub(super) engine: PastEngine,
     pub(super) task: PastTask,
-    /// Gone if nobody waits for the answer any more.
+    /// Gone if nobody waits for the result any more.
     pub(super) asker: Weak<()>,
 }
 

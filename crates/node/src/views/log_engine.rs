@@ -12,7 +12,7 @@ use crate::log::{LogReader, Record};
 /// How long one step should take, so that requests and a stop need not wait for slow views.
 const STEP_TIME: Duration = Duration::from_millis(100);
 
-/// The most events of the first step, when the speed of the views is not known yet.
+/// The maximum number of events of the first step, when the speed of the views is not known yet.
 const FIRST_STEP: usize = 256;
 
 /// The fewest events of a step. Some views take as long for one event as for many.
@@ -23,7 +23,7 @@ const MIN_STEP: usize = 64;
 pub struct LogEngine {
     pub engine: Engine,
     merger: Merger,
-    /// The most events of the next step.
+    /// The maximum number of events of the next step.
     pace: usize,
     /// The bytes of the events since its memory was last looked at.
     pub(super) unchecked: u64,
@@ -79,7 +79,7 @@ impl LogEngine {
         self.take_records(&records)
     }
 
-    /// Returns the most events that the next step should have.
+    /// Returns the maximum number of events that the next step should have.
     pub(super) const fn pace(&self) -> usize {
         self.pace
     }

@@ -14,14 +14,14 @@ use crate::platform::logging::printable;
 use crate::rules::{RulesStatus, VersionAmbiguity};
 use crate::slices::Slices;
 
-/// The most notices at a time, and the most that are printed in the life of a node.
+/// The maximum number of notices at a time, and the most that are printed in the life of a node.
 const MAX_NOTICES: usize = 100;
 const MAX_PRINTED: usize = 1_000;
 
-/// The shortest pause between two looks at the views.
+/// The minimum interval between two polls of the views.
 const MIN_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A look may read much of the log, so the pause is at least this many times as long as the look.
+/// A poll may read much of the log, so the interval is at least this many times as long as the poll.
 const POLL_INTERVAL_FACTOR: u32 = 100;
 
 /// Returns a sentence for each thing that is wrong with the views, or may be.

@@ -12,7 +12,7 @@ use everview_core::{Engine, RangeScan};
 
 use super::{NodeStopped, ViewsHandle, ViewsMessage};
 
-/// The most rows that are looked at in one go.
+/// The maximum number of rows that are looked at in one go.
 const STEP_ROWS: usize = 8_192;
 
 /// A task that reads ranges.

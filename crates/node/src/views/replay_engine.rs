@@ -1,4 +1,4 @@
-//! An engine beside the one that answers, which is brought to a position in short steps.
+//! An engine beside the serving engine, which is brought to a position in short steps.
 //!
 //! It gets its table views from a snapshot, from the other engine or from nothing, folds the log
 //! into them, and computes its derived views last.
@@ -9,7 +9,7 @@ use super::bounded_engine::BoundedEngine;
 use super::snapshot::SnapshotReader;
 use super::{FoldError, ViewArchive};
 
-/// The most events that are folded in a step between tasks.
+/// The maximum number of events that are folded in a step between tasks.
 pub(super) const STEP_EVENTS: usize = 2_048;
 
 /// The intervals between the snapshots of an engine that is far behind the log. Most would be thinned out.
@@ -18,7 +18,7 @@ pub(super) const CATCHING_UP: u64 = 3;
 /// The same for the past. It writes only where snapshots are missing.
 const MENDING: u64 = 8;
 
-/// The reason for a second engine.
+/// The reason for a replay engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ReplayPurpose {
     /// The same views without garbage.
@@ -33,13 +33,13 @@ pub(super) enum ReplayPurpose {
     DryRun,
 }
 
-/// A second engine, and how far it is.
+/// A replay engine, and how far it is.
 pub(super) struct ReplayEngine {
     pub(super) definitions: Definitions,
     pub(super) purpose: ReplayPurpose,
     stage: SecondStage,
     has_derived: bool,
-    /// The most events of its next step.
+    /// The maximum number of events of its next step.
     pub(super) pace: usize,
 }
 

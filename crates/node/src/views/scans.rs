@@ -6,17 +6,17 @@ use std::time::{Duration, Instant};
 use everview_core::{Engine, Found, ReadError, Scan, ScanStep, Selection};
 use tokio::sync::oneshot;
 
-/// The most rows that a query looks at in one go.
+/// The maximum number of rows that a query looks at in one go.
 const SHORT_ROWS: usize = 8_192;
 
 /// The rows of a step, and the time after which no more steps are taken in a turn.
 const STEP_ROWS: usize = 256;
 const TIME_SLICE: Duration = Duration::from_millis(2);
 
-/// The most scans at a time, since each one keeps the rows that change. Further ones wait.
+/// The maximum number of scans at a time, since each one keeps the rows that change. Further ones wait.
 const MAX_SCANS: usize = 8;
 
-/// Returns the rows that may be read with the present definitions and rights, if any.
+/// Returns the rows that may be read with the present definitions and permissions, if any.
 pub(crate) type SelectFn = Box<dyn Fn(&Engine) -> Option<Selection> + Send>;
 
 /// A query of the latest rows.

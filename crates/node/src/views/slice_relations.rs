@@ -71,7 +71,7 @@ impl SliceRelations {
         self.closing_cause = None;
     }
 
-    /// Returns a right that an erasure would add. The changeover has compared all relations.
+    /// Returns a permission that an erasure would add. The `SwapDiff` has compared all relations.
     pub(crate) fn gained_permission(
         &self,
         plan: &ErasurePlan,
@@ -101,7 +101,7 @@ impl SliceRelations {
     ///
     /// # Errors
     ///
-    /// When the streams of forgotten events cannot be read. The index is incomplete then.
+    /// When the streams of evicted events cannot be read. The index is incomplete then.
     pub(crate) fn update(
         &mut self,
         engine: &mut Engine,

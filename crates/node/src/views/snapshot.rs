@@ -1,6 +1,6 @@
 //! Snapshots on disk: the table views at some positions, for a start and for the far past.
 //!
-//! Each is an image of the engine, written and read in steps. One that is damaged is removed, and
+//! Each is a dump of the engine's tables, written and read in steps. One that is damaged is removed, and
 //! an earlier one is used, or else the log from its first event.
 
 use std::sync::LazyLock;
@@ -11,7 +11,7 @@ use everview_protocol::definitions::to_toml;
 
 use super::cache::{CacheFolder, FrameReader, FrameWriter};
 
-/// The most bytes of a snapshot for each event since the one before. Only the latest may have more.
+/// The maximum size of a snapshot for each event since the one before. Only the latest may have more.
 const EVENT_BYTES: u64 = 128;
 
 /// The size and time of the program file. Another build may have other views written in Rust.
@@ -53,7 +53,7 @@ impl SnapshotWriter {
         Some(Self { image: engine.image()?, file: Some(file), label })
     }
 
-    /// Writes the next piece. Returns false if there is no more to do. After an error, as on a full
+    /// Writes the next chunk. Returns false if there is no more to do. After an error, as on a full
     /// disk, the next start only takes longer.
     pub(super) fn step(&mut self, engine: &Engine, folder: &CacheFolder) -> bool {
         if let (Some(chunk), Some(file)) = (self.image.next_piece(engine), &mut self.file) {
@@ -96,7 +96,7 @@ impl SnapshotReader {
         Self { position: nearest(folder, &label, position), blank, label, open: None }
     }
 
-    /// Reads the next piece. Returns the engine after the last, without events if no snapshot can be used.
+    /// Reads the next chunk. Returns the engine after the last, without events if no snapshot can be used.
     pub(super) fn step(&mut self, folder: &CacheFolder) -> Option<Engine> {
         if self.position == Position::START {
             return Some(self.blank.clone());

@@ -7,7 +7,7 @@ use everview_core::{Position, StreamReader};
 use crate::feed::uniform;
 use crate::log::LogReader;
 
-/// The most events that are read at a time.
+/// The maximum number of events that are read at a time.
 const PAGE_EVENTS: usize = 1_024;
 
 #[derive(Debug)]

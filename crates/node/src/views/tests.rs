@@ -199,7 +199,8 @@ async fn files_are_encrypted_and_do_not_outlive_an_erasure_or_another_history() 
         [false, true].map(|is_sealed| Rig::new(VIEWS, 96 << 10, is_sealed));
     for rig in [&mut plain, &mut sealed] {
         rig.append(&mut rng, 3_000).await;
-        // On a busy machine, the last snapshot may be in the outline's first block, which a start reads whole.
+        // On a busy machine, the last snapshot may be in the event index's first block, which a start
+        // reads whole.
         while rig.last_snapshot() < 2_048 {
             rig.append(&mut rng, 10).await;
         }
@@ -238,7 +239,7 @@ async fn a_prepared_erasure_folds_no_log_at_its_commit_and_brings_its_own_past()
 
     compare_head(&rig).await;
     compare_snapshot(&rig).await;
-    // The last commit may still have been missing, and a renewal reads some too.
+    // The last commit may still have been missing, and a garbage collection reads some too.
     assert!(rig.events_read() - read < 2_000, "{}", rig.events_read() - read);
     preparation.ended().await;
     assert!(files.iter().all(|file| !file.exists()));

@@ -1,7 +1,7 @@
 //! The thread of the views: folds commits, and runs tasks in between.
 //!
-//! The engine that answers has a window of the latest events. It starts from a snapshot, and folds
-//! only the events after it. Whatever needs earlier events gets a second engine, which is folded in
+//! The serving engine has a window of the latest events. It starts from a snapshot, and folds
+//! only the events after it. Whatever needs earlier events gets a replay engine, which is folded in
 //! short steps between the tasks.
 
 mod background;
@@ -31,7 +31,7 @@ use crate::platform::logging;
 use erasing::PreparedErasure;
 use start::restore;
 
-/// The most events that are read from the log at a time.
+/// The maximum number of events that are read from the log at a time.
 const PAGE_EVENTS: usize = 4_096;
 
 /// After running tasks for this long, the next step is folded even if more tasks are waiting.
@@ -49,9 +49,9 @@ const STOP_TIME: Duration = Duration::from_secs(5);
 
 /// The state of the thread.
 pub(super) struct ViewsThread {
-    /// The engine that answers.
+    /// The serving engine.
     current: BoundedEngine,
-    /// The engine of new definitions that need forgotten events.
+    /// Rebuilds views from disk when new definitions need evicted events.
     build: Option<ReplayEngine>,
     /// An engine with more of the past while it catches up, and the tasks that wait for all events.
     whole: Option<ReplayEngine>,
@@ -102,7 +102,7 @@ impl ViewsThread {
         let head = archive.head;
         archive.snapshots.retain(&[&label], head);
         engine.set_memory_budget(archive.budget.views());
-        // Reactions tell the rows of erased streams by them.
+        // Reactions recognise the rows of erased streams by them.
         engine.keep_streams(ERASED_STREAM);
         let tail = restore(&mut engine, &mut archive);
         archive.begin_at(engine.head());
@@ -154,7 +154,7 @@ impl ViewsThread {
     }
 
     /// Folds the log up to a position, as long as the views go on. Later events may belong to a
-    /// history that the thread has not been told yet.
+    /// history that the thread has not received yet.
     fn read_log(&mut self, last: Position) {
         while self.goes_on() && self.current.engine().head() < last {
             self.publish_state();
@@ -213,7 +213,7 @@ impl ViewsThread {
         loop {
             self.update_slices();
             self.plan();
-            // The plan may have made a view fail that rights rest on.
+            // The plan may have made a view fail that permissions rest on.
             self.update_slices();
             self.publish_state();
             let message = if self.has_work() || !self.scans.is_empty() {
@@ -356,7 +356,7 @@ impl ViewsThread {
         give_back_memory();
     }
 
-    /// Views that cannot go on do not know the latest rights, so they open nothing.
+    /// Views that cannot go on do not know the latest permissions, so they open nothing.
     fn update_slices(&mut self) {
         let engine = &mut self.current.folded.engine;
         if self.state.borrow().failure.is_some() {

@@ -1,7 +1,7 @@
 //! Decides commands from the events of their streams.
 //!
 //! The receipt of a command is written with its events. A repeated idempotency key therefore gets
-//! the first answer for as long as the log exists, also if that was a rejection.
+//! the original outcome for as long as the log exists, also if that was a rejection.
 //!
 //! Nothing that is written to one stream can block a command on another: the idempotency keys of
 //! limited senders count within their stream, and an event whose id is taken gets a longer one.
@@ -121,7 +121,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         }
     }
 
-    /// Returns the first answer to a command without asking its rules, which may be others by now.
+    /// Returns the original outcome of a command without asking its rules, which may be others by now.
     pub(super) fn first_answer(
         &mut self,
         group: &mut CommitBatch,
@@ -249,7 +249,7 @@ struct DecisionLog<'a> {
     permission: WritePermission<'a>,
     has_regions: bool,
     streams: ReadStreams,
-    /// An error that the bus is not told. Nothing that was decided after it may be written.
+    /// An error that is not passed to the bus. Nothing that was decided after it may be written.
     failure: RefCell<Option<CommandHalt>>,
 }
 

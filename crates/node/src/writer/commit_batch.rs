@@ -13,7 +13,7 @@ use super::{MAX_GROUP_BYTES, MAX_GROUP_EVENTS, ReplySender, WriteError, WriterJo
 use crate::log::{Draft, EventLog, IdempotencyRecord, LogError};
 use crate::platform::traces::Spans;
 
-/// The events and answers to write, and the requests that wait for them.
+/// The events and receipts to write, and the requests that wait for them.
 pub(super) struct CommitBatch {
     /// The last event of the log.
     pub(super) after: Position,
@@ -34,7 +34,7 @@ pub(super) struct CommitBatch {
     pub(super) spans: Spans,
 }
 
-/// How many events and answers a group had before a request.
+/// How many events and receipts a group had before a request.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Savepoint {
     drafts: usize,
@@ -56,7 +56,7 @@ pub(super) struct PendingReplies(Vec<ReplyFn>);
 type ReplyFn = Box<dyn FnOnce(Result<(), WriteError>)>;
 
 impl PendingReplies {
-    /// Sends all replies. An error of the log replaces the answer of each request.
+    /// Sends all replies. An error of the log replaces the result of each request.
     pub(super) fn answer(self, written: &Result<(), WriteError>) {
         for answer in self.0 {
             answer(written.clone());
@@ -115,7 +115,7 @@ impl CommitBatch {
         })
     }
 
-    /// Returns the events and the answers to write.
+    /// Returns the events and the receipts to write.
     pub(super) fn content(&self) -> (&[Draft], &[IdempotencyRecord]) {
         (&self.drafts, &self.receipts)
     }
@@ -202,7 +202,7 @@ impl CommitBatch {
         }
     }
 
-    /// Removes the events and answers that were added after a savepoint.
+    /// Removes the events and receipts that were added after a savepoint.
     pub(super) fn roll_back(&mut self, savepoint: Savepoint) {
         self.receipts.truncate(savepoint.receipts);
         if savepoint.drafts == 0 {
@@ -214,13 +214,13 @@ impl CommitBatch {
         self.names.retain(|(_, index)| *index < savepoint.drafts);
     }
 
-    /// Returns the answer that this group stores for an idempotency key.
+    /// Returns the receipt that this group stores for an idempotency key.
     pub(super) fn remembered(&self, key: &str) -> Option<&str> {
         let same = self.receipts.iter().find(|remembered| remembered.key == key);
         same.map(|remembered| remembered.answer.as_str())
     }
 
-    /// Adds an answer to store for an idempotency key.
+    /// Adds a receipt to store for an idempotency key.
     pub(super) fn remember(&mut self, key: String, answer: String) {
         self.receipts.push(IdempotencyRecord { key, answer });
     }

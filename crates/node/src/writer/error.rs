@@ -58,7 +58,7 @@ pub enum WriteError {
         "the stream `{0}` is read-only for this user: only members of its own group send commands"
     )]
     ReadOnlyStream(String),
-    /// An end user lacked a right when they first sent this idempotency key.
+    /// An end user lacked a permission when they first sent this idempotency key.
     #[error(
         "this command was not allowed when it was first sent: use a new idempotency key to try again"
     )]
@@ -84,16 +84,16 @@ pub enum WriteError {
         /// The number of its event in a batch, from 1. None for a command.
         event: Option<usize>,
     },
-    /// A view that rights, rules or reactions read could not fold the events of a command.
+    /// A view that permissions, rules or reactions read could not fold the events of a command.
     #[error("nothing was written, since {0}")]
     BreaksView(Box<BrokenView>),
-    /// The write of a limited key or a user would bring a view too near to its budget. No answer is stored.
+    /// The write of a limited key or a user would bring a view too near to its budget. No receipt is stored.
     #[error("nothing was written, since {0} has no room for these events")]
     ViewsFull(FullBudget),
     /// A command does this, which needs one order of all events.
     #[error("with two regions, a command cannot {0}: the other region may write meanwhile")]
     TwoRegions(&'static str),
-    /// The views have not folded the latest events, which may change the rights of an end user or
+    /// The views have not folded the latest events, which may change the permissions of an end user or
     /// the rows that a decider reads.
     #[error("the views do not have the latest events yet: send the same again")]
     ViewsLate,
@@ -104,10 +104,10 @@ pub enum WriteError {
         .0.view()
     )]
     LongRange(Box<RowRange>),
-    /// The decider has read a row that a quarantined event makes stale. No answer is stored.
+    /// The decider has read a row that a quarantined event makes stale. No receipt is stored.
     #[error("the rules read a stale row, since {0}: send the same again once the view is repaired")]
     RowStale(everview_core::Stale),
-    /// An end user's right to the stream is closed. No answer is stored.
+    /// An end user's permission to the stream is closed. No receipt is stored.
     #[error(
         "the stream `{0}` is closed until an operator repairs the views: send the same again then"
     )]
@@ -124,7 +124,7 @@ pub enum WriteError {
     /// The command could not be decided.
     #[error(transparent)]
     Command(#[from] DispatchError),
-    /// This node of a cluster takes no writes. The node at this address does.
+    /// This node of a cluster takes no writes. The node at this URL does.
     #[error("this node takes no writes: send them to {0}")]
     Elsewhere(String),
     /// The log failed.

@@ -118,7 +118,7 @@ impl WriterThread<OwnLog> {
                 self.define(&text);
                 drop(reply.send(Ok(())));
             }
-            // A node on its own leads, has every event, and has nobody to tell.
+            // A node on its own leads, has every event, and has nobody to notify.
             WriterJob::Cluster(_, reply) => drop(reply.send(Ok(()))),
             WriterJob::ReadOnly(task) => self.run_read_only(task),
         }

@@ -1,17 +1,17 @@
-//! Reads and adds [memos](crate::log::metadata) on the thread of the writer.
+//! Reads and adds [metadata records](crate::log::metadata) on the thread of the writer.
 
 use super::commit_batch::CommitBatch;
 use super::{WriteError, Writer, WriterJob, WriterThread};
 use crate::log::metadata::{MetadataReader, MetadataSeries, metadata_key};
 use crate::log::{EventLog, LogError};
 
-/// Returns the text of a memo.
+/// Returns the text of a metadata record.
 pub(super) fn read(log: &mut dyn EventLog, name: &str) -> Result<Option<String>, LogError> {
     log.answer(&metadata_key(name))
 }
 
 impl Writer {
-    /// Stores memos, as names and texts. Returns false, and stores none, if a name is taken.
+    /// Stores metadata records, as names and texts. Returns false, and stores none, if a name is taken.
     pub(crate) async fn add_metadata_records(
         &self,
         metadata_records: Vec<(String, String)>,
@@ -19,7 +19,7 @@ impl Writer {
         self.send(|reply| WriterJob::Metadata(metadata_records, reply)).await
     }
 
-    /// Returns the texts of memos, as far as this node has the log.
+    /// Returns the texts of metadata records, as far as this node has the log.
     pub(crate) async fn metadata_records(
         &self,
         names: Vec<String>,
@@ -30,8 +30,8 @@ impl Writer {
         .await
     }
 
-    /// Returns the number and the text of the last of some memos. It is looked for each time, since
-    /// a store may lose its end.
+    /// Returns the number and the text of the last of some metadata records. It is looked for each
+    /// time, since a store may lose its end.
     pub(crate) async fn last_metadata(
         &self,
         metadata_records: MetadataSeries,
@@ -44,7 +44,7 @@ impl Writer {
         Ok(self.read_only(move |_, log| log.answer(&key)).await??.is_some())
     }
 
-    /// Runs a closure that reads memos by their names. The log does not change meanwhile.
+    /// Runs a closure that reads metadata records by their names. The log does not change meanwhile.
     pub(crate) async fn with_metadata_records<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut MetadataReader<'_>) -> Result<T, LogError> + Send + 'static,
@@ -54,7 +54,7 @@ impl Writer {
 }
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
-    /// Adds memos to a group, unless a name is taken.
+    /// Adds metadata records to a group, unless a name is taken.
     pub(super) fn add_metadata_records(
         &mut self,
         group: &mut CommitBatch,

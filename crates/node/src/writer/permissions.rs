@@ -1,4 +1,4 @@
-//! Checks that the sender of a command may write to a stream, with the rights at the head of the log.
+//! Checks that the sender of a command may write to a stream, with the permissions at the head of the log.
 
 use everview_core::command::Command;
 
@@ -15,14 +15,14 @@ fn refusal_key(Command { stream, idempotency_key, .. }: &Command) -> Option<Stri
 }
 
 /// Stores that an end user's command was refused. Otherwise another attempt that is still on its way
-/// could be accepted once the right has come, although the sender was told that it is not done.
+/// could be accepted once the permission has come, although the sender was told that it is not done.
 pub(super) fn remember_refusal(group: &mut CommitBatch, command: &Command) {
     if let Some(key) = refusal_key(command).filter(|key| group.remembered(key).is_none()) {
         group.remember(key, "{}".into());
     }
 }
 
-/// A command's right to write to streams.
+/// A command's permission to write to streams.
 #[derive(Clone, Copy)]
 pub(super) struct WritePermission<'a> {
     pub(super) dispatch: &'a DispatchRequest,
@@ -31,8 +31,8 @@ pub(super) struct WritePermission<'a> {
 }
 
 impl WritePermission<'_> {
-    /// Checks the stream of the command. A repeated command gets its first answer in any case, since
-    /// it may have ended the right itself.
+    /// Checks the stream of the command. A repeated command gets its original outcome in any case, since
+    /// it may have ended the permission itself.
     pub(super) fn check_own(
         self,
         group: &mut CommitBatch,

@@ -2,7 +2,7 @@
 
 use super::WriteError;
 
-/// What a request expects of the number of events in its stream. By default, nothing.
+/// A request's condition on the version of its stream. By default there is none.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Precondition {
     /// The stream must have one of these versions.

@@ -11,10 +11,10 @@ use super::WriteError;
 use crate::log::LogError;
 use crate::platform::clock;
 
-/// The most commands that are kept: of the accepted ones, and of the others.
+/// The maximum number of commands that are kept: of the accepted ones, and of the others.
 const MAX_COMMANDS: usize = 1_000;
 
-/// The most characters that are kept of each text.
+/// The maximum number of characters that are kept of each text.
 const MAX_CHARACTERS: usize = 500;
 
 #[derive(Debug, Default)]

@@ -71,7 +71,7 @@ impl WriterViews {
 
     /// Takes the upcasters of definitions. Returns true if they are others than before.
     pub(super) fn define(&mut self, text: &str) -> bool {
-        // The thread of the views tells what is wrong with definitions, and keeps the last ones too.
+        // The thread of the views reports what is wrong with definitions, and keeps the last ones too.
         let Ok(Definitions { upcasters, views, .. }) = definitions::parse(text) else {
             return false;
         };
@@ -198,7 +198,7 @@ impl<T> TaskReply<T> {
     }
 }
 
-/// Returns the answer to a read, unless it failed for a quarantined event, which a repair may fold.
+/// Returns the result of a read, unless it failed for a quarantined event, which a repair may fold.
 fn wait_if_quarantined<T>(
     answer: Result<T, LookupError>,
 ) -> Result<Result<T, LookupError>, NotYet> {

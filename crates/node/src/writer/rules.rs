@@ -15,7 +15,7 @@ use crate::rules::{
     FEW_EVENTS, FOLD_PAGE, MAX_BATCH_TIME, RulesAdmission, RulesStatus, development,
 };
 
-/// Tells a developer of a command that was not accepted.
+/// Logs a command that was not accepted, for a developer.
 pub(super) fn log_outcome(
     envelope: &Envelope,
     decided: &Result<Outcome, WriteError>,
@@ -131,7 +131,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let Command { command_type, stream, .. } = &dispatch.envelope.command;
         let start = Instant::now();
         while let Some(folded) = self.rules.folded(command_type, stream)
-            // The bus tells of a stream that cannot be read, unless it has a receipt.
+            // The bus reports a stream that cannot be read, unless it has a receipt.
             && group.version(stream, self.log.as_mut()).is_ok_and(|it| folded.version + FEW_EVENTS < it)
             // A repeated command needs no state.
             && self.first_answer(group, dispatch).is_none()

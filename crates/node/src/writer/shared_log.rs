@@ -40,8 +40,8 @@ pub(crate) enum ClusterJob {
     HandOver,
     /// Give all nodes these definitions.
     Define(String),
-    /// Do the same if the log still has these definitions, and lacks the memo of the next version.
-    /// Otherwise the answer is [`WriteError::Precondition`].
+    /// Do the same if the log still has these definitions, and lacks the metadata record of the next version.
+    /// Otherwise the result is [`WriteError::Precondition`].
     Replace { text: String, replaced: Option<String>, next_metadata: String },
 }
 
@@ -304,7 +304,7 @@ fn answer(
 }
 
 impl WriterJob {
-    /// Returns true for the writes of clients. Every node may write its audit and memos, erase
+    /// Returns true for the writes of clients. Every node may write its audit and metadata records, erase
     /// and define.
     fn needs_leader(&self) -> bool {
         match self {

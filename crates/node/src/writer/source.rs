@@ -22,7 +22,7 @@ pub(crate) struct SourceEvent {
     pub(crate) is_end: bool,
 }
 
-/// The events and memos of one group.
+/// The events and metadata records of one group.
 #[derive(Debug, Clone)]
 pub(crate) struct SourceBatch {
     pub(crate) events: Vec<SourceEvent>,
@@ -31,13 +31,13 @@ pub(crate) struct SourceBatch {
     pub(crate) is_held: bool,
 }
 
-/// The answer to a [`SourceBatch`].
+/// The result of a [`SourceBatch`].
 #[derive(Debug)]
 pub(crate) enum SourceReceipt {
     /// The batch is written, apart from the events that the log has. For these sources, it has one of
     /// them with other content.
     Written { differing: BTreeSet<String> },
-    /// Nothing is written, since another node has taken the name of a memo.
+    /// Nothing is written, since another node has taken the name of a metadata record.
     Overtaken,
 }
 
@@ -165,7 +165,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         differing: &mut BTreeSet<String>,
     ) -> Result<(), LogError> {
         let version = group.version(&event.subject, self.log.as_mut())? + 1;
-        // This memo tells that the event is in the log under the id of a command.
+        // This metadata record shows that the event is in the log under the id of a command.
         let alias = may_repeat.then(|| format!("sources/id/{}/{}", event.source, event.id));
         if let Some(alias) = &alias {
             if let Some(known) = self.known(group, &event.source, &event.id)? {

@@ -42,7 +42,7 @@ redis.call('EXPIRE', KEYS[1], math.ceil(size / rate) + 1)
 return {allowed, math.floor(left), math.ceil(math.max(0, 1 - left) / rate)}
 ";
 
-/// Buckets in Redis. While it does not answer, each node counts by itself.
+/// Buckets in Redis. While it does not respond, each node counts by itself.
 pub(in crate::auth) struct SharedBuckets {
     client: Client,
     tls: Option<TlsFiles>,
@@ -108,7 +108,7 @@ impl SharedBuckets {
         Ok(Self { client, tls, take: Script::new(TAKE), state: watch::Sender::new(None) })
     }
 
-    /// Takes a request from a bucket. Returns none if Redis does not answer. From then on nobody
+    /// Takes a request from a bucket. Returns none if Redis does not respond. From then on nobody
     /// waits for it, until [`SharedBuckets::probe`] reaches it again.
     pub(in crate::auth) async fn take(&self, key: &str, rate: u32) -> Option<BucketOutcome> {
         if self.state.borrow().is_none() {
@@ -137,7 +137,7 @@ impl SharedBuckets {
         self.state.borrow().as_ref()?.as_ref().ok().cloned()
     }
 
-    /// Sets the state, and tells a change once.
+    /// Sets the state, and logs a change once.
     fn record(&self, state: Result<MultiplexedConnection, RedisUnavailable>) {
         let reason = state.as_ref().err().cloned();
         let earlier = self.state.send_replace(Some(state)).and_then(Result::err);

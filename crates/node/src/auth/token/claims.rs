@@ -1,4 +1,4 @@
-//! The claims of a token whose signature is right. Each error names its claim.
+//! The claims of a token whose signature is valid. Each error names its claim.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::auth::policy::{Grant, now};
 /// The seconds by which the issuer's clock may be ahead, unless the file sets a leeway.
 const AHEAD_SECONDS: u32 = 60;
 
-/// The most characters of a claim that an error repeats.
+/// The maximum number of characters of a claim that an error repeats.
 const MAX_SHOWN_CHARACTERS: usize = 200;
 
 /// From here on, a float no longer tells whole numbers apart: 2^53.
@@ -127,7 +127,7 @@ impl<'a> Claims<'a> {
         (!paths.is_empty()).then(|| found.collect::<Value>().to_string().into())
     }
 
-    /// Returns the rights of the user.
+    /// Returns the permissions of the user.
     pub(super) fn grant(&self) -> Result<Grant, ClaimError> {
         let paths = &self.settings.claims;
         // Issuers leave out a list that is empty, so a path that the file names always limits.

@@ -25,7 +25,7 @@ use crate::platform::logging;
 /// The seconds after which keys are fetched again, unless the file sets them.
 const RENEW_SECONDS: u32 = 300;
 
-/// The pause after a fetch that failed, and between those for unknown keys.
+/// The backoff after a fetch that failed, and between those for unknown keys.
 const FETCH_BACKOFF: Duration = Duration::from_secs(5);
 
 /// The fetches for unknown keys that need no pause after a quiet time.
@@ -34,7 +34,7 @@ const BURST: u32 = 3;
 /// The longest time for a fetch with its discovery, and for a request to wait for it.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The most bytes of a document.
+/// The maximum size of a document.
 const MAX_BYTES: u64 = 1 << 20;
 
 /// The keys of an issuer as they were last fetched. Dropping it ends its thread.
@@ -68,7 +68,7 @@ struct FetchRequests {
 /// The place of the keys, and the means to get them.
 struct KeySource {
     tls: ClientConfig,
-    /// The address of the keys, or of the discovery document.
+    /// The URL of the keys, or of the discovery document.
     address: Uri,
     /// The issuer that the discovery document must name. None without discovery.
     issuer: Option<String>,
@@ -211,7 +211,7 @@ impl KeySource {
         keys::in_set(&document, self.algorithm)
     }
 
-    /// Returns the address of the keys in a discovery document.
+    /// Returns the URL of the keys in a discovery document.
     fn discovered(&self, document: &Value, issuer: &str) -> Result<Uri, IssuerError> {
         let unexpected = |name: &'static str, expected: &str| {
             let found = document[name].to_string();
@@ -242,7 +242,7 @@ impl KeySource {
             }
             Ok(serde_json::from_slice(&bytes).map_err(|error| format!("expected JSON: {error}"))?)
         };
-        // The rest of the address may have a password or a key.
+        // The rest of the URL may have a password or a key.
         let host = address.host().unwrap_or_default();
         let path = address.path();
         let port = address.port().map(|port| format!(":{port}")).unwrap_or_default();
@@ -268,7 +268,7 @@ impl FetchedKeys {
     }
 }
 
-/// Parses an address whose answers nobody on the network can change.
+/// Parses a URL whose responses nobody on the network can change.
 fn address(text: &str) -> Result<Uri, IssuerError> {
     let is_safe = |it: &Uri| it.scheme_str() == Some("https") || is_plain(it) && is_loopback(it);
     text.parse().ok().filter(is_safe).ok_or_else(|| IssuerError::InsecureUrl(text.into()))

@@ -21,7 +21,7 @@ pub(in crate::auth) struct TokenSettings {
     pub(super) audience: Option<Vec<String>>,
     /// The only algorithm that is accepted. Otherwise a token could choose a weaker one.
     pub(super) algorithm: Algorithm,
-    /// The file or the address of the issuer's keys. Without it, the issuer is asked for the address.
+    /// The file or the URL of the issuer's keys. Without it, the issuer is asked for the URL.
     pub(super) keys: Option<String>,
     /// A file with the certificates that vouch for the issuer, in place of the system's and the public ones.
     pub(super) trust: Option<String>,

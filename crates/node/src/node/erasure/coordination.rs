@@ -18,7 +18,7 @@ use crate::writer::{ClusterJob, WriteError};
 /// The pause between two looks at the heartbeats of the other nodes.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
-/// The time after which a node that is heard, and does not confirm an erasure, counts as not reached.
+/// The time after which a node that sends heartbeats, but does not confirm an erasure, counts as not reached.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The ticket of this node's erasure, until it is dropped. A node on its own needs none.
@@ -36,8 +36,8 @@ pub(super) async fn until(condition: impl Fn() -> bool) {
 }
 
 impl ErasureTurn {
-    /// Tells the other nodes the streams of a plan, unless it has done so. The memo outlives the
-    /// erasure, so it has the position of an event in place of each name.
+    /// Announces the streams of a plan to the other nodes, unless it has done so. The metadata record
+    /// outlives the erasure, so it has the position of an event in place of each name.
     pub(super) async fn announce(
         &mut self,
         node: &Node,
@@ -150,7 +150,7 @@ impl Node {
             // This fails if the store stays away.
             self.writer.in_cluster(ClusterJob::CatchUp).await?;
         }
-        // Each erasure changes the lineage, and a node shows it only after its views were told.
+        // Each erasure changes the lineage, and a node shows it only after its views were notified.
         let mut lineages = BTreeSet::new();
         let deadline = Instant::now() + CONFIRM_TIMEOUT;
         loop {

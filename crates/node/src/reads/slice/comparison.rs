@@ -10,7 +10,7 @@ use crate::log::Record;
 use crate::slices::closing::fold;
 use crate::slices::{Slice, name_of, values_of};
 
-/// The most rows of a view that are compared, since the thread of the views does that.
+/// The maximum number of rows of a view that are compared, since the thread of the views does that.
 const MAX_ROWS: usize = 5_000;
 
 /// The memory of the largest view that is compared. A join can be far larger than its events.

@@ -10,7 +10,7 @@ use crate::log::ReaderPool;
 use crate::slices::{ClaimedEvents, Slice};
 use crate::views::{NodeStopped, ViewsHandle};
 
-/// The most rows of each view, and characters of each cell.
+/// The maximum number of rows of each view, and characters of each cell.
 const MAX_ROWS: usize = 50;
 const MAX_CHARACTERS: usize = 200;
 
@@ -26,7 +26,7 @@ pub(crate) async fn preview(
     let lease = slice.load(patterns, views).await;
     let failure =
         lease.as_ref().err().map(|error| format!("Their streams are not listed: {error}."));
-    // On the thread of the views, the rights stay as they are meanwhile.
+    // On the thread of the views, the permissions stay as they are meanwhile.
     let look = move |engine: &mut Engine| {
         let mut view = UserView::default();
         view.caveats.extend(failure);

@@ -1,6 +1,6 @@
 //! Folds a slice with the node's projectors, to learn which rows its follower should have.
 //!
-//! Projectors cannot leave the views thread, so a second engine is folded there, in short steps
+//! Projectors cannot leave the views thread, so a replay engine is folded there, in short steps
 //! between other tasks. One replay runs at a time, and together they get a twentieth of the time.
 //! The engine has only events of the slice, so its digests reveal nothing of other users.
 
@@ -22,7 +22,7 @@ use crate::views::ViewsHandle;
 /// The events of one step.
 const STEP_EVENTS: usize = 128;
 
-/// The most memory of the second engine's views.
+/// The maximum memory of the replay engine's views.
 const MAX_VIEW_BYTES: u64 = 32 << 20;
 
 /// The longest wait for an earlier replay, and the longest replay.

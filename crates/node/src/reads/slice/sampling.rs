@@ -19,11 +19,11 @@ use crate::views::ViewsHandle;
 pub(super) const MAX_EVENTS: u64 = 20_000;
 pub(super) const MAX_BYTES: usize = 8 << 20;
 
-/// The pause before each round.
+/// The delay before each round.
 const ROUND_DELAY: Duration = Duration::from_secs(1);
 
 /// A comparison is paid for with a pause that is this many times as long. Up to `CREDIT` of earlier
-/// rest counts, so that a developer with a small log is told at once.
+/// rest counts, so that a developer with a small log is warned at once.
 const COST_FACTOR: u32 = 100;
 const CREDIT: Duration = Duration::from_mins(1);
 
@@ -59,7 +59,8 @@ struct SliceSample {
 }
 
 impl SliceSample {
-    /// Returns none for a large slice, and if rows may differ by code in Rust or by closed rights.
+    /// Returns `None` if the slice is too large to compare, Rust code computes views, or a permission
+    /// is closed.
     fn take(engine: &Engine, slice: &Slice) -> Option<Self> {
         if !has_permissions(engine) || engine.has_code() || !slice.slices.notices().is_empty() {
             return None;

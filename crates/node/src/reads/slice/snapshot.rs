@@ -1,5 +1,5 @@
 //! The snapshot of a slice. It is folded from the slice's events for each request, and never kept.
-//! So it has nothing of other streams, and outlasts no change of rights and no erasure.
+//! So it has nothing of other streams, and outlasts no change of permissions and no erasure.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +23,7 @@ const WORTHWHILE_EVENTS: u64 = 10_000;
 const MAX_EVENTS: u64 = 500_000;
 const MAX_BYTES: usize = 256 << 20;
 
-/// The most events that are read at a time, and their bytes.
+/// The maximum number of events that are read at a time, and their bytes.
 const STEP_EVENTS: usize = 2_000;
 const STEP_BYTES: usize = 1 << 20;
 

@@ -1,4 +1,4 @@
-//! The streams and users that closed rights concern.
+//! The streams and users that closed permissions concern.
 
 use std::collections::BTreeSet;
 

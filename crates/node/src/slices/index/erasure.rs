@@ -1,4 +1,4 @@
-//! The effects of an erasure on the index: the rights that it would add, and the streams that leave.
+//! The effects of an erasure on the index: the permissions that it would add, and the streams that leave.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::log::ERASED_STREAM;
 use crate::slices::ALL_USERS;
 use crate::slices::closing::{ClosedPermissions, pair_of};
 
-/// A right that an erasure would add.
+/// A permission that an erasure would add.
 #[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum GainedPermission {
     #[error("the user `{user}` would gain the group `{group}`")]
@@ -45,7 +45,7 @@ impl SliceIndex {
         self.unsettled.push(number);
     }
 
-    /// Returns a right that is new, or that is closed now and open afterwards. A new one counts also
+    /// Returns a permission that is new, or that is closed now and open afterwards. A new one counts also
     /// while it is closed, since it would show when the data is mended.
     pub(crate) fn gained_permission(
         &self,

@@ -1,7 +1,7 @@
 //! The patterns of keys and tokens whose streams the index has, once for all their followers.
 //!
 //! A pattern is loaded when a request first needs it. A plain name is looked up in the log. The streams
-//! of a pattern with `*` are counted in a scan of the log's outline, block by block, together with those
+//! of a pattern with `*` are counted in a scan of the log's event index, block by block, together with those
 //! of all other waiting patterns. A stream that gets an event meanwhile takes its version from that
 //! event, and the scan skips it.
 //!
@@ -114,7 +114,7 @@ impl StreamPatterns {
         }
     }
 
-    /// Makes the scan begin again, since the outline has changed.
+    /// Makes the scan begin again, since the event index has changed.
     pub(super) fn restart_scan(&mut self) {
         self.waiting.append(&mut self.scanned);
     }
@@ -155,7 +155,7 @@ impl SliceIndex {
         self.patterns.mark_loaded(name);
     }
 
-    /// Returns the block of the outline that is needed next. If no scan is under way, one begins for
+    /// Returns the block of the event index that is needed next. If no scan is under way, one begins for
     /// the waiting patterns with `*`.
     pub(crate) fn next_block(&mut self) -> Option<usize> {
         if self.patterns.scanned.is_empty() {

@@ -9,7 +9,7 @@ use super::{IndexedStream, SliceIndex};
 use crate::log::is_reserved;
 use crate::slices::{AccessScope, matches};
 
-/// The most groups that a sentence names.
+/// The maximum number of groups that a sentence names.
 const MAX_NAMED_GROUPS: usize = 10;
 
 fn listed<'a>(groups: impl ExactSizeIterator<Item = &'a Arc<str>>) -> String {

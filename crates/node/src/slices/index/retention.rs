@@ -2,7 +2,7 @@
 //!
 //! The index has a stream while a relation has a row for it, or while it has events and matches a
 //! loaded [pattern](super::patterns). A stream enters without its version, which the caller takes from
-//! the log before the rights are settled. Followers and the catalogue note streams by name, so a
+//! the log before the permissions are settled. Followers and the catalogue note streams by name, so a
 //! stream can leave before they have read its last change.
 
 use std::mem::{replace, take};

@@ -50,7 +50,7 @@ impl Model {
         events
     }
 
-    /// Changes some rights and adds an event, here and in an index.
+    /// Changes some permissions and adds an event, here and in an index.
     fn commit(&mut self, index: &mut SliceIndex, rng: &mut Rng) {
         let toggle = |pairs: &mut Pairs, pair| !pairs.remove(&pair) && pairs.insert(pair);
         for _ in 0..rng.below(4) {

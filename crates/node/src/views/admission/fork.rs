@@ -15,7 +15,8 @@ use crate::views::bounded_engine::BoundedEngine;
 use crate::views::usage::ViewsUsage;
 use crate::views::{FoldError, JOB_BYTES, LogEngine};
 
-/// The most events that a fork lives for, and the most [weight](WriteEffect::weight) of those.
+/// The maximum number of events that a fork lives for, and the maximum [weight](WriteEffect::weight) of
+/// those.
 const MAX_EVENTS: u64 = 512;
 const MAX_WEIGHT: u64 = 1 << 20;
 

@@ -1,8 +1,8 @@
 //! Collects garbage early when the views come near a budget.
 //!
-//! Budgets count the keys and texts of removed rows until the engine is renewed. Otherwise that is done
-//! only once they outweigh the rows, and limited writes would be refused for garbage. Every node does
-//! this, since it has to fold what another one admits.
+//! Budgets count the keys and texts of removed rows until the engine is garbage-collected. Otherwise
+//! that is done only once they outweigh the rows, and limited writes would be refused for garbage.
+//! Every node does this, since it has to fold what another one admits.
 
 use std::time::{Duration, Instant};
 
@@ -35,7 +35,7 @@ pub(crate) struct MemoryPressure {
 /// The views after the last garbage collection, or when there was no room for one.
 pub(super) struct LastCollection {
     percent: u64,
-    /// The most rows since then.
+    /// The peak number of rows since then.
     rows: u64,
     head: Position,
     time: Instant,

@@ -13,7 +13,8 @@ use crate::views::bounded_engine::BoundedEngine;
 use crate::views::replay_engine::{CATCHING_UP, has_more_failures, no_room};
 use crate::views::{FoldError, ViewArchive};
 
-/// The most events that a step folds, and the most rows that it compares. Each request waits for one step.
+/// The maximum number of events that a step folds, and the maximum number of rows that it compares.
+/// Each request waits for one step.
 pub(in crate::views) const STEP_EVENTS: usize = 512;
 const STEP_ROWS: u32 = 4_096;
 
@@ -31,7 +32,7 @@ pub(in crate::views) struct ErasedViews {
     pub(in crate::views) bounded: BoundedEngine,
     pub(in crate::views) archive: ViewArchive,
     pub(in crate::views) swap_diff: SwapDiff,
-    /// The rights that were closed when it last reached the head.
+    /// The permissions that were closed when it last reached the head.
     pub(in crate::views) closed: ClosedPermissions,
 }
 
@@ -61,7 +62,7 @@ impl ErasedViews {
         bytes: u64,
         cursor: Option<Position>,
     ) -> Result<bool, PrepareError> {
-        // Without rights to check, the erasure can do without a second copy of the views.
+        // Without permissions to check, the erasure can do without a second copy of the views.
         let is_needed = has_permissions(original);
         let bytes = if is_needed { self.archive.budget.views() } else { bytes };
         self.bounded.folded.engine.set_memory_budget(bytes);

@@ -1,4 +1,4 @@
-//! The work of the thread between its tasks: second engines, snapshots and new definitions.
+//! The work of the thread between its tasks: replay engines, snapshots and new definitions.
 
 use std::time::Instant;
 
@@ -78,7 +78,7 @@ impl ViewsThread {
             || self.current.engine().building().is_some()
     }
 
-    /// Takes a step of each work that there is.
+    /// Advances each pending background job by one step.
     pub(super) fn work(&mut self) {
         if self.has_work() && self.past.has_engine() && !self.past.has_work() && self.is_crowded() {
             self.past.clear().for_each(drop);
@@ -120,7 +120,7 @@ impl ViewsThread {
         }
     }
 
-    /// Returns the bytes of the engine that answers, and of those that are to replace it.
+    /// Returns the bytes of the serving engine, and of those that are to replace it.
     fn bytes(&self) -> u64 {
         let others = [&self.build, &self.whole].into_iter().flatten().map(ReplayEngine::bytes);
         let erased = self.erased_views().map_or(0, |it| it.bounded.bytes());
@@ -131,7 +131,7 @@ impl ViewsThread {
         self.room_for_reads(0) < self.archive.budget.bytes / 8
     }
 
-    /// Returns the bytes that a second engine may take, which has so many now. The memory that readers
+    /// Returns the bytes that a replay engine may take, which has so many now. The memory that readers
     /// hold does not count, so no reader can make new views fail: readers give way instead.
     pub(super) fn room(&self, own: u64) -> u64 {
         self.archive.budget.beside(self.bytes() - own)

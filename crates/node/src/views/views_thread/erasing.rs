@@ -174,7 +174,7 @@ impl ViewsThread {
         if erased.is_empty() || planned != *erased || engine.head() != head || !self.goes_on() {
             return false;
         }
-        // A node that the others did not hear may still have much to fold.
+        // A node that the others could not reach may still have much to fold.
         let is_near = head.get() - views.head().get() <= MAX_WAITING_EVENTS;
         self.state.send_modify(|state| state.is_current = is_near);
         if views.catch_up(engine).is_err() {

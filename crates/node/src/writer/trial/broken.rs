@@ -7,7 +7,7 @@ use everview_core::{
 };
 use serde_json::{Map, Value};
 
-/// The most bytes of a value in a message.
+/// The maximum size of a value in a message.
 const MAX_SHOWN_BYTES: usize = 200;
 
 /// A view that could not fold the events of a command.

@@ -1,4 +1,4 @@
-//! The index of a node, with its engine, log and outline, against an index that never drops a stream.
+//! The index of a node, with its engine, log and event index, against an index that never drops a stream.
 //!
 //! Both get the same events, and their followers take changes at the same random moments. Meanwhile
 //! streams close and return, patterns are loaded in steps and unloaded, and the node restarts.
@@ -21,7 +21,7 @@ use crate::slices::{
 use crate::views::slice_relations::SliceRelations;
 use crate::views::{LogEngine, MemoryBudget, ViewArchive};
 
-/// An event gives or takes a right, which may be that of another stream than its own.
+/// An event gives or takes a permission, which may be that of another stream than its own.
 const VIEWS: &str = r#"
 [views.rights]
 key = ["data.kind", "data.name", "data.team"]
@@ -36,7 +36,7 @@ everyone = "SELECT name FROM rights WHERE kind = 'everyone'"
 
 const STREAMS: u64 = 40;
 
-/// The kind of a right, its stream or user, and its group.
+/// The kind of a permission, its stream or user, and its group.
 type Permission = (&'static str, String, &'static str);
 
 /// The streams that a follower has to drop, and those of which it lacks events, with the number it has.
@@ -111,7 +111,7 @@ impl Node {
         self.log.append(&[Draft { json: event.to_json(), event, version }], &[]).unwrap();
     }
 
-    /// Appends an event that gives or takes a right. Most streams have none at a time.
+    /// Appends an event that gives or takes a permission. Most streams have none at a time.
     fn change_permission(&mut self, rng: &mut Rng) {
         let kind = pick(rng, &["stream", "stream", "member", "reader", "everyone"]);
         let name = if kind == "member" { pick(rng, &USERS).into() } else { random_stream(rng) };
@@ -157,7 +157,7 @@ impl Node {
         self.relations.update(&mut self.views.engine, &mut self.archive).unwrap();
     }
 
-    /// Replaces the engine by one with the same rows and no events, as a renewal does.
+    /// Replaces the engine by one with the same rows and no events, as a garbage collection does.
     fn forget_events(&mut self) {
         let engine = &mut self.views.engine;
         let definitions = engine.definitions().clone();
@@ -258,7 +258,7 @@ fn run_seed(seed: u64) -> usize {
     .map(|scope| Client { scope, ..Client::default() });
     let mut compared = 0;
     for step in 0..400 {
-        // The outline then has several blocks, so that a scan takes several steps.
+        // The event index then has several blocks, so that a scan takes several steps.
         let other_events = if step % 100 == 0 { 900 } else { rng.below(3) };
         node.commit(&mut rng, other_events);
         let number = usize::try_from(rng.below(clients.len() as u64)).unwrap();

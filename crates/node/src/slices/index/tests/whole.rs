@@ -88,7 +88,7 @@ impl WholeFollower {
             || matches(&self.scope.streams, &stream.name)
     }
 
-    /// Notes a stream that is about to change, or whose right is.
+    /// Notes a stream that is about to change, or whose permission is.
     fn note(&mut self, number: usize, stream: &WholeStream) -> &mut PendingChanges {
         let had = if self.has(stream) { stream.version } else { 0 };
         self.signal.news.notify_one();
@@ -229,7 +229,7 @@ impl WholeIndex {
     }
 }
 
-/// Questions about rights.
+/// Permission checks.
 impl WholeIndex {
     /// Returns the groups of a user that are not closed.
     pub(super) fn groups_of(&self, scope: &AccessScope) -> BTreeSet<String> {
