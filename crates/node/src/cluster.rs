@@ -1,11 +1,39 @@
 //! Several nodes over one log, which NATS `JetStream` or `PostgreSQL` replicates.
 //!
-//! The shared log is a row of entries, and the [`store`] takes an entry only at the place that its
-//! writer expected. That is the only rule that safety rests on: a node that has missed something,
-//! be it an event or its own deposition, is refused, reads on, and decides again. Clocks and
-//! heartbeats decide only who tries.
+//! Nodes run no consensus protocol. The shared log is a sequence of numbered entries, and the
+//! `store` appends an entry only at the number that its writer expected. Safety rests on this
+//! compare-and-set alone: a node that has missed something, be it an event or its own deposition,
+//! is refused, reads on, and decides again. Clocks and heartbeats decide only who tries.
 //!
-//! Each node copies the entries into a log of its own ([`Replica`]), from which it serves.
+//! Each node copies the entries into a SQLite log (`Replica`), from which it serves.
+//! `ClusterMembers` is its picture of the other nodes, made from gossip that the store broadcasts
+//! and may lose. [`SharedLog`] has the settings.
+//!
+//! # Failover
+//!
+//! In active-active [`Mode`], the nodes take turns to write, so none has to take over. In
+//! active-passive mode, the latest term entry names the leader and is its lease:
+//!
+//! 1. The leader renews the lease with a heartbeat every 250 ms. It falls silent when it dies,
+//!    freezes or loses the store.
+//! 2. After at most 1.5 s of silence, a standby finds the lease expired (`members.rs`). Only the
+//!    time in which the standby could itself receive heartbeats counts.
+//! 3. The standby, having copied all entries, appends a term with its name, a higher epoch and a
+//!    new lineage (`replica/failover.rs`). If several try, the store accepts one.
+//! 4. That entry fences the old leader, whose next append expects a number that is taken. It reads
+//!    the term and becomes a standby.
+//! 5. Each node applies the term (`replica/apply.rs`), sends writes to the new leader, and ends the
+//!    connections of its followers, which resume from their cursors.
+//!
+//! No acknowledged event is lost, since the store has them all. A failover of the store itself can
+//! lose entries, so a node verifies its copy on each new connection. If the store lacks the end of
+//! the copy, the node saves a backup and copies the log anew.
+//!
+//! # Status
+//!
+//! Nodes send each other their status in a message of its own (`StatusGossip`), once a second.
+//! Heartbeats renew the lease and so stay small, and the first release ignores messages that it
+//! does not know.
 
 mod entry;
 mod erasures;

@@ -1,8 +1,23 @@
 //! The latest commits in memory, for the clients that follow the log.
 //!
-//! Each commit is stored as text that is sent to every follower. A follower takes the next events
-//! when its connection can send more, so a slow one delays nobody. Older events are read from the
-//! log.
+//! ```text
+//! log ─► CommitPublisher ─► CommitFeed ─► followers
+//!                               └───────► the queue of the views
+//! ```
+//!
+//! A `Commit` is encoded once, as server-sent events that all followers share. `CommitFeed` retains
+//! up to 16 MiB of commits. Followers have no queues: each pulls the events after its position when
+//! its connection can send more, so a slow one delays nobody. Older and very large events are read
+//! from the log.
+//!
+//! # Invariants
+//!
+//! - The head that a node announces always ends a transaction. So the views need no marks between
+//!   commits, and a log that was truncated leaves no follower waiting for the rest of a
+//!   transaction. Only a source writes a transaction in parts, and `CommitPublisher` holds these
+//!   back until the last one.
+//! - A commit enters the feed and the queue of the views in one step. So a client that has seen an
+//!   event in one finds it in the other.
 
 mod publisher;
 pub(crate) mod uniform;
@@ -24,7 +39,7 @@ use crate::platform::traces::Spans;
 pub(crate) use publisher::{CommitPublisher, LogChange, TransactionHold};
 pub(crate) use uniform::{for_followers, uniform};
 
-/// The most memory of the commits that are kept, in bytes.
+/// The maximum memory of the commits that are kept, in bytes.
 const MAX_RECENT_BYTES: usize = 16 << 20;
 
 /// Larger events are not kept. Followers read them from the log, where their copies are counted.
@@ -33,7 +48,7 @@ pub(crate) const LARGE_EVENT_BYTES: usize = 1 << 20;
 /// The bytes of a server-sent event beside its JSON.
 const FRAME_BYTES: usize = 70;
 
-/// The fewest events that a follower has to lack to get a piece from memory, and the bytes after which
+/// The fewest events that a follower has to lack to get a chunk from memory, and the bytes after which
 /// that ends. Fewer events are sent as the text that all followers share.
 const MIN_CHUNK_EVENTS: u64 = 32;
 const CHUNK_BYTES: usize = 400 << 10;
@@ -175,7 +190,7 @@ impl Commit {
     }
 }
 
-/// The kinds of followers that are told different histories.
+/// The kinds of followers that are sent different histories.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum FollowerKind {
     Log,
@@ -240,7 +255,7 @@ impl CommitFeed {
         self.history_of(FollowerKind::Log)
     }
 
-    /// Returns the history that a follower is told.
+    /// Returns the history that a follower is sent.
     pub(crate) fn history_of(&self, followed: FollowerKind) -> History {
         followed.history(&self.histories.borrow()).clone()
     }
@@ -274,7 +289,7 @@ impl CommitFeed {
         self.rewrites.load(Ordering::Relaxed)
     }
 
-    /// Replaces the histories. The connections of followers end with the one that they were told.
+    /// Replaces the histories. The connections of followers end with the one that they were sent.
     pub(crate) fn begin(&self, histories: FollowerHistories) {
         self.histories.send_replace(histories);
     }
@@ -367,7 +382,7 @@ impl CommitFeed {
         (event.stream == stream).then(|| commit.frames.slice(event.json.clone()))
     }
 
-    /// Returns the next events after a position as a piece, with the position after it, if they are
+    /// Returns the next events after a position as a chunk, with the position after it, if they are
     /// many and still in memory.
     pub(crate) fn chunk_after(&self, position: Position) -> Option<NextEvents> {
         let head = self.head();
@@ -437,7 +452,7 @@ pub(crate) fn frames(records: &[Record], history: &History, wanted: &EventFilter
     frames.into()
 }
 
-/// Returns the same as pieces, for a log that ends at `head`.
+/// Returns the same as chunks, for a log that ends at `head`.
 pub(crate) fn chunk_frames(
     records: &[Record],
     history: &History,

@@ -1,7 +1,25 @@
 //! The log of a node: the accepted events in order, in storage that survives a restart.
 //!
-//! A node uses any storage that implements [`EventLog`] and [`LogReader`]. One writer appends
-//! events in groups, and any number of readers run beside it.
+//! A node uses any storage that implements [`EventLog`] and [`LogReader`]. [`SqliteLog`] is the one
+//! on disk, and also holds a cluster node's copy of the shared log. One writer appends [`Draft`]s
+//! in batches, and any number of readers beside it get them back as [`Record`]s.
+//!
+//! Beside events, a log stores its terms, each with an epoch and a lineage, and the receipts of
+//! commands by idempotency key ([`IdempotencyRecord`]). An encrypted log has a secret for each
+//! stream, and erases a stream by destroying that secret. The events keep their positions, types
+//! and times.
+//!
+//! # Invariants
+//!
+//! - The events and receipts of a batch are written together or not at all, and are durable when
+//!   the append returns. So a repeated command finds its receipt whenever its events exist.
+//! - Modules and the outcomes of reactions are metadata records (`log/metadata.rs`): named texts
+//!   that are stored like receipts. They are not events of a reserved stream, because the first
+//!   release's client would fold those under `on."*"`, and every follower of the log would download
+//!   each module.
+//! - A copy of a log gets no secrets of its own, because the erasures of the original would not
+//!   reach them. The copy is refused erasures instead, since an erasure that destroys no secret
+//!   must not be reported as done.
 
 mod folder_permissions;
 mod memory;
@@ -77,7 +95,7 @@ fn remedy_of(damage: &str) -> &'static str {
     }
 }
 
-/// The most JSON that is read at once, in bytes. Only a single event may have more.
+/// The maximum size of the JSON that is read at once, in bytes. Only a single event may have more.
 const PAGE_BYTES: usize = 8 << 20;
 
 /// The source of the events that a node makes itself.
@@ -119,7 +137,7 @@ pub struct Erasure {
     pub stream: String,
 }
 
-/// The two histories that followers are told.
+/// The two histories that followers are sent.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FollowerHistories {
     /// An erasure changes all its lineages, so followers read the log again.
@@ -178,12 +196,12 @@ impl Record {
     }
 }
 
-/// The stored answer to a command. A repeated command gets it again, also if it caused no event.
+/// The stored receipt for a command. A repeated command gets it again, also if it caused no event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IdempotencyRecord {
     /// The idempotency key of the command.
     pub key: String,
-    /// The answer in the writer's own format.
+    /// The receipt in the writer's own format.
     pub answer: String,
 }
 
@@ -261,7 +279,7 @@ pub enum LogError {
     Incomplete {
         /// The file.
         file: String,
-        /// What it lacks.
+        /// The missing content.
         problem: String,
         /// How to get that back, or to go on without it.
         remedy: String,
@@ -363,7 +381,7 @@ pub trait EventLog: Send + fmt::Debug {
     /// When the term cannot be written.
     fn lead(&mut self) -> Result<Term, LogError>;
 
-    /// Appends events after the head in the current term, and stores answers. Either all of it is
+    /// Appends events after the head in the current term, and stores receipts. Either all of it is
     /// written or nothing. When this returns, it is on disk.
     ///
     /// # Errors
@@ -422,7 +440,7 @@ pub trait EventLog: Send + fmt::Debug {
     /// When the log cannot be read.
     fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError>;
 
-    /// Returns the stored answer to an idempotency key.
+    /// Returns the stored receipt for an idempotency key.
     ///
     /// # Errors
     ///

@@ -1,8 +1,27 @@
-//! The rules of an application's module, as the writer has them.
+//! Runs the deciders of an application's JavaScript module, its rules, in `QuickJS`.
 //!
-//! The writer never waits long for them. A module is loaded on another thread, a long stream is
-//! folded in parts, and commands of a type that was slow come one at a time. Meanwhile such commands
-//! wait outside the writer, in [`RulesStatus::wait`].
+//! The definitions name an `AppModule` by its hash, and the log stores it in metadata records.
+//! `Rules`, which the writer owns, loads the module and puts its deciders into the command bus.
+//!
+//! ```text
+//! writer ─► AppDecider ─► Sandbox ─► (thread of the rules) host.bundle ─► module
+//! ```
+//!
+//! The writer never waits long. A module is loaded on another thread, a long stream is folded in
+//! parts, and commands of a type that was slow come one at a time. Meanwhile such commands wait
+//! outside the writer, in `RulesStatus::wait`.
+//!
+//! # Invariants
+//!
+//! - Rules run on a thread of their own, since `QuickJS` cannot be interrupted inside a built-in
+//!   function, and the writer also has to renew the lease. The writer waits for each call, and
+//!   abandons a thread that does not stop.
+//! - Folded states are cached between commands. A node drops a state that a command has changed,
+//!   whereas a page undoes the change. Undoing costs in proportion to the size of the state, and
+//!   only pages need it, for their rewinds.
+//! - `rules/host.bundle` is generated from `rules/host` and the npm package's `decider.js` and
+//!   `schema.ts`. It is checked in because cargo cannot run esbuild. `cargo xtask lint --only
+//!   javascript` generates it anew and compares.
 
 mod ambiguity;
 mod compatibility;
@@ -54,7 +73,7 @@ const OWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the commands of a type come one at a time after a slow one.
 const SLOW_TIME: Duration = Duration::from_secs(2);
 
-/// The pause before a module that could not be loaded is tried again.
+/// The backoff before a module that could not be loaded is tried again.
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// The right to send the writer a command of a slow type.
@@ -110,7 +129,7 @@ enum RulesStage {
     Ready(Rc<RefCell<LoadedModule>>),
 }
 
-/// The answer of [`Rules::admit`].
+/// The result of [`Rules::admit`].
 pub(crate) enum RulesAdmission {
     /// The command is not for the module.
     Other,
@@ -183,7 +202,7 @@ impl Rules {
         self.stage = RulesStage::Due(Instant::now());
     }
 
-    /// Takes the next step towards a loaded module. `read_metadata` reads a memo of the log.
+    /// Takes the next step towards a loaded module. `read_metadata` reads a metadata record of the log.
     pub(crate) fn advance(
         &mut self,
         bus: &mut CommandBus,

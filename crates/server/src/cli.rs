@@ -1,4 +1,18 @@
 //! The subcommands of `everview` and their exit codes.
+//!
+//! `main` parses the arguments with clap, runs one subcommand, and turns its error into a line on
+//! standard error and an exit code. The node itself is in `everview-node`.
+//!
+//! - `serve` makes a `Server` from its options. With `main_with`, a program adds Rust code to it.
+//! - `backup`, `verify`, `import` and `erase` maintain a log.
+//! - `replay` and `capsule` fold files without a node, and `study` simulates clusters.
+//!
+//! # Settings become arguments
+//!
+//! `settings` turns environment variables and the settings file into arguments, which clap checks
+//! like the command line. With clap's own support for variables, a switch that is `false` would
+//! count as given, and a file would need a second set of checks. So a new option of `serve` has its
+//! variable and its place in the file without more code.
 
 mod backup;
 mod budget;

@@ -28,7 +28,7 @@ pub(super) struct SharedLogEntry {
 /// The effect of an entry.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum EntryChange {
-    /// Events, and answers to commands.
+    /// Events, and receipts for commands.
     Group(BatchRows),
     /// A term begins. With a leader it is that node's lease, which its heartbeats renew.
     Term { lineage: u128, epoch: u64, leader: Option<String> },

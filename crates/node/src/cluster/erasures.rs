@@ -1,8 +1,8 @@
-//! The order in which the nodes of a cluster prepare erasures, as their heartbeats tell it.
+//! The order in which the nodes of a cluster prepare erasures, as their heartbeats announce it.
 //!
-//! A node that wants to erase draws a ticket after all that it has heard. Every node prepares the
-//! erasure with the first ticket, and says when it is ready. This only spares waits: a node that was
-//! not ready folds its log again when the erasure arrives.
+//! A node that wants to erase draws a ticket after all those that it has received. Every node
+//! prepares the erasure with the first ticket, and says when it is ready. This only spares waits: a
+//! node that was not ready folds its log again when the erasure arrives.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ const MAX_SILENCE: Duration = Duration::from_secs(10);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct ErasureTicket {
     number: u64,
-    /// A random number, which names the memo with its streams.
+    /// A random number, which names the metadata record with its streams.
     pub(crate) id: u64,
 }
 

@@ -1,4 +1,4 @@
-//! The nodes of a cluster as one of them hears them: who is alive, who leads, whose turn it is.
+//! The nodes of a cluster as one of them sees them: who is alive, who leads, whose turn it is.
 //!
 //! It reads no clock, and nothing in it decides what gets into the log.
 
@@ -22,7 +22,7 @@ pub(crate) use roster::Roster;
 /// The longest that a node leaves the next entry to one that was refused before.
 const TURN_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// The time without an answer of the store after which a node sends its followers elsewhere.
+/// The time without a response of the store after which a node sends its followers elsewhere.
 const MAX_STALENESS: Duration = Duration::from_secs(2);
 
 /// The time after which the last heartbeat of a node is forgotten, with its URL.
@@ -31,7 +31,7 @@ const FORGOTTEN: Duration = Duration::from_hours(1);
 /// The time that the other nodes get to connect again after the store was away.
 const RECONNECT_GRACE: Duration = Duration::from_secs(3);
 
-/// The most bulletins that wait for the observer.
+/// The maximum number of status messages that wait for the observer.
 const MAX_UNREAD: usize = 256;
 
 /// The holders of a lease as a node tells them apart: itself, and any other.
@@ -60,7 +60,7 @@ pub(super) enum Gossip {
     Bulletin(Box<StatusGossip>),
 }
 
-/// Another node, as it was last heard.
+/// Another node, as it was last seen.
 #[derive(Debug)]
 pub(crate) struct PeerState {
     pub(crate) report: MemberReport,
@@ -82,7 +82,7 @@ pub(crate) struct ClusterMembers {
     pub(crate) facts: ClusterReport,
     /// The servers of the store.
     pub(crate) store: StoreStatus,
-    /// This node's next bulletin.
+    /// This node's next status message.
     pub(crate) unsent: Option<StatusGossip>,
     /// The takeovers and lost events that the observer has not recorded yet.
     pub(crate) new_facts: Vec<Fact>,
@@ -95,7 +95,7 @@ pub(crate) struct ClusterMembers {
     pub(super) announced: u64,
     /// The last time at which this node had the whole log.
     pub(crate) touched: Option<Instant>,
-    /// Since when this node could have heard the leader.
+    /// Since when this node could have received the leader's heartbeats.
     pub(super) listening: Instant,
     /// It has this node's own name while another node has a better right to that.
     others: BTreeMap<String, (MemberReport, Instant)>,
@@ -107,7 +107,7 @@ pub(crate) struct ClusterMembers {
     waiting: BTreeMap<String, (u64, Instant)>,
     /// Since when the store has answered this node without a gap.
     connected: Instant,
-    /// The last bulletin of each other node, and those that the observer has not seen.
+    /// The last status message of each other node, and those that the observer has not seen.
     gossips: BTreeMap<String, (Arc<StatusGossip>, Instant)>,
     unread: Vec<Arc<StatusGossip>>,
 }
@@ -179,7 +179,7 @@ impl ClusterMembers {
         }
     }
 
-    /// Returns the bulletins that have come since the last call.
+    /// Returns the status messages that have come since the last call.
     pub(crate) fn take_gossips(&mut self) -> Vec<Arc<StatusGossip>> {
         std::mem::take(&mut self.unread)
     }

@@ -1,4 +1,10 @@
 //! A node's copy of the shared log, and its way of appending to that log.
+//!
+//! An entry goes to the store first, and is then applied to the copy like that of any other node.
+//! `Replica::keep_up` does the periodic work: copying, heartbeats and taking over an expired lease.
+//!
+//! An append without a response may still arrive. The node settles that by appending a new term:
+//! the entry is then either before the term, or can never be written.
 
 mod apply;
 mod connection;
@@ -38,7 +44,7 @@ pub(crate) use start::CopyProgress;
 use start::StartTimeout;
 use write_failure::WriteFailures;
 
-/// The pause before an unavailable store is tried again.
+/// The backoff before an unavailable store is tried again.
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 
 /// How often in a row a write may fail while the term after it arrives. A slow store needs that many
@@ -82,7 +88,7 @@ pub struct Replica {
     next_heartbeat: Instant,
     /// The time at which this node found the lease expired, until it knows whether it has taken over.
     claimed_ms: Option<u64>,
-    /// Tells how far the copy is, until it is up to date for the first time.
+    /// Reports the progress of the copy, until it is up to date for the first time.
     starting: Option<watch::Sender<CopyProgress>>,
 }
 
@@ -103,7 +109,7 @@ impl AsMut<dyn EventLog> for Replica {
 
 impl Replica {
     /// Connects to the store, and brings the copy in a data folder up to date. A node has a
-    /// `progress` to tell, and makes do with its copy if the store is away.
+    /// `progress` to report, and makes do with its copy if the store is away.
     pub fn open(
         settings: SharedLog,
         folder: &Path,
@@ -294,7 +300,7 @@ impl Replica {
     }
 
     /// Appends a change right after the entries of the copy. Returns false if another entry came
-    /// first. Without an answer of the store, this tries to find out until the deadline.
+    /// first. Without a response of the store, this tries to find out until the deadline.
     pub(crate) fn append(
         &mut self,
         change: EntryChange,
@@ -392,7 +398,7 @@ fn of_other_log(folder: &Path) -> LogError {
     ))
 }
 
-/// Connects, creates what is missing in the store, and tells what it cannot promise.
+/// Connects, creates what is missing in the store, and logs the guarantees that the store lacks.
 fn set_up(store: &mut StoreConnection, cluster: &Cluster, skipped: &[u64]) -> Result<(), LogError> {
     store.connect()?;
     let (name, caveats) = store.call(async |store| store.set_up().await)?;

@@ -1,4 +1,4 @@
-//! What nodes tell each other for their status.
+//! The status that each node gossips to the others.
 
 use everview_protocol::wire::{FollowerStatus, SourceStatus};
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ pub(crate) struct StatusGossip {
     pub(crate) followers: Vec<FollowerStatus>,
     /// For each node that is down, the number of followers that have come since.
     pub(crate) arrived: Vec<(String, u64)>,
-    /// The writes that it has answered since its last bulletin.
+    /// The writes that it has answered since its last status message.
     pub(crate) answers: LatencyCounts,
     /// The latest times of accepted writes that it knows, and its observations that the log lacks.
     pub(crate) uptime: UptimeRecord,

@@ -1,4 +1,8 @@
-//! The engine that replicates the shared log. It knows only numbered bytes.
+//! The backend of the shared log, `JetStream` or `PostgreSQL`. Entries are numbered and opaque.
+//!
+//! A `SharedLogStore` reads entries, appends one if the head is the expected one, holds the secrets
+//! of subjects, and broadcasts gossip. It is a single connection, made from a `StoreAddress`. It
+//! never reconnects by itself, since the next server might have another history.
 
 #![cfg_attr(
     not(all(feature = "jetstream", feature = "postgres")),
@@ -28,7 +32,7 @@ use super::{Mode, SharedLog};
 use crate::log::{LogError, LogKeys};
 use crate::platform::tls::{self, Certificate, CertificateCheck, CertificateError, TrustStore};
 
-/// The most entries that are read at once. They end with the one that exceeds the bytes.
+/// The maximum number of entries that are read at once. They end with the one that exceeds the bytes.
 const PAGE_ENTRIES: u32 = 256;
 const PAGE_BYTES: u32 = 4 << 20;
 
@@ -58,7 +62,7 @@ pub(super) struct StalePrimary {
 /// One connection to the store. It never reconnects by itself, since it might find another history.
 #[async_trait]
 pub(super) trait SharedLogStore: Send + Sync {
-    /// Checks the store's version and settings, and the rights of the node. Changes nothing unless
+    /// Checks the store's version and settings, and the permissions of the node. Changes nothing unless
     /// it `may_create` what is missing.
     async fn examine(&self, may_create: bool) -> Result<StoreReport, LogError>;
 
@@ -68,7 +72,7 @@ pub(super) trait SharedLogStore: Send + Sync {
         self.examine(true).await.map(|found| (found.name, found.caveats))
     }
 
-    /// Returns the most bytes of an entry.
+    /// Returns the maximum number of bytes of an entry.
     fn max_entry_bytes(&self) -> usize;
 
     /// Returns for how long a deposed server of the store may answer with an earlier head.
@@ -83,7 +87,7 @@ pub(super) trait SharedLogStore: Send + Sync {
         Ok(None)
     }
 
-    /// Returns its servers, as far as it tells them.
+    /// Returns its servers, as far as it reports them.
     async fn servers(&self) -> Result<StoreStatus, LogError>;
 
     /// Returns the number of the last entry.
@@ -163,7 +167,7 @@ pub(crate) fn block_on<T, E: From<std::io::Error>>(
     result
 }
 
-/// The answer of the store to an entry.
+/// The response of the store to an entry.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum AppendOutcome {
     Placed,
@@ -320,7 +324,7 @@ impl StoreAddress {
     }
 }
 
-/// Returns the text of an error of a client library, some of which tell the reason only in its source.
+/// Returns the text of an error of a client library, some of which give the reason only in its source.
 pub(crate) fn reason(error: &impl Error) -> String {
     let text = error.to_string();
     let source = error.source().map(ToString::to_string).filter(|source| !text.contains(source));

@@ -1,7 +1,7 @@
 //! Passes the changes of the log to views and followers.
 //!
 //! A transaction that is written in parts is held back until its last part, so the head that a node
-//! tells always ends a transaction. Memos record the hold, for other nodes and for the next start.
+//! announces always ends a transaction. Metadata records record the hold, for other nodes and for the next start.
 
 use std::collections::BTreeSet;
 use std::iter::successors;
@@ -33,7 +33,7 @@ pub(crate) enum LogChange {
     },
 }
 
-/// The last of the memos [`PARTS`].
+/// The last of the metadata records [`PARTS`].
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct TransactionHold {
     number: u64,
@@ -71,7 +71,7 @@ impl TransactionHold {
         self.after.map_or(log.head(), |after| after.min(log.head()))
     }
 
-    /// Returns the memo that begins a hold after this head, or ends the one that is on.
+    /// Returns the metadata record that begins a hold after this head, or ends the one that is on.
     pub(crate) fn toggle(self, head: Position) -> (String, String) {
         let text = if self.is_on() { "end".into() } else { head.get().to_string() };
         (PARTS.name(self.number + 1), text)
@@ -96,7 +96,7 @@ impl CommitPublisher {
     /// Takes the group that the log ends with.
     pub(crate) fn appended(&mut self, log: &mut dyn EventLog, events: Vec<Draft>, spans: Spans) {
         let before = *self.hold.borrow();
-        // An import of a log brings several of these memos at once.
+        // An import of a log brings several of these metadata records at once.
         if let Some(hold) = successors(before.next(log), |hold| hold.next(log)).last() {
             if !hold.is_on() {
                 (self.send)(LogChange::Released(log.head()));

@@ -1,6 +1,6 @@
-//! Memos: texts that nodes keep in the log for themselves, each under a name.
+//! Metadata records: texts that nodes keep in the log for themselves, each under a name.
 //!
-//! They are stored as the answers to commands are, so they are encrypted, shared and backed up with
+//! They are stored as the receipts for commands are, so they are encrypted, shared and backed up with
 //! the log, and never change. Unlike events they have no position, and reach no view or follower.
 
 use everview_protocol::definitions::{NO_APP, app_of};
@@ -8,11 +8,11 @@ use everview_protocol::release::DefinitionsVersion;
 
 use super::LogError;
 
-/// Returns the text of the memo with a name.
+/// Returns the text of the metadata record with a name.
 pub(crate) type MetadataReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
 
-/// Memos that are numbered from 1, without gaps. The log takes each name once, so of two nodes that
-/// add the next number only one succeeds.
+/// Metadata records that are numbered from 1, without gaps. The log takes each name once, so of two
+/// nodes that add the next number only one succeeds.
 #[derive(Debug, Clone, Copy)]
 pub struct MetadataSeries(&'static str);
 
@@ -45,7 +45,8 @@ pub(crate) const SOURCE_CURSORS: MetadataSeries = MetadataSeries("sources");
 #[cfg(feature = "postgres")]
 pub(crate) const SOURCE_STATES: MetadataSeries = MetadataSeries("sources/state");
 
-/// The memo with the random bytes from which the salt of reactions and the secret of webhooks are derived.
+/// The metadata record with the random bytes from which the salt of reactions and the secret of
+/// webhooks are derived.
 pub const SEED: &str = "reactions/seed";
 
 impl MetadataSeries {
@@ -76,17 +77,17 @@ impl MetadataSeries {
     }
 }
 
-/// Returns the key under which a memo is stored. No header can hold it.
+/// Returns the key under which a metadata record is stored. No header can hold it.
 pub fn metadata_key(name: &str) -> String {
     format!("\nmemo\n{name}")
 }
 
-/// Returns the name of the memo with the definitions that have a hash.
+/// Returns the name of the metadata record with the definitions that have a hash.
 pub(crate) fn text_metadata(hash: &str) -> String {
     format!("definitions/text/{hash}")
 }
 
-/// Returns the name of the memo that a stored module has.
+/// Returns the name of the metadata record that a stored module has.
 pub(crate) fn head_metadata(hash: &str) -> String {
     format!("app/{hash}")
 }

@@ -410,7 +410,7 @@ impl SqliteLog {
         self.advance_watermark(None);
     }
 
-    /// Records a write that is on disk, with the key of one of its answers.
+    /// Records a write that is on disk, with the key of one of its receipts.
     fn advance_watermark(&mut self, answer: Option<Fingerprint>) {
         if let Some(watermark) = &mut self.watermark {
             watermark.advance(self.stored.epoch(), self.end, answer);

@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use super::logging;
 
-/// How often watched files, and the rights of running responses, are checked.
+/// How often watched files, and the permissions of running responses, are checked.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A value that is read from some files.

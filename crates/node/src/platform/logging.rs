@@ -1,6 +1,6 @@
 //! The lines that a running node writes for its operator. They have no secret and no event data.
 //!
-//! The macros are those of `tracing`, with two additions. A line that repeats is paced. And in a
+//! The macros are those of `tracing`, with two additions. A line that repeats is rate-limited. And in a
 //! program without a subscriber it goes to standard error, where `tracing` would drop it.
 
 pub mod stderr;
@@ -95,21 +95,21 @@ macro_rules! paced {
     }};
 }
 
-/// Tells of a change.
+/// Logs a change.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! info {
     ($($line:tt)+) => { $crate::platform::logging::paced!(INFO, $($line)+) };
 }
 
-/// Tells of something that may need an operator.
+/// Logs something that may need an operator.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! warning {
     ($($line:tt)+) => { $crate::platform::logging::paced!(WARN, $($line)+) };
 }
 
-/// Tells of something that keeps the node from its work, or of a loss.
+/// Logs something that keeps the node from its work, or of a loss.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! error {

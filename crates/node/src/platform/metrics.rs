@@ -1,4 +1,7 @@
-//! What a node counts while it runs, for Prometheus and for its status.
+//! The counters and observations of a running node, for Prometheus and for its status.
+//!
+//! `requests` counts requests and logs the failed and slow ones, and `write_latency` is a lock-free
+//! histogram. `observations` has the facts about availability that the nodes of a cluster merge.
 
 mod observations;
 mod requests;

@@ -1,4 +1,4 @@
-//! Facts about the disk and the memory of a node, as far as its system tells them.
+//! Facts about the disk and the memory of a node, as far as its system reports them.
 
 mod file_lock;
 mod owner_only;

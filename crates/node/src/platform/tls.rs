@@ -1,4 +1,7 @@
 //! Encrypts connections with TLS 1.3.
+//!
+//! `acceptor` is the side of the server, `client` that of outgoing connections, and `trust` decides
+//! which certificates of peers are accepted.
 
 mod acceptor;
 pub(crate) mod client;
@@ -69,7 +72,7 @@ impl Certificate {
     pub(crate) fn validity(&self) -> Option<[u64; 2]> {
         let current = self.current.get();
         let own = ParsedCertificate::try_from(current.cert.first()?).ok()?;
-        // rustls tells these times only in its errors.
+        // rustls reports these times only in its errors.
         let bound = |seconds| {
             let roots = RootCertStore::empty();
             let at = Duration::from_secs(seconds);

@@ -1,4 +1,5 @@
-//! Tells from JSON Schemas whether a new module takes the commands of pages that have the running one.
+//! Determines from JSON Schemas whether a new module takes the commands of pages that have the
+//! running one.
 
 use serde::Serialize;
 use serde_json::{Value, json};

@@ -9,11 +9,11 @@ use std::time::Duration;
 use crate::platform::logging;
 use crate::platform::logging::printable;
 
-/// The most lines that wait, and the pause after each. Further ones are only counted.
+/// The maximum number of lines that wait, and the delay after each. Further ones are only counted.
 const MAX_QUEUED_LINES: usize = 100;
 const LINE_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The most bytes of a line, or of an error's message.
+/// The maximum number of bytes of a line, or of an error's message.
 const MAX_LINE_BYTES: usize = 2_000;
 
 static LEFT_OUT: AtomicU64 = AtomicU64::new(0);

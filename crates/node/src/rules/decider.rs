@@ -17,17 +17,18 @@ use super::host_messages::HostCall;
 use super::sandbox::{CallTerms, RulesError, Sandbox};
 use super::state_cache::{LastFoldedEvent, StateCache};
 
-/// The most events that are folded in the time of a command. More get calls of their own.
+/// The maximum number of events that are folded in the time of a command. More get calls of their own.
 pub(crate) const FEW_EVENTS: u64 = 32;
 
-/// The most events of such a call.
+/// The maximum number of events of such a call.
 pub(crate) const FOLD_PAGE: usize = 256;
 
 /// The length from which the state of a stream is kept. Fewer events are folded faster than a state
 /// is watched.
 const CACHED_FROM: u64 = 8;
 
-/// The most events of a command, and the most bytes of the reason for a rejection.
+/// The maximum number of events of a command, and the maximum number of bytes of the reason for a
+/// rejection.
 const MAX_EVENTS: usize = 10_000;
 const MAX_REASON_BYTES: usize = 64 << 10;
 

@@ -1,4 +1,5 @@
-//! The module of an application: its text, its memos in the log, and the places in its sources.
+//! The module of an application: its text, its metadata records in the log, and the places in its
+//! sources.
 
 #[cfg(feature = "quickjs")]
 use std::sync::OnceLock;
@@ -16,7 +17,8 @@ use serde::{Deserialize, Serialize};
 use crate::log::LogError;
 use crate::log::metadata::head_metadata;
 
-/// The most bytes of a memo. NATS takes 1 MiB at once, unless it is set to less.
+/// The maximum number of bytes of a metadata record. NATS takes 1 MiB at once, unless it is set to
+/// less.
 const PART_BYTES: usize = 60 << 10;
 
 /// The name under which `QuickJS` knows the module.
@@ -40,7 +42,7 @@ pub(crate) struct AppModule {
     map: OnceLock<Option<SourceMap<'static>>>,
 }
 
-/// The memo that is stored last, when all parts are there.
+/// The metadata record that is stored last, when all parts are there.
 #[derive(Serialize, Deserialize)]
 struct ModuleManifest {
     name: String,
@@ -58,7 +60,7 @@ impl AppModule {
         }
     }
 
-    /// Returns the names and texts of its memos, in the order in which they must be stored.
+    /// Returns the names and texts of its metadata records, in the order in which they must be stored.
     pub(crate) fn metadata_records(&self) -> Vec<(String, String)> {
         let name = head_metadata(&self.hash);
         let mut metadata_records = Vec::new();
@@ -73,7 +75,7 @@ impl AppModule {
         metadata_records
     }
 
-    /// Reads a module from its memos. Returns none if the log does not have it.
+    /// Reads a module from its metadata records. Returns none if the log does not have it.
     pub(super) fn of_metadata_records(
         hash: &str,
         mut read_metadata: impl FnMut(&str) -> Result<Option<String>, LogError>,

@@ -22,7 +22,7 @@ const HOST: &str = include_str!("host.bundle");
 /// The memory of the rules. Kept states are dropped when half of it is used.
 pub(super) const MEMORY_BYTES: usize = 256 << 20;
 
-/// The most bytes of JSON that a decision or a description may have.
+/// The maximum number of bytes of JSON that a decision or a description may have.
 const MAX_REPLY_BYTES: usize = 16 << 20;
 
 /// How long one call folds events.

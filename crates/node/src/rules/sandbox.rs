@@ -32,11 +32,11 @@ const SLOW: Duration = Duration::from_millis(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 const GRACE: Duration = Duration::from_millis(100);
 
-/// The most abandoned threads that still run: of one type of command, and in all.
+/// The maximum number of abandoned threads that still run: of one type of command, and in all.
 const MAX_ABANDONED_OF_TYPE: usize = 2;
 const MAX_ABANDONED: usize = 6;
 
-/// Why a call has no answer.
+/// Why a call has no reply.
 #[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum RulesError {
     /// The rules are at fault. The text begins with file and line.
@@ -235,7 +235,7 @@ impl Sandbox {
         })
     }
 
-    /// Returns the time that the thread has run, in steps of 10 ms, if the system tells it.
+    /// Returns the time that the thread has run, in steps of 10 ms, if the system reports it.
     fn processor_time(&self) -> Option<Duration> {
         let line = fs::read_to_string(self.times.get()?).ok()?;
         // After the name come eleven other fields, then the ticks in the program and in the kernel.

@@ -5,7 +5,7 @@ use std::mem;
 
 use everview_core::Position;
 
-/// The most states of one generation. There are two.
+/// The maximum number of states of one generation. There are two.
 const GENERATION: usize = 5_000;
 
 /// The last event that a state has folded.

@@ -1,6 +1,10 @@
 //! `everview import`: moves event files or a whole log into a node or a store.
 //!
-//! It keeps no state. The target itself tells what it has, so a repeated import adds only the rest.
+//! An import keeps no state. It compares the target with the source and adds the rest, so an
+//! interrupted import is simply run again.
+//!
+//! A log knows idempotency keys, metadata records and erased streams only by their fingerprints.
+//! The names cannot be hashed anew, so new log keys hash the old fingerprints once more.
 
 mod announcer;
 mod files;
@@ -29,8 +33,8 @@ use super::serve::usual_folder;
 use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
 
-/// The most bytes that are written at once, apart from the rest of a transaction. Stores and proxies
-/// often take 1 MiB.
+/// The maximum number of bytes that are written at once, apart from the rest of a transaction.
+/// Stores and proxies often take 1 MiB.
 const BATCH_BYTES: usize = 512 << 10;
 
 /// The options of `everview import`.
@@ -150,7 +154,7 @@ trait EventTarget {
     /// Appends the events in their order, and returns the outcome for each.
     fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<ImportOutcome>, ImportError>;
 
-    /// Tells its reactions of a step, if it has any.
+    /// Notifies its reactions of a step, if it has any.
     fn announce(&mut self, step: &ImportStep) -> Result<ImportReceipt, ImportError>;
 }
 

@@ -1,4 +1,4 @@
-//! Reads event files and standard input in pieces, and unpacks gzip.
+//! Reads event files and standard input in chunks, and unpacks gzip.
 
 use std::fs::File;
 use std::io::{self, Cursor, Read};
@@ -7,7 +7,7 @@ use std::path::Path;
 use everview_core::text_of;
 use flate2::read::MultiGzDecoder;
 
-/// The size of a piece in bytes. It limits the memory for a file of any size.
+/// The size of a chunk in bytes. It limits the memory for a file of any size.
 const CHUNK: usize = 1 << 16;
 
 const GZIP: [u8; 2] = [0x1f, 0x8b];

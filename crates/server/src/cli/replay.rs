@@ -26,7 +26,7 @@ const MAP_HELP: &str = "\
 For files that are not CloudEvents: the field of a record that is the event's id, source, type, \
 subject, time, sequence or data, such as type=event_name; may be repeated";
 
-/// The most stretches of events that are read and not yet folded.
+/// The maximum number of stretches of events that are read and not yet folded.
 const STRETCHES: usize = 64;
 
 /// The bytes of a file from which the number of its events is estimated.
@@ -285,8 +285,8 @@ impl ReplaySources {
     }
 
     /// Reads the files on a second thread, and folds their events on this one. `doubted` definitions
-    /// are tried on the first events, so that a misspelling is told at once. With `drops`, events are
-    /// not kept once they are folded.
+    /// are tried on the first events, so that a misspelling is reported at once. With `drops`,
+    /// events are not kept once they are folded.
     fn read_files(
         &self,
         engine: Engine,
@@ -374,7 +374,7 @@ fn may_be_attribute(error: &DefineError) -> bool {
     matches!(&error.problem, DefineProblem::Sql(error) if matches!(error.problem, SqlProblem::UnknownColumn { .. }))
 }
 
-/// Reads a file, and calls `hand_on` with its name after each piece.
+/// Reads a file, and calls `hand_on` with its name after each chunk.
 fn read_events(
     path: &Path,
     options: &ReplaySources,

@@ -95,7 +95,7 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "FILE")]
     reaction_secrets: Option<PathBuf>,
 
-    /// How long a post waits for its answer; without it, "15 seconds"
+    /// How long a post waits for its response; without it, "15 seconds"
     #[arg(long, value_name = "SPAN", value_parser = span::parse)]
     webhook_timeout: Option<Duration>,
 
@@ -243,7 +243,7 @@ fn exit_with_input() -> io::Result<()> {
     waiting.map(drop)
 }
 
-/// Takes the level of the lines from the settings as they are now, and tells of other changes.
+/// Takes the level of the lines from the settings as they are now, and reports other changes.
 fn reload_settings(first: &ServeSettings, lines: &StderrLogger) {
     let (Arguments { command }, now) = match settings::read() {
         Ok(read) => read,

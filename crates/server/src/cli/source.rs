@@ -21,7 +21,7 @@ pub(super) struct SecretsOption {
 
 /// Opens a backup, or the log or the copy in a data folder.
 pub(super) fn open(path: &Path) -> Result<SourceLog, LogError> {
-    // What is left of it is worth reading.
+    // The remains of the log are worth reading.
     if let Err(LogError::Incomplete { file, problem, .. }) = SqliteLog::check_complete(path) {
         super::eprint_line(&format!("everview: note: {file} {problem}"));
     }

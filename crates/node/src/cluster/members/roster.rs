@@ -1,4 +1,4 @@
-//! The members that the log lists, also those that this node has never heard.
+//! The members that the log lists, also those that this node has never seen.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -71,7 +71,7 @@ impl ClusterMembers {
         }
     }
 
-    /// Returns the other nodes by name, each as it was last heard or else as it is listed.
+    /// Returns the other nodes by name, each as it was last seen or else as it is listed.
     pub(super) fn known(&self, now: Instant) -> impl Iterator<Item = &(MemberReport, Instant)> {
         let heard = self.others.iter().filter(|(_, (_, at))| now - *at < FORGOTTEN);
         let mut all: BTreeMap<_, _> = self.listed.iter().collect();

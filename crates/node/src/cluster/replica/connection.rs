@@ -18,13 +18,13 @@ use crate::log::LogError;
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A store that answers small requests may be too slow for a large one. Each time that a call times
-/// out after an answer, calls get twice the time, up to this.
+/// out after a response, calls get twice the time, up to this.
 const MAX_TIMEOUT: Duration = Duration::from_secs(16);
 
-/// The number of answers in a row after which the timeout is short again.
+/// The number of responses in a row after which the timeout is short again.
 const RECOVERED: u32 = 16;
 
-/// A longer time between two answers is a gap. Each heartbeat brings an answer, so gaps are rare.
+/// A longer time between two responses is a gap. Each heartbeat brings a response, so gaps are rare.
 const GAP: Duration = Duration::from_secs(1);
 
 /// Pages of entries with their numbers, which were read ahead.
@@ -41,7 +41,7 @@ pub(super) struct StoreConnection {
     store: Option<Arc<dyn SharedLogStore>>,
     attempt: usize,
     timeout: Duration,
-    /// The number of answers on this connection.
+    /// The number of responses on this connection.
     responses: u32,
     last_response: Instant,
     has_gap: bool,
@@ -159,7 +159,7 @@ impl StoreConnection {
         Ok(received)
     }
 
-    /// Returns true if the answers have had a gap since the last time, as when this node was frozen.
+    /// Returns true if the responses have had a gap since the last time, as when this node was frozen.
     pub(super) fn take_gap(&mut self) -> bool {
         std::mem::take(&mut self.has_gap)
     }

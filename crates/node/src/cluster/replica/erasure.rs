@@ -82,7 +82,7 @@ impl Replica {
             .copied()
     }
 
-    /// Tells the node if more is erased now. `slots` are those of an entry, if that is the reason.
+    /// Notifies the node if more is erased now. `slots` are those of an entry, if that is the reason.
     fn publish_erasures(&mut self, slots: &[u32]) {
         if self.copy.notice_erasures() {
             self.publisher.rewritten(&mut self.copy, slots.iter().map(|slot| erased_name(*slot)));

@@ -14,7 +14,7 @@ use crate::platform::traces::Spans;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Replica {
-    /// Returns true if no node is heard.
+    /// Returns true if no heartbeat of a node arrives.
     pub fn is_alone(&self) -> bool {
         self.cluster.listen();
         self.cluster.members().alive(Instant::now()).next().is_none()
@@ -57,7 +57,7 @@ impl Replica {
         })
     }
 
-    /// Appends answers. If a node gives one of them meanwhile, that one stays.
+    /// Appends receipts. If a node gives one of them meanwhile, that one stays.
     pub fn import_receipts(&mut self, receipts: &[MovedReceipt]) -> Result<(), LogError> {
         self.import(|replica| {
             Ok((Some(EntryChange::Group(replica.copy.prepare_receipts(receipts)?)), ()))

@@ -1,4 +1,4 @@
-//! Tells why a node takes no writes, and finds out when it does again.
+//! Records why a node takes no writes, and finds out when it does again.
 
 use std::time::{Duration, Instant};
 
@@ -10,13 +10,13 @@ use crate::log::LogError;
 use crate::platform::logging;
 use crate::platform::logging::printable;
 
-/// The time without an error after which the store is tried again, or the trouble is over.
+/// The time without an error after which the store is tried again, or the failure is over.
 const QUIET_PERIOD: Duration = Duration::from_secs(1);
 
 /// The free bytes that are enough for a full store, even if it refused more.
 const ROOM: usize = 64 << 10;
 
-/// The most lines about one trouble.
+/// The maximum number of lines about one failure.
 const MAX_LINES: usize = 8;
 
 /// The errors of a node's shared log.
@@ -26,11 +26,11 @@ pub(crate) struct WriteFailures {
     pub(crate) reason: watch::Sender<Option<String>>,
     /// The time of the latest error.
     latest: Option<Instant>,
-    /// The lines that were written since the trouble began.
+    /// The lines that were written since the failure began.
     lines: Vec<String>,
     /// The bytes that the store has to take before the node is ready. Answering reads is not enough.
     probe_bytes: Option<usize>,
-    /// The store's limit for an entry, once it is told.
+    /// The store's limit for an entry, once it is known.
     limit: Option<usize>,
 }
 
@@ -57,7 +57,7 @@ impl WriteFailures {
         }
     }
 
-    /// Records the store's answer to an entry of so many bytes.
+    /// Records the store's response to an entry of so many bytes.
     pub(super) fn record_append(&mut self, bytes: usize, outcome: &Result<bool, LogError>) {
         match outcome {
             // If another entry came first, the store has taken that.

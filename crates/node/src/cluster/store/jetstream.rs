@@ -38,7 +38,7 @@ const TOO_LARGE: u64 = 10_054;
 const NO_RESOURCES: &[u64] = &[10_002, 10_023, 10_028, 10_047];
 const NOT_STORED: u64 = 10_077;
 
-/// The most bytes of the headers of a message.
+/// The maximum number of bytes of the headers of a message.
 const HEADER_BYTES: usize = 128;
 
 /// The silence after which a question is asked once more, and how often it is asked at most.
@@ -112,7 +112,7 @@ async fn connect_to(
     let mut connected = JetStream { client, address, api, denial, writes, listening };
     let subject = format!("{}.notices", connected.address.name);
     let mut notices = connected.client.subscribe(subject.clone()).await.map_err(unavailable)?;
-    // Nodes that do not hear each other would depose each other for ever.
+    // Nodes that do not receive each other's gossip would depose each other for ever.
     let echo = async {
         connected.announce(Bytes::from_static(ECHO)).await?;
         while let Some(notice) = notices.next().await.filter(|notice| notice.payload != ECHO) {
@@ -130,7 +130,7 @@ async fn connect_to(
 }
 
 impl JetStream {
-    /// Waits for the answer to a message on a subject, unless the server denies what that needs.
+    /// Waits for the response to a message on a subject, unless the server denies what that needs.
     async fn unless_denied<T>(
         &self,
         subject: &str,
@@ -164,7 +164,7 @@ impl JetStream {
         }
     }
 
-    /// Sends a request, and returns the JSON of its answer.
+    /// Sends a request, and returns the JSON of its response.
     async fn request(
         &self,
         subject: String,
@@ -197,7 +197,7 @@ impl JetStream {
         }
     }
 
-    /// Calls the API. Its answer may have an `error`.
+    /// Calls the API. Its response may have an `error`.
     async fn ask(&self, path: &str, body: &Value) -> Result<Value, LogError> {
         self.request(format!("{}.{path}", self.api), HeaderMap::new(), body.to_string().into())
             .await
@@ -256,7 +256,8 @@ fn is_down(replica: &Value) -> bool {
         || replica["active"].as_u64().is_none_or(|it| it == 0 || SILENT_NANOS < it)
 }
 
-/// Returns true if a stream has a leader that hears a majority. One that is cut off goes on answering.
+/// Returns true if a stream has a leader that reaches a majority. One that is cut off goes on
+/// answering.
 fn is_led(cluster: &Value) -> bool {
     let replicas = cluster["replicas"].as_array().map_or(&[][..], Vec::as_slice);
     cluster["leader"].is_string()
@@ -329,7 +330,7 @@ impl SharedLogStore for JetStream {
     }
 
     async fn head(&self) -> Result<u64, LogError> {
-        // A request during an election gets no answer, also not from the winner.
+        // A request during an election gets no response, also not from the winner.
         let ask = |_| async {
             let info =
                 self.call(format!("STREAM.INFO.{}", self.address.name), json!({}), &[]).await?;
@@ -349,7 +350,7 @@ impl SharedLogStore for JetStream {
 
         let ask = |turn| async move {
             if 0 < turn {
-                // On a slow line, the first page comes before this answer, and is not sent twice.
+                // On a slow line, the first page comes before this response, and is not sent twice.
                 self.ask(&format!("STREAM.INFO.{}", self.address.name), &json!({})).await?;
             }
             let inbox = self.client.new_inbox();

@@ -64,7 +64,7 @@ pub(in crate::cluster) struct PostgresStore {
     client: Client,
     schema: StoreSchema,
     writes: bool,
-    /// None if the server does not tell it.
+    /// None if the server does not report it.
     timeline: Option<PostgresTimeline>,
     has_other_hosts: bool,
     tasks: JoinSet<()>,

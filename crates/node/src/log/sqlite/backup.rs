@@ -58,7 +58,7 @@ struct BackupContents {
 impl BackupContents {
     /// Returns all that a reader sees.
     fn whole(from: &SqliteReader) -> Result<Self, LogError> {
-        // Before the answers are read, so that these have the module that the definitions name.
+        // Before the receipts are read, so that these have the module that the definitions name.
         let definitions = StoredDefinitions::of(&from.connection)?;
         Ok(Self {
             head: from.shared.head(),

@@ -20,7 +20,7 @@ const WORD_BITS: u32 = 21;
 const PAGE_ENTRIES: usize = if cfg!(test) { 7 } else { 1 << 14 };
 const MAX_QUEUED_PAGES: usize = 32;
 
-/// Tells of most halves of fingerprints that the file has no entry for them.
+/// A Bloom filter over halves of fingerprints. It rules out most of those that the file lacks.
 #[derive(Default)]
 pub(super) struct BloomFilter {
     /// Empty until it has an entry.
@@ -76,7 +76,8 @@ impl BloomFilter {
             }
             self.pages = Some(pages);
         } else if let Some(first) = self.first_unknown() {
-            // The writer reads the first page itself, so damage that stopped the thread is told each time.
+            // The writer reads the first page itself, so damage that stopped the thread is reported
+            // each time.
             let connection = open()?;
             self.add_page(read_page(&connection, first)?);
             self.pages = self.first_unknown().map(|it| read_ahead(connection, it)).transpose()?;

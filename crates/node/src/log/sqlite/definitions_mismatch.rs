@@ -79,7 +79,7 @@ impl DefinitionsMismatch {
         }
     }
 
-    /// Puts missing or damaged definitions back from the log, and tells of any other mismatch.
+    /// Puts missing or damaged definitions back from the log, and reports any other mismatch.
     pub(crate) fn repair(
         folder: &Path,
         keys: Option<&LogKeys>,

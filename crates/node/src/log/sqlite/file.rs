@@ -133,7 +133,7 @@ fn sync_fully(connection: &Connection) -> rusqlite::Result<()> {
 
 /// Like [`open`], but does not sync what is written.
 pub(super) fn make(file: &Path, seal: Option<Fingerprint>) -> Result<Connection, LogError> {
-    // SQLite would let all users read it. Its other files get the rights of this one.
+    // SQLite would let all users read it. Its other files get the permissions of this one.
     if !file.exists() {
         for_owner().write(true).create_new(true).open(file)?;
     }

@@ -3,7 +3,8 @@
 use rusqlite::ToSql;
 use rusqlite::types::{FromSql, FromSqlResult, ToSqlOutput, ValueRef};
 
-/// The most bytes that are put together first, which is quicker than hashing them in parts.
+/// The maximum number of bytes that are put together first, which is quicker than hashing them in
+/// parts.
 const SHORT_BYTES: usize = 768;
 
 /// The first 16 bytes of a BLAKE3 hash.
@@ -36,7 +37,7 @@ pub(super) enum FingerprintKind {
     Event = 4,
     /// A row of the table of terms.
     Term = 5,
-    /// A stored answer.
+    /// A stored receipt.
     Answer = 6,
     /// The number of erased subjects.
     Erasures = 7,

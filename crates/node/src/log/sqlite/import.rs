@@ -1,7 +1,7 @@
-//! Events and answers that come from a file or from another log, and the rows that they become.
+//! Events and receipts that come from a file or from another log, and the rows that they become.
 //!
-//! A log knows idempotency keys, memos and erased streams only by their fingerprints. So these move
-//! as they are, and are hidden further if the new log has other keys.
+//! A log knows idempotency keys, metadata records and erased streams only by their fingerprints. So
+//! these move as they are, and are hidden further if the new log has other keys.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -40,7 +40,7 @@ pub struct MovedFrom {
     pub(crate) is_erased: bool,
 }
 
-/// An answer or a memo on its way into a log.
+/// A receipt or a metadata record on its way into a log.
 #[derive(Debug)]
 pub struct MovedReceipt {
     pub(super) name: Fingerprint,
@@ -51,7 +51,7 @@ pub struct MovedReceipt {
 }
 
 impl MovedReceipt {
-    /// Creates a memo for a log that ends at a position.
+    /// Creates a metadata record for a log that ends at a position.
     pub fn metadata_record(name: &str, text: String, position: Position) -> Self {
         Self { name: receipts::name_of(&metadata_key(name), None), hidings: 0, position, text }
     }
@@ -248,7 +248,7 @@ impl SqliteLog {
         self.write(|_, _| Ok(rows))
     }
 
-    /// Returns the answers that the log lacks, and the number of those for which it has another text.
+    /// Returns the receipts that the log lacks, and the number of those for which it has another text.
     #[doc(hidden)]
     pub fn lacking(
         &mut self,
@@ -278,7 +278,7 @@ impl SqliteLog {
         EncodedReceipt::hidden(name, position, &moved.text, self.shared.keys.as_deref())
     }
 
-    /// Returns a group for the shared log with answers. It gives them all the position of the head.
+    /// Returns a group for the shared log with receipts. It gives them all the position of the head.
     pub(crate) fn prepare_receipts(&self, answers: &[MovedReceipt]) -> Result<BatchRows, LogError> {
         let mut rows = BatchRows::default();
         for moved in answers {
@@ -287,7 +287,7 @@ impl SqliteLog {
         Ok(rows)
     }
 
-    /// Writes answers, each with its own position.
+    /// Writes receipts, each with its own position.
     #[doc(hidden)]
     pub fn write_receipts(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
         self.check_whole()?;

@@ -1,7 +1,7 @@
-//! Tells when the latest key of a log has encrypted so much that another one should follow.
+//! Warns when the latest key of a log has encrypted so much that another one should follow.
 //!
 //! AES-GCM allows 2^32 random nonces for a key. In a cluster an event may take four: its own, and
-//! those of its answer, its entry and the notice of that.
+//! those of its receipt, its entry and the notice of that.
 
 use everview_core::Position;
 use rusqlite::Connection;

@@ -15,7 +15,7 @@ use super::fingerprint::Fingerprint;
 use super::index::{IndexColumn, IndexEntry, RecentEntries};
 use crate::log::LogError;
 
-/// The most results that are kept. They take 2 MB.
+/// The maximum number of results that are kept. They take 2 MB.
 const MAX_CACHED: usize = 28_000;
 
 /// The fewest events of a group that fills the filter.

@@ -1,7 +1,7 @@
 //! The definitions, module and boards that a log had at a moment.
 //!
-//! They are found in its memos. A restore without the keys cannot read those, so it leaves the
-//! position in a table, and the first start does the rest.
+//! They are found in its metadata records. A restore without the keys cannot read those, so it
+//! leaves the position in a table, and the first start does the rest.
 
 mod time;
 
@@ -66,7 +66,7 @@ struct SavedVersion {
     time: Option<Timestamp>,
 }
 
-/// The memos of a log, with its keys if it is encrypted.
+/// The metadata records of a log, with its keys if it is encrypted.
 #[derive(Clone, Copy)]
 pub(super) struct MetadataSource<'a> {
     pub(super) log: &'a Connection,
@@ -108,7 +108,7 @@ impl MetadataSource<'_> {
         }
     }
 
-    /// Returns the names of the memos of a version's text, and of its module.
+    /// Returns the names of the metadata records of a version's text, and of its module.
     fn needed_by(self, text: &str) -> Result<Vec<String>, LogError> {
         let mut names = vec![text_metadata(&blake3::hash(text.as_bytes()).to_hex())];
         if let Some(head) = module_of(text).map(|hash| head_metadata(&hash)) {
@@ -127,11 +127,11 @@ impl MetadataSource<'_> {
 /// How a log at a moment differs from its rows up to that position.
 #[derive(Debug, Default)]
 pub(super) struct RestoreRewind {
-    /// None if the log does not tell them.
+    /// None if the log does not record them.
     pub(super) definitions: Option<StoredDefinitions>,
-    /// The memos that were written after the moment, though maybe before the next event.
+    /// The metadata records that were written after the moment, though maybe before the next event.
     pub(super) later: BTreeSet<Fingerprint>,
-    /// The memos that belong to the moment, though they were written after the next event.
+    /// The metadata records that belong to the moment, though they were written after the next event.
     pub(super) needed: Vec<EncodedReceipt>,
 }
 

@@ -190,7 +190,7 @@ impl LogReader for SqliteReader {
                 let Some(event) = event else { continue };
                 let record = event.into_record()?;
                 let before = version.replace(record.version);
-                // The index may lack a damaged event, which is told as such.
+                // The index may lack a damaged event, which is reported as such.
                 if before.is_some_and(|it| it + 1 < record.version)
                     && self.shared.damaged().is_none()
                 {

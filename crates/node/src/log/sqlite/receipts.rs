@@ -1,4 +1,4 @@
-//! The table of stored answers, by the fingerprint of their idempotency key.
+//! The table of stored receipts, by the fingerprint of their idempotency key.
 
 use everview_core::Position;
 use rusqlite::types::Value as SqlValue;
@@ -14,13 +14,13 @@ use crate::log::{IdempotencyRecord, LogError};
 #[derive(Debug)]
 pub(super) struct EncodedReceipt {
     pub(super) key: Fingerprint,
-    /// The last event of the log when the answer was given.
+    /// The last event of the log when the receipt was given.
     pub(super) position: Position,
     /// A text, or a blob if it is encrypted.
     answer: SqlValue,
 }
 
-/// An answer of a group, with the fingerprint of its key.
+/// A receipt of a group, with the fingerprint of its key.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ReceiptRow {
     Plain(Fingerprint, String),
@@ -38,7 +38,7 @@ impl ReceiptRow {
 }
 
 impl EncodedReceipt {
-    /// Returns the answer without its position.
+    /// Returns the receipt without its position.
     pub(super) fn row(&self) -> ReceiptRow {
         match &self.answer {
             SqlValue::Text(text) => ReceiptRow::Plain(self.key, text.clone()),
@@ -46,7 +46,7 @@ impl EncodedReceipt {
         }
     }
 
-    /// Creates the row of an answer, encrypted if there are keys. `position` is the last event of
+    /// Creates the row of a receipt, encrypted if there are keys. `position` is the last event of
     /// the log.
     pub(super) fn new(
         remembered: &IdempotencyRecord,
@@ -70,7 +70,7 @@ impl EncodedReceipt {
         Ok(Self { key, position, answer })
     }
 
-    /// Returns the text of the answer.
+    /// Returns the text of the receipt.
     pub(super) fn text(&self, keys: Option<&LogKeys>) -> Result<String, LogError> {
         let opened = match (&self.answer, keys) {
             (SqlValue::Text(text), _) => Some(text.clone()),
@@ -98,7 +98,7 @@ impl EncodedReceipt {
         }
     }
 
-    /// Inserts the row. An earlier answer to the same key stays.
+    /// Inserts the row. An earlier receipt for the same key stays.
     pub(super) fn insert(&self, connection: &Connection) -> rusqlite::Result<()> {
         let insert = "INSERT OR IGNORE INTO answers (key, position, checksum, answer) \
                       VALUES (?1, ?2, ?3, ?4)";
@@ -138,7 +138,7 @@ pub(super) fn name_of(key: &str, keys: Option<&LogKeys>) -> Fingerprint {
     keys.map_or(name, |keys| keys.hide(name))
 }
 
-/// Returns the answer to an idempotency key.
+/// Returns the receipt for an idempotency key.
 pub(super) fn find(
     connection: &Connection,
     key: &str,
@@ -147,7 +147,7 @@ pub(super) fn find(
     find_hidden(connection, name_of(key, keys), keys)
 }
 
-/// Returns the answer by the fingerprint that the log has for its key.
+/// Returns the receipt by the fingerprint that the log has for its key.
 pub(super) fn find_hidden(
     connection: &Connection,
     name: Fingerprint,
@@ -161,7 +161,7 @@ pub(super) fn find_row(
     connection: &Connection,
     name: Fingerprint,
 ) -> Result<Option<EncodedReceipt>, LogError> {
-    // A search that a damaged key misleads ends beside that key. So there is no such answer only if
+    // A search that a damaged key misleads ends beside that key. So there is no such receipt only if
     // both neighbours are whole.
     for select in [
         "SELECT key, position, checksum, answer FROM answers WHERE ?1 <= key ORDER BY key LIMIT 1",
@@ -178,7 +178,7 @@ pub(super) fn find_row(
     Ok(None)
 }
 
-/// Checks the answers that were given up to `head`, and passes each to `take`.
+/// Checks the receipts that were given up to `head`, and passes each to `take`.
 pub(super) fn for_each(
     connection: &Connection,
     head: Position,

@@ -21,7 +21,7 @@ const MAX_CHECKED_BYTES: u64 = 16 << 20;
 /// The fewest earlier events that two threads read.
 const MIN_SHARED: u64 = 4_096;
 
-/// The most pages of a log whose table of answers is checked: 16 MB.
+/// The maximum number of pages of a log whose table of receipts is checked: 16 MB.
 const MAX_CHECKED_PAGES: i64 = 4_096;
 
 /// Returns the position after which the events are always checked.
@@ -91,8 +91,8 @@ pub(super) fn read_latest(
     Ok(indexer)
 }
 
-/// Checks the pages with answers and memos, if that takes only a moment. No checksum shows a row that
-/// its page no longer counts.
+/// Checks the pages with receipts and metadata records, if that takes only a moment. No checksum
+/// shows a row that its page no longer counts.
 pub(super) fn check_receipts(connection: &Connection) -> Result<(), LogError> {
     let pages: i64 = connection.pragma_query_value(None, "page_count", |row| row.get(0))?;
     if MAX_CHECKED_PAGES < pages {

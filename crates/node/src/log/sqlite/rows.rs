@@ -21,7 +21,7 @@ use crate::log::{Draft, IdempotencyRecord, LogError, Record};
 pub struct BatchRows {
     pub(super) events: Vec<EventRow>,
     pub(super) answers: Vec<ReceiptRow>,
-    /// The answers of appended groups, each with the number of events up to the end of its group.
+    /// The receipts of appended groups, each with the number of events up to the end of its group.
     #[serde(skip)]
     appended: Vec<(u64, ReceiptRow)>,
 }
@@ -42,7 +42,7 @@ pub(super) struct WrittenBatch {
     events: Vec<StoredEvent>,
     end: LogTail,
     step: SweepStep,
-    /// The key of its last answer.
+    /// The key of its last receipt.
     answer: Option<Fingerprint>,
 }
 

@@ -19,7 +19,7 @@ pub(super) struct SubjectRow {
     pub(super) slot: u32,
 }
 
-/// A part of the table of answers.
+/// A part of the table of receipts.
 pub(super) enum SalvagedPart {
     Whole(EncodedReceipt),
     /// A row whose checksum does not match.
@@ -75,7 +75,7 @@ pub(super) fn for_each_subject(
     Ok(())
 }
 
-/// Passes all parts of the table of answers to `take`.
+/// Passes all parts of the table of receipts to `take`.
 pub(super) fn for_each_receipt(
     log: &Connection,
     mut take: impl FnMut(SalvagedPart) -> Result<(), LogError>,
@@ -119,7 +119,7 @@ fn answers_after(log: &Connection, key: u128, most: usize) -> Result<Vec<Salvage
     Ok(page)
 }
 
-/// Returns the first key after which answers can be read again. SQLite cannot step over a damaged
+/// Returns the first key after which receipts can be read again. SQLite cannot step over a damaged
 /// page, but it can seek to the next one.
 fn end_of_damage(log: &Connection, mut damaged: u128) -> Result<Option<u128>, LogError> {
     let is_readable = |key| {

@@ -42,7 +42,7 @@ pub struct SourceLog {
     skipped: Cell<Option<LogTail>>,
 }
 
-/// The damage that was met among the answers and memos of a log.
+/// The damage that was met among the receipts and metadata records of a log.
 #[derive(Debug, Default)]
 pub struct SalvageReport {
     /// The damaged rows, without their texts.
@@ -104,7 +104,7 @@ impl SourceLog {
         self.head = moment.map_or(self.head, |moment| moment.position);
         let moment = moment.or(RestorePoint::pending(&self.reader.connection)?);
         let rewind = RestoreRewind::to(moment, self.metadata_records(), self.definitions()?);
-        // Damaged memos must not hold the events back. They are reported after those.
+        // Damaged metadata records must not hold the events back. They are reported after those.
         self.rewind = if moment.is_some() { Some(rewind?) } else { unless_damaged(rewind)? };
         Ok(())
     }
@@ -211,13 +211,13 @@ impl SourceLog {
         stored.into_iter().map(moved).collect()
     }
 
-    /// Returns the number of answers and memos, also of those after the head.
+    /// Returns the number of receipts and metadata records, also of those after the head.
     pub fn receipt_count(&self) -> Result<u64, LogError> {
         let count = "SELECT count(*) FROM answers";
         Ok(self.reader.connection.query_row(count, [], |row| row.get(0).map(i64::cast_unsigned))?)
     }
 
-    /// Passes each whole answer and memo to `take`, decrypted.
+    /// Passes each whole receipt and metadata record to `take`, decrypted.
     pub fn receipts(
         &self,
         mut take: impl FnMut(MovedReceipt) -> Result<(), LogError>,
@@ -264,7 +264,8 @@ impl SourceLog {
         !self.is_encrypted || self.keys.is_some()
     }
 
-    /// Checks all events and answers, and reads them if it can. `on_progress` gets the position so far.
+    /// Checks all events and receipts, and reads them if it can. `on_progress` gets the position so
+    /// far.
     pub fn verify(&self, mut on_progress: impl FnMut(Position)) -> Result<(), LogError> {
         let mut read = Position::START;
         self.reader.verify_with(|checked| {

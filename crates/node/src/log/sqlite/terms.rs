@@ -93,7 +93,7 @@ pub(super) fn write(connection: &Connection, term: Term, end: LogTail) -> rusqli
     Ok(())
 }
 
-/// Deletes all events and answers after `end`.
+/// Deletes all events and receipts after `end`.
 pub(super) fn cut(
     connection: &mut Connection,
     history: &History,

@@ -41,7 +41,7 @@ pub(super) struct LatestWrite {
     #[serde(with = "postcard::fixint::le")]
     head: u64,
     checksum: Fingerprint,
-    /// The key of the last answer or memo, or zeros. These are also written without events.
+    /// The key of the last receipt or metadata record, or zeros. These are also written without events.
     answer: Fingerprint,
 }
 

@@ -15,7 +15,7 @@ use tracing_subscriber::layer::{Layer as _, SubscriberExt as _};
 
 use super::{eprint_line, printable};
 
-/// The most lines that wait for a reader of standard error. Further ones are only counted.
+/// The maximum number of lines that wait for a reader of standard error. Further ones are only counted.
 const MAX_QUEUED_LINES: usize = 4_096;
 
 /// How long a process that ends waits for that reader.

@@ -14,7 +14,7 @@ mod tests;
 /// The time for which observations are retained, in milliseconds.
 pub(crate) const RETENTION_MS: u64 = 30 * 86_400_000;
 
-/// The most intervals that are retained. The time before them is unknown.
+/// The maximum number of intervals that are retained. The time before them is unknown.
 const MAX_INTERVALS: usize = 20_000;
 
 /// Something that a node can observe. The names are stored in the log.

@@ -1,4 +1,4 @@
-//! Counts requests, and tells of those that fail or are slow.
+//! Counts requests, and logs those that fail or are slow.
 //!
 //! A line has the pattern of the address and the code of the error. The address itself and the
 //! error's sentence may have names of streams and values of events.
@@ -14,7 +14,7 @@ use prometheus_client::registry::Registry;
 
 use crate::platform::logging::{self, LogRateLimiter};
 
-/// A request is slow if its answer takes longer to begin.
+/// A request is slow if its response takes longer to begin.
 const SLOW: Duration = Duration::from_secs(1);
 
 /// The lines about one kind of failure that are written at once.
@@ -23,7 +23,7 @@ const BURST: u32 = 3;
 /// The statuses that are counted from zero. Prometheus misses the first step of a new series.
 const STATUSES: [u16; 14] = [400, 401, 403, 404, 409, 412, 413, 421, 422, 429, 500, 503, 504, 507];
 
-/// A request whose answer has begun.
+/// A request whose response has begun.
 #[derive(Debug)]
 pub(crate) struct ServedRequest<'a> {
     pub(crate) method: &'a Method,
@@ -69,7 +69,8 @@ impl RequestMetrics {
         }
         self.failed.get_or_create(&[("status", status)]).inc();
         self.stale.inc_by((code == Some("row-stale")).into());
-        // Conflicts and rejections are answers like any other, and browsers ask for all sorts of files.
+        // Conflicts and rejections are responses like any other, and browsers ask for all sorts of
+        // files.
         if status == 412 || code == Some("command-rejected") || (status, method) == (404, "GET") {
             return;
         }
@@ -87,7 +88,7 @@ impl RequestMetrics {
         logging::unpaced!(WARN, method, route, status, code, left_out, "{summary}");
     }
 
-    /// Tells the numbers of failures that have had no line, as at the end of a flood.
+    /// Logs the numbers of failures that have had no line, as at the end of a flood.
     pub(crate) fn log_suppressed(&self) {
         let now = Instant::now();
         let take_suppressed = |(kind, limiter): (&FailureKind, &mut LogRateLimiter)| {

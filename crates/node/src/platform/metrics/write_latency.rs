@@ -1,4 +1,4 @@
-//! The times in which a node answers writes.
+//! A histogram of the latency of writes.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -12,14 +12,14 @@ const STEPS: u64 = 8;
 /// The last bucket ends at more than two minutes.
 const BUCKETS: usize = 200;
 
-/// Counts writes by their answer times, without a lock.
+/// Counts writes by their latency, without a lock.
 #[derive(Debug)]
 pub(crate) struct WriteLatency {
     buckets: [AtomicU64; BUCKETS],
     waiting: AtomicU64,
 }
 
-/// A write that waits for its answer, until this is dropped.
+/// A write that waits for its response, until this is dropped.
 pub(crate) struct WriteTimer<'a> {
     times: &'a WriteLatency,
     since: Instant,

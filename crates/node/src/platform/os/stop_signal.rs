@@ -21,8 +21,8 @@ pub fn stop_signal() -> io::Result<impl Future<Output = ()>> {
     })
 }
 
-/// Windows has no SIGTERM. A parent sends Ctrl+Break instead, and the system tells a process when its
-/// console closes or the machine shuts down.
+/// Windows has no SIGTERM. A parent sends Ctrl+Break instead, and the system notifies a process
+/// when its console closes or the machine shuts down.
 #[cfg(windows)]
 pub fn stop_signal() -> io::Result<impl Future<Output = ()>> {
     let mut interrupt = windows::ctrl_c()?;

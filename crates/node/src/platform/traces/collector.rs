@@ -15,7 +15,7 @@ use tokio_rustls::rustls::ClientConfig;
 
 use crate::platform::{http_client, logging};
 
-/// The most bytes of an answer.
+/// The maximum number of bytes of a response.
 const MAX_RESPONSE_BYTES: usize = 4 << 20;
 
 /// The statuses of gRPC after which the specification lets a client try again.

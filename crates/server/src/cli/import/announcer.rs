@@ -38,7 +38,7 @@ impl ImportAnnouncer {
         Ok(begins.then_some("the reactions are paused. If you interrupt this, run it again or POST /reactions/resume"))
     }
 
-    /// Lets the reactions go on. Returns the lines that tell of them.
+    /// Lets the reactions go on. Returns the lines that report on them.
     pub(super) fn finish(
         &self,
         target: &mut dyn EventTarget,

@@ -24,8 +24,8 @@ use crate::cli::progress::counted;
 /// The new position and version of each event that has left its own position.
 type NewPlaces = HashMap<u64, (Position, u64)>;
 
-/// Imports events, answers, memos, erasures and definitions. Unless it `may_append`, a target with
-/// the events of another log is refused.
+/// Imports events, receipts, metadata records, erasures and definitions. Unless it `may_append`, a
+/// target with the events of another log is refused.
 pub(super) fn import(
     source: &SourceLog,
     target: &mut LogTarget,
@@ -72,7 +72,7 @@ pub(super) fn import(
         let left_out = counted(left_out, "answer or memo is", "answers and memos are");
         tally.say(&format!("{left_out} left out, since the target's positions are others"));
     }
-    // They may name a module, whose memos are left out.
+    // They may name a module, whose metadata records are left out.
     let own = target.definitions()?;
     if definitions(source)?.is_some_and(|(text, are_chosen)| are_chosen && Some(text) != own) {
         tally.say("the target keeps its own definitions");
@@ -231,8 +231,8 @@ fn definitions(source: &SourceLog) -> Result<Option<(String, bool)>, LogError> {
     Ok(Some((stored.text(source.keys.as_ref())?, stored.are_chosen)))
 }
 
-/// Writes the answers and memos that the target lacks, and returns the number of those that it does
-/// not get. If the logs have `parted` at a position, only the answers to commands move.
+/// Writes the receipts and metadata records that the target lacks, and returns the number of those
+/// that it does not get. If the logs have `parted` at a position, only the receipts for commands move.
 fn move_receipts(
     source: &SourceLog,
     target: &mut LogTarget,
@@ -271,8 +271,8 @@ fn move_receipts(
     Ok(left_out)
 }
 
-/// Gives the answer to a command the new positions of its events. Returns none for a memo, which may
-/// name positions in a form of its own, and if one of the events was not imported.
+/// Gives the receipt for a command the new positions of its events. Returns none for a metadata
+/// record, which may name positions in a form of its own, and if one of the events was not imported.
 fn renumber(moved_receipt: &mut MovedReceipt, shared: Position, places: &NewPlaces) -> Option<()> {
     let mut receipt: Value = serde_json::from_str(&moved_receipt.text).ok()?;
     receipt.get("command")?.as_u64()?;

@@ -21,7 +21,7 @@ use super::{EventTarget, ImportError};
 /// How long a request may take, and for how long one that fails is repeated.
 const TIMEOUT: Duration = Duration::from_mins(1);
 
-/// The pause before a request is repeated, unless the node asks for a longer one.
+/// The backoff before a request is repeated, unless the node asks for a longer one.
 const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
 pub(super) struct RunningNode {
@@ -86,7 +86,8 @@ impl RunningNode {
         self.failed(format!("answers {status}: {}", printable(detail)))
     }
 
-    /// Posts lines of JSON until there is an answer that would not change. Returns its status and its JSON.
+    /// Posts lines of JSON until there is a response that would not change. Returns its status and
+    /// its JSON.
     fn post(&mut self, route: &str, lines: &str) -> Result<(u16, Value), ImportError> {
         let deadline = Instant::now() + TIMEOUT;
         loop {

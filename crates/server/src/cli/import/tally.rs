@@ -20,12 +20,12 @@ pub(super) struct ImportTally {
     /// The numbers of events that are written, and that the target had before.
     pub(super) new: u64,
     pub(super) known: u64,
-    /// The number of answers and memos that are written.
+    /// The number of receipts and metadata records that are written.
     pub(super) answers: u64,
     /// The number of events that only their node may write, such as its audit.
     pub(super) own: u64,
     pub(super) refused: u64,
-    /// True if the source has damaged answers or memos that the target may lack.
+    /// True if the source has damaged receipts or metadata records that the target may lack.
     pub(super) lacks_receipts: bool,
     erased: u64,
     is_quiet: bool,

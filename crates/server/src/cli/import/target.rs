@@ -164,7 +164,7 @@ impl LogTarget {
         Ok(count)
     }
 
-    /// Writes answers that the log lacks.
+    /// Writes receipts that the log lacks.
     pub(super) fn write_receipts(&mut self, receipts: &[MovedReceipt]) -> Result<(), LogError> {
         let written = match self {
             _ if receipts.is_empty() => Ok(()),

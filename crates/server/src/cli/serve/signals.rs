@@ -1,4 +1,4 @@
-//! The signals that a node is told to reload and to stop with.
+//! The signals that make a node reload or stop.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! Connects to one server of NATS, and hears what it denies.
+//! Connects to one server of NATS, and records the permissions that it denies.
 
 use std::fs;
 use std::path::Path;
@@ -20,7 +20,8 @@ use async_nats::ConnectError;
 /// A server that is silent for this long may be waiting for the client to begin with TLS.
 const GREETING: Duration = Duration::from_millis(250);
 
-/// The latest thing that a server has denied. NATS says so beside the call, which just gets no answer.
+/// The latest thing that a server has denied. NATS says so beside the call, which just gets no
+/// response.
 pub(super) type PermissionDenial = watch::Receiver<Option<String>>;
 
 /// Connects to the server of this `attempt`.
@@ -75,7 +76,8 @@ pub(super) async fn connect(
     Err(not_connected(reasons, TLS_OPTIONS))
 }
 
-/// Returns true if a denial is not about one request: the node misses notices or answers from then on.
+/// Returns true if a denial is not about one request: the node misses notices or responses from
+/// then on.
 pub(super) fn is_lasting(denial: &str) -> bool {
     !denial.contains("Publish to") || denial.contains(".notices\"")
 }

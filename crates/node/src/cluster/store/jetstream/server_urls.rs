@@ -19,7 +19,7 @@ pub(super) struct NatsServers {
     pub(super) name: String,
     /// The domain of `JetStream`, if it is not that of the server.
     pub(super) domain: Option<String>,
-    /// The beginning of the subjects for answers.
+    /// The beginning of the subjects for responses.
     pub(super) inbox: Option<String>,
     /// The settings of a new stream.
     pub(super) replicas: Option<u64>,

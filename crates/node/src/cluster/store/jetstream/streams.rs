@@ -1,4 +1,4 @@
-//! Creates the streams that are missing, and checks their settings and the node's rights.
+//! Creates the streams that are missing, and checks their settings and the node's permissions.
 
 use async_nats::HeaderMap;
 use bytes::Bytes;

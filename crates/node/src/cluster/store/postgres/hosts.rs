@@ -115,7 +115,7 @@ async fn newest(candidates: &[CandidateHost]) -> Result<(usize, PrimaryConnectio
     Ok((index, primary))
 }
 
-/// Returns the answers of the hosts, at least one. Once there is one, silent hosts are given up soon.
+/// Returns the responses of the hosts, at least one. Once there is one, silent hosts are given up soon.
 async fn responses<T>(
     mut asked: FuturesUnordered<impl Future<Output = Result<T, LogError>>>,
 ) -> Result<Vec<T>, LogError> {
@@ -166,7 +166,7 @@ impl CandidateHost {
                     AsyncMessage::Notification(notice) => {
                         on_gossip(&BASE64_STANDARD.decode(notice.payload()).unwrap_or_default());
                     }
-                    // The answer after it would confirm a write that no standby has.
+                    // The response after it would confirm a write that no standby has.
                     AsyncMessage::Notice(notice) if notice.routine() == Some(STANDBY_WAIT) => break,
                     _ => {}
                 }

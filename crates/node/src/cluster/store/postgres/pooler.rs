@@ -1,7 +1,7 @@
 //! Recognises a pooler that lends out the server's sessions by the transaction.
 //!
-//! Behind it, nodes do not hear each other, and their settings stay in the sessions of other clients.
-//! So the test sets nothing: it only asks which sessions two connections have.
+//! Behind it, nodes do not receive each other's gossip, and their settings stay in the sessions of
+//! other clients. So the test sets nothing: it only asks which sessions two connections have.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Finds the tables of the log, creates those that are missing, and checks them and the node's rights.
+//! Finds the tables of the log, creates those that are missing, and checks them and the node's
+//! permissions.
 
 use futures_util::future::try_join;
 use tokio_postgres::error::SqlState;
@@ -22,8 +23,8 @@ const FIND_SCHEMA: &str = "
         ORDER BY array_position(current_schemas(false), nspname) LIMIT 1
     ), current_schema()::text) name WHERE name IS NOT NULL";
 
-/// The user, whether it may use the schema and create in it, and the roles that get rights to its new
-/// tables by default.
+/// The user, whether it may use the schema and create in it, and the roles that get permissions to
+/// its new tables by default.
 const SCHEMA_PERMISSIONS: &str = "
     SELECT quote_ident(current_user), n.oid IS NOT NULL,
         coalesce(has_schema_privilege(n.oid, 'USAGE'), true),
@@ -34,8 +35,8 @@ const SCHEMA_PERMISSIONS: &str = "
             WHERE defaclrole = quote_ident(current_user)::regrole AND grantee NOT IN (0, defaclrole))
     FROM (SELECT) one LEFT JOIN pg_namespace n ON nspname = $1";
 
-/// The columns of a table, whether it has its key, the rights that the user lacks, whether row security
-/// hides it, whether it is unlogged, and the other roles that may use it.
+/// The columns of a table, whether it has its key, the permissions that the user lacks, whether row
+/// security hides it, whether it is unlogged, and the other roles that may use it.
 const TABLE: &str = "
     SELECT
         (SELECT concat(string_agg(attname || ' ' || atttypid::regtype, ', ' ORDER BY attnum), ',')
@@ -58,7 +59,7 @@ struct StoreTable {
     name: &'static str,
     /// The first is the primary key.
     columns: &'static [&'static str],
-    /// The rights that a node needs to write.
+    /// The permissions that a node needs to write.
     permissions: &'static str,
 }
 
@@ -177,7 +178,7 @@ impl StoreSchema {
         found.map_err(unavailable)
     }
 
-    /// Creates tables in one transaction, and takes away the rights that `others` get by default.
+    /// Creates tables in one transaction, and takes away the permissions that `others` get by default.
     async fn create(
         &self,
         client: &Client,

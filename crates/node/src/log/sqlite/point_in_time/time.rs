@@ -8,7 +8,8 @@ use crate::log::sqlite::salvage::unless_damaged;
 use crate::log::{LogError, SourceLog};
 
 impl SourceLog {
-    /// Returns the moment at a time, or none if nothing is later. `warn` gets what is in doubt.
+    /// Returns the moment at a time, or none if nothing is later. `warn` gets a message for each
+    /// uncertainty.
     pub fn restore_point_at(
         &self,
         time: Timestamp,
