@@ -121,9 +121,9 @@ impl fmt::Display for Availability {
         let mut digits = PERCENT_DIGITS;
         let mut shown = fraction;
         let kept = f.precision().and_then(|digits| u32::try_from(digits).ok());
-        while digits > 0 && kept.map_or(shown % 10 == 0, |kept| kept < digits) {
-            digits = digits - 1;
-            shown = shown / 10;
+        while digits > 0 && kept.map_or(shown.is_multiple_of(10), |kept| kept < digits) {
+            digits -= 1;
+            shown /= 10;
         }
         match digits {
             0 => write!(f, "{whole} %"),

@@ -404,7 +404,7 @@ impl CommitFeed {
         let mut bytes = 0;
         for json in events {
             last = last.next();
-            bytes = bytes + json.len();
+            bytes += json.len();
             chunk.add(lineage, last, str::from_utf8(json).ok()?);
             if bytes >= CHUNK_BYTES {
                 break;

@@ -158,7 +158,7 @@ impl Node {
         let budget = MemoryBudget::new(setup.memory);
         let mut archive = ViewArchive::new(
             log.reader()?,
-            log.history().clone(),
+            log.history(),
             head,
             folder.as_deref(),
             keys.as_ref(),

@@ -163,7 +163,7 @@ impl FaultDraft {
         let mut words = vec![kind.name.to_owned()];
         match kind.needs {
             FaultArguments::Node | FaultArguments::Successor | FaultArguments::Server => {
-                words.push(self.target.clone())
+                words.push(self.target.clone());
             }
             FaultArguments::Link => words.extend([self.target.clone(), self.other.clone()]),
             FaultArguments::Group => words.push(written(&self.text, "A")),

@@ -156,7 +156,7 @@ impl Lanes {
             match lanes.leaders.last_mut() {
                 Some(last) if last.words == one.leader => last.width = end - last.at,
                 _ => {
-                    lanes.leaders.push(LaneSpan { at, width: end - at, words: one.leader.clone() })
+                    lanes.leaders.push(LaneSpan { at, width: end - at, words: one.leader.clone() });
                 }
             }
             let [low, high] = [one, next].map(|one| 100.0 - percent(one.stale_ms, top_ms));

@@ -215,8 +215,8 @@ fn before(plan: &ForkPlan, position: Position) -> Position {
         if inside < added {
             return Position::new(edit.after.get() + inside.min(edit.dropped));
         }
-        behind = behind + edit.dropped;
-        ahead = ahead + added;
+        behind += edit.dropped;
+        ahead += added;
     }
     Position::new((position.get() + behind - ahead).min(plan.head.get()))
 }

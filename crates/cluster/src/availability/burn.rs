@@ -58,9 +58,9 @@ impl fmt::Display for BurnRate {
         let whole = self.0 / UNIT;
         let mut fraction = self.0 % UNIT;
         let mut width = 6;
-        while width > 0 && fraction % 10 == 0 {
-            fraction = fraction / 10;
-            width = width - 1;
+        while width > 0 && fraction.is_multiple_of(10) {
+            fraction /= 10;
+            width -= 1;
         }
         if width == 0 { write!(f, "{whole}") } else { write!(f, "{whole}.{fraction:0width$}") }
     }

@@ -93,7 +93,7 @@ impl LeaseRegister for Bucket {
     ) -> Result<Option<Epoch>, Self::Error> {
         if let Some(quicker) = self.quicker.take() {
             self.value = Some((quicker, self.now + 1_500));
-            self.writes = self.writes + 1;
+            self.writes += 1;
         }
         if expected.get() != self.writes {
             return Ok(None);

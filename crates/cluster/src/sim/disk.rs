@@ -155,7 +155,7 @@ impl SimDisk {
     pub(super) fn stall(&mut self) {
         self.is_stalled = true;
         self.covered = 0;
-        self.number = self.number + 1;
+        self.number += 1;
     }
 
     pub(super) fn resume(&mut self) {
@@ -192,7 +192,7 @@ impl SimDisk {
         damage.lost_promise = durable.promised < promised;
         self.waiting.clear();
         self.covered = 0;
-        self.number = self.number + 1;
+        self.number += 1;
         damage
     }
 }

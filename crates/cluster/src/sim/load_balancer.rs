@@ -102,7 +102,7 @@ impl Simulation {
             match forwarded.attempt {
                 Some(attempt) if now.millis_since(attempt.since) < patience_ms => return,
                 Some(attempt) => {
-                    load_balancer.balancer.finish(now, attempt.server, Outcome::Failed)
+                    load_balancer.balancer.finish(now, attempt.server, Outcome::Failed);
                 }
                 None => {}
             }

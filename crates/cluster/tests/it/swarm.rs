@@ -18,8 +18,8 @@ fn whatever_fails_no_promise_is_broken_and_every_state_is_reached() {
         let run = swarm::run(&swarm::script(seed), None);
         assert_eq!(run.broken, None, "seed {seed}: cargo xtask simulate --seed {seed} shows how");
         coverage = coverage.and(run.coverage);
-        faults = faults + run.faults;
-        events = events + run.events;
+        faults += run.faults;
+        events += run.events;
     }
     // There are real faults, and real work.
     assert!(100 * seeds() < faults, "only {faults} faults");

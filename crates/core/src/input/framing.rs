@@ -272,7 +272,7 @@ impl Framer {
                 sink.take_frame(self.start, InputFrame::Refused(&carry, RefuseReason::Unfinished));
             }
             (FramerState::Line | FramerState::Csv(_) | FramerState::Values(_), _) => {
-                self.send(&carry, sink)
+                self.send(&carry, sink);
             }
         }
     }

@@ -143,7 +143,7 @@ impl UndoHistory {
                 if cell.slot != first.slot || MAX_EXTRA_CELLS <= bit || others >> bit != 0 {
                     break;
                 }
-                others = others | 1 << bit;
+                others |= 1 << bit;
                 count += 1;
             }
             let cells;

@@ -104,7 +104,7 @@ impl LoadedModule {
         while FEW_EVENTS < events.len() as u64 {
             let count = self.fold(decider, command_type, context, events)?;
             events = &events[count..];
-            folded = folded + count as u64;
+            folded += count as u64;
         }
         let may_keep = self.keeps_states && CACHED_FROM <= version;
         let mut call = host_call(decider, folded, context, events)?;

@@ -50,7 +50,7 @@ impl ViewArchive {
     /// folder, the views keep all events in memory.
     pub(crate) fn new(
         log: Box<dyn LogReader>,
-        history: History,
+        history: &History,
         head: Position,
         folder: Option<&Path>,
         keys: Option<&Arc<LogKeys>>,
@@ -93,7 +93,7 @@ impl ViewArchive {
         let history = History::default();
         let keys = self.snapshots.keys.as_ref();
         let archive =
-            Self::new(log, history, Position::START, folder.as_deref(), keys, self.budget);
+            Self::new(log, &history, Position::START, folder.as_deref(), keys, self.budget);
         Self { spilling: self.spilling.clone(), keeps_all: self.keeps_all, ..archive }
     }
 

@@ -100,7 +100,7 @@ impl FarPast {
         match archive.find(question.point, latest.log()) {
             Err(error) => (question.task)(Err(error)),
             Ok((position, at)) if latest.log().base() <= position => {
-                question.answer_in_window(latest, position, at)
+                question.answer_in_window(latest, position, at);
             }
             Ok((position, at)) => self.waiting.push_back((question, position, at)),
         }

@@ -108,7 +108,7 @@ fn start_with(
     let disk = Arc::new(Mutex::new(Disk::Sound));
     let archive = ViewArchive::new(
         log.reader().unwrap(),
-        log.history().clone(),
+        log.history(),
         log.head(),
         None,
         None,

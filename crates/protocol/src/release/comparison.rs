@@ -49,7 +49,7 @@ impl Comparison {
                 self.done += compare(change, old, new, self.done, rows.max(1));
                 return false;
             }
-            self.view = self.view + 1;
+            self.view += 1;
             self.done = 0;
         }
         true
@@ -193,8 +193,8 @@ fn compare(
             if cells == 0 {
                 continue;
             }
-            change.changed = change.changed + 1;
-            change.cells = change.cells + cells;
+            change.changed += 1;
+            change.cells += cells;
         } else {
             change.added += 1;
         }

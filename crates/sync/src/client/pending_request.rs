@@ -344,7 +344,7 @@ impl Client {
             RequestPurpose::Snapshot => self.receive_snapshot(Err(failure.error)),
             RequestPurpose::SliceCheck => self.slice_check.receive(json),
             RequestPurpose::Cluster if self.mirror.is_some() && is_read => {
-                self.receive_nodes(node, json)
+                self.receive_nodes(node, json);
             }
             _ if self.mirror.is_some() && is_read => self.receive_views(purpose, &text, json),
             // These requests are repeated as long as there is a reason to.

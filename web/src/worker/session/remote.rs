@@ -216,7 +216,7 @@ impl Session {
             if at.is_none() && matches!(purpose, InquiryPurpose::Page(..)) {
                 remote.slowest_ms = remote.slowest_ms.max(took_ms);
             }
-            self.use_finding(question, at, purpose, found);
+            self.use_finding(&question, at, purpose, found);
         }
     }
 

@@ -343,7 +343,7 @@ impl Node {
                 }
             }
             PeerMessage::Replicated { epoch, head } => {
-                self.receive_replicated(ctx, from, epoch, head)
+                self.receive_replicated(ctx, from, epoch, head);
             }
             PeerMessage::Missing { epoch, head } => self.receive_missing(ctx, from, epoch, head),
             PeerMessage::Refused { epoch } => self.accept_epoch(ctx, epoch),

@@ -44,7 +44,7 @@ impl CollectorState {
             if rank < *below {
                 let Some(before) = multiset.before(place) else { return };
                 *mark = before.cell;
-                *below = *below - before.times;
+                *below -= before.times;
                 continue;
             }
             let Some(here) = multiset.get(place) else { return };
@@ -56,7 +56,7 @@ impl CollectorState {
                 multiset.place(group, here.cell, dictionary).ok().and_then(|at| multiset.after(at));
             let Some(next) = next else { return };
             *mark = next.cell;
-            *below = *below + here.times;
+            *below += here.times;
         }
     }
 

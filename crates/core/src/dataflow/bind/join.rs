@@ -129,7 +129,7 @@ impl WrittenJoins {
             parts.stage = JOINED + 3 * u16::try_from(place - 1).unwrap_or(0);
             parts.is_last = place + 1 == order.len();
             key_starts[source] = key;
-            key = key + parts.sides[1].key_width;
+            key += parts.sides[1].key_width;
             width = end;
             if parts.is_last && !order.is_sorted() {
                 // The key of a row has those of its sources as they are written.

@@ -115,7 +115,7 @@ impl JoinGraph<'_> {
                 Some((Operator::Equal, sides)) => equal.push(sides),
                 Some(other) if bounds(&[other]).is_some() => link = JoinLinkage::Range,
                 None if self.starts.branches(expr, source, &[]).is_some() => {
-                    link = JoinLinkage::Range
+                    link = JoinLinkage::Range;
                 }
                 _ => {}
             }

@@ -26,7 +26,7 @@ impl WindowPass<'_> {
                 && let Some(before) = self.order.before(row)
             {
                 row = before;
-                first = first + 1;
+                first += 1;
             }
             let mut next = Some(row);
             let mut last = first;

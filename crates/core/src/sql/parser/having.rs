@@ -119,7 +119,7 @@ fn of_subqueries(select: &Select, expr: &Expr<Leaf>) -> Option<Expr<Leaf>> {
             && is_uncorrelated(name)
         {
             *leaf = Leaf::Name(name.clone());
-            count = count + 1;
+            count += 1;
         } else {
             has_others = true;
         }

@@ -70,7 +70,7 @@ pub(crate) fn unsupported(attempt: &mut DecodeAttempt<'_>) -> Option<String> {
             }
             RequestedKind::Map => places.push(place.member("1")),
             RequestedKind::List | RequestedKind::Tuple { .. } => {
-                places.push(place.between("[", "]"))
+                places.push(place.between("[", "]"));
             }
             RequestedKind::Struct { fields: names } | RequestedKind::Enum { variants: names } => {
                 places.extend(names.iter().map(|name| place.member(name)));

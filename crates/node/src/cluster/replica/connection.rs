@@ -96,7 +96,7 @@ impl StoreConnection {
             return Ok(false);
         }
         let connecting = self.address.connect(self.attempt, Arc::clone(&self.on_gossip));
-        self.attempt = self.attempt + 1;
+        self.attempt += 1;
         self.responses = 0;
         self.store = Some(self.within(3 * TIMEOUT, connecting)?);
         self.last_response = Instant::now();

@@ -171,7 +171,7 @@ impl Replica {
             }
             mark.number = number;
             mark.last = hash(&bytes);
-            size = size + bytes.len();
+            size += bytes.len();
         }
         Ok(None)
     }

@@ -96,7 +96,7 @@ pub(crate) async fn conflicts(
     if node.region.is_some() {
         report.conflicts = node.views.run(region::conflicts).await?;
         report.region = node.region;
-        report.problem = node.exchange_problem.borrow().clone();
+        report.problem.clone_from(&node.exchange_problem.borrow());
     }
     Ok(Json(report))
 }

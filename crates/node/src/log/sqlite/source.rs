@@ -240,7 +240,7 @@ impl SourceLog {
                 SalvagedPart::Whole(answer) if is_later(&answer) => {}
                 SalvagedPart::Whole(answer) => take(moved(&answer, answer.text(keys)?))?,
                 SalvagedPart::Damaged(answer) => {
-                    salvage.damaged.push(moved(&answer, String::new()))
+                    salvage.damaged.push(moved(&answer, String::new()));
                 }
                 SalvagedPart::Unreadable => salvage.has_gaps = true,
             }

@@ -97,7 +97,7 @@ impl Services {
         if let Some(cluster) = &self.node.cluster {
             let members = cluster.members();
             own.role = members.role();
-            own.address = members.own.address.clone();
+            own.address.clone_from(&members.own.address);
             heard = members.touched.unwrap_or(now);
             others = members.peer_states(now);
         }

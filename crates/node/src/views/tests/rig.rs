@@ -178,7 +178,7 @@ impl Rig {
         let budget = MemoryBudget { bytes: 1 << 30, window };
         let idle = ViewArchive::new(
             Box::new(log.clone()),
-            History::default(),
+            &History::default(),
             Position::START,
             None,
             None,
@@ -213,7 +213,7 @@ impl Rig {
         self.log.1.store(0, Ordering::Relaxed);
         let mut archive = ViewArchive::new(
             Box::new(self.log.clone()),
-            history,
+            &history,
             head,
             Some(self.folder.path()),
             self.keys.as_ref(),

@@ -206,7 +206,7 @@ impl Session {
 
     pub(super) fn use_finding(
         &mut self,
-        question: Question,
+        question: &Question,
         at: Option<u64>,
         purpose: InquiryPurpose,
         found: Result<Finding, InquiryError>,
@@ -214,7 +214,7 @@ impl Session {
         let Some(remote) = self.mode.remote_mut() else { return };
         match (purpose, found) {
             (InquiryPurpose::Page(id, request), Ok(found)) => {
-                self.reply_with(id, request, &question, found);
+                self.reply_with(id, request, question, found);
             }
             (InquiryPurpose::Page(id, _), Err(error)) => {
                 self.reply(id, Reply::Impossible(error.to_string()));
@@ -236,7 +236,7 @@ impl Session {
             }
             (InquiryPurpose::Search, Ok(Finding::Positions(found))) => {
                 let (filter, after) = self.list.rest();
-                if question == (Question::Search { filter: filter.clone(), after }) {
+                if *question == (Question::Search { filter: filter.clone(), after }) {
                     self.list.take(found, remote.end().get());
                 }
                 self.search_remotely();

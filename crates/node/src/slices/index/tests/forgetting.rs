@@ -65,7 +65,7 @@ struct Client {
 fn archive(log: &MemoryLog, folder: &TempDir) -> ViewArchive {
     ViewArchive::new(
         log.reader().unwrap(),
-        log.history().clone(),
+        log.history(),
         log.head(),
         Some(folder.path()),
         None,
