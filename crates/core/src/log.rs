@@ -71,7 +71,7 @@ pub(crate) use block::{EventBlock, FieldValue, PackedValue, TextLookupCache, jso
 pub use chronology::OutOfOrder;
 use chronology::TimeOrderCheck;
 pub(crate) use dedup_window::{DedupWindow, EventKey};
-pub(crate) use eviction::LogImage;
+pub(crate) use eviction::LogSummary;
 use fields::ExampleRecord;
 use ingest::StagingBuffer;
 pub(crate) use ingest::{IngestOutcome, RecordOrigin};

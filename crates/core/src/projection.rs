@@ -44,7 +44,9 @@ use crate::{Position, UpcastError};
 pub(crate) use batch::{BATCH_EVENTS, BatchEvent, BatchSource, BatchValues, EventBatch, KindOf};
 pub use batched::{BatchProjector, RowChange};
 pub(crate) use batched::{BatchedProjection, PendingEvent};
-pub(crate) use declared::{DeclaredProjection, FlatData, HeldEvent, ScratchBuffers, TracedCell};
+pub(crate) use declared::{
+    DeclaredProjection, FlatData, QuarantinedEvent, ScratchBuffers, TracedCell,
+};
 pub(crate) use field::PathTree;
 pub(crate) use input::ProjectorInput;
 pub(crate) use projector::{AnyProjector, DirectProjector};

@@ -54,7 +54,7 @@ use digest::RowsDigest;
 pub(crate) use history::{CellChange, UndoHistory};
 use key_order::KeyOrder;
 pub(crate) use quarantine_effects::{
-    CandidateRows, FROZEN, HeldEffect, HeldKey, LOOSE, QuarantineEffects,
+    CandidateRows, FROZEN, LOOSE, QuarantineEffect, QuarantineEffects, QuarantinedKey,
 };
 pub(crate) use recorder::ChangeRecorder;
 pub(crate) use retention::{EventTimeClock, RetentionMoment, RetentionQueue};

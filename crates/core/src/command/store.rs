@@ -233,7 +233,7 @@ impl EventStore for Engine {
     }
 
     fn upcast_types(&self, event_type: &str) -> Vec<String> {
-        self.lifted_to(event_type).into_iter().map(Into::into).collect()
+        self.upcast_targets(event_type).into_iter().map(Into::into).collect()
     }
 
     fn has_event(&mut self, source: &str, id: &str) -> bool {

@@ -134,11 +134,15 @@ impl ViewSet {
         let mut kind_of = |name: &str| {
             let classify = || EventKind {
                 clauses: all.iter().map(|view| view.clauses(name)).collect(),
-                is_lifted: upcasters.concern(name),
+                may_be_upcast: upcasters.concern(name),
             };
             let number = kinds.named(name, classify);
-            let EventKind { clauses, is_lifted } = kinds.get(number);
-            KindOf { number, is_read: clauses.iter().any(Option::is_some), is_lifted: *is_lifted }
+            let EventKind { clauses, may_be_upcast } = kinds.get(number);
+            KindOf {
+                number,
+                is_read: clauses.iter().any(Option::is_some),
+                may_be_upcast: *may_be_upcast,
+            }
         };
         let kind_of = &mut kind_of;
         let all = is_retaining;

@@ -19,7 +19,7 @@ use crate::{ColdStorage, Epoch, Position, Timestamp};
 
 /// The summary that remains of a log once all its events are evicted.
 #[derive(Debug, Default)]
-pub(crate) struct LogImage {
+pub(crate) struct LogSummary {
     pub(crate) head: Position,
     pub(crate) epoch: Epoch,
     /// The time of the last event that has one.
@@ -137,7 +137,7 @@ impl Log {
         self.storage.take()
     }
 
-    pub(crate) fn image(&self) -> LogImage {
+    pub(crate) fn image(&self) -> LogSummary {
         let formats = self.automaton.formats();
         let (examples, unknown) = self.examples_before(self.len);
         let examples = examples.into_iter().map(
@@ -151,7 +151,7 @@ impl Log {
         let marks = self.types().zip(unknown).filter(|(_, is_unknown)| *is_unknown);
         let marks =
             marks.map(|((name, _), _)| (formats.len(), [name, "", "null"].map(String::from)));
-        LogImage {
+        LogSummary {
             head: self.head(),
             epoch: self.epoch(),
             time: self.chronology.last,
@@ -165,7 +165,7 @@ impl Log {
     }
 
     /// Creates a window without events. The examples of the image must be JSON.
-    pub(crate) fn of_image(image: &LogImage, dedup: DedupWindow) -> Self {
+    pub(crate) fn of_image(image: &LogSummary, dedup: DedupWindow) -> Self {
         let mut log = Self::resumed(image.head, image.epoch, dedup, [], []);
         log.is_window = true;
         log.chronology.last = image.time;

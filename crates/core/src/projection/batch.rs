@@ -66,12 +66,12 @@ pub(crate) struct KindOf {
     /// True if a view uses such events.
     pub(crate) is_read: bool,
     /// True if an upcaster may begin with such events.
-    pub(crate) is_lifted: bool,
+    pub(crate) may_be_upcast: bool,
 }
 
 impl KindOf {
     /// The kind of events that are hidden from all views.
-    const NONE: Self = Self { number: u32::MAX, is_read: false, is_lifted: false };
+    const NONE: Self = Self { number: u32::MAX, is_read: false, may_be_upcast: false };
 }
 
 /// The plan for reading the events of one layout.
@@ -168,7 +168,7 @@ impl EventBatch {
                 self.add_plan(from, block, layout, segment.types[layout]);
             }
             let Some(plan) = &self.plans[layout] else { continue };
-            if !plan.kind.is_read && !plan.kind.is_lifted && !from.all {
+            if !plan.kind.is_read && !plan.kind.may_be_upcast && !from.all {
                 continue;
             }
             let subject = from.streams.cell(entry.subject, log, from.dictionary);
@@ -181,7 +181,7 @@ impl EventBatch {
                 names: EventNames { event_type: plan.event_type, subject },
                 kind: plan.kind.number,
                 stream: entry.subject,
-                may_be_upcast: plan.kind.is_lifted,
+                may_be_upcast: plan.kind.may_be_upcast,
                 index,
                 first_value,
                 first_place: plan.first_place.unwrap_or(0),
@@ -212,7 +212,7 @@ impl EventBatch {
             });
         let places = &mut self.values.places;
         let first_place = places.len();
-        let mut needs_search = kind.is_lifted || edges.is_empty() && 0 < from.paths.len();
+        let mut needs_search = kind.may_be_upcast || edges.is_empty() && 0 < from.paths.len();
         if kind.is_read || from.all {
             places.resize(first_place + from.paths.len(), ValuePlace::Absent);
             for (offset, edge) in (0..).zip(edges) {
@@ -241,7 +241,7 @@ impl EventBatch {
         mut kind: KindOf,
     ) -> Option<()> {
         let recorded = from.log.read(event.position, &mut self.text)?;
-        let converted = if kind.is_lifted { from.upcasters.lift(&recorded) } else { Ok(None) };
+        let converted = if kind.may_be_upcast { from.upcasters.lift(&recorded) } else { Ok(None) };
         let data = match &converted {
             Ok(None) => &*recorded.data,
             Ok(Some(UpcastEvent { event_type, data })) => {

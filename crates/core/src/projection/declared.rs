@@ -30,7 +30,7 @@ use flat::FlatPlan;
 use item::ArrayItem;
 use pending::PendingRows;
 use plan::{ClauseScope, CompiledClause, CompiledExpr, RowEffect};
-pub(crate) use quarantine_effects::HeldEvent;
+pub(crate) use quarantine_effects::QuarantinedEvent;
 pub(crate) use trace::TracedCell;
 
 /// A compiled table view.

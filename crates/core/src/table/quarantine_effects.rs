@@ -17,7 +17,7 @@ use crate::{Position, Value};
 /// The keys of a view that have quarantined events.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct QuarantineEffects {
-    pub(crate) keys: Vec<HeldKey>,
+    pub(crate) keys: Vec<QuarantinedKey>,
     numbers: HashMap<Box<[Cell]>, u32, FixedState>,
     /// The numbers of the keys that are not wholly known.
     vague: Vec<u32>,
@@ -26,11 +26,11 @@ pub(crate) struct QuarantineEffects {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct HeldKey {
+pub(crate) struct QuarantinedKey {
     /// The key, followed by its tag: [`FROZEN`], [`LOOSE`], or the stream if no part of it is known.
     pub(crate) name: Box<[Cell]>,
     /// The effect of all events up to each one that has added to it.
-    pub(crate) effects: Vec<(Position, HeldEffect)>,
+    pub(crate) effects: Vec<(Position, QuarantineEffect)>,
     pub(crate) candidates: RefCell<CandidateRows>,
 }
 
@@ -42,7 +42,7 @@ pub(crate) const LOOSE: Cell = Cell::FALSE;
 
 /// The possible effect of events on a row. It only grows, so a key has few, however many events wait.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct HeldEffect {
+pub(crate) struct QuarantineEffect {
     /// The value of each column that they change. One that changes twice is unknown.
     pub(crate) cells: Vec<Option<Cell>>,
     pub(crate) may_write: bool,
@@ -65,7 +65,7 @@ pub(crate) struct CandidateRows {
     pub(crate) last: Position,
 }
 
-impl HeldEffect {
+impl QuarantineEffect {
     pub(crate) fn none(width: usize) -> Self {
         Self { cells: vec![None; width], may_write: false, may_delete: false }
     }
@@ -86,7 +86,7 @@ impl HeldEffect {
     }
 }
 
-impl HeldKey {
+impl QuarantinedKey {
     pub(crate) fn key(&self) -> &[Cell] {
         &self.name[..self.name.len() - 1]
     }
@@ -99,26 +99,26 @@ impl HeldKey {
         self.effects[0].0
     }
 
-    pub(crate) fn effect_at(&self, playhead: Position) -> Option<&HeldEffect> {
+    pub(crate) fn effect_at(&self, playhead: Position) -> Option<&QuarantineEffect> {
         self.effects.iter().rfind(|(position, _)| *position <= playhead).map(|(_, effect)| effect)
     }
 }
 
 impl QuarantineEffects {
-    pub(crate) fn get(&self, name: &[Cell]) -> Option<&HeldKey> {
+    pub(crate) fn get(&self, name: &[Cell]) -> Option<&QuarantinedKey> {
         self.numbers.get(name).map(|number| &self.keys[*number as usize])
     }
 
-    pub(crate) fn vague(&self) -> impl Iterator<Item = &HeldKey> {
+    pub(crate) fn vague(&self) -> impl Iterator<Item = &QuarantinedKey> {
         self.vague.iter().map(|number| &self.keys[*number as usize])
     }
 
     /// Notes the effect of the events of a key, up to the one at `position`.
-    pub(crate) fn put(&mut self, name: &[Cell], position: Position, effect: HeldEffect) {
+    pub(crate) fn put(&mut self, name: &[Cell], position: Position, effect: QuarantineEffect) {
         let number = self.numbers.get(name).copied().unwrap_or_else(|| {
             let number = u32::try_from(self.keys.len()).unwrap_or(u32::MAX);
             let candidates = RefCell::default();
-            self.keys.push(HeldKey {
+            self.keys.push(QuarantinedKey {
                 name: name.into(),
                 effects: Vec::with_capacity(1),
                 candidates,

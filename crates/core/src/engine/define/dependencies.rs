@@ -50,7 +50,7 @@ impl Engine {
     }
 
     /// Returns the types that upcasters may give events of a type in the end.
-    pub(crate) fn lifted_to(&self, event_type: &str) -> Vec<&str> {
+    pub(crate) fn upcast_targets(&self, event_type: &str) -> Vec<&str> {
         self.views.upcasters.ends(event_type)
     }
 

@@ -14,7 +14,7 @@ use crate::dataflow::DataflowView;
 use crate::engine::query::row_range::RowRange;
 use crate::engine::{Engine, FoldStrategy, ViewState};
 use crate::stale::{ROW_WORK, StaleSearch, WantedRows, exactly, known};
-use crate::table::{FROZEN, HeldEffect, HeldKey, LOOSE, Slot};
+use crate::table::{FROZEN, LOOSE, QuarantineEffect, QuarantinedKey, Slot};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Position, Stale, StaleRow, Value};
 pub use candidates::StreamReader;
@@ -83,8 +83,9 @@ impl Engine {
         };
         search.work += ROW_WORK + all.len();
         if search.is_exhausted() {
-            return view
-                .everything(failing.cause(failing.table.held.keys.first().map(HeldKey::first)));
+            return view.everything(
+                failing.cause(failing.table.held.keys.first().map(QuarantinedKey::first)),
+            );
         }
         let mut rows = Vec::new();
         if let (FoldStrategy::Query { sources, query, .. }, Some(interpreter)) =
@@ -135,7 +136,7 @@ impl ViewState {
     }
 
     /// Returns the keys with quarantined events that may match a request.
-    fn held_for(&self, wanted: &WantedRows, dictionary: &Dictionary) -> Vec<&HeldKey> {
+    fn held_for(&self, wanted: &WantedRows, dictionary: &Dictionary) -> Vec<&QuarantinedKey> {
         let held = &self.table.held;
         let Some(key) = known(&wanted.key) else { return held.keys.iter().collect() };
         let cell = |value: &Value| dictionary.find(&value.canonical()).unwrap_or(Cell::UNREADABLE);
@@ -162,8 +163,8 @@ impl ViewState {
 /// Collects the rows that the quarantined events of one key make stale.
 struct HeldRows<'a, 's> {
     view: &'a ViewState,
-    held: &'a HeldKey,
-    effect: &'a HeldEffect,
+    held: &'a QuarantinedKey,
+    effect: &'a QuarantineEffect,
     wanted: &'a WantedRows,
     search: &'a mut StaleSearch<'s>,
     rows: &'a mut Vec<StaleRow>,

@@ -17,7 +17,7 @@ pub(crate) struct EventKind {
     /// For each view, the number of its clauses for such events, if it reads them.
     pub(crate) clauses: Vec<Option<usize>>,
     /// True if an upcaster may start from this type.
-    pub(super) is_lifted: bool,
+    pub(super) may_be_upcast: bool,
 }
 
 impl EventTypes {

@@ -9,7 +9,7 @@ use super::FoldSource;
 use crate::dataflow::{Dataflow, DataflowState, DataflowView};
 use crate::engine::define::backfill::Backfill;
 use crate::engine::{RustCode, Subscriptions, ViewSet, ViewState};
-use crate::projection::{DeclaredProjection, EventScope, HeldEvent, ScratchBuffers};
+use crate::projection::{DeclaredProjection, EventScope, QuarantinedEvent, ScratchBuffers};
 use crate::stale::{StaleSearch, WantedRows};
 use crate::table::{ChangeRecorder, Table};
 use crate::{DefineError, Definitions, OverBudget, ProjectError, StaleRow};
@@ -26,7 +26,8 @@ pub(crate) struct SqlInterpreter {
         &mut ScratchBuffers,
         &mut ChangeRecorder<'_>,
     ) -> Result<(), ProjectError>,
-    pub(crate) hold: fn(&DeclaredProjection, HeldEvent, Option<&mut EventScope<'_>>, &mut Table),
+    pub(crate) hold:
+        fn(&DeclaredProjection, QuarantinedEvent, Option<&mut EventScope<'_>>, &mut Table),
     pub(crate) derive: fn(&mut Backfill, &mut ViewSet, &[ViewState], u64) -> bool,
     pub(super) update_derived: fn(&mut ViewSet, usize) -> Result<Option<u64>, OverBudget>,
     pub(crate) checkpoint: fn(&Dataflow) -> DataflowState,

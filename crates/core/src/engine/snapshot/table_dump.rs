@@ -17,7 +17,7 @@ use crate::collections::paged::PagedRows;
 use crate::encoding::json::Json;
 use crate::encoding::varint::{fold_sign, unfold_sign};
 use crate::engine::{Engine, FoldStrategy, Quarantine, RestoreError, Timeline, ViewState};
-use crate::log::{DedupWindow, EnvelopePaths, Log, LogImage};
+use crate::log::{DedupWindow, EnvelopePaths, Log, LogSummary};
 use crate::table::{EventTimeClock, FrozenRows, QuarantineEffects, RetentionMoment, Slot};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, Epoch, Position, Timestamp, Value};
@@ -352,7 +352,7 @@ impl Engine {
     }
 }
 
-fn write_log(out: &mut BlobWriter, image: &LogImage) {
+fn write_log(out: &mut BlobWriter, image: &LogSummary) {
     out.number(image.head.get());
     out.number(image.epoch.get());
     out.option(image.time.map(|time| time.micros().cast_unsigned()));
@@ -374,9 +374,9 @@ fn write_log(out: &mut BlobWriter, image: &LogImage) {
     });
 }
 
-fn read_log(chunk: &mut DumpChunk<'_>) -> Result<LogImage, RestoreError> {
+fn read_log(chunk: &mut DumpChunk<'_>) -> Result<LogSummary, RestoreError> {
     let text = |chunk: &mut DumpChunk<'_>| chunk.text().map(String::from);
-    Ok(LogImage {
+    Ok(LogSummary {
         head: Position::new(chunk.number()?),
         epoch: Epoch::new(chunk.number()?),
         time: chunk.option()?.map(|micros| Timestamp::from_micros(micros.cast_signed())),

@@ -11,14 +11,14 @@ use super::{DeclaredProjection, KeyPart, column};
 use crate::Position;
 use crate::log::event::EventField;
 use crate::projection::EventScope;
-use crate::table::{FROZEN, HeldEffect, LOOSE, Table};
+use crate::table::{FROZEN, LOOSE, QuarantineEffect, Table};
 use crate::value::cell::Cell;
 
 const UNKNOWN: Cell = Cell::UNREADABLE;
 
 /// A quarantined event.
 #[derive(Clone, Copy)]
-pub(crate) struct HeldEvent {
+pub(crate) struct QuarantinedEvent {
     pub(crate) position: Position,
     /// The name of its stream, which may be unknown.
     pub(crate) stream: Cell,
@@ -26,7 +26,7 @@ pub(crate) struct HeldEvent {
     pub(crate) plan: Option<usize>,
 }
 
-impl HeldEvent {
+impl QuarantinedEvent {
     /// Returns the name under which the event's effect is stored for a key whose row is not frozen.
     pub(crate) fn name(self, key: &[Cell]) -> Vec<Cell> {
         let is_stray = self.stream != UNKNOWN && key.iter().all(|cell| *cell == UNKNOWN);
@@ -39,7 +39,7 @@ impl DeclaredProjection {
     #[cold]
     pub(crate) fn hold(
         &self,
-        event: HeldEvent,
+        event: QuarantinedEvent,
         mut values: Option<&mut EventScope<'_>>,
         table: &mut Table,
     ) {
@@ -60,14 +60,14 @@ impl DeclaredProjection {
                 .iter()
                 .map(|part| part.of(event, scope.as_mut()).unwrap_or(UNKNOWN))
                 .collect();
-            self.hold_key(event, &key, scope, table);
+            self.record_key_effect(event, &key, scope, table);
         }
     }
 
     /// Notes what an event would do to the row with a key.
-    pub(crate) fn hold_key(
+    pub(crate) fn record_key_effect(
         &self,
-        event: HeldEvent,
+        event: QuarantinedEvent,
         key: &[Cell],
         scope: Option<ClauseScope<'_, '_>>,
         table: &mut Table,
@@ -77,7 +77,8 @@ impl DeclaredProjection {
         let name = if frozen.is_some() { [key, &[FROZEN]].concat() } else { event.name(key) };
         let earlier = table.held.get(&name).and_then(|held| held.effects.last());
         let width = self.columns.len();
-        let mut effect = earlier.map_or_else(|| HeldEffect::none(width), |(_, it)| it.clone());
+        let mut effect =
+            earlier.map_or_else(|| QuarantineEffect::none(width), |(_, it)| it.clone());
 
         let new = self.new_row(key);
         let mut row = vec![UNKNOWN; width];
@@ -114,7 +115,7 @@ impl DeclaredProjection {
     }
 
     /// Adds the columns that later events may compute wrongly, since they read a column that is stale.
-    fn spread(&self, row: &mut [Cell], effect: &mut HeldEffect) {
+    fn spread(&self, row: &mut [Cell], effect: &mut QuarantineEffect) {
         loop {
             let before = effect.clone();
             for clause in self.changes.iter().filter(|clause| clause.reads(&before)) {
@@ -128,7 +129,7 @@ impl DeclaredProjection {
 }
 
 impl KeyPart {
-    fn of(&self, event: HeldEvent, scope: Option<&mut ClauseScope<'_, '_>>) -> Option<Cell> {
+    fn of(&self, event: QuarantinedEvent, scope: Option<&mut ClauseScope<'_, '_>>) -> Option<Cell> {
         let Some(scope) = scope else {
             let is_subject =
                 matches!(self.value, CompiledExpr::Leaf(ClauseOperand::Event(EventField::Subject)));
@@ -145,7 +146,7 @@ impl CompiledClause {
         &self,
         mut scope: Option<ClauseScope<'_, '_>>,
         row: &mut [Cell],
-        effect: &mut HeldEffect,
+        effect: &mut QuarantineEffect,
     ) {
         let holds = self.when.as_ref().map_or(Some(true), |when| when.holds(scope.as_mut()?).ok());
         if holds == Some(false) {
@@ -163,7 +164,7 @@ impl CompiledClause {
     }
 
     /// Returns true if the clause reads a column that an effect changes.
-    fn reads(&self, effect: &HeldEffect) -> bool {
+    fn reads(&self, effect: &QuarantineEffect) -> bool {
         let mut is_read = false;
         let mut see = |operand: &ClauseOperand| {
             if let ClauseOperand::Column(column) | ClauseOperand::Previous(column) = operand {

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use crate::engine::snapshot::blob::{BlobReader, BlobWriter};
 use crate::engine::{FoldStrategy, RestoreError, SqlInterpreter, ViewSet, ViewState};
 use crate::log::EventBlock;
-use crate::projection::{EventScope, HeldEvent};
-use crate::table::{HeldEffect, QuarantineEffects};
+use crate::projection::{EventScope, QuarantinedEvent};
+use crate::table::{QuarantineEffect, QuarantineEffects};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Log, Position};
 
@@ -24,7 +24,7 @@ impl ViewSet {
         let Self { all, kinds, upcasters, paths, dictionary, batch, .. } = self;
         let view = &mut all[index];
         let stream = stream_cell(log.stream_at(position), dictionary);
-        let held = |plan| HeldEvent { position, stream, plan };
+        let held = |plan| QuarantinedEvent { position, stream, plan };
         let number = batch.events.partition_point(|event| event.position < position);
         if let Some((event_type, ..)) = batch.unlifted.iter().find(|(_, at, _)| *at == position) {
             for end in upcasters.ends(event_type) {
@@ -43,7 +43,7 @@ impl ViewSet {
     /// Assumes the worst of the quarantined events of a snapshot, which has only their keys.
     pub(in crate::engine) fn hold_restored(&mut self, log: &Log) {
         for view in &mut self.all {
-            let mut event = |position, stream| HeldEvent {
+            let mut event = |position, stream| QuarantinedEvent {
                 position,
                 stream: stream_cell(stream, &mut self.dictionary),
                 plan: None,
@@ -52,7 +52,7 @@ impl ViewSet {
             for &(position, key) in &aside {
                 if let FoldStrategy::Declared(declared) = &view.fold {
                     let key = view.table.key(key).to_vec();
-                    declared.hold_key(event(position, None), &key, None, &mut view.table);
+                    declared.record_key_effect(event(position, None), &key, None, &mut view.table);
                 } else if view.quarantine.has(position) {
                     view.hold(self.interpreter, event(position, Some(log.subject_name(key))), None);
                 }
@@ -78,7 +78,7 @@ impl ViewState {
     fn hold(
         &mut self,
         interpreter: Option<&SqlInterpreter>,
-        event: HeldEvent,
+        event: QuarantinedEvent,
         values: Option<&mut EventScope<'_>>,
     ) {
         let table = &mut self.table;
@@ -89,7 +89,7 @@ impl ViewState {
         let key: Vec<Cell> = table.columns[..table.key_width()].iter().map(part).collect();
         let mut cells = vec![None; key.len()];
         cells.resize(table.columns.len(), Some(Cell::UNREADABLE));
-        let effect = HeldEffect { cells, may_write: true, may_delete: true };
+        let effect = QuarantineEffect { cells, may_write: true, may_delete: true };
         table.held.put(&event.name(&key), event.position, effect);
     }
 }
@@ -125,7 +125,7 @@ impl QuarantineEffects {
         blob.list(|blob| {
             let first = Position::new(blob.number()?);
             let name = blob.list(&mut cell)?;
-            let effect = HeldEffect {
+            let effect = QuarantineEffect {
                 cells: blob.list(|blob| Ok(blob.list(&mut cell)?.pop()))?,
                 may_write: blob.short()? == 1,
                 may_delete: blob.short()? == 1,
