@@ -1,7 +1,7 @@
 //! Passes the changes of the log to views and followers.
 //!
 //! A transaction that is written in parts is held back until its last part, so the head that a node
-//! announces always ends a transaction. Metadata records record the hold, for other nodes and for the next start.
+//! announces always ends a transaction. The hold is stored in metadata records, for other nodes and for the next start.
 
 use std::collections::BTreeSet;
 use std::iter::successors;

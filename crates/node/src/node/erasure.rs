@@ -37,7 +37,7 @@ pub(crate) enum ErasureError {
          the event that is set aside"
     )]
     Widens(GainedPermission),
-    #[error("the rights after the erasure cannot be computed: {0}")]
+    #[error("the permissions after the erasure cannot be computed: {0}")]
     Unchecked(String),
     #[error("the views after the erasure cannot be computed: {0}")]
     NoPreview(String),

@@ -29,7 +29,7 @@ pub(crate) enum NodeFailure {
     Views(String),
     /// Users get nothing from this node, and would from one with more memory.
     #[error(
-        "all slices are closed, since the views that give rights have outgrown this node's \
+        "all slices are closed, since the views that give permissions have outgrown this node's \
          budget or cannot be read: /views names them. Raise --memory or --view-budget"
     )]
     SlicesClosed,

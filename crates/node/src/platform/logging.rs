@@ -109,7 +109,7 @@ macro_rules! warning {
     ($($line:tt)+) => { $crate::platform::logging::paced!(WARN, $($line)+) };
 }
 
-/// Logs something that keeps the node from its work, or of a loss.
+/// Logs something that keeps the node from its work, or a loss.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! error {

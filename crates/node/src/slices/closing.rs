@@ -71,7 +71,7 @@ impl StalePermission {
             Some(_) => "change the view or add an upcaster, so that the event is folded",
             None => "correct the view, or the data with another event",
         };
-        format!("{cause}, so rights are closed, such as that of {name} in {group}: {hint}")
+        format!("{cause}, so permissions are closed, such as that of {name} in {group}: {hint}")
     }
 }
 
@@ -103,7 +103,7 @@ impl ClosedPermissions {
         }
         notices.extend(causes.into_values());
         if notices.len() == MAX_NOTICES {
-            notices.push(format!("{} rights are closed in all", permissions.len()));
+            notices.push(format!("{} permissions are closed in all", permissions.len()));
         }
         Self { is_all, is_own_fault, permissions, notices }
     }

@@ -27,9 +27,9 @@ pub enum FoldError {
     Spill(ColdError),
     #[error("a second copy of the views does not fit into {mebibytes} MiB: raise --memory")]
     OverBudget { mebibytes: u64 },
-    #[error("the outline of the log was removed meanwhile")]
+    #[error("the event index of the log was removed meanwhile")]
     IndexRemoved,
-    #[error("the outline of the log: {0}")]
+    #[error("the event index of the log: {0}")]
     IndexDamaged(postcard::Error),
 }
 

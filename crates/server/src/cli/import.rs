@@ -119,7 +119,7 @@ pub(crate) enum ImportError {
     #[error("the node in {0} is running: stop it, or send events to its address with --node")]
     Running(String),
     #[error(
-        "an answer or a memo of the source is damaged, or several, and the target may lack them. \
+        "a receipt or a metadata record of the source is damaged, or several, and the target may lack them. \
          All else is imported. Look at its definitions, boards and reactions"
     )]
     DamagedReceipts,

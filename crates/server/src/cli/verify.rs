@@ -72,7 +72,11 @@ impl VerifyOptions {
         eprint_line(&format!(
             "everview: {name} is whole: {}, {}, {definitions}",
             counted(log.head.get(), "event", "events"),
-            counted(log.receipt_count()?, "answer or memo", "answers and memos"),
+            counted(
+                log.receipt_count()?,
+                "receipt or metadata record",
+                "receipts and metadata records"
+            ),
         ));
         if !log.is_readable() {
             eprint_line("everview: note: it is encrypted. --log-keys checks that it can be read");

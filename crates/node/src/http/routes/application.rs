@@ -150,7 +150,7 @@ pub(crate) async fn view_as(
         (_, None) => Some(format!(
             "This node has not seen {user} lately. Check the spelling. A role, groups or streams in their token are not counted."
         )),
-        _ => is_ambiguous.then(|| format!("These are the rights of {user}’s last request. The key of that name has others.")),
+        _ => is_ambiguous.then(|| format!("These are the permissions of {user}’s last request. The key of that name has others.")),
     };
     let slice = slice::of(
         &node,

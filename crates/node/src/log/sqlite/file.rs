@@ -102,7 +102,7 @@ pub(super) fn is_empty(file: &Path) -> bool {
 pub(super) fn open(file: &Path, seal: Option<Fingerprint>) -> Result<Connection, LogError> {
     let connection = make(file, seal)?;
     if connection.is_readonly(rusqlite::MAIN_DB)? {
-        let hint = "If its rights and its disk allow that, its header is damaged: restore it";
+        let hint = "If its permissions and its disk allow that, its header is damaged: restore it";
         return Err(LogError::Other(
             format!("{} cannot be written. {hint}", file.display()).into(),
         ));

@@ -89,7 +89,7 @@ impl MetadataSource<'_> {
     fn parse<T: DeserializeOwned>(self, name: &str) -> Result<Option<T>, LogError> {
         let parsed = self.text(name)?.map(|text| serde_json::from_str(&text)).transpose();
         parsed.map_err(|error| LogError::Corrupt {
-            detail: format!("the memo `{name}` cannot be read: {error}"),
+            detail: format!("the metadata record `{name}` cannot be read: {error}"),
         })
     }
 

@@ -100,7 +100,7 @@ pub(super) fn check_receipts(connection: &Connection) -> Result<(), LogError> {
     }
     let found: String =
         connection.query_row("PRAGMA quick_check(answers)", [], |row| row.get(0))?;
-    let detail = "a page of its answers and memos is malformed";
+    let detail = "a page of its receipts and metadata records is malformed";
     if found == "ok" { Ok(()) } else { Err(LogError::Corrupt { detail: detail.into() }) }
 }
 

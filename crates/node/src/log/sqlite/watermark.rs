@@ -180,7 +180,7 @@ impl LatestWrite {
         }
         let mut answer = connection.prepare("SELECT 1 FROM answers WHERE key = ?1")?;
         let has_receipt = self.answer == Fingerprint::default() || answer.exists([self.answer])?;
-        let loss = "it has all events, but not the latest answers to commands or memos";
+        let loss = "it has all events, but not the latest receipts of commands or metadata records";
         Ok((!has_receipt).then(|| loss.into()))
     }
 }

@@ -50,8 +50,11 @@ impl SliceIndex {
             && !self.is_reader(scope, name)
             && !self.closed.notices.is_empty()
         {
-            let verb =
-                if self.may_open(scope, name) { "Their right is" } else { "Some rights are" };
+            let verb = if self.may_open(scope, name) {
+                "Their permission is"
+            } else {
+                "Some permissions are"
+            };
             reasons.push(format!(
                 "{verb} closed until a view is repaired: {}.",
                 self.closed.notices[0]

@@ -69,7 +69,8 @@ pub(super) fn import(
     }
     let left_out = move_receipts(source, target, Some((shared, &places)), tally)?;
     if 0 < left_out {
-        let left_out = counted(left_out, "answer or memo is", "answers and memos are");
+        let left_out =
+            counted(left_out, "receipt or metadata record is", "receipts and metadata records are");
         tally.say(&format!("{left_out} left out, since the target's positions are others"));
     }
     // They may name a module, whose metadata records are left out.
@@ -202,7 +203,7 @@ fn move_whole(
     })?;
     let others = move_receipts(source, target, None, tally)?;
     if 0 < others {
-        let others = counted(others, "answer or memo", "answers and memos");
+        let others = counted(others, "receipt or metadata record", "receipts and metadata records");
         tally.say(&format!("the target keeps {others} of its own under the same names"));
     }
     let is_changed = after == Position::START || 0 < tally.new + tally.answers;
@@ -239,7 +240,7 @@ fn move_receipts(
     parted: Option<(Position, &NewPlaces)>,
     tally: &mut ImportTally,
 ) -> Result<u64, LogError> {
-    tally.bar.begin("answers and memos", source.receipt_count().ok());
+    tally.bar.begin("receipts and metadata records", source.receipt_count().ok());
     let mut batch = Vec::new();
     let mut bytes = 0;
     let mut seen = 0;

@@ -107,7 +107,7 @@ impl ImportTally {
     ) -> Result<ReplayOutcome, ImportError> {
         let mut totals = vec![format!("imported {}", counted(self.new, "event", "events"))];
         let others = [
-            (self.answers, "answer or memo", "answers and memos"),
+            (self.answers, "receipt or metadata record", "receipts and metadata records"),
             (self.known, "event was there already", "events were there already"),
             (
                 self.erased,

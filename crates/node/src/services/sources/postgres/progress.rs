@@ -1,4 +1,4 @@
-//! The metadata records in which the log records how far it has the database.
+//! The metadata records that say how far the log has followed the database.
 
 use std::collections::BTreeMap;
 
