@@ -28,7 +28,7 @@ const QUANTITIES: &str = "quantity qty quantityordered menge units";
 
 /// The last words of names for numbers that identify, date or locate something.
 const LABELS: &str = "id no nr num number code key index zip zipcode postcode fips phone sku version \
-    order invoice customer type status method flag rank sequence seq year yr quarter month week weekday day hour minute date \
+    order invoice customer type cluster segment status method flag rank sequence seq year yr quarter month week weekday day hour minute date \
     timestamp at lat latitude lon lng long longitude";
 
 /// The meaning of a column's numbers. A smaller one is more telling.
