@@ -48,10 +48,10 @@ fn act(store: Store, zone: Zone, is_help_open: RwSignal<bool>, action: ShortcutA
         ShortcutAction::ToEnd => store.to_end(),
         ShortcutAction::Follow => store.follow(),
         ShortcutAction::Faster => {
-            store.travel().pace.update(|pace| *pace = other_pace(*pace, true))
+            store.travel().pace.update(|pace| *pace = other_pace(*pace, true));
         }
         ShortcutAction::Slower => {
-            store.travel().pace.update(|pace| *pace = other_pace(*pace, false))
+            store.travel().pace.update(|pace| *pace = other_pace(*pace, false));
         }
         ShortcutAction::NextMarker => store.to_marker(true),
         ShortcutAction::PreviousMarker => store.to_marker(false),

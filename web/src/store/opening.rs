@@ -119,7 +119,7 @@ impl Store {
         self.travel().finding.set(None);
         self.travel().outcome.set(None);
         self.travel().tour.update(|tour| {
-            *tour = tour.filter(|(entry_point, _)| *entry_point == EntryPoint::Events)
+            *tour = tour.filter(|(entry_point, _)| *entry_point == EntryPoint::Events);
         });
         self.sent.set(Vec::new());
         self.editing().draft.set(None);

@@ -55,7 +55,7 @@ pub(crate) fn write(
     match format {
         OutputFormat::Json => json::write(position, views, out)?,
         OutputFormat::Csv => {
-            views.into_iter().try_for_each(|view| write_csv_lines(view, &mut *out))?
+            views.into_iter().try_for_each(|view| write_csv_lines(view, &mut *out))?;
         }
         OutputFormat::Ndjson => {
             views.into_iter().try_for_each(|view| json::write_lines(view, &mut *out))?;

@@ -408,10 +408,10 @@ impl DraftEditor {
                     _ if !is_latest() => {}
                     Reply::DryRun(Ok(run)) => self.receive_replay(ReplayResult::Done(*run)),
                     Reply::DryRun(Err(mistake)) => {
-                        self.receive_replay(ReplayResult::Mistake(mistake))
+                        self.receive_replay(ReplayResult::Mistake(mistake));
                     }
                     Reply::Impossible(reason) => {
-                        self.receive_replay(ReplayResult::Impossible(reason))
+                        self.receive_replay(ReplayResult::Impossible(reason));
                     }
                     _ => {}
                 }
