@@ -1,5 +1,6 @@
 //! The rules of the house that no compiler knows.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
@@ -41,11 +42,19 @@ const INSIDE: &[&str] = &[
     "everview-client",
 ];
 
+/// The limit for a node without features. With `everview`, its derives and the program, that makes 200.
+const MAX_NODE_CRATES: usize = 197;
+
+/// The crates that only features of the node may bring.
+const OPTIONAL_CRATES: [&str; 6] =
+    ["async-nats", "clap", "opentelemetry-otlp", "redis", "rquickjs", "tokio-postgres"];
+
 const MAX_LINES: usize = 600;
 
 pub(super) fn run(_: &mut Gate) -> Result<()> {
     let mut problems = arrow_problems()?;
     problems.extend(version_problems()?);
+    problems.extend(plain_node_problems()?);
     let files = project::files()?;
     let read = |file| Some((file, fs::read_to_string(project::path(file)).ok()?));
     let files: Vec<(&str, String)> = files.iter().map(String::as_str).filter_map(read).collect();
@@ -72,6 +81,26 @@ fn arrow_problems() -> Result<Vec<String>> {
                 problems.push(format!("{from} must not depend on {to}"));
             }
         }
+    }
+    Ok(problems)
+}
+
+/// Checks the dependencies of a node without features.
+fn plain_node_problems() -> Result<Vec<String>> {
+    let tree = shell::output(&mut shell::cargo(
+        "tree --package everview-node --edges no-dev --prefix none",
+    ))?;
+    let crates: BTreeSet<&str> = tree.lines().filter_map(|line| line.split(" (").next()).collect();
+    let names = crates.iter().filter_map(|line| line.split(' ').next());
+    let mut problems: Vec<String> = names
+        .filter(|name| OPTIONAL_CRATES.contains(name))
+        .map(|name| format!("everview-node must depend on {name} only with a feature"))
+        .collect();
+    if MAX_NODE_CRATES < crates.len() {
+        problems.push(format!(
+            "everview-node: expected at most {MAX_NODE_CRATES} crates, found {}",
+            crates.len()
+        ));
     }
     Ok(problems)
 }
