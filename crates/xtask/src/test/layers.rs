@@ -13,11 +13,13 @@ const FORBIDDEN: [(&str, &[&str]); 3] = [
 
 const NODE: &str = "crates/node/src/";
 
+/// The module with the earlier names of types. It has no code.
+const COMPAT: &str = "compat";
+
 /// The top modules of a crate. Each imports only those before it.
 const CORE_ORDER: &str = "unwind rng suggest limits encoding collections value position spill budget sql \
-    definition log input upcast stale table projection dataflow query engine command domain typed testkit orders \
-    compat lib";
-const NODE_ORDER: &str = "platform log feed rules cluster slices auth views reads writer node services http server compat lib bin";
+    definition log input upcast stale table projection dataflow query engine command domain typed testkit orders lib";
+const NODE_ORDER: &str = "platform log feed rules cluster slices auth views reads writer node services http server lib bin";
 
 /// Returns the imports against the direction of the layers, and the files in circles of imports.
 pub(super) fn problems(files: &[(&str, String)]) -> Vec<String> {
@@ -37,7 +39,9 @@ fn against_order(files: &[(&str, String)], root: &str, order: &str) -> Vec<Strin
     let mut problems = BTreeSet::new();
     for (file, text) in files {
         let module = file.strip_prefix(root).and_then(|file| file.strip_suffix(".rs"));
-        let Some(module) = module.filter(|module| !is_test(module)) else { continue };
+        let Some(module) = module.filter(|module| !is_test(module) && *module != COMPAT) else {
+            continue;
+        };
         let from = module.split('/').next().unwrap_or_default();
         let Some(rank) = rank_of(from) else {
             problems
@@ -51,7 +55,7 @@ fn against_order(files: &[(&str, String)], root: &str, order: &str) -> Vec<Strin
             };
             let name = path.split("::").next().unwrap_or_default();
             let to = origins.get(name).copied().unwrap_or(name);
-            if rank_of(to).is_none_or(|other| rank < other) {
+            if to != COMPAT && rank_of(to).is_none_or(|other| rank < other) {
                 problems.insert(format!("{file} must not import {to}, which comes after {from}"));
             }
         }
@@ -64,7 +68,7 @@ fn is_test(module: &str) -> bool {
 }
 
 fn without_tests(text: &str) -> &str {
-    text.split("\n#[cfg(test)]\nmod tests {").next().unwrap_or_default()
+    text.split("mod tests {\n").next().unwrap_or_default()
 }
 
 fn in_sql(files: &[(&str, String)]) -> Vec<String> {
