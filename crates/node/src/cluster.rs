@@ -16,7 +16,7 @@
 //!
 //! 1. The leader renews the lease with a heartbeat every 250 ms. It falls silent when it dies,
 //!    freezes or loses the store.
-//! 2. After at most 1.5 s of silence, a standby finds the lease expired (`members.rs`). Only the
+//! 2. After at most 1.5 s of silence, a standby finds the lease expired (`members/failover_timeout.rs`). Only the
 //!    time in which the standby could itself receive heartbeats counts.
 //! 3. The standby, having copied all entries, appends a term with its name, a higher epoch and a
 //!    new lineage (`replica/failover.rs`). If several try, the store accepts one.

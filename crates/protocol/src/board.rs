@@ -23,6 +23,7 @@
 mod alert;
 mod answer;
 mod calendar;
+mod chart_kind;
 mod error;
 mod filter;
 mod outline;
@@ -48,6 +49,7 @@ pub use answer::{
     BoardAnswer, BoardQuery, BoardReply, BoardRequest, Contributor, Explanation, Figure, Point,
     Question, Reading, Series, TableRow, TileContent, TileTable,
 };
+pub use chart_kind::Kind;
 pub use filter::{BoardFilter, MAX_FILTERS};
 pub use outline::{ColumnFacts, ColumnKind, Outline, ViewFacts};
 pub use period::Period;
@@ -120,26 +122,6 @@ pub struct Tile {
     pub size: Size,
     /// The `SELECT` of a [`Kind::Query`].
     pub sql: String,
-}
-
-/// The way in which a tile is drawn.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-#[serde(rename_all = "snake_case")]
-pub enum Kind {
-    /// One number, with its change and a small curve.
-    #[default]
-    Number,
-    /// A line over time for each group.
-    Lines,
-    /// A bar for each of the last periods.
-    Columns,
-    /// A bar for each group.
-    Bars,
-    /// The first rows of the view.
-    Table,
-    /// The first rows of an SQL query over the views.
-    Query,
 }
 
 /// A number that is added up over the rows of a view.

@@ -2,14 +2,14 @@
 //!
 //! It reads no clock, and nothing in it decides what gets into the log.
 
+mod failover_timeout;
 mod roster;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_cluster::{Grant, NodeId, Reading, Timing};
-use everview_core::Epoch;
+use everview_cluster::{NodeId, Timing};
 use everview_protocol::wire::{ClusterReport, Liveness, MemberReport, MemberRole, StoreStatus};
 use serde::{Deserialize, Serialize};
 
@@ -302,23 +302,6 @@ impl ClusterMembers {
             .map(|(_, heard)| *heard)
     }
 
-    /// Returns the lease of the latest term, which has this epoch. The leader's heartbeats renew it.
-    pub(super) fn lease(&self, epoch: Epoch, now: Instant) -> Reading {
-        let held = self.leader.as_ref().and_then(|leader| {
-            let (holder, renewed) = if *leader == self.own.node {
-                (THIS_NODE, now)
-            } else {
-                (ANOTHER_NODE, self.heard(leader).unwrap_or(self.listening).max(self.listening))
-            };
-            // The store fences the old leader, so no margin for the drift of its clock is needed.
-            let Timing { lease_ms, drift_ms, .. } = Timing::default();
-            let remaining = (lease_ms - drift_ms).saturating_sub_unsigned(millis(now - renewed));
-            (0 < remaining).then_some((Grant { holder, epoch: Some(epoch) }, remaining))
-        });
-        let (grant, remaining_ms) = held.unzip();
-        Reading { grant, revision: epoch, remaining_ms: remaining_ms.unwrap_or(0) }
-    }
-
     /// Returns the other nodes that have missed no heartbeat, by name.
     pub(crate) fn alive(&self, now: Instant) -> impl Iterator<Item = &MemberReport> {
         let timeout = 2 * timing(|of| of.heartbeat_ms);
@@ -365,6 +348,7 @@ impl ClusterMembers {
 
 #[cfg(test)]
 mod tests {
+    use everview_core::Epoch;
     use serde_json::json;
 
     use super::*;

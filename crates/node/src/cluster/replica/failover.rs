@@ -1,4 +1,6 @@
-//! The shared log as the register of the lease: a term is a write to it, and its epoch the revision.
+//! A standby takes over by claiming the lease, once `members/failover_timeout.rs` finds it expired.
+//!
+//! The shared log is the register of the lease: a term is a write to it, and its epoch the revision.
 
 use std::time::Instant;
 
