@@ -3,7 +3,7 @@
 //! A [`CommandBus`] has a decider for each type of [`Command`]. The decider folds the command's
 //! stream into a state, and returns new events or a rejection. Write one as a [`Decider`], or as an
 //! [`AnyDecider`] if its messages are JSON text. The bus owns neither a log nor a clock: each call
-//! brings an [`EventStore`] and the time, so the same code runs on a node and in a page.
+//! brings an [`EventStore`] and the time, so the same code runs on a node and in a browser.
 //!
 //! ```text
 //! command ─► middleware ─► idempotency key ─► expected version ─► decider ─► events, receipt
@@ -19,11 +19,11 @@
 //! - Deciders are pure. The time, the metadata and the rows of views reach them through a
 //!   [`Context`].
 //! - The events of a command are appended together or not at all.
-//! - A rejection by the rules is an [`Outcome`]. A [`DispatchError`] means that there was no
+//! - A rejection by a decider is an [`Outcome`]. A [`DispatchError`] means that there was no
 //!   decision, and that nothing was appended.
-//! - The ids of a command's events are derived from its idempotency key, not drawn at random. So a
-//!   node that has the events but no [`Receipt`] still recognises a retry, and a client recognises
-//!   the confirmation of its prediction.
+//! - The ids of a command's events are derived from its idempotency key, or without one from its
+//!   stream and version. With a key, a node that has the events but no [`Receipt`] still recognises
+//!   a retry, and a client recognises the confirmation of its prediction.
 
 pub(crate) mod aggregate;
 mod cached;

@@ -21,7 +21,7 @@
 //!   seek backwards is just another batch of changes. A [`DataflowState`] in a checkpoint only
 //!   saves time.
 //! - The result depends on the rows of the sources, not on the order in which they arrived. So sums
-//!   are exact, and keys break ties in every order.
+//!   are exact, and row keys break ties in every sort.
 //! - `1` and `1.0` are one key and one group, but divide differently. So replacing one by the other
 //!   is a change.
 //! - Conditions that are pushed into a join only narrow it. Filters and ranges drop pairs early,

@@ -9,8 +9,9 @@
 //!            └─► the parser ─► append ─┘   └────► stored events, spill files
 //! ```
 //!
-//! Most records take the upper way, in one pass. The parser of `input` gets the others: a record with new edges,
-//! which the automaton then learns, and anything that has to be refused or noted.
+//! Most records take the upper way, in one pass. The parser of `input` gets the others: a record
+//! with unfamiliar text between its values, which the automaton then learns, and anything that has
+//! to be refused or noted.
 //!
 //! The [`Log`] gives each accepted event its position, and its version within its stream. It also
 //! stores the receipts of recent commands. To bound its memory, old segments are either spilled to
@@ -23,8 +24,8 @@
 //!   sender may retry.
 //! - Segments are copy-on-write, and do not depend on the number of events before them. So a fork
 //!   shares them with its origin, even after earlier events were edited (`reorder`).
-//! - Stored events are untrusted. They are checked completely before use (`stored`), so the readers
-//!   of a block need no checks.
+//! - Events that are read back from Everview's binary format are untrusted. They are checked
+//!   completely before use (`stored`), so the readers of a block need no checks.
 
 mod append;
 mod automaton;

@@ -19,12 +19,13 @@
 //! Invariants:
 //!
 //! - A key keeps its slot when its row is removed, so histories and checkpoints can refer to slots.
-//! - Undo history is spilled to a file, never dropped: folding the events again would need the
-//!   projectors, upcasters and retention of that time. Only a node drops it, and folds its log
-//!   again with the present ones.
-//! - Stale rows are computed on request. A table stores only the keys that wait behind a
-//!   quarantined event ([`BlockedKeys`]) and what such events would do ([`QuarantineEffects`]). So
-//!   folding pays nothing while all is well, and rewinds and eviction need no further state.
+//! - Except on a node, undo history is spilled to a file and not dropped: folding the events again
+//!   would need the projectors, upcasters and retention of that time. A node drops it, and folds
+//!   its log again with the present ones.
+//! - An event that cannot be folded is *quarantined*. The rows that it might change are *stale*,
+//!   and are identified on request. A table stores only the keys that wait behind a quarantined
+//!   event ([`BlockedKeys`]) and what such events would do ([`QuarantineEffects`]). So folding pays
+//!   nothing while all is well, and rewinds and eviction need no further state.
 
 mod blocked_keys;
 mod changes;

@@ -11,23 +11,25 @@
 //!
 //! # Failover
 //!
-//! In active-active [`Mode`], the nodes take turns to write, so none has to take over. In
-//! active-passive mode, the latest term entry names the leader and is its lease:
+//! In active-active [`Mode`], every node writes, so none has to take over. In active-passive mode,
+//! the latest term entry names the leader and is its lease:
 //!
 //! 1. The leader renews the lease with a heartbeat every 250 ms. It falls silent when it dies,
 //!    freezes or loses the store.
-//! 2. After at most 1.5 s of silence, a standby finds the lease expired (`members/failover_timeout.rs`). Only the
-//!    time in which the standby could itself receive heartbeats counts.
+//! 2. After at most 1.5 s of silence, a standby finds the lease expired
+//!    (`members/failover_timeout.rs`). Only the time in which the standby could itself receive
+//!    heartbeats counts.
 //! 3. The standby, having copied all entries, appends a term with its name, a higher epoch and a
-//!    new lineage (`replica/failover.rs`). If several try, the store accepts one.
+//!    new lineage, which identifies its continuation of the log (`replica/failover.rs`). If several
+//!    try, the store accepts one.
 //! 4. That entry fences the old leader, whose next append expects a number that is taken. It reads
 //!    the term and becomes a standby.
 //! 5. Each node applies the term (`replica/apply.rs`), sends writes to the new leader, and ends the
 //!    connections of its followers, which resume from their cursors.
 //!
-//! No acknowledged event is lost, since the store has them all. A failover of the store itself can
-//! lose entries, so a node verifies its copy on each new connection. If the store lacks the end of
-//! the copy, the node saves a backup and copies the log anew.
+//! The failover of a node loses no acknowledged event, since the store has them all. A failover of
+//! the store itself can lose entries, so a node verifies its copy on each new connection. If the
+//! store lacks the end of the copy, the node saves a backup and copies the log anew.
 //!
 //! # Status
 //!

@@ -1,8 +1,9 @@
 //! Decides which streams a key or token may read and write, and notifies followers of changes.
 //!
-//! A slice is the part of the log that one caller sees. It follows from the caller's `AccessScope` (user,
-//! groups and stream patterns) and from four views of the definitions, the relations: `streams`, `members`,
-//! `readers` and `everyone`. So permissions are themselves folded from events.
+//! A slice is the part of the log that one caller sees. It follows from the caller's `AccessScope`
+//! (user, groups and stream patterns) and from four views of the definitions, the relations:
+//! `streams` (stream to group), `members` (user to group), `readers` (stream to reading group) and
+//! `everyone` (the streams that all users read). So permissions are themselves folded from events.
 //!
 //! `Slices` holds the node's one `SliceIndex`, which exists only once the node has slices. The views thread
 //! updates the index after each commit and before each task. Readers and the writer query it through a

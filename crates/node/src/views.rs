@@ -15,14 +15,15 @@
 //!
 //! # Invariants
 //!
-//! - **The serving engine is a window.** It has neither the events nor the streams before `Log::base`.
-//!   Read rows with `ViewsHandle::run_on_latest` or `ViewsHandle::run_at`, because `ViewsHandle::run` folds
-//!   the whole log again.
+//! - **The serving engine is a window.** It has neither the events nor the streams before
+//!   `Log::base`. Read rows with `ViewsHandle::run_on_latest` or `ViewsHandle::run_at`, because
+//!   `ViewsHandle::run` folds the whole log again if events were evicted.
 //! - **An erasure is folded before it is committed.** After the commit no response may contain the data,
 //!   so every reader would have to wait for the fold. The replay engine also shows which permissions
 //!   would change.
-//! - **Writes of limited keys and users are first folded into a short-lived fork** (`admission`). The
-//!   serving engine could not undo the failure of a view, nor drop the keys and texts of refused events.
+//! - **Writes of end users, and of keys that are limited to some streams or views, are first folded
+//!   into a short-lived fork** (`admission`). The serving engine could not undo the failure of a
+//!   view, nor drop the keys and texts of refused events.
 //! - **Readers give way to the views.** The streams that match the patterns of keys, engines for the past
 //!   and the constants of live queries do not count against the views' share of the `MemoryBudget`.
 //!   Otherwise one limited key could make a view fail for everybody.

@@ -4,11 +4,12 @@
 //! `CommitBatch`, and writes it with one sync of the disk. Meanwhile the next requests queue up.
 //!
 //! ```text
-//! queue ─► check or decide ─► CommitBatch ─► trial, admission ─► log ─► publish ─► replies
+//! queue ─► check or decide ─► CommitBatch ─► admission, trial ─► log ─► publish ─► replies
 //! ```
 //!
-//! `local_log` has this loop for a node on its own. `shared_log` has it for a cluster, where requests are
-//! decided on the node's copy, and decided again if the shared log has moved on.
+//! Admission checks the memory budgets of the views. `local_log` has this loop for a node on its
+//! own. `shared_log` has it for a cluster, where requests are decided on the node's copy, and
+//! decided again if the shared log has moved on.
 //!
 //! # Invariants
 //!
@@ -17,9 +18,10 @@
 //! - **A decider reads rows from the views, which have only written events** (`rows`). So the open group
 //!   is written first if it has a type of event that the row's view reads. Commands that change what they
 //!   read thus cost a sync each, and other commands cost no extra sync.
-//! - **Commands are tried in the engine that serves reads** (`trial`), once for a group, and rolled back
-//!   within the same task. This protects the critical views: those that permissions, rules or reactions
-//!   read. A second engine for the writer would double the memory of these views.
+//! - **Commands whose events a critical view reads are tried in the engine that serves reads**
+//!   (`trial`), once for a group, and rolled back within the same task. This protects the critical
+//!   views: those that permissions, rules or reactions read. A second engine for the writer would
+//!   double the memory of these views.
 //! - **The thread waits for the views only with a timeout**, since it also renews the lease. If views or
 //!   rules are late, `Writer` waits in the caller's task and sends the command again, so other writes go on.
 

@@ -14,7 +14,8 @@
 //! The handshake probes the URL, lists the nodes, and reads their definitions and position. The
 //! client then loads the log up to that position: from its start, from stored events or from a
 //! snapshot. While it follows, it compares its rows with the digests in heartbeats, and reloads the
-//! log if a difference lasts. [`TRANSITIONS`] lists these phases.
+//! log if a difference lasts; a projector's view is reported as outdated instead. [`TRANSITIONS`]
+//! lists these phases.
 //!
 //! # Invariants
 //!
@@ -27,8 +28,9 @@
 //! - **Projectors have no version; their rows are compared.** Nobody can forget to raise a version,
 //!   and a new build with the same rows outdates no page. The node's digests would reveal other
 //!   users' rows, so for a follower of a slice the node folds that slice again.
-//! - **The client, not the node, widens a filter by upcasters.** A page may have upcasters of its
-//!   own, and only the client knows that it has skipped events which a later upcaster needs.
+//! - **The client, not the node, adds to a filter the older types that upcast into it.** A page may
+//!   have upcasters of its own, and only the client knows that it has skipped events which a later
+//!   upcaster needs.
 
 mod agreement;
 mod backoff;

@@ -11,9 +11,10 @@
 //! bytes ─► Decoder ─► Link ─► Mirror ─► Merger ─► engine
 //! ```
 //!
-//! The [`Decoder`] parses frames. The [`Link`] passes them to the follower of `everview-cluster`,
-//! which checks their order and chooses the node. The [`Mirror`] buffers the resulting appends and
-//! rewinds until it is given the engine, and the [`Merger`] orders the events of two regions.
+//! The [`Decoder`] parses frames. The [`Link`] passes them to the state machine `Follower` of
+//! `everview-cluster`, which checks their order and chooses the node. The [`Mirror`] buffers the
+//! resulting appends and rewinds until it is given the engine, and the [`Merger`] orders the events
+//! of two regions.
 //!
 //! The module also has the JSON of a node's reports, such as [`StatusReport`] and
 //! [`ClusterReport`].

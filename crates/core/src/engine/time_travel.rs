@@ -1,9 +1,10 @@
 //! Time travel: views at earlier positions, and in alternative histories.
 //!
-//! A seek does not replay the log from its start. It restores the nearest [`checkpoint`], moves the
-//! table views along their undo histories, and updates the derived views from the net changes.
-//! Checkpoints share unchanged pages, so many of them fit in memory. The [`timeline`] has the
-//! playhead and the last folded position, which is where the histories end.
+//! A seek does not replay the log from its start. It starts from the playhead, the position that is
+//! shown, or from a [`checkpoint`] that is clearly nearer. It moves the table views, those that are
+//! folded from events, along their undo histories, and updates the derived views from the net
+//! changes. Checkpoints share unchanged pages, so many of them fit in memory. The [`timeline`] has
+//! the playhead and the last folded position, which is where the histories end.
 //!
 //! [`diff`], [`row_history`] and [`search`] inspect other positions. For that, a [`scoped_seek`]
 //! moves only one view and its sources. [`why`] traces a cell back to source rows and events. A

@@ -1,9 +1,9 @@
 //! Reactions: a durable job queue that is fed by views.
 //!
-//! Each row that appears in a reaction's view is a job: a command, a webhook or a call of a Rust
-//! function. A `JobLedger` has the cursor and the open jobs of one reaction, and the
-//! `ReactionJournal` stores the changes of all ledgers in the log. Every node has a
-//! `ReactionWorker` that follows the journal, and one of them runs the jobs, in this loop:
+//! Each row that is new in a reaction's view at the end of a transaction is a job: a command, a
+//! webhook or a call of a Rust function. A `JobLedger` has the cursor and the open jobs of one
+//! reaction, and the `ReactionJournal` stores the changes of all ledgers in the log. Every node has
+//! a `ReactionWorker` that follows the journal, and one of them runs the jobs, in this loop:
 //!
 //! ```text
 //! ViewPoll         finds the rows that were added or removed since the cursor
@@ -13,8 +13,8 @@
 //! ```
 //!
 //! A `Scheduler` is never stored: it is rebuilt from the ledger and the view. Rows that an import,
-//! an erasure or other definitions have brought are not news, and are counted as `SkippedRows` for
-//! an operator to decide on.
+//! an erasure or changed definitions have brought start no jobs, and are counted as `SkippedRows`
+//! for an operator to decide on.
 //!
 //! # Invariants
 //!
