@@ -1,7 +1,7 @@
 //! The engine: an event log, the views over it, and the playhead.
 //!
 //! A view is a fold over the log, and the fold can be undone. So seeks, late events, forks and
-//! failovers need no repair logic of their own: each goes back to a position and replays from
+//! failovers need no repair logic in the views: each goes back to a position and replays from
 //! there.
 //!
 //! An [`Engine`] owns a [`Log`], a [`Timeline`] with the playhead, and a [`ViewSet`]. That set has

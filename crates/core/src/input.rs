@@ -1,9 +1,9 @@
 //! Reads events from bytes: NDJSON, a JSON array or CSV, in chunks of any size.
 //!
-//! A [`Reader`] detects the input's [`InputForm`] from its first bytes, cuts the input into records and
-//! reads each record's envelope through a [`Mapping`]. A record that cannot be read is refused with
-//! its line, its offset and the reason, and reading goes on with the next one. Nothing here opens a
-//! file: callers pass in the bytes, already unpacked.
+//! A [`Reader`] is given a [`Format`], detects the encoding and line ends from the first bytes,
+//! cuts the input into records and reads each record's envelope through a [`Mapping`]. A record
+//! that cannot be read is refused with its line, its offset and the reason, and reading goes on
+//! with the next one. Nothing here opens a file: callers pass in the bytes, already unpacked.
 //!
 //! ```text
 //! chunks ─► detect, encoding ─► framing ─► csv, embedded_json, ─► mapping ─► InputSink

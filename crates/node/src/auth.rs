@@ -12,8 +12,9 @@
 //!
 //! # Invariants
 //!
-//! - **The default is to deny.** A node with an access file refuses every request that nothing in the file
-//!   allows, and nobody may use a route that `permission` does not list.
+//! - **The default is to deny.** A node with an access file refuses every request that nothing in
+//!   the file allows, except for health probes, `/login` and the dashboard's files. Nobody may use
+//!   a route that `permission` does not list.
 //! - **Changes need no restart.** The file and the issuer's keys are read again when they change, and keys
 //!   at a URL are fetched. An invalid file changes nothing. `AccessControl::knows` checks whether an
 //!   identity that was authenticated earlier still has the same permissions.

@@ -5,10 +5,10 @@
 //!                               └───────► the queue of the views
 //! ```
 //!
-//! A `Commit` is encoded once, as server-sent events that all followers share. `CommitFeed` retains
-//! up to 16 MiB of commits. Followers have no queues: each pulls the events after its position when
-//! its connection can send more, so a slow one delays nobody. Older and very large events are read
-//! from the log.
+//! A `Commit` is encoded once, as server-sent events that all followers share. A follower that is
+//! behind may get chunks of its own. `CommitFeed` retains up to 16 MiB of commits. Followers have
+//! no queues: each pulls the events after its position when its connection can send more, so a slow
+//! one delays nobody. Older and very large events are read from the log.
 //!
 //! # Invariants
 //!

@@ -12,14 +12,15 @@
 //! # Invariants
 //!
 //! - The events and receipts of a batch are written together or not at all, and are durable when
-//!   the append returns. So a repeated command finds its receipt whenever its events exist.
+//!   the append returns. So a repeated command finds its receipt whenever its events exist. A
+//!   cluster node's copy relies on the shared log for durability.
 //! - Modules and the outcomes of reactions are metadata records (`log/metadata.rs`): named texts
 //!   that are stored like receipts. They are not events of a reserved stream, because the first
 //!   release's client would fold those under `on."*"`, and every follower of the log would download
 //!   each module.
-//! - A copy of a log gets no secrets of its own, because the erasures of the original would not
-//!   reach them. The copy is refused erasures instead, since an erasure that destroys no secret
-//!   must not be reported as done.
+//! - A duplicated log folder gets no secrets of its own, because the erasures of the original would
+//!   not reach them. The duplicate is refused erasures instead, since an erasure that destroys no
+//!   secret must not be reported as done.
 
 mod folder_permissions;
 mod memory;

@@ -17,8 +17,9 @@
 //! - **Definitions are replaced first, and recorded as a version afterwards** (`definitions_versions`). One
 //!   entry of the shared log cannot do both without a new format. The writer appends the definitions only
 //!   if the log still has the text and the version that were checked.
-//! - **A thread or long-lived task that ends is not restarted** (`supervisor`), since a panic may have left
-//!   shared state half changed. The health probes fail instead, so that the process is replaced.
+//! - **The writer, the views thread and supervised tasks are not restarted** (`supervisor`), since
+//!   a panic may have left shared state half changed. The health probes fail instead, so that the
+//!   process is replaced.
 
 mod app_module;
 mod audit;

@@ -1,4 +1,5 @@
-//! The single entry point for reads of rows, which applies the permissions of the caller.
+//! Reads rows with the permissions of the caller. Only `run` applies none, so its caller must have
+//! no slice.
 //!
 //! A read has a `Selection`, perhaps a `PointInTime`, and a `Slice` if the caller is limited. `permissions`
 //! narrows the selection to the caller's groups, and the views thread runs it.

@@ -16,12 +16,12 @@
 //! - Rules run on a thread of their own, since `QuickJS` cannot be interrupted inside a built-in
 //!   function, and the writer also has to renew the lease. The writer waits for each call, and
 //!   abandons a thread that does not stop.
-//! - Folded states are cached between commands. A node drops a state that a command has changed,
+//! - Folded states are cached between commands. A node drops a state that `decide` has mutated,
 //!   whereas a page undoes the change. Undoing costs in proportion to the size of the state, and
 //!   only pages need it, for their rewinds.
-//! - `rules/host.bundle` is generated from `rules/host` and the npm package's `decider.js` and
-//!   `schema.ts`. It is checked in because cargo cannot run esbuild. `cargo xtask lint --only
-//!   javascript` generates it anew and compares.
+//! - `rules/host.bundle` is generated from `rules/host/main.ts` and its imports from `crates/wasm`.
+//!   It is checked in because cargo cannot run esbuild. `cargo xtask lint --only javascript`
+//!   generates it anew and compares.
 
 mod ambiguity;
 mod compatibility;
