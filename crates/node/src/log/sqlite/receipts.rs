@@ -127,7 +127,7 @@ impl EncodedReceipt {
         if answer.checksum() == checksum {
             return Ok(answer);
         }
-        let detail = format!("an answer that was given after event {} is damaged", answer.position);
+        let detail = format!("a receipt that was given after event {} is damaged", answer.position);
         Err(LogError::Corrupt { detail })
     }
 }

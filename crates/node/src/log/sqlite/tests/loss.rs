@@ -71,7 +71,7 @@ fn a_lost_write_without_events_is_noticed() {
     log.append(&[], &[answer(1)]).unwrap();
     take(WATERMARK, &folder, &earlier);
 
-    assert_refused(&earlier, "not the latest answers");
+    assert_refused(&earlier, "not the latest receipts");
 }
 
 #[test]
@@ -147,7 +147,7 @@ fn an_answer_that_its_page_no_longer_counts_is_noticed() {
     bytes[usize::from(page - 1) * 4_096 + 4] ^= 1;
     fs::write(file, bytes).unwrap();
 
-    assert_refused(&folder, "a page of its answers");
+    assert_refused(&folder, "a page of its receipts");
 }
 
 #[test]

@@ -13,13 +13,13 @@ fn damage_in_any_part_of_a_backup_is_found() {
     fill(&node);
     site.run("backup backup --data data");
     site.expect("verify --data data", 0, "data is whole: 3 events");
-    site.expect("verify backup", 0, "memos, definitions");
+    site.expect("verify backup", 0, "metadata records, definitions");
     let backup = fs::read(site.path("backup")).unwrap();
 
     for (damage, part) in [
         ("UPDATE events SET record = replace(record, '7', '8') WHERE position = 1", "event #1 of"),
         ("DELETE FROM events WHERE position = 3", "event #3 of"),
-        ("UPDATE answers SET answer = '{}'", "an answer"),
+        ("UPDATE answers SET answer = '{}'", "a receipt"),
         ("UPDATE definitions SET content = CAST('' AS BLOB)", "definitions"),
         ("DELETE FROM definitions", "definitions"),
         ("UPDATE terms SET epoch = 9", "the term"),
