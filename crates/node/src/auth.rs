@@ -144,6 +144,7 @@ impl AccessControl {
     }
 
     /// Takes a request from the rate of an identity. Returns none if there is no limit.
+    #[cfg_attr(not(feature = "redis"), expect(clippy::unused_async, reason = "only Redis waits"))]
     pub(crate) async fn take(
         &self,
         identity: &Identity,
