@@ -157,7 +157,7 @@ impl ClusterMembers {
                     && self.started <= started
                     && !self.own.lineage.is_empty() => {}
             Gossip::Heartbeat { report, erasure, .. } => {
-                self.others.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
+                self.others.retain(|_, (_, received_at)| now - *received_at < FORGOTTEN);
                 let notices = &mut self.erasures.others;
                 notices.retain(|node, _| *node != report.node && self.others.contains_key(node));
                 notices.extend(erasure.map(|notice| (report.node.clone(), notice)));
@@ -171,7 +171,7 @@ impl ClusterMembers {
             Gossip::Bulletin(gossip) if gossip.node == self.own.node => {}
             Gossip::Bulletin(gossip) => {
                 let gossip: Arc<StatusGossip> = gossip.into();
-                self.gossips.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
+                self.gossips.retain(|_, (_, received_at)| now - *received_at < FORGOTTEN);
                 self.gossips.insert(gossip.node.clone(), (Arc::clone(&gossip), now));
                 self.unread.truncate(MAX_UNREAD);
                 self.unread.push(gossip);
@@ -192,7 +192,7 @@ impl ClusterMembers {
     /// Returns the other nodes by name. One is down only if it was silent while the store answered.
     pub(crate) fn peer_states(&self, now: Instant) -> Vec<PeerState> {
         let touched = self.touched.filter(|_| self.store_silence(now).is_none());
-        let heard = |(report, at): &(MemberReport, Instant)| {
+        let peer_state = |(report, at): &(MemberReport, Instant)| {
             let state = match touched {
                 Some(touched)
                     if self.connected <= *at && self.others.contains_key(&report.node) =>
@@ -208,7 +208,7 @@ impl ClusterMembers {
             let gossip = self.gossips.get(&report.node).cloned();
             PeerState { report, at: *at, state, gossip }
         };
-        self.known(now).map(heard).collect()
+        self.known(now).map(peer_state).collect()
     }
 
     /// Returns the role of another node. Its last heartbeat may be older than the term.
@@ -230,7 +230,7 @@ impl ClusterMembers {
     pub(super) fn check_name(&mut self, now: Instant) -> Result<(), LogError> {
         let name = &self.own.node;
         match self.others.get(name) {
-            Some((other, heard)) if now - *heard < MAX_STALENESS => {
+            Some((other, received_at)) if now - *received_at < MAX_STALENESS => {
                 Err(LogError::Unsuitable(format!(
                     "the node at {} is named {name} too: give each node a --name of its own",
                     other.address.as_deref().unwrap_or_default()
@@ -256,9 +256,9 @@ impl ClusterMembers {
     /// Returns true unless another node has been waiting for longer. Without turns, the node that
     /// wrote last would always be the first to write again.
     pub(super) fn is_own_turn(&self, since: u64, now: Instant) -> bool {
-        self.waiting.iter().all(|(node, (other, heard))| {
+        self.waiting.iter().all(|(node, (other, received_at))| {
             *node == self.own.node
-                || TURN_TIMEOUT < now - *heard
+                || TURN_TIMEOUT < now - *received_at
                 || (since, &self.own.node) < (*other, node)
         })
     }
@@ -295,17 +295,20 @@ impl ClusterMembers {
     }
 
     /// Returns the time of a node's last heartbeat, unless it has come back as one that cannot lead.
-    fn heard(&self, node: &str) -> Option<Instant> {
+    fn last_heartbeat(&self, node: &str) -> Option<Instant> {
         self.others
             .get(node)
             .filter(|(node, _)| node.role != MemberRole::Reader)
-            .map(|(_, heard)| *heard)
+            .map(|(_, received_at)| *received_at)
     }
 
     /// Returns the other nodes that have missed no heartbeat, by name.
     pub(crate) fn alive(&self, now: Instant) -> impl Iterator<Item = &MemberReport> {
         let timeout = 2 * timing(|of| of.heartbeat_ms);
-        self.others.values().filter(move |(_, heard)| now - *heard < timeout).map(|(node, _)| node)
+        self.others
+            .values()
+            .filter(move |(_, received_at)| now - *received_at < timeout)
+            .map(|(node, _)| node)
     }
 
     /// Returns the address of another node that takes writes.
@@ -334,10 +337,10 @@ impl ClusterMembers {
         let mut own = self.own.clone();
         own.role = self.role();
         own.is_down = !self.is_in_sync(now);
-        let others = self.known(now).cloned().map(|(mut node, heard)| {
-            node.silent_ms = millis(now - heard);
-            node.is_down =
-                timing(|of| of.suspicion_ms) < now - heard || !self.others.contains_key(&node.node);
+        let others = self.known(now).cloned().map(|(mut node, received_at)| {
+            node.silent_ms = millis(now - received_at);
+            node.is_down = timing(|of| of.suspicion_ms) < now - received_at
+                || !self.others.contains_key(&node.node);
             node
         });
         let mut report = self.facts.clone();
@@ -451,9 +454,9 @@ mod tests {
 
         let Released::Heartbeat(report) = serde_json::from_slice(&new.unwrap()).unwrap();
         assert_eq!(report, own);
-        let heard = serde_json::from_slice(&old.unwrap()).unwrap();
+        let received = serde_json::from_slice(&old.unwrap()).unwrap();
         assert!(
-            matches!(heard, Gossip::Heartbeat { report, started: (0, 0), erasure: None } if report == own)
+            matches!(received, Gossip::Heartbeat { report, started: (0, 0), erasure: None } if report == own)
         );
     }
 

@@ -16,7 +16,10 @@ impl ClusterMembers {
             let (holder, renewed) = if *leader == self.own.node {
                 (THIS_NODE, now)
             } else {
-                (ANOTHER_NODE, self.heard(leader).unwrap_or(self.listening).max(self.listening))
+                (
+                    ANOTHER_NODE,
+                    self.last_heartbeat(leader).unwrap_or(self.listening).max(self.listening),
+                )
             };
             // The store fences the old leader, so no margin for the drift of its clock is needed.
             let Timing { lease_ms, drift_ms, .. } = Timing::default();

@@ -36,12 +36,12 @@ impl ClusterMembers {
         for (name, member) in roster.iter().filter(|(name, _)| **name != self.own.node) {
             let age =
                 member.silent_since_ms.map(|ms| Duration::from_millis(now_ms.saturating_sub(ms)));
-            let heard = age.and_then(|age| now.checked_sub(age)).unwrap_or(self.created);
-            self.listed_urls.extend(member.url.clone().filter(|_| now - heard < FORGOTTEN));
+            let last_seen = age.and_then(|age| now.checked_sub(age)).unwrap_or(self.created);
+            self.listed_urls.extend(member.url.clone().filter(|_| now - last_seen < FORGOTTEN));
             let mut report = MemberReport::default();
             report.node.clone_from(name);
             report.role = member.role;
-            self.listed.insert(name.clone(), (report, heard));
+            self.listed.insert(name.clone(), (report, last_seen));
         }
     }
 
@@ -73,9 +73,9 @@ impl ClusterMembers {
 
     /// Returns the other nodes by name, each as it was last seen or else as it is listed.
     pub(super) fn known(&self, now: Instant) -> impl Iterator<Item = &(MemberReport, Instant)> {
-        let heard = self.others.iter().filter(|(_, (_, at))| now - *at < FORGOTTEN);
+        let recent = self.others.iter().filter(|(_, (_, at))| now - *at < FORGOTTEN);
         let mut all: BTreeMap<_, _> = self.listed.iter().collect();
-        all.extend(heard);
+        all.extend(recent);
         all.into_values()
     }
 }
