@@ -34,6 +34,9 @@ pub(crate) fn bounds_text(min_ms: u64, max_ms: u64) -> String {
 
 /// Returns the length of an outage. All pages use this text.
 pub(crate) fn outage_length(outage: WriteOutage) -> String {
+    if outage.has_unknown_start {
+        return "an unknown time".into();
+    }
     let so_far = if outage.is_ongoing { " so far" } else { "" };
     format!("{}{so_far}", bounds_text(outage.min_ms, outage.max_ms()))
 }
@@ -76,7 +79,9 @@ pub(crate) fn timeline(incident: &Incident) -> Vec<(u64, String)> {
         steps.push((takeover.at_ms, format!("{} took over from {}", takeover.to, takeover.from)));
     }
     if let Some(outage) = incident.outage {
-        steps.push((outage.from_ms, "Writes were last known to be accepted".into()));
+        if !outage.has_unknown_start {
+            steps.push((outage.from_ms, "Writes were last known to be accepted".into()));
+        }
         if !outage.is_ongoing {
             steps.push((outage.to_ms, "Writes were accepted again".into()));
         }

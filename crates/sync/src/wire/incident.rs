@@ -41,10 +41,12 @@ pub struct WriteOutage {
     pub min_ms: u64,
     /// True until writes are accepted again.
     pub is_ongoing: bool,
+    /// True if nothing is known of the time before `from_ms`. The length then has no upper bound.
+    pub has_unknown_start: bool,
 }
 
 impl WriteOutage {
-    /// Returns the upper bound of its length, in milliseconds.
+    /// Returns the upper bound of its length in milliseconds, unless its start is unknown.
     pub const fn max_ms(self) -> u64 {
         self.to_ms.saturating_sub(self.from_ms)
     }

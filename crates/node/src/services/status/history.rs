@@ -91,14 +91,16 @@ fn failover(incident: &Incident, observations: &Observations) -> Option<Incident
     let phase = |name: &str, ms| Phase { name: name.into(), ms };
     let failover = if let Some(takeover) = takeover {
         let detect_ms = takeover.claimed_ms.unwrap_or(at_ms).saturating_sub(at_ms).min(total_ms);
+        let has_length = incident.outage.is_none_or(|outage| !outage.has_unknown_start);
+        let phases = [phase("detect", detect_ms), phase("fence", total_ms - detect_ms)];
         FailoverState {
             at_ms,
             position: takeover.position,
             from: takeover.from.clone(),
             to: Some(takeover.to.clone()),
             epoch: Some(takeover.epoch),
-            total_ms: Some(total_ms),
-            phases: vec![phase("detect", detect_ms), phase("fence", total_ms - detect_ms)],
+            total_ms: has_length.then_some(total_ms),
+            phases: if has_length { phases.into() } else { Vec::new() },
         }
     } else {
         let near = |ms| TimeInterval::at(ms).widened(MAX_GAP_MS);

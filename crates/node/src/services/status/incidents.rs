@@ -144,8 +144,18 @@ fn gaps(observations: &Observations) -> Vec<TimeInterval> {
         |gap: TimeInterval| up.covers(TimeInterval::at(gap.from_ms)) && single_starts.overlaps(gap);
     let mut gaps = down.without(up);
     // Any other short gap lies between two heartbeats, or between the observations of two nodes.
-    gaps.retain(|gap| MAX_GAP_MS < gap.length_ms() || is_restart(*gap));
+    gaps.retain(|&gap| {
+        MAX_GAP_MS < gap.length_ms() || is_restart(gap) || has_unknown_start(observations, gap)
+    });
     gaps
+}
+
+/// Returns true if a gap ends the term of a leader that no node is known to have seen at work. That
+/// happens if all nodes of a new cluster die before they have saved an observation.
+fn has_unknown_start(observations: &Observations, gap: TimeInterval) -> bool {
+    let mut facts = observations.during(gap.widened(HEARTBEAT_MARGIN_MS));
+    !observations.of(&Fact::Up).overlaps(TimeInterval::new(0, gap.from_ms))
+        && facts.any(|fact| matches!(fact, Fact::TookOver(it) if it.claimed_ms.is_some()))
 }
 
 /// Returns the nodes that started or woke up within a gap, with the times.
@@ -224,6 +234,7 @@ fn measure(
     outage.to_ms = gap.to_ms;
     outage.min_ms = gap.length_ms().saturating_sub(margin_ms);
     outage.is_ongoing = is_ongoing;
+    outage.has_unknown_start = has_unknown_start(observations, gap);
     outage
 }
 

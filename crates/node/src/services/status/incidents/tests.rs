@@ -62,6 +62,25 @@ fn a_failover_lasts_from_the_last_heartbeat_until_another_node_leads() {
 }
 
 #[test]
+fn an_outage_has_no_known_start_until_the_lost_leader_reports() {
+    let mut observations = Observations::default();
+    run(&mut observations, "B", 200..=300, |now_ms| match now_ms {
+        ..20_900 => vec![heard("B")],
+        _ => writing(&["B"]),
+    });
+    let takeover = r#"{ "at_ms": 20890, "from": "A", "to": "B", "claimed_ms": 20850 }"#;
+    observations
+        .add(Fact::TookOver(serde_json::from_str(takeover).unwrap()), TimeInterval::at(20_890));
+    assert!(incidents(&observations, LATER)[0].outage.unwrap().has_unknown_start);
+
+    run(&mut observations, "A", 100..=105, |_| writing(&["A"]));
+    observations.add(no_writes(), TimeInterval::new(10_500, 30_000));
+
+    let outage = incidents(&observations, LATER)[0].outage.unwrap();
+    assert_eq!((outage.has_unknown_start, outage.max_ms()), (false, 10_400));
+}
+
+#[test]
 fn a_frozen_node_blames_nobody_and_learns_that_the_others_carried_on() {
     let mut observations = Observations::default();
     run(&mut observations, "A", (100..=120).chain(220..=240), |_| writing(&["A", "B"]));
