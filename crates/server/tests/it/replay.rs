@@ -2,10 +2,10 @@
 
 mod bad_input;
 mod input;
+mod notices;
 mod opening;
 mod output;
 mod query;
-mod told;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! What a replay tells about times and budgets.
+//! The notices of a replay about times and budgets.
 
 use std::fmt::Write as _;
 use std::path::Path;
