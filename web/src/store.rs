@@ -120,7 +120,7 @@ pub(crate) struct TimeTravelState {
     /// True if playing stops at faults in the cluster.
     pub(crate) stops_at_faults: Preference,
     /// True if playing stops at events that a view sets aside.
-    pub(crate) stops_aside: Preference,
+    pub(crate) stops_at_refusals: Preference,
     /// True if playing stops at conflicts between regions.
     pub(crate) stops_at_conflicts: Preference,
     /// The text of the form for a condition.
@@ -169,7 +169,7 @@ impl TimeTravelState {
             watched: RwSignal::new(Vec::new()),
             loops: RwSignal::new(false),
             stops_at_faults: Preference::kept("everview-stops-at-faults"),
-            stops_aside: Preference::kept("everview-stops-aside"),
+            stops_at_refusals: Preference::kept("everview-stops-aside"),
             stops_at_conflicts: Preference::kept("everview-stops-at-conflicts"),
             condition: RwSignal::new(String::new()),
             is_finder_open: RwSignal::new(false),

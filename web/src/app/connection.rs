@@ -179,12 +179,12 @@ fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, Str
             (Tone::Warn, "waiting", format!("The events of {server} have not arrived{problem}."))
         }),
         (Condition::Silent | Condition::Reconnecting, _) => {
-            let heard = zone.date(now.heard_ms);
+            let last_updated = zone.date(now.heard_ms);
             // This reason would say the same in the browser's words.
             let problem = if problem.contains("does not answer") { "" } else { &problem };
             let words = format!(
                 "{server} does not answer{problem}. Last updated {}. It updates once the server is back.",
-                heard.with_time()
+                last_updated.with_time()
             );
             Some((Tone::Warn, "interrupted", words))
         }

@@ -37,7 +37,7 @@ pub(super) fn MarkerPanel() -> impl IntoView {
     let breakpoints = move || {
         let row = |known: &WatchedStop| match &known.stop {
             PlaybackStop::Breakpoint(stop) => Some(breakpoint(stop, &known.scan, store)),
-            PlaybackStop::Aside | PlaybackStop::Conflict => None,
+            PlaybackStop::Refusal | PlaybackStop::Conflict => None,
         };
         store.travel().watched.get().iter().filter_map(row).collect_view()
     };
@@ -69,7 +69,7 @@ pub(super) fn MarkerPanel() -> impl IntoView {
                     <button type="button" class="button" title="Next marker (])" on:click=move |_| store.to_marker(true)>"marker ▶"</button>
                 </div>
                 <h2>"Playing stops at"</h2>
-                <PreferenceCheckbox preference=store.travel().stops_aside words="refused events" />
+                <PreferenceCheckbox preference=store.travel().stops_at_refusals words="refused events" />
                 <When is_true=move || store.is_simulation()>
                     <PreferenceCheckbox preference=store.travel().stops_at_faults words="faults and lost leaders" />
                 </When>

@@ -39,7 +39,7 @@ pub(super) fn Range(
             <div class="row">
                 <button type="button" class="button" on:click=act(Store::list_range)>"List these events"</button>
                 <button type="button" class="button" on:click=act(Store::export)>"Save these events"</button>
-                <button type="button" class="button" on:click=act(|store, range| store.look(ViewportChange::At(range.into())))>
+                <button type="button" class="button" on:click=act(|store, range| store.change_viewport(ViewportChange::At(range.into())))>
                     "Zoom to these events"
                 </button>
                 <button type="button" class="button" on:click=act(|store, _| store.unmark())>"Remove A and B"</button>

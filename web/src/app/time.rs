@@ -65,7 +65,7 @@ pub(super) fn Time() -> impl IntoView {
         step: Callback::new(move |forward| store.step(forward)),
         follow: Callback::new(move |()| store.follow()),
         toggle_playing: Callback::new(move |()| store.toggle_playing()),
-        look: Callback::new(move |look| store.look(look)),
+        change_viewport: Callback::new(move |change| store.change_viewport(change)),
         zoom: Callback::new(move |times| store.zoom(times)),
         follow_axis: Callback::new(move |kind| store.route.update(|route| route.axis = kind)),
         mark_range: Callback::new(move |range| {
@@ -96,12 +96,12 @@ fn preview(store: Store, pointed: RwSignal<Option<u64>>) -> Signal<Option<String
     let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let position = pointed.get_untracked().unwrap_or_default();
-        let answer = move |reply| {
+        let on_reply = move |reply| {
             if let Reply::Event(event) = reply {
                 known.try_set(event);
             }
         };
-        (Request::Event { position }, answer)
+        (Request::Event { position }, on_reply)
     };
     react(move || {
         if pointed.get().is_some() {
@@ -216,12 +216,12 @@ fn density(store: Store, line: Memo<TimeScale>) -> Signal<Density> {
         let edges: Vec<u64> =
             line.with_untracked(|line| (0..=STRETCHES).map(|at| edge(line, at)).collect());
         let request = Request::Density { edges: edges.clone() };
-        let answer = move |reply| {
+        let on_reply = move |reply| {
             if let Reply::Density(heights) = reply {
                 known.try_set(Density { edges, heights });
             }
         };
-        (request, answer)
+        (request, on_reply)
     };
     react(move || {
         let _ = coarse.get();

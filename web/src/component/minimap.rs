@@ -50,9 +50,9 @@ pub(crate) fn Minimap(
         follow(&event);
     };
     let press = move |event: KeyboardEvent| {
-        if let Some(look) = looked(&event.key()) {
+        if let Some(change) = change_for_key(&event.key()) {
             event.prevent_default();
-            on_viewport_change.run(look);
+            on_viewport_change.run(change);
         }
     };
     view! {
@@ -82,7 +82,7 @@ pub(crate) fn Minimap(
 }
 
 /// Returns the movement that a key makes on the minimap.
-fn looked(key: &str) -> Option<ViewportChange> {
+fn change_for_key(key: &str) -> Option<ViewportChange> {
     Some(ViewportChange::Pan(match key {
         "ArrowLeft" | "ArrowDown" => -PANNED,
         "ArrowRight" | "ArrowUp" => PANNED,

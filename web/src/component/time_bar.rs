@@ -45,7 +45,7 @@ pub(crate) struct TimeBarCalls {
     /// Starts playing, or pauses.
     pub(crate) toggle_playing: Callback<()>,
     /// Shows another part of the log.
-    pub(crate) look: Callback<ViewportChange>,
+    pub(crate) change_viewport: Callback<ViewportChange>,
     /// Zooms by a factor.
     pub(crate) zoom: Callback<f64>,
     /// Chooses another axis.
@@ -139,7 +139,7 @@ pub(crate) fn TimeBar(
             </div>
             <div class="time-middle">
                 // Above the line, so that the line stays under the pointer when this appears.
-                <Whole line density=whole on_viewport_change=calls.look />
+                <Whole line density=whole on_viewport_change=calls.change_viewport />
                 <LogLine session playhead head is_live lines calls />
             </div>
             <div class="time-place">
@@ -202,8 +202,8 @@ fn LogLine(
     let turn = move |event: WheelEvent| {
         let Some(at) = share_at(area, &event) else { return };
         event.prevent_default();
-        if let Some(look) = turned(&event, at) {
-            calls.look.run(look);
+        if let Some(change) = turned(&event, at) {
+            calls.change_viewport.run(change);
         }
     };
     let point = move |event: PointerEvent| {
@@ -245,14 +245,14 @@ fn LogLine(
             class="time-lines"
             node_ref=area
             on:wheel=turn
-            on:dblclick=move |_| calls.look.run(ViewportChange::Fit)
+            on:dblclick=move |_| calls.change_viewport.run(ViewportChange::Fit)
             on:pointermove=point
             on:pointerleave=move |_| pointed.set(None)
         >
             <Track playhead head line density markers range words on_seek=calls.seek on_range=calls.mark_range />
-            <Leaders terms line on_viewport_change=calls.look />
-            <Faults faults line on_seek=calls.seek on_viewport_change=calls.look />
-            <Versions line on_viewport_change=calls.look />
+            <Leaders terms line on_viewport_change=calls.change_viewport />
+            <Faults faults line on_seek=calls.seek on_viewport_change=calls.change_viewport />
+            <Versions line on_viewport_change=calls.change_viewport />
             <Ticks moments line />
             <span
                 class="moment"
@@ -276,10 +276,10 @@ fn LogLine(
 fn turned(event: &WheelEvent, at: f64) -> Option<ViewportChange> {
     let is_in_lines = event.delta_mode() != WheelEvent::DOM_DELTA_PIXEL;
     let pixels = |delta: f64| if is_in_lines { delta * LINE_PX } else { delta };
-    let aside = pixels(event.delta_x());
+    let sideways = pixels(event.delta_x());
     let down = pixels(event.delta_y());
-    if down.abs() < aside.abs() {
-        return Some(ViewportChange::Pan(aside * PAN_PX));
+    if down.abs() < sideways.abs() {
+        return Some(ViewportChange::Pan(sideways * PAN_PX));
     }
     (down != 0.0).then(|| ViewportChange::Zoom { at, times: (down * ZOOM_PX).exp() })
 }

@@ -120,15 +120,15 @@ impl Chart {
     /// point out; without it, this is the one with the largest value.
     pub(crate) fn new(page: &ChartPage, end_ms: Option<i64>, key: Option<&str>) -> Self {
         let unit = Unit::of_column(&page.column);
-        Self::with_look(page, end_ms, key, LabelStyle { unit, apart: APART, ahead: 0 })
+        Self::with_label_style(page, end_ms, key, LabelStyle { unit, apart: APART, ahead: 0 })
     }
 
     /// Does the same with another unit, or for another size.
-    pub(crate) fn with_look(
+    pub(crate) fn with_label_style(
         page: &ChartPage,
         end_ms: Option<i64>,
         key: Option<&str>,
-        look: LabelStyle,
+        label_style: LabelStyle,
     ) -> Self {
         let places = BarPlaces::of(page, end_ms);
         let values = page.bars.iter().map(|bar| bar.value);
@@ -139,7 +139,7 @@ impl Chart {
         let chosen = page.bars.iter().position(|bar| Some(bar.key.as_str()) == key);
         let chosen = chosen.or_else(|| largest(page));
         let mut chart =
-            Self { values: round_values((least, most), look.unit, top), ..Self::default() };
+            Self { values: round_values((least, most), label_style.unit, top), ..Self::default() };
         for (index, bar) in page.bars.iter().enumerate() {
             let left = places.left(bar, index) + places.width() * (1.0 - FILLED) / 2.0;
             let right = left + places.width() * FILLED;
@@ -160,7 +160,7 @@ impl Chart {
                 LabelledBar {
                     key: bar.key.clone(),
                     name,
-                    value: cell(&bar.text, look.unit),
+                    value: cell(&bar.text, label_style.unit),
                     at,
                     is_late: LATE < at,
                 }
@@ -175,7 +175,7 @@ impl Chart {
         if places.is_time {
             #[expect(clippy::cast_possible_truncation, reason = "a few thousand places")]
             let end = places.from + places.unit * (places.count as i64);
-            chart.names = time_names(places.from, end, places.unit.min(DAY_MS), look.apart);
+            chart.names = time_names(places.from, end, places.unit.min(DAY_MS), label_style.apart);
         }
         chart
     }

@@ -88,10 +88,10 @@ impl HealthClause {
 }
 
 impl Health {
-    /// Returns the health of a file. `troubles` are the events that each view has refused.
-    pub(crate) fn of_file(troubles: &[u64]) -> Self {
+    /// Returns the health of a file. `refusals` are the events that each view has refused.
+    pub(crate) fn of_file(refusals: &[u64]) -> Self {
         let mut health = Self::default();
-        let refusing: Vec<_> = troubles.iter().filter(|count| 0 < **count).collect();
+        let refusing: Vec<_> = refusals.iter().filter(|count| 0 < **count).collect();
         match refusing[..] {
             [] => {}
             [count] => health.problems.push(refused(*count, None, " by a view")),

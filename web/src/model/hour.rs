@@ -50,14 +50,14 @@ pub(crate) struct HourPlots {
     from_ms: u64,
     to_ms: u64,
     pub(crate) writes: Plot,
-    pub(crate) answers: Plot,
+    pub(crate) latency: Plot,
     pub(crate) lag: Plot,
     /// The starts and widths of the times in which the node did not count.
     pub(crate) gaps: Vec<(f64, f64)>,
     /// The places and times of the ticks.
     pub(crate) ticks: Vec<(f64, u64)>,
     /// The microseconds within which 99 of 100 writes were answered in the last minute.
-    pub(crate) answer_us: Option<u64>,
+    pub(crate) latency_us: Option<u64>,
 }
 
 impl HourPlots {
@@ -72,7 +72,7 @@ impl HourPlots {
         let ticks = (from_ms.div_ceil(step)..=to_ms / step).map(|tick| tick * step);
         hour.ticks = ticks.map(|at| (hour.x(at), at)).collect();
         hour.writes = hour.bars(samples, (span * MINUTE_MS / MAX_BARS).max(Sample::MS));
-        hour.answers = hour.latency_lines(samples);
+        hour.latency = hour.latency_lines(samples);
         hour.lag = hour.lag_lines(samples);
         let mut end = from_ms;
         for sample in samples.iter().filter(|sample| 0 < sample.counted_ms) {
@@ -85,7 +85,7 @@ impl HourPlots {
             hour.gaps.push((hour.x(end), 100.0 - hour.x(end)));
         }
         let recent = samples.iter().filter(|sample| to_ms < sample.at_ms + MINUTE_MS);
-        hour.answer_us = recent.filter_map(|sample| Some(sample.answer_us?.1)).max();
+        hour.latency_us = recent.filter_map(|sample| Some(sample.answer_us?.1)).max();
         Some(hour)
     }
 

@@ -126,8 +126,8 @@ pub(crate) struct Lanes {
     pub(crate) to_ms: u64,
     /// The leaders; without words, nobody led.
     pub(crate) leaders: Vec<LaneSpan>,
-    /// The outlines of writes that were answered, and of those that waited, 100 high.
-    pub(crate) answered: String,
+    /// The outlines of writes that were committed, and of those that waited, 100 high.
+    pub(crate) committed: String,
     pub(crate) waited: String,
     /// The outline of the age of what people saw, 100 high.
     pub(crate) age: String,
@@ -186,12 +186,13 @@ impl Lanes {
                 Some((after.committed.saturating_sub(before.committed), began))
             })
             .collect();
-        let most = bars.iter().map(|(answered, waiting)| *answered.max(waiting)).max().unwrap_or(0);
-        for (place, (answered, waiting)) in (0..).zip(bars) {
-            let (number, outline) = match (answered, waiting) {
+        let most =
+            bars.iter().map(|(committed, waiting)| *committed.max(waiting)).max().unwrap_or(0);
+        for (place, (committed, waiting)) in (0..).zip(bars) {
+            let (number, outline) = match (committed, waiting) {
                 (0, 0) => continue,
                 (0, waiting) => (waiting, &mut self.waited),
-                (answered, _) => (answered, &mut self.answered),
+                (committed, _) => (committed, &mut self.committed),
             };
             let left = percent(place, BARS);
             let top = 100.0 - percent(number, most);

@@ -139,9 +139,9 @@ impl TimeScale {
     }
 
     /// Returns the part that is shown after a change, or `None` for the whole log.
-    pub(crate) fn looked(&self, look: ViewportChange) -> Option<LogRange> {
+    pub(crate) fn range_after(&self, change: ViewportChange) -> Option<LogRange> {
         let (from, length) = self.extent();
-        match look {
+        match change {
             ViewportChange::Zoom { at, times } => {
                 let at = at.clamp(0.0, 1.0);
                 let zoomed = length * times;

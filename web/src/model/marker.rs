@@ -24,8 +24,8 @@ pub(crate) enum MarkerKind {
     Bookmark,
     /// A position at which a breakpoint stops.
     Breakpoint,
-    /// An event that a view set aside.
-    Aside,
+    /// An event that a view refused.
+    Refusal,
     /// The last event of a conflict between regions.
     Conflict,
     /// The last event before a fault in the cluster. Faults are drawn in their own lane.
@@ -35,7 +35,7 @@ pub(crate) enum MarkerKind {
 impl MarkerKind {
     /// The kinds that are drawn on the line itself, the last on top.
     const DRAWN: [Self; 6] =
-        [Self::Conflict, Self::Aside, Self::Breakpoint, Self::Bookmark, Self::B, Self::A];
+        [Self::Conflict, Self::Refusal, Self::Breakpoint, Self::Bookmark, Self::B, Self::A];
 
     /// Returns its symbol.
     pub(crate) const fn sign(self) -> &'static str {
@@ -44,7 +44,7 @@ impl MarkerKind {
             Self::B => "B",
             Self::Bookmark => "☆",
             Self::Breakpoint => "◆",
-            Self::Aside => "✕",
+            Self::Refusal => "✕",
             Self::Conflict => "≠",
             Self::Fault => "⚡",
         }

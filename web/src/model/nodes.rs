@@ -55,10 +55,10 @@ pub(crate) fn moved_text(node: &NodeStatus) -> String {
 /// Says who is affected by nodes that are down, or else who is behind. Key words are marked.
 pub(crate) fn affected(status: &StatusReport, report: &FollowersReport) -> Vec<(String, bool)> {
     let down = status.nodes.iter().filter(|node| node.state == Liveness::Down);
-    let told = |node: &NodeStatus| {
+    let down_words = |node: &NodeStatus| {
         [(format!("{} is down. ", node.node), true), (moved_text(node) + " ", false)]
     };
-    let mut words: Vec<_> = down.flat_map(told).collect();
+    let mut words: Vec<_> = down.flat_map(down_words).collect();
     if words.is_empty() {
         let behind = report.followers.iter().filter(|follower| is_behind(follower.lag)).count();
         let rest = match behind {

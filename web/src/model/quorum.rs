@@ -50,7 +50,7 @@ pub(crate) fn sentence(cluster: &ClusterState) -> Vec<(String, bool)> {
         .chaos
         .faults()
         .any(|fault| fault.step.text.contains("-outage") && fault.until_position.is_none());
-    let trouble = match off[..] {
+    let failure = match off[..] {
         [] => None,
         [one, ..] if is_powerless && is_lost(&one.zone) => {
             Some(format!("Zone {} is lost.", one.zone))
@@ -62,18 +62,18 @@ pub(crate) fn sentence(cluster: &ClusterState) -> Vec<(String, bool)> {
     let quorum = Quorum::of(cluster);
     // A frozen leader holds its lease for a while, but does no work.
     let leader = cluster.leader.as_ref().filter(|name| off.iter().all(|node| node.name != **name));
-    match (leader, trouble) {
+    match (leader, failure) {
         (Some(leader), None) => {
             let held = cluster.held_ms.map(|held| format!(" for {}", duration(held)));
             let rest = format!(" {leader} leads{}.", held.unwrap_or_default());
             vec![("Everything works.".to_owned(), true), (rest, false)]
         }
-        (Some(leader), Some(trouble)) => {
+        (Some(leader), Some(failure)) => {
             let rest = match quorum.filter(|quorum| !quorum.is_met()) {
                 Some(quorum) => format!(" {leader} cannot stay the leader: {}.", quorum.words()),
                 None => format!(" {leader} leads, and everything works."),
             };
-            vec![(trouble, true), (rest, false)]
+            vec![(failure, true), (rest, false)]
         }
         (None, _) => {
             let can = quorum.is_some_and(Quorum::is_met);

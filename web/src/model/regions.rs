@@ -39,7 +39,7 @@ pub(crate) const fn agreement(regions: &RegionsState) -> &'static str {
 
 /// Says who wrote what in a conflict, and who won: `Region 2 wrote n14; region 1 wrote n17 later and
 /// won.`
-pub(crate) fn told(conflict: &ConflictState) -> String {
+pub(crate) fn conflict_text(conflict: &ConflictState) -> String {
     let last = conflict.versions.len().saturating_sub(1);
     let has_winner = conflict.versions.iter().any(|version| version.is_overruled);
     let part = |(index, version): (usize, &VersionState)| {

@@ -82,7 +82,7 @@ impl Uptime {
 
     /// Returns true if 99.99 % of the observed time was up. Less than a day says nothing, unless it has used up the month.
     pub(crate) fn is_met(self) -> Option<bool> {
-        let can_tell = DAY_MS <= self.observed_ms() || ALLOWED_MS < self.down_ms;
-        can_tell.then(|| self.down_ms * OBJECTIVE <= self.observed_ms())
+        let is_conclusive = DAY_MS <= self.observed_ms() || ALLOWED_MS < self.down_ms;
+        is_conclusive.then(|| self.down_ms * OBJECTIVE <= self.observed_ms())
     }
 }

@@ -237,7 +237,7 @@ impl BoardState {
                 is_live: store.goes_on(),
                 clock_ms: self.clock_ms(),
             });
-            let answer = move |answer| match answer {
+            let on_reply = move |response| match response {
                 _ if log.try_get_untracked().is_none_or(|now| now.0 != generation) => {}
                 TileAnswer::Outline(outline) => self.outline.set(Some(outline)),
                 TileAnswer::Problem(problem) => {
@@ -245,7 +245,7 @@ impl BoardState {
                 }
                 _ => {}
             };
-            store.ask_tiles(&question, Box::new(answer));
+            store.ask_tiles(&question, Box::new(on_reply));
         });
     }
 }

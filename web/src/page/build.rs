@@ -275,13 +275,13 @@ fn Result(building: ViewBuilder, shown: Signal<String>) -> impl IntoView {
     let want = move || {
         let view = shown.get_untracked();
         let sort = sort.get_untracked();
-        let answer = move |reply| {
+        let on_reply = move |reply| {
             if let Reply::View(page) = reply {
                 known.try_set(page);
             }
         };
         let query = ViewQuery { view, sort, filter: String::new(), first: 0, count: ROWS };
-        (Request::View(query), answer)
+        (Request::View(query), on_reply)
     };
     react(move || {
         let _ = (at.get(), shown.get(), sort.get());
@@ -383,13 +383,13 @@ fn Words(building: ViewBuilder, shown: Signal<String>) -> impl IntoView {
         })
     };
     let refused = move || {
-        let troubles = store.session.with(|open| {
+        let refusals = store.session.with(|open| {
             open.iter()
                 .flat_map(|open| &open.views)
                 .find(|view| view.name == shown.get())
                 .map(|view| view.troubles)
         })?;
-        Some(match troubles {
+        Some(match refusals {
             0 => (true, "No event was refused.".to_owned()),
             count => (false, format!("{} refused.", counted(count, "event"))),
         })

@@ -31,7 +31,7 @@ pub(crate) fn SettingsPage() -> impl IntoView {
         })
     });
     let kept = RwSignal::new(None::<Result<KeptSessions, String>>);
-    let look = move || {
+    let refresh = move || {
         store.ask(Request::Kept, move |reply| match reply {
             Reply::Kept(sessions) => kept.set(Some(Ok(sessions))),
             Reply::Impossible(reason) => kept.set(Some(Err(reason))),
@@ -40,14 +40,14 @@ pub(crate) fn SettingsPage() -> impl IntoView {
     };
     react(move || {
         keeping.track();
-        look();
+        refresh();
     });
     let forget = Callback::new(move |name: String| {
         store.ask(Request::Forget { name }, move |reply| {
             if let Reply::Impossible(reason) = reply {
                 store.notice.set(Some(format!("It could not be deleted: {reason}.")));
             }
-            look();
+            refresh();
         });
     });
     let listed = move || {
@@ -92,15 +92,15 @@ pub(crate) fn SettingsPage() -> impl IntoView {
 fn MemorySection() -> impl IntoView {
     let store = expect_context::<Store>();
     let memory = RwSignal::new(None::<MemoryState>);
-    let look = move || {
+    let poll = move || {
         store.ask(Request::Memory, move |reply| {
             if let Reply::Memory(state) = reply {
                 memory.try_set(Some(state));
             }
         });
     };
-    look();
-    if let Ok(handle) = set_interval_with_handle(look, MEASURE_INTERVAL) {
+    poll();
+    if let Ok(handle) = set_interval_with_handle(poll, MEASURE_INTERVAL) {
         on_cleanup(move || handle.clear());
     }
     let budget =

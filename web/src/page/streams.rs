@@ -32,12 +32,12 @@ pub(crate) fn StreamsPage() -> impl IntoView {
     let want = move || {
         let (first, fit) = shown.get_untracked();
         let count = u32::try_from(fit).unwrap_or(u32::MAX);
-        let answer = move |reply| {
+        let on_reply = move |reply| {
             if let Reply::Events(page) = reply {
                 known.try_set(page);
             }
         };
-        (Request::Events { first, count }, answer)
+        (Request::Events { first, count }, on_reply)
     };
     react(move || {
         let _ = (shown.get(), version.get(), count.get(), filter.get());

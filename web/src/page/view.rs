@@ -86,7 +86,7 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
             first,
             count: u32::try_from(fit).unwrap_or(u32::MAX),
         };
-        let answer = move |reply| {
+        let on_reply = move |reply| {
             let Reply::View(page) = reply else { return };
             is_missing.try_set(page.is_none());
             if let Some(page) = &page {
@@ -95,7 +95,7 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
             }
             known.try_set(page);
         };
-        (Request::View(query), answer)
+        (Request::View(query), on_reply)
     };
     react(move || {
         let _ = (shown.get(), version.get(), playhead.get(), sort.get(), filter.get());

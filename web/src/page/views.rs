@@ -59,7 +59,7 @@ fn row(known: &ViewSummary, at: u64, store: Store) -> impl IntoView + use<> {
     let href = move || store.route.with(|route| route.on(page.clone()).to_string());
     let (tone, word) = match known.troubles {
         0 => (Tone::Ok, "current".to_owned()),
-        troubles => (Tone::Warn, format!("{} refused", grouped(troubles))),
+        refusals => (Tone::Warn, format!("{} refused", grouped(refusals))),
     };
     let state = view! { <Badge tone=Signal::stored(tone) word=Signal::stored(word) /> };
     let repair = store.route.with_untracked(|route| route.on_draft(&known.name).to_string());

@@ -141,7 +141,7 @@ impl Store {
             Login::NotNeeded | Login::As { .. } => {}
         }
         let asked = (source.get_value(), saved.with_untracked(|saved| saved.version));
-        let found = self.get("/boards").await.and_then(|answer| answer.json::<SavedSpecs>());
+        let found = self.get("/boards").await.and_then(|response| response.json::<SavedSpecs>());
         let is_idle =
             saving.with_untracked(|now| matches!(now, SaveState::Done | SaveState::Unread(_)));
         if !is_idle || asked != (source.get_value(), saved.with_untracked(|saved| saved.version)) {
@@ -255,12 +255,12 @@ impl Store {
     }
 
     /// Answers a question at the playhead: in the worker, or on the node while the tab lacks the log.
-    pub(crate) fn ask_tiles(self, question: &TileQuestion, answer: ResponseHandler) {
+    pub(crate) fn ask_tiles(self, question: &TileQuestion, on_reply: ResponseHandler) {
         if !untrack(|| self.is_remote()) {
             return self
                 .backend
                 .get_value()
-                .map_or((), |backend| backend.ask_tiles(question, answer));
+                .map_or((), |backend| backend.ask_tiles(question, on_reply));
         }
         let at = self.session.with_untracked(|open| {
             open.as_ref().filter(|open| !open.is_following).map(|it| format!("?at={}", it.position))
@@ -269,7 +269,7 @@ impl Store {
         let body = json(question);
         spawn_local(async move {
             let found = self.post_json(&path, &body).await;
-            answer(
+            on_reply(
                 found.unwrap_or_else(|error| TileAnswer::Problem(format!("No answer: {error}."))),
             );
         });

@@ -27,8 +27,8 @@ impl Store {
     }
 
     /// Shows another part of the log.
-    pub(crate) fn look(self, look: ViewportChange) {
-        self.show(untrack(|| self.line()).looked(look));
+    pub(crate) fn change_viewport(self, change: ViewportChange) {
+        self.show(untrack(|| self.line()).range_after(change));
     }
 
     /// Zooms by a factor, around the playhead if it is on the line.
@@ -36,7 +36,7 @@ impl Store {
         let at = self.playhead.get_untracked();
         let line = untrack(|| self.line());
         let at = if line.shows(at) { line.percent(at) / 100.0 } else { 0.5 };
-        self.show(line.looked(ViewportChange::Zoom { at, times }));
+        self.show(line.range_after(ViewportChange::Zoom { at, times }));
     }
 
     fn show(self, shown: Option<LogRange>) {
@@ -68,12 +68,12 @@ impl Store {
         let turn = StoredValue::new(SerialRequests::Free);
         let want = move || {
             let closer = self.travel().shown.get_untracked().map(LogRange::rounded);
-            let answer = move |reply| {
+            let on_reply = move |reply| {
                 if let Reply::Moments(moments) = reply {
                     self.travel().moments.set(moments);
                 }
             };
-            (Request::Moments { closer }, answer)
+            (Request::Moments { closer }, on_reply)
         };
         react(move || {
             let _ = coarse.get();

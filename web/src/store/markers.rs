@@ -16,8 +16,8 @@ use crate::reactive::react;
 pub(crate) enum PlaybackStop {
     /// The positions at which a condition becomes true.
     Breakpoint(Breakpoint),
-    /// The events that views set aside, if the user wants that.
-    Aside,
+    /// The events that views refused, if the user wants that.
+    Refusal,
     /// The conflicts between regions, if the user wants that.
     Conflict,
 }
@@ -112,7 +112,7 @@ impl Store {
     fn is_stopped_by(self, watched: &WatchedStop) -> bool {
         match watched.stop {
             PlaybackStop::Breakpoint(_) => true,
-            PlaybackStop::Aside => self.travel().stops_aside.is_on().get_untracked(),
+            PlaybackStop::Refusal => self.travel().stops_at_refusals.is_on().get_untracked(),
             PlaybackStop::Conflict => self.travel().stops_at_conflicts.is_on().get_untracked(),
         }
     }
@@ -168,7 +168,7 @@ impl Store {
                 .get()
                 .into_iter()
                 .map(PlaybackStop::Breakpoint)
-                .chain([PlaybackStop::Aside, PlaybackStop::Conflict])
+                .chain([PlaybackStop::Refusal, PlaybackStop::Conflict])
                 .map(watch)
                 .collect();
             if now != before {
@@ -203,7 +203,7 @@ impl Store {
             PlaybackStop::Breakpoint(Breakpoint { view, condition }) => {
                 Request::Onsets(OnsetQuery { view, condition, after })
             }
-            PlaybackStop::Aside => Request::SetAside { after },
+            PlaybackStop::Refusal => Request::SetAside { after },
             PlaybackStop::Conflict => Request::Conflicts { after },
         };
         let found = move |watched: &mut Vec<WatchedStop>, change: &dyn Fn(&mut WatchedStop)| {
@@ -236,7 +236,7 @@ impl PlaybackStop {
     fn kind(&self) -> MarkerKind {
         match self {
             Self::Breakpoint(_) => MarkerKind::Breakpoint,
-            Self::Aside => MarkerKind::Aside,
+            Self::Refusal => MarkerKind::Refusal,
             Self::Conflict => MarkerKind::Conflict,
         }
     }
@@ -244,7 +244,7 @@ impl PlaybackStop {
     fn words(&self) -> String {
         match self {
             Self::Breakpoint(breakpoint) => words(breakpoint),
-            Self::Aside => "a view refused the event".into(),
+            Self::Refusal => "a view refused the event".into(),
             Self::Conflict => "≠ regions wrote without knowing of each other".into(),
         }
     }

@@ -47,18 +47,18 @@ impl Store {
         });
         // After a rewind, or in another cluster, the same position is another event.
         let history = self.history();
-        let answered = StoredValue::new(None);
+        let last_requested = StoredValue::new(None);
         react(move || {
             let now = (wanted.get(), history.get());
             let Some((position, at_ms)) = now.0 else {
-                answered.set_value(None);
+                last_requested.set_value(None);
                 return self.simulated().past.set(None);
             };
-            if is_asked.get() || answered.get_value() == Some(now) {
+            if is_asked.get() || last_requested.get_value() == Some(now) {
                 return;
             }
             is_asked.set(true);
-            answered.set_value(Some(now));
+            last_requested.set_value(Some(now));
             self.ask(Request::ClusterAt { position, at_ms }, move |reply| {
                 if let Reply::Cluster(past) = reply {
                     self.simulated().past.set(past.map(|past| *past));

@@ -22,21 +22,21 @@ pub(super) fn editable(text: String) -> String {
     if text.starts_with('{') && !text.trim_end().contains('\n') { indented(&text) } else { text }
 }
 
-fn version_of(answer: &NodeResponse) -> Option<u64> {
+fn version_of(response: &NodeResponse) -> Option<u64> {
     // A proxy that compresses makes tags weak.
-    answer.header("etag")?.trim_matches(['W', '/', '"']).parse().ok()
+    response.header("etag")?.trim_matches(['W', '/', '"']).parse().ok()
 }
 
 impl Store {
     /// Returns the node's definitions.
     pub(crate) async fn definitions_in_use(self) -> Result<InUse, NodeError> {
-        let answer = self.get("/definitions?original=true").await?;
-        let version = version_of(&answer);
+        let response = self.get("/definitions?original=true").await?;
+        let version = version_of(&response);
         // A node with versions names none while it takes over another one.
         if version.is_none() && untrack(|| self.may_operate()) && self.releases().await.is_ok() {
             return Err(NodeError::Unreachable);
         }
-        Ok(InUse { text: editable(answer.text), version })
+        Ok(InUse { text: editable(response.text), version })
     }
 
     /// Returns the node's latest versions.

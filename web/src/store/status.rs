@@ -124,10 +124,10 @@ impl Store {
     pub(super) fn keep_health(self) {
         let Status { contact, health, has_faults } = self.status;
         let source = Memo::new(move |_| self.source());
-        let answered = StoredValue::new(None);
+        let last_response_ms = StoredValue::new(None);
         react(move || {
             source.track();
-            answered.set_value(None);
+            last_response_ms.set_value(None);
             contact.set(LastContact::Asking);
             has_faults.set(false);
         });
@@ -138,7 +138,7 @@ impl Store {
                 has_faults.set(true);
             }
         });
-        let listener = move |result| contact.set(self.contact_after(result, answered));
+        let listener = move |result| contact.set(self.contact_after(result, last_response_ms));
         self.poll(
             "/status",
             POLL_INTERVAL_MS,
@@ -180,17 +180,17 @@ impl Store {
     fn contact_after(
         self,
         result: Result<NodeResponse, NodeError>,
-        answered: StoredValue<Option<f64>>,
+        last_response_ms: StoredValue<Option<f64>>,
     ) -> LastContact {
         match result.and_then(|result| result.json()) {
             Ok(report) => {
-                answered.set_value(Some(now_ms()));
+                last_response_ms.set_value(Some(now_ms()));
                 LastContact::Reported(report)
             }
             // A proxy answers so for a node that is gone.
             Err(NodeError::Unreachable | NodeError::Refused { status: 502 | 504, .. }) => {
                 let url = untrack(|| self.node()).unwrap_or_default();
-                let ms = answered.get_value().map(|then| (now_ms() - then) as u64);
+                let ms = last_response_ms.get_value().map(|then| (now_ms() - then) as u64);
                 let host = host(&url).trim_end_matches('/').into();
                 LastContact::Lost { host, ms, is_offline: !window().navigator().on_line() }
             }

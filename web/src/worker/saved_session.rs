@@ -154,13 +154,13 @@ pub(super) fn uncapsule(
     events: &[u8],
 ) -> Result<(OpenedLog, OpenedCapsule), ReopenError> {
     let mut engine = replay(&capsule, events)?;
-    let told = OpenedCapsule {
+    let opened_capsule = OpenedCapsule {
         name: capsule.name.clone(),
         place: place_of(&capsule),
         verdict: verdict(&capsule, &mut engine),
     };
     capsule.name.insert_str(0, CAPSULE_OF);
-    Ok((opened(capsule, engine, false), told))
+    Ok((opened(capsule, engine, false), opened_capsule))
 }
 
 fn replay(capsule: &Capsule, events: &[u8]) -> Result<Engine, ReopenError> {

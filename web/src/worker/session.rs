@@ -88,7 +88,7 @@ pub(super) struct Session {
     /// The part that the browser has yet to keep.
     unsaved: UnsavedPart,
     /// The state that was sent last, so that only changes are sent.
-    told: Option<(SessionState, SearchState)>,
+    reported: Option<(SessionState, SearchState)>,
     regions: RegionsPage,
     study: Option<StudyRun>,
     outbox: Vec<WorkerMessage>,
@@ -130,7 +130,7 @@ impl Session {
             has_failed: false,
             keeping: Keeping::Never,
             unsaved: UnsavedPart::Nothing,
-            told: None,
+            reported: None,
             regions: RegionsPage::default(),
             study: None,
             outbox: Vec::new(),
@@ -398,13 +398,13 @@ impl Session {
             None => self.list.state(self.fork_set.engine().log()),
         };
         let now = (self.state(), search);
-        if self.told.as_ref().is_none_or(|told| told.1 != now.1) {
+        if self.reported.as_ref().is_none_or(|reported| reported.1 != now.1) {
             self.outbox.push(WorkerMessage::Update(Update::Search(now.1)));
         }
-        if self.told.as_ref().is_none_or(|told| told.0 != now.0) {
+        if self.reported.as_ref().is_none_or(|reported| reported.0 != now.0) {
             self.outbox.push(WorkerMessage::Update(Update::Session(now.0.clone())));
         }
-        self.told = Some(now);
+        self.reported = Some(now);
         self.send_connection();
     }
 

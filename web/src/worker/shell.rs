@@ -93,11 +93,11 @@ pub(crate) fn start() {
         is_keeping: RefCell::new(false),
         last_tick: RefCell::new(js_sys::Date::now()),
     });
-    let hearer = Rc::clone(&shell);
+    let receiver = Rc::clone(&shell);
     let reader = Rc::clone(&shell);
     let connected = Rc::clone(&shell);
     port.listen(
-        move |asked, more| receive(&hearer, asked, more),
+        move |asked, more| receive(&receiver, asked, more),
         move |question| reader.session.borrow_mut().tiles(&question, &mut end_of_slice()),
         move |change| server::note_page(&connected, change),
     );
@@ -135,7 +135,7 @@ fn with(shell: &Shell, act: impl FnOnce(&mut Session)) {
 }
 
 fn flush(shell: &Shell) {
-    with(shell, |session| session.drain().iter().for_each(|told| shell.port.send(told)));
+    with(shell, |session| session.drain().iter().for_each(|message| shell.port.send(message)));
 }
 
 /// Advances the simulated cluster and the connection to a server, and sends the progress of
@@ -290,9 +290,9 @@ pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
         let opened =
             capsule.and_then(|(capsule, events)| Ok(saved_session::uncapsule(capsule, &events)?));
         match opened {
-            Ok((opened, told)) => {
+            Ok((opened, opened_capsule)) => {
                 place(&shell, opened);
-                shell.port.send(&WorkerMessage::Update(Update::Capsule(told)));
+                shell.port.send(&WorkerMessage::Update(Update::Capsule(opened_capsule)));
             }
             Err(error) => fail(&shell, &file, &error),
         }

@@ -22,7 +22,7 @@ pub(super) struct StudyRun {
     objective: Objective,
     is_running: bool,
     /// The progress when the page was last informed.
-    told: Option<u64>,
+    reported: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -49,7 +49,7 @@ impl StudyRun {
         };
         let stage = StudyStage::Measuring(Measuring::new(0, FAILURES));
         let objective = Objective { availability, ..Objective::default() };
-        Ok(Self { stage, query, objective, is_running: true, told: None })
+        Ok(Self { stage, query, objective, is_running: true, reported: None })
     }
 
     /// Returns the settings, once the failures are measured.
@@ -108,7 +108,7 @@ impl StudyRun {
         };
         // The last percent is reported twice, the second time when the study is over.
         let now = done * 100 / total.max(1) * 2 + u64::from(!self.is_running);
-        if self.told.replace(now) == Some(now) {
+        if self.reported.replace(now) == Some(now) {
             return None;
         }
         let objective = self.objective;

@@ -45,13 +45,13 @@ impl Chart {
         lines: &[Series],
         times: (i64, i64),
         open_after: i64,
-        look: LabelStyle,
+        label_style: LabelStyle,
     ) -> Self {
         let values = || lines.iter().flat_map(|line| &line.points).map(|point| point.1);
         let least = values().fold(0.0, f64::min);
         let most = values().fold(0.0, f64::max);
         // Half steps, so that the scale does not move with every event.
-        let half = round_step(least, most, look.unit) / 2.0;
+        let half = round_step(least, most, label_style.unit) / 2.0;
         let frame = ChartDomain { times, values: (least, (most / half).ceil() * half) };
         let paths = |Series { points, .. }: &Series| {
             let ended = points.partition_point(|point| point.0 <= open_after);
@@ -61,8 +61,13 @@ impl Chart {
         };
         Self {
             lines: lines.iter().map(paths).collect(),
-            values: round_values(frame.values, look.unit, |value| frame.place((0, value)).1),
-            names: time_names(times.0 + look.ahead, times.1 + look.ahead, 1, look.apart),
+            values: round_values(frame.values, label_style.unit, |value| frame.place((0, value)).1),
+            names: time_names(
+                times.0 + label_style.ahead,
+                times.1 + label_style.ahead,
+                1,
+                label_style.apart,
+            ),
             ..Self::default()
         }
     }

@@ -23,9 +23,9 @@ fn time_without_samples_is_a_gap_that_no_line_crosses() {
 
     assert_eq!(hour.gaps, [(25.0, 25.0)]);
     assert_eq!(hour.writes.lines[0].path.matches('z').count(), 45);
-    assert_eq!(hour.answers.lines[1].path.matches('M').count(), 2);
-    assert_eq!([&hour.writes.levels[1].1, &hour.answers.levels[1].1], ["2 /s", "10 ms"]);
-    assert_eq!((hour.answer_us, hour.ticks.len()), (Some(12_000), 7));
+    assert_eq!(hour.latency.lines[1].path.matches('M').count(), 2);
+    assert_eq!([&hour.writes.levels[1].1, &hour.latency.levels[1].1], ["2 /s", "10 ms"]);
+    assert_eq!((hour.latency_us, hour.ticks.len()), (Some(12_000), 7));
 }
 
 #[test]

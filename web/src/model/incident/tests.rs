@@ -93,7 +93,7 @@ fn lanes_show_who_led_and_what_waited() {
         lanes.leaders.iter().map(|span| (span.at, span.width, span.words.as_deref())).collect();
     assert_eq!(leaders, [(0.0, 25.0, Some("A")), (25.0, 50.0, None), (75.0, 25.0, Some("C"))]);
     assert_eq!((lanes.max_waiting, lanes.oldest_ms), (4, 200));
-    assert_eq!(lanes.answered.matches('z').count(), 2, "2 writes before, and 4 after");
+    assert_eq!(lanes.committed.matches('z').count(), 2, "2 writes before, and 4 after");
     assert_eq!(lanes.waited.matches('z').count(), 1, "a write that waits is drawn once");
     assert_eq!(lanes.ticks(100), [(75.0, "+200 ms".into())]);
     assert_eq!((lanes.place(100), lanes.place(500), lanes.moment(0.25)), (Some(25.0), None, 100));

@@ -27,19 +27,19 @@ fn a_leap_is_a_hundredth_of_the_line_and_stays_on_it() {
 fn a_line_is_zoomed_panned_and_fits_again() {
     let shown = |from, to| Some(LogRange { from, to });
     let whole = TimeScale::new(Axis::even((0, 1_000)), None);
-    let half = whole.looked(ViewportChange::Zoom { at: 1.0, times: 0.5 });
+    let half = whole.range_after(ViewportChange::Zoom { at: 1.0, times: 0.5 });
     assert_eq!(half, shown(500.0, 1_000.0));
     let line = TimeScale::new(Axis::even((0, 1_000)), half);
     assert_eq!([line.percent(750), line.percent(3), line.percent(5_000)], [50.0, 0.0, 100.0]);
     assert!(!line.shows(499) && line.shows(500) && line.meets(3, 500) && !line.meets(3, 499));
-    assert_eq!(line.looked(ViewportChange::Pan(-0.5)), shown(250.0, 750.0));
-    assert_eq!(line.looked(ViewportChange::Pan(9.0)), half);
-    assert_eq!(line.looked(ViewportChange::Zoom { at: 0.5, times: 2.0 }), None);
+    assert_eq!(line.range_after(ViewportChange::Pan(-0.5)), shown(250.0, 750.0));
+    assert_eq!(line.range_after(ViewportChange::Pan(9.0)), half);
+    assert_eq!(line.range_after(ViewportChange::Zoom { at: 0.5, times: 2.0 }), None);
     assert_eq!(
-        line.looked(ViewportChange::At(LogRange { from: 30.0, to: 90.0 })),
+        line.range_after(ViewportChange::At(LogRange { from: 30.0, to: 90.0 })),
         shown(30.0, 90.0)
     );
-    assert_eq!(line.looked(ViewportChange::Fit), None);
+    assert_eq!(line.range_after(ViewportChange::Fit), None);
     assert_eq!(line.revealing(0), shown(0.0, 500.0));
     assert_eq!(line.revealing(490), shown(440.0, 940.0));
 }
@@ -47,9 +47,9 @@ fn a_line_is_zoomed_panned_and_fits_again() {
 #[test]
 fn no_fewer_than_a_few_events_are_shown() {
     let zoom = ViewportChange::Zoom { at: 0.5, times: 0.5 };
-    assert_eq!(TimeScale::new(Axis::even((0, 15)), None).looked(zoom), None);
+    assert_eq!(TimeScale::new(Axis::even((0, 15)), None).range_after(zoom), None);
     let shown = Some(LogRange { from: 3.0, to: 15.0 });
-    assert_eq!(TimeScale::new(Axis::even((0, 1_000)), shown).looked(zoom), shown);
+    assert_eq!(TimeScale::new(Axis::even((0, 1_000)), shown).range_after(zoom), shown);
     // The shown part may be gone after the log was rewound.
     assert!(TimeScale::new(Axis::even((0, 12)), shown).is_whole());
 }
@@ -83,7 +83,7 @@ proptest! {
 
     #[test]
     fn zooming_keeps_the_position_under_the_pointer(line in some_line(), at in 0.0_f64..=1.0, times in 0.1_f64..1.0) {
-        let shown = line.looked(ViewportChange::Zoom { at, times });
+        let shown = line.range_after(ViewportChange::Zoom { at, times });
         let zoomed = TimeScale::new(line.axis.clone(), shown);
         let before = line.position(at);
         prop_assert!(zoomed.position(at).abs_diff(before) <= 1);

@@ -2,7 +2,7 @@ use everview_protocol::session::{
     ConflictState, ObserverCondition, RegionState, RegionsState, VersionState,
 };
 
-use super::{accepting, conflicts, told};
+use super::{accepting, conflict_text, conflicts};
 
 fn regions(conditions: &[ObserverCondition]) -> RegionsState {
     let region = |(number, condition): (u8, &ObserverCondition)| RegionState {
@@ -56,7 +56,10 @@ fn a_conflict_is_told_by_who_wrote_what() {
         settled: None,
     };
     let won = conflict(&[(2, "n14", true), (1, "n17", false)], false);
-    assert_eq!(told(&won), "Region 2 wrote n14; region 1 wrote n17 later and won.");
+    assert_eq!(conflict_text(&won), "Region 2 wrote n14; region 1 wrote n17 later and won.");
     let open = conflict(&[(1, "10", false), (2, "12", false)], true);
-    assert_eq!(told(&open), "Region 1 wrote 10; region 2 wrote 12. Nobody has decided yet.");
+    assert_eq!(
+        conflict_text(&open),
+        "Region 1 wrote 10; region 2 wrote 12. Nobody has decided yet."
+    );
 }

@@ -197,7 +197,7 @@ pub(super) fn Remarks(board_state: BoardState) -> impl IntoView {
     let button = |words: &'static str, act: Box<dyn Fn()>| {
         view! { <button type="button" class="button" on:click=move |_| act()>{words}</button> }
     };
-    let trouble = move || {
+    let save_failure = move || {
         let (text, buttons) = match store.boards().saving.get() {
             SaveState::Done | SaveState::Busy | SaveState::Closed => return None,
             SaveState::Unread(reason) => {
@@ -249,7 +249,7 @@ pub(super) fn Remarks(board_state: BoardState) -> impl IntoView {
         })
     };
     view! {
-        {part(trouble)}
+        {part(save_failure)}
         {part(move || problem.get().map(|problem| view! { <div class="board-remark"><p>{format!("The tiles are not up to date. {problem}")}</p></div> }))}
         {part(undo)}
     }

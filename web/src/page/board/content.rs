@@ -116,7 +116,7 @@ impl Slot {
         focus_later("drawer");
     }
 
-    fn look(self, tile: &TileSpec, now: i64) -> LabelStyle {
+    fn label_style(self, tile: &TileSpec, now: i64) -> LabelStyle {
         let apart = if matches!(tile.size, Size::Small | Size::Medium) { 36.0 } else { 12.0 };
         LabelStyle { unit: tile.shown_unit(), apart, ahead: self.board_state.zone().ahead(now) }
     }
@@ -242,7 +242,7 @@ fn lines(
     now: i64,
     window_ms: Option<i64>,
 ) -> AnyView {
-    let look = slot.look(&slot.tile.get(), now);
+    let label_style = slot.label_style(&slot.tile.get(), now);
     let Range { start: from, end: to } = times;
     let is_open = now < to && !slot.board_state.store().is_finished();
     // A file may end in the middle of a period. One whose times are the starts of periods has whole ones.
@@ -251,7 +251,7 @@ fn lines(
         .zip(window_ms)
         .is_some_and(|(start, length)| (start + 1..start + length * 6 / 7).contains(&now));
     let open_after = if is_open || is_cut_short { now - window_ms.unwrap_or(0) } else { i64::MAX };
-    let mut chart = Chart::of_lines(lines, (from, to), open_after, look);
+    let mut chart = Chart::of_lines(lines, (from, to), open_after, label_style);
     chart.not_yet =
         is_open.then(|| float(now.max(from).abs_diff(from)) / float(to.abs_diff(from)) * 100.0);
     let at = chart.not_yet.unwrap_or(100.0);
@@ -269,7 +269,7 @@ fn lines(
         let value = |line: &Series| {
             let (_, value) = line.points.iter().find(|point| point.0 == moment)?;
             let name = line.figure.group.as_deref().map(|it| label(it, slot.board_state.zone()) + ": ");
-            Some(format!("\n{}{}", name.unwrap_or_default(), amount(*value, look.unit)))
+            Some(format!("\n{}{}", name.unwrap_or_default(), amount(*value, label_style.unit)))
         };
         let date = slot.board_state.zone().date(moment.max(from));
         let values: String = lines.iter().filter_map(value).collect();
@@ -303,10 +303,10 @@ fn columns(slot: Slot, tile: &TileSpec, columns: &[(i64, Figure)], shown: &Shown
     let index = chosen.unwrap_or(starts.len().saturating_sub(1));
     let Some((start, figure)) = columns.get(index) else { return ().into_any() };
     let start = *start;
-    let look = slot.look(tile, start);
+    let label_style = slot.label_style(tile, start);
     let bar = |(start, figure): &(i64, Figure)| Bar {
         key: start.to_string(),
-        time_ms: Some(start + look.ahead),
+        time_ms: Some(start + label_style.ahead),
         value: figure.value.unwrap_or_default(),
         ..Bar::default()
     };
@@ -315,12 +315,12 @@ fn columns(slot: Slot, tile: &TileSpec, columns: &[(i64, Figure)], shown: &Shown
         bars: columns.iter().map(bar).collect(),
         ..ChartPage::default()
     };
-    let mut chart = Chart::with_look(&page, None, Some(&start.to_string()), look);
+    let mut chart = Chart::with_label_style(&page, None, Some(&start.to_string()), label_style);
     let at = chart.pointed.take().map_or(0.0, |pointed| pointed.at);
-    let is_open = period.start(now + look.ahead) <= start + look.ahead
+    let is_open = period.start(now + label_style.ahead) <= start + label_style.ahead
         && !slot.board_state.store().is_finished();
     // A span may begin or end within a week, a month or an hour.
-    let end = period.end(start + look.ahead);
+    let end = period.end(start + label_style.ahead);
     let range_end = shown.range_ms.end + slot.board_state.zone().ahead(shown.range_ms.end);
     let is_cut = shown.choice.span().is_some() && (start < shown.range_ms.start || range_end < end);
     let so_far = if is_open {
@@ -348,7 +348,7 @@ fn columns(slot: Slot, tile: &TileSpec, columns: &[(i64, Figure)], shown: &Shown
     view! {
         <div class="chart chart-columns">
             <button type="button" class="ask chart-call" title="Why? The arrow keys choose another column." on:click=explain on:keydown=press>
-                <b>{name}</b>{format!(": {}", text_of(figure, look.unit))}
+                <b>{name}</b>{format!(": {}", text_of(figure, label_style.unit))}
             </button>
             <div class="plot" on:mousemove=move |event| { point(&event); } on:mouseleave=move |_| slot.pointed.set(None) on:click=explain>
                 <i class="chart-lead" style:--at=format!("{at:.2}%")></i>

@@ -169,8 +169,8 @@ fn choose_kind(slot: Slot, kind: Kind) {
     range.span = None;
     range.filters.clear();
     let question = TileQuestion::Read { tiles: vec![tile.clone()], range };
-    let change = move |answer| {
-        let TileAnswer::Reading(mut reading) = answer else { return };
+    let change = move |response| {
+        let TileAnswer::Reading(mut reading) = response else { return };
         if slot.tile.try_get_untracked() == Some(tile)
             && let Some(own) = reading.tiles.pop()
         {

@@ -145,9 +145,9 @@ impl BoardState {
         let begun = now_ms();
         let is_live = store.goes_on() && store.is_following();
         let is_remote = store.is_remote();
-        let answer = move |answer: TileAnswer| {
-            let is_done = matches!(&answer, TileAnswer::Reading(reading) if reading.is_complete);
-            let pause = match &answer {
+        let on_reply = move |response: TileAnswer| {
+            let is_done = matches!(&response, TileAnswer::Reading(reading) if reading.is_complete);
+            let pause = match &response {
                 TileAnswer::Problem(_) => 2 * REMOTE,
                 // The node computes each reading anew, and has other work.
                 _ if is_remote && (is_live || !is_done) => {
@@ -156,7 +156,7 @@ impl BoardState {
                 _ if is_live && is_done => LIVE,
                 _ => Duration::ZERO,
             };
-            self.contents.try_update(|contents| match answer {
+            self.contents.try_update(|contents| match response {
                 TileAnswer::Reading(reading) => contents.take(tiles, &choice, reading),
                 TileAnswer::Problem(problem) => contents.problem = Some(problem),
                 _ => {}
@@ -171,6 +171,6 @@ impl BoardState {
             };
             if pause.is_zero() { go_on() } else { set_timeout(go_on, pause) }
         };
-        store.ask_tiles(&question, Box::new(answer));
+        store.ask_tiles(&question, Box::new(on_reply));
     }
 }

@@ -125,8 +125,8 @@ pub(super) fn caption(board_state: BoardState, tile: &TileSpec, shown: &ShownTil
 /// Saves the answer to a question for CSV as a file. The worker reads a large view in several steps.
 fn download(store: Store, question: TileQuestion, file_name: String) {
     let asked = question.clone();
-    let finish = move |answer| {
-        let problem = match answer {
+    let finish = move |response| {
+        let problem = match response {
             TileAnswer::Csv(text) => return save(&file_name, text.as_bytes()),
             TileAnswer::Later if !untrack(|| store.is_remote()) => {
                 return download(store, question, file_name);

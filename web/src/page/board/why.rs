@@ -76,14 +76,14 @@ fn ask(store: Store, turn: StoredValue<SerialRequests>, found: RwSignal<WhyResul
         return turn.set_value(SerialRequests::AskAgain);
     }
     turn.set_value(SerialRequests::Asked);
-    let answer = move |mut answer: TileAnswer| {
+    let on_reply = move |mut response: TileAnswer| {
         // Other events leave the drawer alone, and with it the focus.
-        if let TileAnswer::Why { why: WhyPage { position, .. }, .. } = &mut answer {
+        if let TileAnswer::Why { why: WhyPage { position, .. }, .. } = &mut response {
             *position = 0;
         }
-        let is_complete = answer.is_complete();
+        let is_complete = response.is_complete();
         if is_complete {
-            found.try_set(Some((title, unit, answer)));
+            found.try_set(Some((title, unit, response)));
         }
         if turn
             .try_update_value(std::mem::take)
@@ -92,7 +92,7 @@ fn ask(store: Store, turn: StoredValue<SerialRequests>, found: RwSignal<WhyResul
             untrack(|| ask(store, turn, found));
         }
     };
-    store.ask_tiles(&question, Box::new(answer));
+    store.ask_tiles(&question, Box::new(on_reply));
 }
 
 /// The drawer of the figure that is asked for.

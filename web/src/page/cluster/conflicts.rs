@@ -8,7 +8,7 @@ use leptos::prelude::*;
 use super::regions::{RegionBoxes, names_of};
 use crate::component::badge::{Badge, Tone};
 use crate::model::format::{counted, grouped};
-use crate::model::regions::{agreement, told};
+use crate::model::regions::{agreement, conflict_text};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
@@ -261,7 +261,7 @@ fn conflict(state: &ConflictState, ask: Callback<RegionsRequest>) -> impl IntoVi
             <td><ul class="versions">{versions}</ul></td>
             <td>{state.rule.clone()}</td>
             <td>
-                <p>{told(state)}</p>
+                <p>{conflict_text(state)}</p>
                 <p class="hint">{state.reason.clone()} {settled}</p>
             </td>
         </tr>

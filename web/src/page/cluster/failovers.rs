@@ -25,7 +25,7 @@ pub(crate) fn Failovers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
             now.iter().flat_map(|now| &now.failovers).map(of).collect::<Vec<_>>()
         })
     });
-    let told = Memo::new(move |_| {
+    let shown = Memo::new(move |_| {
         let wanted = store.route.with(|route| route.incident);
         all.with(|all| {
             let it = all.iter().find(|(failover, _)| Some(failover.at_ms) == wanted);
@@ -35,7 +35,7 @@ pub(crate) fn Failovers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let longest = move || {
         all.with(|all| all.iter().filter_map(|(one, _)| led_after(one)).max().unwrap_or(1).max(1))
     };
-    let chosen = move || told.with(|told| told.as_ref().map(|(one, _)| one.at_ms));
+    let chosen = move || shown.with(|shown| shown.as_ref().map(|(one, _)| one.at_ms));
     let rows = move || {
         let longest = longest();
         let chosen = chosen();
@@ -53,7 +53,7 @@ pub(crate) fn Failovers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
                     <p class="hint">"All on one scale: a longer bar took longer. Filled: until the loss was noticed."</p>
                     <ol id="failovers">{part(rows)}</ol>
                 </section>
-                {part(move || told.get().map(|(failover, cause)| view! { <Incident failover cause cluster /> }))}
+                {part(move || shown.get().map(|(failover, cause)| view! { <Incident failover cause cluster /> }))}
             </div>
         </When>
     }

@@ -166,7 +166,7 @@ fn draw(
                 <div class="led-lane">{lanes.leaders.iter().map(leader).collect_view()}</div>
                 <div class="phase-lane">{phases}</div>
                 <svg class="write-lane" viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
-                    <path class="chart-bars" d=lanes.answered.clone() />
+                    <path class="chart-bars" d=lanes.committed.clone() />
                     <path class="writes-waited" d=lanes.waited.clone() />
                 </svg>
                 <svg class="age-lane" viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">

@@ -6,7 +6,7 @@ use leptos::prelude::*;
 
 use crate::component::sentence::sentence;
 use crate::model::format::counted;
-use crate::model::regions::told;
+use crate::model::regions::conflict_text;
 use crate::reactive::{When, part};
 use crate::store::Store;
 use crate::zone::Zone;
@@ -58,7 +58,7 @@ fn row(conflict: &ConflictState, zone: Zone) -> AnyView {
     view! {
         <tr>
             <th scope="row">{format!("{}, {}", conflict.row, conflict.field.as_deref().unwrap_or_default())}</th>
-            <td>{told(conflict)} {conflict.settled.is_some().then_some(" It has been overwritten since.")}</td>
+            <td>{conflict_text(conflict)} {conflict.settled.is_some().then_some(" It has been overwritten since.")}</td>
             <td>{conflict.rule.clone()}</td>
             <td>{zone.moment((micros / 1_000).cast_signed())}</td>
         </tr>

@@ -20,7 +20,7 @@ pub(crate) fn Sla(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
 }
 
 fn parts(sla: &SlaState) -> AnyView {
-    let answer = match &sla.availability {
+    let headline = match &sla.availability {
         Some(reached) => (
             format!("{reached} available."),
             format!(" {} may still be without service this year.", duration(sla.left_ms)),
@@ -37,7 +37,7 @@ fn parts(sla: &SlaState) -> AnyView {
         _ => "No outage yet.".to_owned(),
     };
     view! {
-        <p class="answer" role="status"><b>{answer.0}</b>{answer.1}</p>
+        <p class="answer" role="status"><b>{headline.0}</b>{headline.1}</p>
         <div class="cards">
             <div class="card">
                 <p class="big">{sla.objective.clone()}</p>

@@ -24,7 +24,7 @@ const FIRST_CELLS: usize = 3;
 const MAX_JOINED_VIEWS: usize = 4;
 
 pub(super) fn result(drafting: DraftEditor) -> AnyView {
-    let answer = move || {
+    let heading = move || {
         let (statements, says, action) = words(drafting);
         let statement = |(key, rest): Statement| view! { <span><b>{key}</b>{rest}</span>" " };
         view! {
@@ -45,7 +45,7 @@ pub(super) fn result(drafting: DraftEditor) -> AnyView {
     };
     view! {
         <section class="draft-result" aria-label="What would change" aria-busy=Signal::derive(move || drafting.is_replaying.get().to_string())>
-            <div class="definitions-result" role="status">{part(answer)}</div>
+            <div class="definitions-result" role="status">{part(heading)}</div>
             {part(details)}
         </section>
     }

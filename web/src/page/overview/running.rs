@@ -47,12 +47,12 @@ fn Latest() -> impl IntoView {
         let last =
             if search.is_filtered { search.found } else { at - untrack(|| store.base()).min(at) };
         let first = last.saturating_sub(u64::from(ROWS));
-        let answer = move |reply| {
+        let on_reply = move |reply| {
             if let Reply::Events(page) = reply {
                 rows.try_set(page.rows.into_iter().rev().collect());
             }
         };
-        (Request::Events { first, count: ROWS }, answer)
+        (Request::Events { first, count: ROWS }, on_reply)
     };
     react(move || {
         let _ = at.get();
@@ -185,12 +185,12 @@ fn Sums() -> impl IntoView {
     let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let query = ChartQuery { view: view.get_untracked().unwrap_or_default(), column: None };
-        let answer = move |reply| {
+        let on_reply = move |reply| {
             if let Reply::Chart(page) = reply {
                 known.try_set(page);
             }
         };
-        (Request::Chart(query), answer)
+        (Request::Chart(query), on_reply)
     };
     react(move || {
         let _ = at.get();

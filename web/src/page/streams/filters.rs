@@ -65,10 +65,10 @@ fn Advice() -> impl IntoView {
     let advice = RwSignal::new(None::<String>);
     let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
-        let answer = move |reply| {
+        let on_reply = move |reply| {
             advice.try_set(if let Reply::Invalid(words) = reply { Some(words) } else { None });
         };
-        (Request::CheckFilter(text.get_untracked()), answer)
+        (Request::CheckFilter(text.get_untracked()), on_reply)
     };
     react(move || {
         let _ = (text.get(), has_events.get());

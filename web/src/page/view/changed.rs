@@ -54,7 +54,7 @@ pub(super) fn changes(store: Store, name: StoredValue<String>) -> Memo<ChangedCe
         let (_, to) = at.get_untracked();
         let from = Some(to.saturating_sub(1));
         let query = DiffQuery { view: name.get_value(), from, to, first: 0, count: MAX_ROWS };
-        let answer = move |reply| {
+        let on_reply = move |reply| {
             let Reply::Diff(Some(page)) = reply else {
                 return drop(known.try_set(ChangedCells::default()));
             };
@@ -68,7 +68,7 @@ pub(super) fn changes(store: Store, name: StoredValue<String>) -> Memo<ChangedCe
             let there = page.rows.iter().filter(|row| row.change != RowChange::Removed);
             known.try_set(ChangedCells(there.map(cells).collect()));
         };
-        (Request::Diff(query), answer)
+        (Request::Diff(query), on_reply)
     };
     react(move || {
         let (_, at) = at.get();

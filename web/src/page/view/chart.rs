@@ -41,12 +41,12 @@ pub(in crate::page) fn drawn(
     let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let query = ChartQuery { view: name.get_untracked(), column: column.get_untracked() };
-        let answer = move |reply| {
+        let on_reply = move |reply| {
             if let Reply::Chart(page) = reply {
                 known.try_set(page);
             }
         };
-        (Request::Chart(query), answer)
+        (Request::Chart(query), on_reply)
     };
     react(move || {
         let _ = (at.get(), column.get(), name.get());

@@ -18,7 +18,7 @@ pub(super) struct VisibleRows {
 }
 
 impl VisibleRows {
-    fn selected(&self, (place, column): (u64, usize)) -> Option<SelectedRow> {
+    fn selected(&self, place: u64, column: usize) -> Option<SelectedRow> {
         let row = usize::try_from(place.checked_sub(self.first)?).ok()?;
         let column = self.columns.get(column).cloned().flatten();
         Some(SelectedRow { key: self.keys.get(row)?.clone(), column })
@@ -36,8 +36,8 @@ pub(super) fn cursor(store: Store, visible: Signal<VisibleRows>) -> GridCursor {
     // A selected cell whose row is not loaded yet.
     let wanted = RwSignal::new(None::<(u64, usize)>);
     react(move || {
-        let Some(at) = wanted.get() else { return };
-        if let Some(selected) = visible.with(|visible| visible.selected(at)) {
+        let Some((place, column)) = wanted.get() else { return };
+        if let Some(selected) = visible.with(|visible| visible.selected(place, column)) {
             wanted.set(None);
             store.route.update(|route| route.selected = Some(selected));
         }

@@ -27,7 +27,7 @@ impl Cluster {
             ObservedCluster::PerRegion(_) => 0,
         };
         let moments = self.past.between(from, to);
-        let told = moments.iter().filter_map(|moment| {
+        let incident_moments = moments.iter().filter_map(|moment| {
             let ObservedCluster::OneLog(status) = &moment.observed else { return None };
             let stale = moment.observed.health().and_then(stale_since);
             Some(IncidentMoment {
@@ -41,6 +41,6 @@ impl Cluster {
         });
         let lost =
             moments.first().zip(moments.last()).map(|(first, last)| lost(last) - lost(first));
-        Some(IncidentState { moments: told.collect(), lost: lost.unwrap_or(0) })
+        Some(IncidentState { moments: incident_moments.collect(), lost: lost.unwrap_or(0) })
     }
 }

@@ -68,12 +68,12 @@ impl RegionReader {
             self.silent_since = None;
             return;
         }
-        let is_patient = match (self.at, self.silent_since) {
+        let is_within_timeout = match (self.at, self.silent_since) {
             (None, _) => false,
             (Some(_), None) => true,
             (Some(_), Some(since)) => now.millis_since(since) < TIMEOUT,
         };
-        match running.next().filter(|_| !is_patient) {
+        match running.next().filter(|_| !is_within_timeout) {
             Some(other) => (self.at, self.silent_since) = (Some(other.id), None),
             None => self.silent_since = self.silent_since.or(Some(now)),
         }

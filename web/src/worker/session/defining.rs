@@ -10,7 +10,8 @@ use super::Session;
 const BUILT: usize = 5_000;
 
 /// The reason why views cannot be defined while a fork is shown.
-const ASIDE: &str = "another future is looked at: go back to the log itself to define its views";
+const FORK_IS_SHOWN: &str =
+    "another future is looked at: go back to the log itself to define its views";
 
 impl Session {
     /// Returns the text of the definitions: of those that are being built, if there are any.
@@ -24,7 +25,7 @@ impl Session {
             Err(error) => return Reply::Invalid(error.to_string()),
         };
         if self.fork_set.current().is_some() {
-            return Reply::Invalid(ASIDE.into());
+            return Reply::Invalid(FORK_IS_SHOWN.into());
         }
         if let Err(error) = self.fork_set.root_mut().begin_define(&parsed) {
             let log = Some(self.fork_set.root().log());
@@ -72,7 +73,7 @@ impl Session {
 
     pub(super) fn undo_define(&mut self) -> Reply {
         if self.fork_set.current().is_some() {
-            return Reply::Impossible(ASIDE.into());
+            return Reply::Impossible(FORK_IS_SHOWN.into());
         }
         let engine = self.fork_set.root_mut();
         let Some(text) = self.previous.clone().filter(|_| engine.undo_define()) else {

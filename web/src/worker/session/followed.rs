@@ -42,7 +42,7 @@ pub(super) struct FollowedServer {
     /// The number of the opening that it came from.
     opening: u32,
     state: ConnectionState,
-    told: Option<ConnectionState>,
+    reported: Option<ConnectionState>,
     /// The time at which the page moved on from another node.
     moved: Option<Timestamp>,
     /// The current interruption.
@@ -136,7 +136,7 @@ impl Session {
         self.mode = SessionMode::Server(Box::new(FollowedServer {
             opening,
             state,
-            told: None,
+            reported: None,
             moved: None,
             lost: None,
             caught_up: None,
@@ -248,10 +248,10 @@ impl Session {
     /// Sends the state of the connection to the page if it has changed.
     pub(super) fn send_connection(&mut self) {
         let Some(server) = self.mode.server_mut() else { return };
-        if server.told.as_ref() != Some(&server.state) {
+        if server.reported.as_ref() != Some(&server.state) {
             self.outbox
                 .push(WorkerMessage::Update(Update::Connection(Box::new(server.state.clone()))));
-            server.told = Some(server.state.clone());
+            server.reported = Some(server.state.clone());
         }
     }
 }
@@ -292,7 +292,7 @@ impl FollowedServer {
         &mut self,
         node: Option<&str>,
         condition: Condition,
-        heard: Timestamp,
+        last_received: Timestamp,
         problem: Option<String>,
         now: Timestamp,
         date: Timestamp,
@@ -305,7 +305,7 @@ impl FollowedServer {
         // While the server is heard, the time is left out, since it would change the state with
         // every message.
         let is_waiting = matches!(condition, Condition::Silent | Condition::Reconnecting);
-        let age = if is_waiting { now.millis_since(heard) } else { 0 };
+        let age = if is_waiting { now.millis_since(last_received) } else { 0 };
         let silent_s = age.unsigned_abs() / 1_000;
         if !is_waiting || state.heard_ms == 0 || silent_s < state.silent_s {
             state.heard_ms = if is_waiting { date.millis() - age } else { 0 };
@@ -322,8 +322,8 @@ impl FollowedServer {
         state.check = None;
         state.node.clone_from(&remote.head.node);
         self.position = remote.end().get();
-        let (condition, heard, problem) = remote.health(now);
-        self.note_health(Some(remote.node()), condition, heard, problem, now, date);
+        let (condition, last_received, problem) = remote.health(now);
+        self.note_health(Some(remote.node()), condition, last_received, problem, now, date);
     }
 
     fn note_state(&mut self, client: &Client, now: Timestamp, date: Timestamp) {

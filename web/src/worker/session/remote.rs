@@ -58,7 +58,7 @@ pub(super) struct RemoteLog {
     /// The node that answers, and the one that is asked for its head next.
     node: String,
     next: String,
-    heard: Timestamp,
+    last_received: Timestamp,
     problem: Option<String>,
     /// The question for the head that is under way, with its time.
     polling: Option<(u64, Timestamp)>,
@@ -96,7 +96,7 @@ impl RemoteLog {
             wanted: None,
             next: node.clone(),
             node,
-            heard: now,
+            last_received: now,
             polling: None,
             due: now,
             slowest_ms: 0,
@@ -149,7 +149,7 @@ impl RemoteLog {
             None if is_silent => Condition::Silent,
             None => Condition::Live,
         };
-        (condition, self.heard, self.problem.clone())
+        (condition, self.last_received, self.problem.clone())
     }
 
     fn lineage(&self) -> Option<&str> {
@@ -228,7 +228,7 @@ impl Session {
         let is_back = remote.problem.take().is_some();
         let pause = (POLL_INTERVAL_FACTOR * std::mem::take(&mut remote.slowest_ms))
             .clamp(POLL_INTERVAL_MS.0, POLL_INTERVAL_MS.1);
-        remote.heard = now;
+        remote.last_received = now;
         remote.due = now.plus_millis(pause);
         remote.node.clone_from(&remote.next);
         head.definitions = head.definitions.or_else(|| remote.head.definitions.clone());

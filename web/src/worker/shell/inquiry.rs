@@ -46,8 +46,8 @@ pub(super) async fn inquire(
     let at = at.map(|at| format!("&at={at}")).unwrap_or_default();
     let is_short = matches!(question, Question::Head { .. });
     let timeout_ms = if is_short { TIMEOUT_MS.0 } else { TIMEOUT_MS.1 };
-    let answer = get(&format!("{node}/inquiry?question={json}{at}"), timeout_ms).await;
-    let (status, body) = answer.map_err(|error| InquiryError::Lost(stream::message(&error)))?;
+    let result = get(&format!("{node}/inquiry?question={json}{at}"), timeout_ms).await;
+    let (status, body) = result.map_err(|error| InquiryError::Lost(stream::message(&error)))?;
     if status == 200 {
         return serde_wasm_bindgen::from_value(body).map_err(|_| unreadable());
     }

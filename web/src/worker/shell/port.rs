@@ -27,12 +27,12 @@ impl Port {
         Self { scope: js_sys::global().unchecked_into() }
     }
 
-    /// Calls `on_request` with each request of the page, `answer` with each question about tiles, and
-    /// `on_page` when the page is left or runs again, until the worker ends.
+    /// Calls `on_request` with each request of the page, `on_tiles` with each question about
+    /// tiles, and `on_page` when the page is left or runs again, until the worker ends.
     pub(super) fn listen(
         &self,
         on_request: impl Fn(Asked, RequestAttachments) + 'static,
-        answer: impl Fn(TileQuestion) -> TileAnswer + 'static,
+        on_tiles: impl Fn(TileQuestion) -> TileAnswer + 'static,
         on_page: impl Fn(PageChange) + 'static,
     ) {
         let scope = self.scope.clone();
@@ -43,7 +43,8 @@ impl Port {
             }
             let Some(parts) = data.dyn_ref::<Array>() else {
                 let question = serde_wasm_bindgen::from_value(data);
-                let found = question.map_or_else(|it| TileAnswer::Problem(it.to_string()), &answer);
+                let found =
+                    question.map_or_else(|it| TileAnswer::Problem(it.to_string()), &on_tiles);
                 return drop(
                     scope.post_message(&serde_wasm_bindgen::to_value(&found).unwrap_or_default()),
                 );

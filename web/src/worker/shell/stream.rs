@@ -86,6 +86,6 @@ impl ByteStream {
 
 pub(super) async fn fetch(url: &str, request: &RequestInit) -> Result<Response, JsValue> {
     let scope: DedicatedWorkerGlobalScope = js_sys::global().unchecked_into();
-    let answer = JsFuture::from(scope.fetch_with_str_and_init(url, request)).await?;
-    Ok(answer.unchecked_into())
+    let response = JsFuture::from(scope.fetch_with_str_and_init(url, request)).await?;
+    Ok(response.unchecked_into())
 }

@@ -34,7 +34,7 @@ pub(super) fn LastHour(
         let rate = status.with(|status| per_second(status.written, status.counted_ms));
         caption("Writes", format!("{} /s", rate_text(rate)), "last minute".into())
     };
-    let answers = move || match hour.with(|hour| hour.answer_us) {
+    let latency_caption = move || match hour.with(|hour| hour.latency_us) {
         Some(micros) => caption("Response time", micros_text(micros), "p99".into()),
         None => caption("Response time", "–".into(), "no recent write".into()),
     };
@@ -47,7 +47,7 @@ pub(super) fn LastHour(
         <section class="call-hour" id="last-hour" aria-label="The last hour">
             <div class="call-cap"><h2>"The last hour"</h2><small>{Signal::derive(since)}</small></div>
             <figure class="call-bars">{part(writes)}{figure("Events written in a second", |it| &it.writes, false)}</figure>
-            <figure>{part(answers)}{figure("Response times of writes", |it| &it.answers, false)}</figure>
+            <figure>{part(latency_caption)}{figure("Response times of writes", |it| &it.latency, false)}</figure>
             <figure>{part(lag)}{figure("Greatest lag of each node", |it| &it.lag, true)}</figure>
         </section>
     }

@@ -169,13 +169,13 @@ fn card(
         (_, Some(heard_ms)) => format!("last heard {}", time_text(heard_ms, zone)),
         (_, None) => format!("silent for {} at least", age(node.silent_ms)),
     };
-    let trouble = node.write_trouble.as_ref().or(node.trouble.as_ref());
-    let said = match (node.state, trouble) {
+    let failure = node.write_trouble.as_ref().or(node.trouble.as_ref());
+    let said = match (node.state, failure) {
         (Liveness::Down, _) if has_figures => Some(
             view! { <a href=link(store, ClusterSection::Followers)>{moved_text(node)}</a> }
                 .into_any(),
         ),
-        (Liveness::Running, Some(trouble)) => Some(format!("It says: {trouble}.").into_any()),
+        (Liveness::Running, Some(failure)) => Some(format!("It says: {failure}.").into_any()),
         _ => is_own.then(|| "This page is connected to it.".into_any()),
     };
     let may_lead =

@@ -35,7 +35,7 @@ pub(super) fn UptimePart(history: RwSignal<HistoryReport>, is_whole: bool) -> im
             _ => Some(format!("{} observed, the rest unknown", duration(month.observed_ms()))),
         };
         (0 < report.now_ms).then(|| view! {
-            {if is_whole { answer(month) } else { caption(month, store) }}
+            {if is_whole { headline(month) } else { caption(month, store) }}
             <div class="call-sum">
                 {if is_whole { verdict(month) } else { view! { <b>{month.share().unwrap_or_else(|| "–".into())}</b> }.into_any() }}
                 <p>
@@ -88,7 +88,7 @@ fn caption(month: Uptime, store: Store) -> AnyView {
     .into_any()
 }
 
-fn answer(month: Uptime) -> AnyView {
+fn headline(month: Uptime) -> AnyView {
     let Some(share) = month.share() else {
         return view! { <p class="answer"><b>"Not measured yet."</b></p> }.into_any();
     };

@@ -167,7 +167,7 @@ impl Session {
     /// Lets the node answer again if the tab has fallen far behind, as after an erasure, or lacks views.
     /// Forks and the user's own views exist only here, so they stay.
     pub(super) fn hand_back(&mut self, client: &Client, now: Timestamp) {
-        let (Some(server), Some((shown, _))) = (self.mode.server(), &self.told) else { return };
+        let (Some(server), Some((shown, _))) = (self.mode.server(), &self.reported) else { return };
         let missing = client.progress().map_or(0, |it| it.total.get() - it.loaded.get());
         if self.mode.remote().is_none()
             && (FEW_EVENTS < missing || !server.copy.node_views.is_empty())
