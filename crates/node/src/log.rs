@@ -388,7 +388,7 @@ pub trait EventLog: Send + fmt::Debug {
     /// # Errors
     ///
     /// When nothing was written.
-    fn append(&mut self, events: &[Draft], answers: &[IdempotencyRecord]) -> Result<(), LogError>;
+    fn append(&mut self, events: &[Draft], receipts: &[IdempotencyRecord]) -> Result<(), LogError>;
 
     /// Checks whether events can be appended, by writing something and removing it again.
     ///

@@ -89,7 +89,7 @@ pub(crate) struct RulesStatus {
     /// The kinds of events whose version the module's upcasters cannot tell.
     pub(crate) ambiguities: Vec<VersionAmbiguity>,
     /// Why the node cannot run the module of its definitions.
-    pub(crate) trouble: Option<String>,
+    pub(crate) failure: Option<String>,
     pub(crate) abandoned: AbandonedThreads,
     /// True until the module is in the bus, or has failed.
     pub(crate) is_awaited: bool,
@@ -183,7 +183,7 @@ impl Rules {
         }
         self.unload(bus);
         self.status.send_modify(|status| {
-            status.trouble = None;
+            status.failure = None;
             status.slow = BTreeMap::new();
             status.is_awaited = false;
         });
@@ -223,8 +223,8 @@ impl Rules {
             _ => return,
         };
         self.stage = step.unwrap_or_else(|error| {
-            let trouble = Some(format!("the node cannot run its module: {error}"));
-            self.status.send_modify(|status| status.trouble = trouble);
+            let failure = Some(format!("the node cannot run its module: {error}"));
+            self.status.send_modify(|status| status.failure = failure);
             RulesStage::Due(Instant::now() + RETRY_BACKOFF)
         });
         let is_awaited = matches!(self.stage, RulesStage::Loading(..));
@@ -268,7 +268,7 @@ impl Rules {
         description.check_beside(module, |name| bus.command_types().any(|known| known == name))?;
         let schemas =
             description.commands().map(|it| (it.name.clone(), it.schema.clone())).collect();
-        self.status.send_modify(|status| (status.schemas, status.trouble) = (schemas, None));
+        self.status.send_modify(|status| (status.schemas, status.failure) = (schemas, None));
         self.status.send_modify(|status| status.ambiguities.clone_from(&description.ambiguities));
         if development::is_on() {
             let commands = description.commands();
@@ -361,7 +361,7 @@ impl Rules {
 
     /// Returns true if the module cannot be run, and is tried again now and then.
     pub(crate) fn has_failure(&self) -> bool {
-        self.status.borrow().trouble.is_some()
+        self.status.borrow().failure.is_some()
     }
 
     /// Returns what becomes of a command of a type.
@@ -371,9 +371,9 @@ impl Rules {
         }
         let status = self.status.borrow();
         let is_slow = || status.slow.get(name).is_some_and(|(at, _)| at.elapsed() < SLOW_TIME);
-        match (&self.stage, &status.trouble) {
+        match (&self.stage, &status.failure) {
             // Other nodes may decide it by the module, even if this one has a decider in Rust.
-            (_, Some(trouble)) => RulesAdmission::Refused(trouble.clone()),
+            (_, Some(failure)) => RulesAdmission::Refused(failure.clone()),
             (RulesStage::Ready(_), _) if !status.schemas.contains_key(name) => {
                 RulesAdmission::Other
             }

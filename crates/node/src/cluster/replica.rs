@@ -58,7 +58,7 @@ pub struct Replica {
     pub copy: SqliteLog,
     /// Called with each change of the copy.
     pub(crate) publisher: CommitPublisher,
-    pub(crate) trouble: WriteFailures,
+    pub(crate) write_failures: WriteFailures,
     /// The latest definitions in the copy. The writer marks those that it decides with as seen.
     pub(crate) definitions: watch::Receiver<Option<String>>,
     folder: PathBuf,
@@ -161,7 +161,7 @@ impl Replica {
             cluster,
             copy,
             publisher: CommitPublisher::new(TransactionHold::default(), drop),
-            trouble: WriteFailures::default(),
+            write_failures: WriteFailures::default(),
             folder: folder.into(),
             store,
             mark: ReplicationMark::default(),
@@ -291,11 +291,11 @@ impl Replica {
     pub(crate) fn group(
         &mut self,
         drafts: &[Draft],
-        answers: &[IdempotencyRecord],
+        receipts: &[IdempotencyRecord],
     ) -> Result<EntryChange, LogError> {
         let mut next = self.mark.slots;
         self.copy
-            .prepare(drafts, answers, &mut |keys| self.store.allocate_slot(keys, &mut next))
+            .prepare(drafts, receipts, &mut |keys| self.store.allocate_slot(keys, &mut next))
             .map(EntryChange::Group)
     }
 
@@ -359,7 +359,7 @@ impl Replica {
         let append_outcome =
             self.store.call(async |store| store.append(after, entry.clone()).await);
         let is_placed = append_outcome.and_then(AppendOutcome::is_placed);
-        self.trouble.record_append(entry.len(), &is_placed);
+        self.write_failures.record_append(entry.len(), &is_placed);
         if !is_placed? {
             self.ask_for_turn();
             return self.read_to(after + 1).map(|()| false);
@@ -379,11 +379,11 @@ fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, Log
         // The keys fit the store, and the secrets come from there.
         Err(LogError::Keys { .. }) => Err(of_other_log(folder)),
         Err(LogError::Corrupt { .. } | LogError::Foreign { .. }) => {
-            let aside = folder.join(format!("unreadable-{}", clock::now().millis()));
-            fs::rename(&copy, &aside)?;
+            let old_copy = folder.join(format!("unreadable-{}", clock::now().millis()));
+            fs::rename(&copy, &old_copy)?;
             // No erasure would reach them there. A log that is not encrypted has none.
-            let _ = fs::remove_file(aside.join(SECRETS));
-            logging::error!("the log is copied anew; the old copy is in {}", aside.display());
+            let _ = fs::remove_file(old_copy.join(SECRETS));
+            logging::error!("the log is copied anew; the old copy is in {}", old_copy.display());
             SqliteLog::open_copy(&copy, keys)
         }
         opened => opened,

@@ -53,8 +53,8 @@ pub(super) fn retry(seconds: u64) -> String {
 
 /// Returns the event that tells why a response ends.
 pub(super) fn problem(problem: Problem, IsLimited(is_limited): IsLimited) -> String {
-    let told = problem.discreet().filter(|_| is_limited).unwrap_or(problem);
-    problem_event(&told.body().to_string())
+    let reported = problem.discreet().filter(|_| is_limited).unwrap_or(problem);
+    problem_event(&reported.body().to_string())
 }
 
 fn problem_event(json: &str) -> String {

@@ -24,7 +24,7 @@ struct LogContent {
     /// The indexes of each stream's records.
     streams: HashMap<String, Vec<usize>>,
     identities: HashMap<(String, String), Position>,
-    answers: HashMap<String, String>,
+    receipts: HashMap<String, String>,
 }
 
 impl MemoryLog {
@@ -48,7 +48,7 @@ impl EventLog for MemoryLog {
         Ok(term)
     }
 
-    fn append(&mut self, events: &[Draft], answers: &[IdempotencyRecord]) -> Result<(), LogError> {
+    fn append(&mut self, events: &[Draft], receipts: &[IdempotencyRecord]) -> Result<(), LogError> {
         let epoch = self.history.epoch();
         let mut content = self.content();
         for Draft { event, json, version } in events.iter().cloned() {
@@ -58,7 +58,7 @@ impl EventLog for MemoryLog {
             content.identities.insert((event.source, event.id), position);
             content.records.push(Record { position, epoch, version, json });
         }
-        content.answers.extend(answers.iter().cloned().map(|kept| (kept.key, kept.answer)));
+        content.receipts.extend(receipts.iter().cloned().map(|kept| (kept.key, kept.answer)));
         Ok(())
     }
 
@@ -75,7 +75,7 @@ impl EventLog for MemoryLog {
     }
 
     fn answer(&mut self, key: &str) -> Result<Option<String>, LogError> {
-        Ok(self.content().answers.get(key).cloned())
+        Ok(self.content().receipts.get(key).cloned())
     }
 
     fn reader(&self) -> Result<Box<dyn LogReader>, LogError> {

@@ -411,9 +411,9 @@ impl SqliteLog {
     }
 
     /// Records a write that is on disk, with the key of one of its receipts.
-    fn advance_watermark(&mut self, answer: Option<Fingerprint>) {
+    fn advance_watermark(&mut self, last_receipt: Option<Fingerprint>) {
         if let Some(watermark) = &mut self.watermark {
-            watermark.advance(self.stored.epoch(), self.end, answer);
+            watermark.advance(self.stored.epoch(), self.end, last_receipt);
         }
     }
 }
@@ -462,9 +462,9 @@ impl EventLog for SqliteLog {
         Ok(self.history.last().unwrap_or(term))
     }
 
-    fn append(&mut self, events: &[Draft], answers: &[IdempotencyRecord]) -> Result<(), LogError> {
+    fn append(&mut self, events: &[Draft], receipts: &[IdempotencyRecord]) -> Result<(), LogError> {
         self.write(|log, connection| {
-            log.rows(connection, events, answers, &mut |keys| keys.subjects.allocate_slot())
+            log.rows(connection, events, receipts, &mut |keys| keys.subjects.allocate_slot())
         })
     }
 

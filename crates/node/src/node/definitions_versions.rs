@@ -103,7 +103,7 @@ impl Node {
     async fn in_use(&self, own: Option<&str>) -> Result<InUse, WriteError> {
         let cluster = self.cluster.clone();
         let own = own.map(str::to_owned);
-        let looking = self.writer.with_metadata_records(move |read_record| {
+        let lookup = self.writer.with_metadata_records(move |read_record| {
             // The writer's thread also copies the shared log, so both are of the same entry.
             let text = cluster.map_or(own, |cluster| cluster.definitions.borrow().clone());
             let release = last_definitions_version(read_record)?;
@@ -113,7 +113,7 @@ impl Node {
             let version = version.map_or(0, |own| last + u64::from(Some(own) != hash));
             Ok(InUse { text, version, last })
         });
-        looking.await
+        lookup.await
     }
 
     /// Returns the version of the node's definitions, unless they are about to be replaced by those of

@@ -82,7 +82,7 @@ impl Node {
             self.ended_part().map(NodeFailure::Ended),
             self.writer.failure().map(NodeFailure::Writes),
             (!self.is_in_sync()).then_some(NodeFailure::OutOfTouch),
-            self.writer.rules.borrow().trouble.clone().map(NodeFailure::Rules),
+            self.writer.rules.borrow().failure.clone().map(NodeFailure::Rules),
             self.readers.damage().map(NodeFailure::Damage),
             views.failure.clone().map(NodeFailure::Views),
             closes_alone.then_some(NodeFailure::SlicesClosed),

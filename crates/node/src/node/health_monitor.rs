@@ -15,7 +15,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// seem so for a moment after an outage, or while definitions change.
 const CONFIRMING_POLLS: u32 = 3;
 
-/// The other nodes of a cluster, each with the looks in a row at which something was wrong.
+/// The other nodes of a cluster, each with the polls in a row at which something was wrong.
 #[derive(Default)]
 struct DivergenceDetector {
     down: BTreeMap<String, u32>,
@@ -24,7 +24,7 @@ struct DivergenceDetector {
 
 impl DivergenceDetector {
     /// Records the reported states of the nodes. Returns the number of those whose views differ.
-    fn look(&mut self, own: &MemberReport, others: &[MemberReport]) -> usize {
+    fn poll(&mut self, own: &MemberReport, others: &[MemberReport]) -> usize {
         let names: BTreeSet<_> = others.iter().map(|other| &other.node).collect();
         self.down.retain(|name, _| names.contains(name));
         self.differing.retain(|name, _| names.contains(name));
@@ -51,7 +51,7 @@ impl DivergenceDetector {
     }
 }
 
-/// Counts a look. Returns `is_wrong` if that is news.
+/// Counts a poll. Returns `is_wrong` if that is news.
 fn debounce(polls: &mut u32, is_wrong: bool) -> Option<bool> {
     let before = std::mem::replace(polls, if is_wrong { polls.saturating_add(1) } else { 0 });
     ((CONFIRMING_POLLS <= before) != (CONFIRMING_POLLS <= *polls)).then_some(is_wrong)
@@ -78,7 +78,7 @@ impl Node {
             if let [own, others @ ..] = &self.report().nodes[..]
                 && !own.is_down
             {
-                let differing = suspicions.look(own, others);
+                let differing = suspicions.poll(own, others);
                 self.metrics.differing.set(differing.try_into().unwrap_or(i64::MAX));
             }
             self.metrics.requests.log_suppressed();
@@ -102,7 +102,7 @@ mod tests {
     fn views_differ_from_the_third_look_at_one_position_until_they_are_seen_equal() {
         let mut suspicions = DivergenceDetector::default();
         let mut look =
-            |position, digest| suspicions.look(&member(5, "a"), &[member(position, digest)]);
+            |position, digest| suspicions.poll(&member(5, "a"), &[member(position, digest)]);
 
         assert_eq!([0; 4].map(|_| look(6, "b")), [0; 4]);
         assert_eq!([0; 4].map(|_| look(5, "b")), [0, 0, 1, 1]);

@@ -109,11 +109,11 @@ impl LoadedModule {
         let may_keep = self.keeps_states && CACHED_FROM <= version;
         let mut call = host_call(decider, folded, context, events)?;
         call.command = Some((command_json(context, command_type, data), may_keep));
-        let answer = self.call(call, command_type, context)?;
-        if let (true, Some(last)) = (answer.starts_with('+'), context.events.last()) {
+        let reply = self.call(call, command_type, context)?;
+        if let (true, Some(last)) = (reply.starts_with('+'), context.events.last()) {
             self.keep(key, LastFoldedEvent { version, position: last.position });
         }
-        read_decision(command_type, answer.get(1..).unwrap_or_default())
+        read_decision(command_type, reply.get(1..).unwrap_or_default())
     }
 
     fn keep(&mut self, key: String, folded: LastFoldedEvent) {
@@ -139,13 +139,13 @@ impl LoadedModule {
         // The call takes the state, and gives it back only if all goes well.
         self.kept.remove(&call.key);
         let start = Instant::now();
-        let answer = self.sandbox.call(call, &terms);
+        let reply = self.sandbox.call(call, &terms);
         self.spent += start.elapsed();
         self.was_slow |= self.sandbox.was_slow;
         if self.sandbox.is_full {
             self.sandbox.forget(self.kept.drop_all());
         }
-        answer.map_err(|error| {
+        reply.map_err(|error| {
             if let RulesError::Unavailable(problem) = &error {
                 self.unavailable = Some(problem.clone());
             }
@@ -235,18 +235,18 @@ fn rows_json(context: &Context<'_>, view: &str, question: &str) -> Option<String
     Some(out + "]")
 }
 
-fn read_decision(command_type: &str, answer: &str) -> Result<DecisionAcross, DispatchError> {
+fn read_decision(command_type: &str, reply: &str) -> Result<DecisionAcross, DispatchError> {
     let failed = |problem: String| undecided(command_type, problem);
-    let answer = Json::parse(answer).map_err(|error| failed(format!("its events: {error}")))?;
-    if let Some(reason) = answer.as_str() {
+    let reply = Json::parse(reply).map_err(|error| failed(format!("its events: {error}")))?;
+    if let Some(reason) = reply.as_str() {
         return Ok(Err(reason[..reason.floor_char_boundary(MAX_REASON_BYTES)].into()));
     }
-    let text = |name| answer.get(name)?.as_str().map(|it| super::console::shortened(&it).into());
+    let text = |name| reply.get(name)?.as_str().map(|it| super::console::shortened(&it).into());
     if let (Some(field), Some(problem)) = (text("field"), text("problem")) {
         let error = MessageError::Invalid { field, problem };
         return Err(DispatchError::InvalidCommand { command_type: command_type.into(), error });
     }
-    match answer
+    match reply
         .elements()
         .take(MAX_EVENTS + 1)
         .map(StreamDraft::from_json)

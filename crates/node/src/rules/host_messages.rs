@@ -29,7 +29,7 @@ pub(super) enum HostReply {
     /// The rules have ended, and the thread collects garbage before it answers.
     Tidying,
     /// A call has ended, and has left so little memory that kept states should go.
-    Done { answer: Result<String, ScriptException>, is_full: bool },
+    Done { result: Result<String, ScriptException>, is_full: bool },
 }
 
 /// An exception.

@@ -75,7 +75,7 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
         let start: Function<'_> = evaluate(&ctx, "host", HOST)?.get("start")?;
         start.call::<_, Object<'_>>((natives,)).map(|host| Persistent::save(&ctx, host))
     })?;
-    let mut answer = context.with(|ctx| {
+    let mut result = context.with(|ctx| {
         let open = || {
             let app: Value<'_> = evaluate(&ctx, SCRIPT, &module.text)?.get("default")?;
             host.clone().restore(&ctx)?.get::<_, Function<'_>>("open")?.call((app,))
@@ -86,10 +86,10 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
     let mut tidying = Duration::ZERO;
     loop {
         if runtime.is_job_pending() {
-            answer = settle(&context, answer);
+            result = settle(&context, result);
         }
-        if answer.as_ref().is_ok_and(|answer: &String| MAX_REPLY_BYTES < answer.len()) {
-            answer = Err(ScriptException::new(format!(
+        if result.as_ref().is_ok_and(|result: &String| MAX_REPLY_BYTES < result.len()) {
+            result = Err(ScriptException::new(format!(
                 "expected at most {} MiB",
                 MAX_REPLY_BYTES >> 20
             )));
@@ -109,17 +109,17 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
             tidying = start.elapsed();
         }
         // The node may have given up on this thread.
-        let _ = replies.send(HostReply::Done { answer, is_full });
-        answer = loop {
+        let _ = replies.send(HostReply::Done { result, is_full });
+        result = loop {
             let Ok(request) = requests.recv() else { return Ok(()) };
             begun.set(Instant::now());
             let is_call = matches!(request, HostRequest::Call(_));
-            let answer = context.with(|ctx| {
-                let answer = host.clone().restore(&ctx).and_then(|host| call(&host, request));
-                answer.map_err(|error| ScriptException::caught(&ctx, &error))
+            let result = context.with(|ctx| {
+                let result = host.clone().restore(&ctx).and_then(|host| call(&host, request));
+                result.map_err(|error| ScriptException::caught(&ctx, &error))
             });
             if is_call {
-                break answer;
+                break result;
             }
         };
     }
@@ -144,11 +144,11 @@ fn call(host: &Object<'_>, request: HostRequest) -> Result<String, Error> {
 /// Runs the promises that a call has left behind, so that no later command meets them.
 fn settle(
     context: &Context,
-    answer: Result<String, ScriptException>,
+    result: Result<String, ScriptException>,
 ) -> Result<String, ScriptException> {
     let is_fatal = context.with(|ctx| ctx.drain_jobs().is_err());
     let thrown =
-        answer.err().unwrap_or_else(|| ScriptException::new("rules cannot wait for promises"));
+        result.err().unwrap_or_else(|| ScriptException::new("rules cannot wait for promises"));
     Err(ScriptException { is_fatal: is_fatal || thrown.is_fatal, ..thrown })
 }
 

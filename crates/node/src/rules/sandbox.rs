@@ -187,12 +187,12 @@ impl Sandbox {
         let mut is_tidying = false;
         let thrown = loop {
             match self.replies.recv_timeout(POLL_INTERVAL) {
-                Ok(HostReply::Done { answer, is_full }) => {
+                Ok(HostReply::Done { result, is_full }) => {
                     self.is_stopped.store(false, Ordering::Relaxed);
                     self.was_slow = SLOW <= spent;
                     self.is_full = is_full;
-                    match answer {
-                        Ok(answer) => return Ok(answer),
+                    match result {
+                        Ok(reply) => return Ok(reply),
                         Err(thrown) => break thrown,
                     }
                 }

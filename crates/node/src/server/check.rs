@@ -126,8 +126,8 @@ impl Server {
         if let Some((file, access)) = self.access.as_ref().zip(listener_setup.access.as_ref()) {
             report.pass(format!("{} says who may do what", file.display()));
             let services = Runtime::new().map(|runtime| runtime.block_on(access.probe_services()));
-            for (service, answers) in report.unless_failed(services).unwrap_or_default() {
-                if answers {
+            for (service, is_reachable) in report.unless_failed(services).unwrap_or_default() {
+                if is_reachable {
                     report.pass(format!("{service} answers"));
                 } else {
                     report.note(format!("{service} does not answer; the node starts without it"));

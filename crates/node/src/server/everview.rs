@@ -336,13 +336,13 @@ impl Everview {
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T> {
         let playhead = self.playhead;
-        let answer = wait(self.node().views.run(move |engine| {
+        let result = wait(self.node().views.run(move |engine| {
             engine.seek(playhead.unwrap_or(engine.head()));
-            let answer = task(engine);
+            let result = task(engine);
             engine.seek(engine.head());
-            answer
+            result
         }));
-        self.unless_failed(answer?)
+        self.unless_failed(result?)
     }
 
     /// Reads rows, which needs only the events near the playhead.
@@ -362,8 +362,8 @@ impl Everview {
         self.playhead.map(|position| PointInTime::Position(position.min(self.head())))
     }
 
-    fn unless_failed<T>(&self, answer: T) -> Result<T> {
-        self.node().views.state().failure.map_or(Ok(answer), |problem| Err(Error::Views(problem)))
+    fn unless_failed<T>(&self, result: T) -> Result<T> {
+        self.node().views.state().failure.map_or(Ok(result), |problem| Err(Error::Views(problem)))
     }
 
     /// Serves commands, views and the dashboard at an address of this machine, until the result is
@@ -387,7 +387,7 @@ impl fmt::Debug for Everview {
     }
 }
 
-fn wait<T>(answer: impl Future<Output = T>) -> T {
+fn wait<T>(future: impl Future<Output = T>) -> T {
     // Within a task of Tokio, its channels would otherwise wait for a turn that never comes.
-    futures_executor::block_on(tokio::task::unconstrained(answer))
+    futures_executor::block_on(tokio::task::unconstrained(future))
 }

@@ -65,7 +65,7 @@ pub(crate) struct SourceWatch {
 struct WalSamples {
     ends: VecDeque<WalEnd>,
     /// The time of the first query that has no response.
-    unanswered: Option<Instant>,
+    pending_since: Option<Instant>,
     retained_bytes: Option<u64>,
 }
 
@@ -122,7 +122,7 @@ impl SourceWatch {
         let mut status = self.own.borrow().clone()?;
         let wal = self.wal.borrow();
         let lacking = wal.ends.iter().find(|end| status.lsn < end.lsn);
-        let lag = lacking.map(|end| end.asked).or(wal.unanswered).map(|since| since.elapsed());
+        let lag = lacking.map(|end| end.asked).or(wal.pending_since).map(|since| since.elapsed());
         status.lag_ms = lag.unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
         status.retained_bytes = wal.retained_bytes;
         Some(status)

@@ -104,12 +104,12 @@ impl ViewArchive {
 
     /// Takes the event index and the snapshots of another archive, and leaves its own in that one's folder.
     pub(super) fn take_over(&mut self, mut other: Self, label: &str) {
-        if let Some(aside) = other.folder().map(|folder| folder.join("replaced")) {
-            self.snapshots.replace_files(&other.snapshots, label, &aside);
+        if let Some(replaced_folder) = other.folder().map(|folder| folder.join("replaced")) {
+            self.snapshots.replace_files(&other.snapshots, label, &replaced_folder);
             self.event_index.folder.replace_files(
                 &other.event_index.folder,
                 event_index::LABEL,
-                &aside,
+                &replaced_folder,
             );
         }
         other.event_index.folder = self.event_index.folder.clone();

@@ -78,11 +78,12 @@ impl CacheFolder {
         }
     }
 
-    /// Moves all files into the folder `aside`, and takes those of another folder with a label instead.
-    pub(super) fn replace_files(&self, other: &Self, label: &str, aside: &Path) {
+    /// Moves all files into `replaced_folder`, and takes those of another folder with a label instead.
+    pub(super) fn replace_files(&self, other: &Self, label: &str, replaced_folder: &Path) {
         let Some(path) = &self.path else { return };
-        let moved = create_folder_for_owner(aside)
-            .and_then(|()| fs::rename(path, aside.join(path.file_name().unwrap_or_default())));
+        let moved = create_folder_for_owner(replaced_folder).and_then(|()| {
+            fs::rename(path, replaced_folder.join(path.file_name().unwrap_or_default()))
+        });
         if moved.is_err() {
             self.retain(&[], Position::START);
         }

@@ -53,23 +53,23 @@ pub(super) struct PastQuestion {
 }
 
 impl PastQuestion {
-    /// Answers from the engine that serves the latest rows, which has the position.
-    fn answer_in_window(self, latest: &mut Engine, position: Position, at: Option<AtTime>) {
+    /// Runs the task on the engine that serves the latest rows, which has the position.
+    fn run_in_window(self, latest: &mut Engine, position: Position, at: Option<AtTime>) {
         // Table views do not grow by going back.
         let may_grow = position != latest.position() && latest.views().any(View::is_derived);
         if self.engine == PastEngine::Shared || !may_grow {
-            return self.answer(latest, position, at);
+            return self.run(latest, position, at);
         }
         match latest.fork(&[]) {
             Ok(mut fork) => {
                 fork.seek(position);
-                self.answer(&mut fork, position, at);
+                self.run(&mut fork, position, at);
             }
             Err(error) => (self.task)(Err(PastError::Unreachable(error.to_string()))),
         }
     }
 
-    fn answer(self, engine: &mut Engine, position: Position, at: Option<AtTime>) {
+    fn run(self, engine: &mut Engine, position: Position, at: Option<AtTime>) {
         let playhead = engine.position();
         engine.seek(position);
         (self.task)(match engine.failure() {
@@ -100,7 +100,7 @@ impl FarPast {
         match archive.find(question.point, latest.log()) {
             Err(error) => (question.task)(Err(error)),
             Ok((position, at)) if latest.log().base() <= position => {
-                question.answer_in_window(latest, position, at);
+                question.run_in_window(latest, position, at);
             }
             Ok((position, at)) => self.waiting.push_back((question, position, at)),
         }
@@ -143,7 +143,7 @@ impl FarPast {
             return;
         }
         if latest.log().base() <= position {
-            return question.answer_in_window(latest, position, at);
+            return question.run_in_window(latest, position, at);
         }
         let stepped = self.choose(latest, position, bytes, archive).and_then(|mut replay| {
             replay.limit(bytes);
@@ -157,7 +157,7 @@ impl FarPast {
         };
         match replay.engine().filter(|it| has_arrived && it.log().base() <= position) {
             Some(engine) => {
-                question.answer(engine, position, at);
+                question.run(engine, position, at);
                 // The view may fit at another position, or when there is more room.
                 if has_more_failures(engine, latest) {
                     return;

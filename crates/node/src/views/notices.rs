@@ -125,11 +125,11 @@ impl ViewsHandle {
         while printed.len() < MAX_PRINTED {
             let slices = Arc::clone(&self.slices);
             let ambiguities = rules.borrow_and_update().ambiguities.clone();
-            let look = self.run_on_latest(move |engine| {
+            let poll = self.run_on_latest(move |engine| {
                 let start = Instant::now();
                 (found(engine, &slices, &ambiguities), start.elapsed())
             });
-            let Ok((notices, took)) = look.await else { return };
+            let Ok((notices, took)) = poll.await else { return };
             let new = notices.into_iter().filter(|notice| printed.insert(notice.name.clone()));
             for line in new.map(|notice| notice.line).collect::<BTreeSet<_>>() {
                 logging::unpaced!(WARN, "{}", printable(&line));

@@ -45,8 +45,8 @@ impl SliceRelations {
         self.seen.is_some()
     }
 
-    /// Makes the next update look at the engine, also without new events.
-    pub(crate) const fn look_again(&mut self) {
+    /// Makes the next update inspect the engine, also without new events.
+    pub(crate) const fn mark_stale(&mut self) {
         self.is_stale = true;
     }
 
@@ -94,7 +94,7 @@ impl SliceRelations {
         if let Some(index) = &mut self.slices.state().index {
             plan.slots.keys().for_each(|stream| index.erase(stream));
         }
-        self.look_again();
+        self.mark_stale();
     }
 
     /// Brings the index up to the engine, if the node has slices.

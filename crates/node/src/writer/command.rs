@@ -122,7 +122,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     }
 
     /// Returns the original outcome of a command without asking its rules, which may be others by now.
-    pub(super) fn first_answer(
+    pub(super) fn original_outcome(
         &mut self,
         group: &mut CommitBatch,
         dispatch: &DispatchRequest,
@@ -305,11 +305,11 @@ impl DecisionLog<'_> {
 
     fn stored_receipt(&self, name: &str, key: &str) -> Option<Receipt> {
         self.read(|LogAndGroup { log, group, .. }| {
-            let answer = match group.remembered(name) {
-                Some(answer) => Some(answer.to_owned()),
+            let receipt_json = match group.remembered(name) {
+                Some(receipt_json) => Some(receipt_json.to_owned()),
                 None => log.answer(name)?,
             };
-            answer.map(|answer| StoredReceipt::read(key, &answer)).transpose()
+            receipt_json.map(|receipt_json| StoredReceipt::read(key, &receipt_json)).transpose()
         })
         .flatten()
     }
@@ -418,12 +418,12 @@ impl EventStore for DecisionLog<'_> {
     }
 
     fn keep_receipt(&mut self, receipt: Receipt) -> Option<Receipt> {
-        let Ok(answer) = serde_json::to_string(&StoredReceipt::new(&receipt)) else {
+        let Ok(receipt_json) = serde_json::to_string(&StoredReceipt::new(&receipt)) else {
             return Some(receipt);
         };
         let key =
             if self.is_limited { self.in_stream(&receipt.key) } else { receipt.key.to_string() };
-        self.log_and_group.get_mut().group.remember(key, answer);
+        self.log_and_group.get_mut().group.remember(key, receipt_json);
         None
     }
 }
@@ -455,12 +455,12 @@ impl StoredReceipt {
         Self { command: receipt.command, accepted, rejected, last }
     }
 
-    fn read(key: &str, answer: &str) -> Result<Receipt, LogError> {
+    fn read(key: &str, receipt_json: &str) -> Result<Receipt, LogError> {
         let corrupt = |detail: String| LogError::Corrupt {
             detail: format!("the answer to the command `{key}` cannot be read: {detail}"),
         };
         let stub: Self =
-            serde_json::from_str(answer).map_err(|error| corrupt(error.to_string()))?;
+            serde_json::from_str(receipt_json).map_err(|error| corrupt(error.to_string()))?;
         let outcome = match (stub.accepted, stub.rejected) {
             (Some((positions, version)), None) => {
                 let positions = positions.into_iter().map(Position::new).collect();

@@ -57,9 +57,9 @@ type ReplyFn = Box<dyn FnOnce(Result<(), WriteError>)>;
 
 impl PendingReplies {
     /// Sends all replies. An error of the log replaces the result of each request.
-    pub(super) fn answer(self, written: &Result<(), WriteError>) {
-        for answer in self.0 {
-            answer(written.clone());
+    pub(super) fn send(self, written: &Result<(), WriteError>) {
+        for reply in self.0 {
+            reply(written.clone());
         }
     }
 }
@@ -230,11 +230,11 @@ impl CommitBatch {
     pub(super) fn reply_later<T: 'static>(
         &mut self,
         result: Result<T, WriteError>,
-        answer: ReplySender<T>,
+        sender: ReplySender<T>,
     ) {
         self.replies.0.push(Box::new(move |written| {
             // The client may have hung up.
-            let _ = answer.send(written.and(result));
+            let _ = sender.send(written.and(result));
         }));
     }
 

@@ -156,12 +156,12 @@ impl WriterThread<OwnLog> {
     fn commit(&mut self, mut group: CommitBatch) {
         self.end_trial(&mut group);
         if let Err(error) = self.stamp(&mut group) {
-            return group.into_parts().replies.answer(&Err(error.into()));
+            return group.into_parts().replies.send(&Err(error.into()));
         }
         let (events, receipts) = group.content();
         if events.is_empty() && receipts.is_empty() {
             group.spans.end();
-            return group.into_parts().replies.answer(&Ok(()));
+            return group.into_parts().replies.send(&Ok(()));
         }
         let start = Instant::now();
         let written = self.log.as_mut().append(events, receipts);
@@ -170,12 +170,12 @@ impl WriterThread<OwnLog> {
         spans.end();
         if let Err(error) = written {
             self.failure.send_replace(Some(error.to_string()));
-            return replies.answer(&Err(error.into()));
+            return replies.send(&Err(error.into()));
         }
         self.rules.note_written(events.len());
         self.metrics.committed(events.len(), took);
         self.failure.send_if_modified(|failure| failure.take().is_some());
         self.log.publisher.appended(&mut *self.log.log, events, spans);
-        replies.answer(&Ok(()));
+        replies.send(&Ok(()));
     }
 }

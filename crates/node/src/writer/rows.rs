@@ -200,9 +200,9 @@ impl<T> TaskReply<T> {
 
 /// Returns the result of a read, unless it failed for a quarantined event, which a repair may fold.
 fn wait_if_quarantined<T>(
-    answer: Result<T, LookupError>,
+    lookup_result: Result<T, LookupError>,
 ) -> Result<Result<T, LookupError>, NotYet> {
-    match answer {
+    match lookup_result {
         Err(LookupError::Stale { cause, .. }) if cause.event.is_some() => {
             Err(NotYet::Stale(*cause))
         }

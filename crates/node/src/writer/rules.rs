@@ -84,10 +84,10 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             WriteError::Rules(_)
             | WriteError::Command(
                 DispatchError::Undecided { .. } | DispatchError::UnreadableEvent { .. },
-            ) => self.first_answer(group, &job.dispatch).ok_or(error),
+            ) => self.original_outcome(group, &job.dispatch).ok_or(error),
             // The reason of a rejection may have erased data.
             _ if error.is_erased() => {
-                let first = self.first_answer(group, &job.dispatch);
+                let first = self.original_outcome(group, &job.dispatch);
                 first.filter(|it| matches!(it, Outcome::Accepted { .. })).ok_or(error)
             }
             _ => Err(error),
@@ -134,7 +134,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             // The bus reports a stream that cannot be read, unless it has a receipt.
             && group.version(stream, self.log.as_mut()).is_ok_and(|it| folded.version + FEW_EVENTS < it)
             // A repeated command needs no state.
-            && self.first_answer(group, dispatch).is_none()
+            && self.original_outcome(group, dispatch).is_none()
         {
             if MAX_BATCH_TIME < start.elapsed() {
                 self.rules.end_batch();

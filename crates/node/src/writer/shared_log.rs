@@ -68,7 +68,7 @@ type AppendAttempt = Result<Vec<Result<JobResult, WriteError>>, LogError>;
 impl WriterThread<Replica> {
     pub(super) fn run(mut self, jobs: &Receiver<WriterRequest>) {
         self.log.cluster.writer.get_or_init(thread::current);
-        self.log.trouble.reason = self.failure.clone();
+        self.log.write_failures.reason = self.failure.clone();
         let mut queue = VecDeque::new();
         let mut new = Vec::new();
         while !self.log.cluster.has_left.load(Ordering::Relaxed) {
@@ -81,11 +81,11 @@ impl WriterThread<Replica> {
                 Err(TryRecvError::Empty) => {
                     self.sort_for_trial(&mut new, |pending| &pending.job);
                     queue.extend(new.drain(..));
-                    match self.step(&mut queue).inspect(|_| self.log.trouble.pass()) {
+                    match self.step(&mut queue).inspect(|_| self.log.write_failures.pass()) {
                         Ok(true) => {}
                         Ok(false) => thread::park_timeout(TICK),
                         Err(error) => {
-                            self.log.trouble.fail(&error);
+                            self.log.write_failures.fail(&error);
                             refuse(&mut queue, error);
                             thread::sleep(2 * TICK);
                         }
@@ -111,12 +111,12 @@ impl WriterThread<Replica> {
         // A standby may have been made the leader a moment ago.
         if queue.iter().any(reads) || !self.takes_writes() {
             self.log.catch_up()?;
-            answer(queue, reads, || Ok(JobResult::Cluster));
+            reply_to_jobs(queue, reads, || Ok(JobResult::Cluster));
         }
         let takes_writes = self.takes_writes();
         let is_for_other = |pending: &PendingJob| !takes_writes && pending.job.needs_leader();
         if !takes_writes && let Some(address) = self.other_writer() {
-            answer(queue, is_for_other, || Err(WriteError::Elsewhere(address.clone())));
+            reply_to_jobs(queue, is_for_other, || Err(WriteError::Elsewhere(address.clone())));
         }
         refuse(queue, LogError::Unavailable(format!("no node took the write within {TIMEOUT:?}")));
         queue.make_contiguous().sort_by_key(is_for_other);
@@ -126,7 +126,7 @@ impl WriterThread<Replica> {
         }
         let results = self.attempt(&queue.make_contiguous()[..count])?;
         for (pending, result) in queue.drain(..results.len()).zip(results) {
-            pending.job.answer(result);
+            pending.job.reply(result);
         }
         Ok(true)
     }
@@ -290,16 +290,16 @@ fn refuse(queue: &mut VecDeque<PendingJob>, error: LogError) {
     let may_pass = matches!(error, LogError::Unavailable(_));
     let now = Instant::now();
     let error = WriteError::from(error);
-    answer(queue, |pending| !may_pass || pending.deadline <= now, || Err(error.clone()));
+    reply_to_jobs(queue, |pending| !may_pass || pending.deadline <= now, || Err(error.clone()));
 }
 
-fn answer(
+fn reply_to_jobs(
     queue: &mut VecDeque<PendingJob>,
     is_meant: impl Fn(&PendingJob) -> bool,
     result: impl Fn() -> Result<JobResult, WriteError>,
 ) {
     for pending in std::mem::take(queue) {
-        if is_meant(&pending) { pending.job.answer(result()) } else { queue.push_back(pending) }
+        if is_meant(&pending) { pending.job.reply(result()) } else { queue.push_back(pending) }
     }
 }
 
@@ -317,7 +317,7 @@ impl WriterJob {
     }
 
     /// Sends the result. The client may have hung up.
-    fn answer(self, result: Result<JobResult, WriteError>) {
+    fn reply(self, result: Result<JobResult, WriteError>) {
         match (self, result) {
             (Self::Append(_, to) | Self::LimitedAppend(_, to), Ok(JobResult::Append(done))) => {
                 drop(to.send(Ok(done)));

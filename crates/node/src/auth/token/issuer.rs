@@ -135,8 +135,8 @@ impl Issuer {
     fn ask(&self) -> Instant {
         let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner);
         let now = Instant::now();
-        let is_answered = self.fetched.borrow().begun >= Some(requests.last);
-        if is_answered && requests.rested <= now + FETCH_BACKOFF * (BURST - 1) {
+        let is_served = self.fetched.borrow().begun >= Some(requests.last);
+        if is_served && requests.rested <= now + FETCH_BACKOFF * (BURST - 1) {
             *requests =
                 FetchRequests { last: now, rested: requests.rested.max(now) + FETCH_BACKOFF };
             // If the channel is full, the thread is about to fetch anyway.

@@ -81,8 +81,9 @@ impl Replica {
     /// Sends an entry without effect to a store that has not taken the last one. Clients do not
     /// find out whether it does by now, since they may wait for `/readyz`.
     pub(crate) fn try_store(&mut self) {
-        let is_due = self.trouble.latest.is_some_and(|latest| QUIET_PERIOD <= latest.elapsed());
-        if let Some(bytes) = self.trouble.probe_bytes.filter(|_| is_due) {
+        let is_due =
+            self.write_failures.latest.is_some_and(|latest| QUIET_PERIOD <= latest.elapsed());
+        if let Some(bytes) = self.write_failures.probe_bytes.filter(|_| is_due) {
             let blank = |bytes| self.entry(EntryChange::Incident(" ".repeat(bytes)));
             let blank = blank(bytes).or_else(|_| blank(0));
             // An error of the store is recorded, and fails no request.

@@ -62,7 +62,7 @@ pub(super) async fn serve(
     let routes = TowerToHyperService::new(routes);
     let first = Arc::new(Semaphore::new(1));
     let service = service_fn(move |request| {
-        let answer = routes.call(request);
+        let response = routes.call(request);
         let first = first.clone();
         let others = requests.clone();
         async move {
@@ -72,7 +72,7 @@ pub(super) async fn serve(
                 place = others.acquire_owned() => place.ok(),
             };
             let chunked = |body| ChunkedBody { body, rest: Bytes::new(), _place: place };
-            Ok::<_, Infallible>(answer.await?.map(chunked))
+            Ok::<_, Infallible>(response.await?.map(chunked))
         }
     });
     let (running, mut counts) = watch::channel(None);

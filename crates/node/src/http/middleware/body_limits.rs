@@ -123,17 +123,17 @@ pub(crate) async fn receive(
         let _body = place;
         memory.reserve_cost(cost).await
     };
-    let answer = async move {
+    let responding = async move {
         let response = next.run(Request::from_parts(about, bytes.into())).await;
         memory.release(place);
         response
     };
     // A dry run changes nothing, and the next one should not wait for a client that is gone.
     if is_dry_run {
-        return answer.await;
+        return responding.await;
     }
     // A task completes what the request began, even if its client hangs up.
-    tokio::spawn(answer.with_current_context()).await.unwrap_or_else(|error| {
+    tokio::spawn(responding.with_current_context()).await.unwrap_or_else(|error| {
         let status = StatusCode::INTERNAL_SERVER_ERROR;
         let detail = error.to_string();
         Problem::new(status, "request-failed", detail).into_response()

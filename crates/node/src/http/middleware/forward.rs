@@ -71,7 +71,7 @@ enum ForwardFailure {
     /// It was not sent, and waiting does not help.
     Unfit(String),
     /// It may have been done.
-    Unanswered(String),
+    NoResponse(String),
 }
 
 /// Answers a write with the response of the node that takes it, instead of a redirect.
@@ -103,25 +103,25 @@ pub(crate) async fn forward(
         };
         let sent = tokio::select! {
             sent = forwarder.send(&leader, &about, body.clone()) => sent,
-            () = replaced(cluster, &leader) => Err(ForwardFailure::Unanswered("it is silent".into())),
+            () = replaced(cluster, &leader) => Err(ForwardFailure::NoResponse("it is silent".into())),
         };
         let has_time_left = first_failure.get_or_insert_with(Instant::now).elapsed() < TIMEOUT;
         match sent {
-            Ok(answer) if answer.status() != StatusCode::TEMPORARY_REDIRECT => {
-                if answer.status().is_success() {
+            Ok(response) if response.status() != StatusCode::TEMPORARY_REDIRECT => {
+                if response.status().is_success() {
                     // The client may read here next. The write is done even if this fails.
                     let _ = node.writer.in_cluster(ClusterJob::CatchUp).await;
                 }
-                return answer;
+                return response;
             }
             Ok(_) | Err(ForwardFailure::Down(_)) if has_time_left => {}
-            Err(ForwardFailure::Unanswered(_)) if has_time_left && may_repeat => {}
+            Err(ForwardFailure::NoResponse(_)) if has_time_left && may_repeat => {}
             Ok(_) => return own,
             Err(ForwardFailure::Down(reason) | ForwardFailure::Unfit(reason)) => {
                 forwarder.print(&leader, &reason);
                 return own;
             }
-            Err(ForwardFailure::Unanswered(reason)) => {
+            Err(ForwardFailure::NoResponse(reason)) => {
                 let detail = format!(
                     "{leader} got the write, and did not answer: {reason}. Send it again with the \
                      same key or ids"
@@ -196,11 +196,11 @@ impl Forwarder {
                 request = request.header(name, value);
             }
         }
-        let answer = request.body(body).send().await.map_err(|error| failure(&error))?;
-        let (mut about, body) = Response::<reqwest::Body>::from(answer).into_parts();
+        let response = request.body(body).send().await.map_err(|error| failure(&error))?;
+        let (mut about, body) = Response::<reqwest::Body>::from(response).into_parts();
         about.headers.remove(header::CONNECTION);
         let body = to_bytes(Body::new(body), MAX_RESPONSE_BYTES).await;
-        let body = body.map_err(|error| ForwardFailure::Unanswered(http_client::reason(&error)))?;
+        let body = body.map_err(|error| ForwardFailure::NoResponse(http_client::reason(&error)))?;
         Ok((about.status, about.headers, body).into_response())
     }
 
@@ -222,7 +222,7 @@ fn failure(error: &reqwest::Error) -> ForwardFailure {
     match tls_refusal(error) {
         Some(refusal) => ForwardFailure::Unfit(refusal.to_string()),
         None if error.is_connect() => ForwardFailure::Down(http_client::reason(error)),
-        None => ForwardFailure::Unanswered(http_client::reason(error)),
+        None => ForwardFailure::NoResponse(http_client::reason(error)),
     }
 }
 

@@ -206,11 +206,11 @@ async fn in_turns<A: Send + 'static>(
     let _alone = node.computing_tiles.lock().await;
     loop {
         let at = at.map(|at| PointInTime::Position(Position::new(at)));
-        let (answer, next) =
+        let (result, next) =
             reads::run(&node.views, at, PastEngine::Shared, move |engine| (turn(engine), turn))
                 .await?;
-        if is_complete(&answer) || TIMEOUT < begun.elapsed() {
-            return Ok(Json(answer));
+        if is_complete(&result) || TIMEOUT < begun.elapsed() {
+            return Ok(Json(result));
         }
         turn = next;
     }

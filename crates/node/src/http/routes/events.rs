@@ -65,7 +65,7 @@ pub(crate) async fn follow(
     headers: HeaderMap,
     limited: IsLimited,
 ) -> Result<Response, Problem> {
-    answer(node, query, new_follower, &headers, limited, None, None).await
+    respond(node, query, new_follower, &headers, limited, None, None).await
 }
 
 /// Returns the events of one stream after a cursor. The `ETag` of NDJSON is the version of the stream.
@@ -93,11 +93,11 @@ pub(crate) async fn follow_stream(
     let query = EventsQuery { stream: Some(stream.clone()), ..query };
     let slice = within.slice(&node)?;
     let expected = Some((stream, precondition(&headers)?));
-    answer(node, query, new_follower, &headers, limited, slice, expected).await
+    respond(node, query, new_follower, &headers, limited, slice, expected).await
 }
 
 /// `expected` is the stream of the route, and what the request expects of it.
-async fn answer(
+async fn respond(
     node: Arc<Node>,
     query: EventsQuery,
     new_follower: NewFollower,
@@ -151,7 +151,7 @@ async fn answer(
     let epoch = history.epoch();
     // By this header, clients know a node before its first message.
     let cursor = [("everview-cursor", cursor_at(&history, shared))];
-    let answer = if shared < resume.position() {
+    let first_frame = if shared < resume.position() {
         Frame::Rewind { epoch, history: history.clone(), position: shared }
     } else {
         let event_id = id_at(&node, shared, &wanted).await?;
@@ -163,7 +163,7 @@ async fn answer(
         fields = format!("{fields}id: {}\n", cursor_at(&history, shared));
     }
     let heartbeat_period = heartbeat_interval(query.heartbeat);
-    answer.write(&mut fields);
+    first_frame.write(&mut fields);
     let start = FollowStart { history, position: shared, wanted };
     let mut events =
         FollowerStream::new(node, start, fields, heartbeat_period, new_follower, limited, slice);

@@ -52,7 +52,7 @@ pub(super) struct FollowerStream {
     /// True if the follower may wait for the end of a transaction that its filter leaves out.
     lacks_end: bool,
     /// The first event of the response, until it is sent.
-    answer: Option<Bytes>,
+    first_event: Option<Bytes>,
     heads: watch::Receiver<Position>,
     /// Notifies of new events in the stream that is followed, if it is only one.
     stream: Arc<Notify>,
@@ -82,7 +82,7 @@ impl FollowerStream {
         let stream = wanted.stream.as_deref();
         let stream = stream.map_or_else(Arc::default, |stream| node.feed.follow(stream));
         let heartbeat = Instant::now();
-        let answer = Some(text.into());
+        let first_event = Some(text.into());
         let followed = node.metrics.follow();
         let reads = match (&wanted.stream, wanted.is_all()) {
             (Some(_), _) => "one stream",
@@ -101,7 +101,7 @@ impl FollowerStream {
             slice,
             position,
             lacks_end: Position::START < position,
-            answer,
+            first_event,
             heads,
             stream,
             heartbeat_period,
@@ -136,8 +136,8 @@ impl FollowerStream {
         if self.has_failed {
             return None;
         }
-        if let Some(answer) = self.answer.take() {
-            return Some(answer);
+        if let Some(first_event) = self.first_event.take() {
+            return Some(first_event);
         }
         loop {
             self.pager.release();
@@ -161,7 +161,7 @@ impl FollowerStream {
                 NextEvents::Frames(bytes, last) => {
                     self.position = last;
                     // With a filter, these are whole commits.
-                    let bytes = self.tell_end(bytes, true);
+                    let bytes = self.announce_end(bytes, true);
                     if !bytes.is_empty() {
                         return Some(bytes);
                     }
@@ -194,8 +194,8 @@ impl FollowerStream {
         }
     }
 
-    /// Returns the next events, and tells a follower with a filter if a transaction ends after them.
-    fn tell_end(&mut self, events: Bytes, is_end: bool) -> Bytes {
+    /// Returns the next events, and announces to a follower with a filter if a transaction ends after them.
+    fn announce_end(&mut self, events: Bytes, is_end: bool) -> Bytes {
         if !self.takes_chunks || self.wanted.is_all() {
             return events;
         }
@@ -231,7 +231,7 @@ impl FollowerStream {
             return Ok(Bytes::new());
         }
         Ok(if self.takes_chunks {
-            self.tell_end(chunk_frames(&records, &self.history, head, &self.wanted), is_end)
+            self.announce_end(chunk_frames(&records, &self.history, head, &self.wanted), is_end)
         } else {
             frames(&records, &self.history, &self.wanted)
         })

@@ -59,7 +59,7 @@ pub(super) async fn follow(
     headers: HeaderMap,
     within: WithinScope,
 ) -> Result<Response, Problem> {
-    answer(node, query, new_follower, &headers, within, None).await
+    respond(node, query, new_follower, &headers, within, None).await
 }
 
 /// The same for a follower that lists how many events it has of each stream.
@@ -83,10 +83,10 @@ pub(super) async fn compare(
     within: WithinScope,
     Json(counts): Json<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
-    answer(node, query, new_follower, &headers, within, Some(counts)).await
+    respond(node, query, new_follower, &headers, within, Some(counts)).await
 }
 
-async fn answer(
+async fn respond(
     node: Arc<Node>,
     query: SliceQuery,
     new_follower: NewFollower,

@@ -69,7 +69,7 @@ pub(super) async fn cluster(
         return Json(report);
     }
     // A follower of a slice needs the URLs. Digests and incidents tell of others.
-    let mut told = ClusterReport::default();
+    let mut cluster_report = ClusterReport::default();
     for MemberReport { node, address, role, epoch, is_down, silent_ms, .. } in report.nodes {
         let mut member = MemberReport::default();
         member.node = node;
@@ -78,9 +78,9 @@ pub(super) async fn cluster(
         member.epoch = epoch;
         member.is_down = is_down;
         member.silent_ms = silent_ms;
-        told.nodes.push(member);
+        cluster_report.nodes.push(member);
     }
-    Json(told)
+    Json(cluster_report)
 }
 
 /// Returns the cells that two regions have set without knowing of each other.

@@ -270,10 +270,10 @@ fn copy(
     }
     let history = terms::copy(&history, end, &to)?;
     let transaction = to.unchecked_transaction()?;
-    let insert = |answer: &EncodedReceipt| {
-        if !contents.rewind.later.contains(&answer.key) {
-            let sealed = keys.map(|keys| answer.sealed(keys)).transpose()?;
-            sealed.as_ref().unwrap_or(answer).insert(&transaction)?;
+    let insert = |receipt: &EncodedReceipt| {
+        if !contents.rewind.later.contains(&receipt.key) {
+            let sealed = keys.map(|keys| receipt.sealed(keys)).transpose()?;
+            sealed.as_ref().unwrap_or(receipt).insert(&transaction)?;
         }
         Ok(())
     };

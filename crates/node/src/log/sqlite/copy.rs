@@ -34,11 +34,11 @@ impl SqliteLog {
     pub(crate) fn prepare(
         &mut self,
         drafts: &[Draft],
-        answers: &[IdempotencyRecord],
+        receipts: &[IdempotencyRecord],
         allocate_slot: AllocateSlot<'_>,
     ) -> Result<BatchRows, LogError> {
         self.with_connection(|log, connection| {
-            log.rows(&*connection.transaction()?, drafts, answers, allocate_slot)
+            log.rows(&*connection.transaction()?, drafts, receipts, allocate_slot)
         })
     }
 

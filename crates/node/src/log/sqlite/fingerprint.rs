@@ -38,7 +38,7 @@ pub(super) enum FingerprintKind {
     /// A row of the table of terms.
     Term = 5,
     /// A stored receipt.
-    Answer = 6,
+    Receipt = 6,
     /// The number of erased subjects.
     Erasures = 7,
     /// The definitions in a backup.

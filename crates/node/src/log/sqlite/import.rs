@@ -252,13 +252,13 @@ impl SqliteLog {
     #[doc(hidden)]
     pub fn lacking(
         &mut self,
-        answers: Vec<MovedReceipt>,
+        receipts: Vec<MovedReceipt>,
     ) -> Result<(Vec<MovedReceipt>, u64), LogError> {
         self.with_connection(|log, connection| {
             let file = connection.transaction()?;
             let mut lacking = Vec::new();
             let mut others = 0;
-            for moved in answers {
+            for moved in receipts {
                 let name = log.name_of(moved.name, moved.hidings);
                 match receipts::find_hidden(&file, name, log.shared.keys.as_deref())? {
                     Some(known) => others += u64::from(known != moved.text),
@@ -269,7 +269,7 @@ impl SqliteLog {
         })
     }
 
-    fn answer_at(
+    fn receipt_at(
         &self,
         moved: &MovedReceipt,
         position: Position,
@@ -279,22 +279,26 @@ impl SqliteLog {
     }
 
     /// Returns a group for the shared log with receipts. It gives them all the position of the head.
-    pub(crate) fn prepare_receipts(&self, answers: &[MovedReceipt]) -> Result<BatchRows, LogError> {
+    pub(crate) fn prepare_receipts(
+        &self,
+        receipts: &[MovedReceipt],
+    ) -> Result<BatchRows, LogError> {
         let mut rows = BatchRows::default();
-        for moved in answers {
-            rows.answers.push(self.answer_at(moved, self.end.position)?.row());
+        for moved in receipts {
+            rows.answers.push(self.receipt_at(moved, self.end.position)?.row());
         }
         Ok(rows)
     }
 
     /// Writes receipts, each with its own position.
     #[doc(hidden)]
-    pub fn write_receipts(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
+    pub fn write_receipts(&mut self, receipts: &[MovedReceipt]) -> Result<(), LogError> {
         self.check_whole()?;
         self.with_connection(|log, connection| {
             let transaction = connection.transaction()?;
-            for moved in answers {
-                log.answer_at(moved, moved.position.min(log.end.position))?.insert(&transaction)?;
+            for moved in receipts {
+                log.receipt_at(moved, moved.position.min(log.end.position))?
+                    .insert(&transaction)?;
             }
             Ok(transaction.commit()?)
         })

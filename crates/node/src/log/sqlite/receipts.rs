@@ -17,7 +17,7 @@ pub(super) struct EncodedReceipt {
     /// The last event of the log when the receipt was given.
     pub(super) position: Position,
     /// A text, or a blob if it is encrypted.
-    answer: SqlValue,
+    content: SqlValue,
 }
 
 /// A receipt of a group, with the fingerprint of its key.
@@ -31,8 +31,8 @@ impl ReceiptRow {
     /// Returns the row for a group that ends at a position.
     pub(super) fn at(self, position: Position) -> EncodedReceipt {
         match self {
-            Self::Plain(key, text) => EncodedReceipt { key, position, answer: text.into() },
-            Self::Sealed(key, bytes) => EncodedReceipt { key, position, answer: bytes.into() },
+            Self::Plain(key, text) => EncodedReceipt { key, position, content: text.into() },
+            Self::Sealed(key, bytes) => EncodedReceipt { key, position, content: bytes.into() },
         }
     }
 }
@@ -40,7 +40,7 @@ impl ReceiptRow {
 impl EncodedReceipt {
     /// Returns the receipt without its position.
     pub(super) fn row(&self) -> ReceiptRow {
-        match &self.answer {
+        match &self.content {
             SqlValue::Text(text) => ReceiptRow::Plain(self.key, text.clone()),
             _ => ReceiptRow::Sealed(self.key, self.bytes().into()),
         }
@@ -63,16 +63,16 @@ impl EncodedReceipt {
         text: &str,
         keys: Option<&LogKeys>,
     ) -> Result<Self, LogError> {
-        let answer = match keys {
+        let content = match keys {
             Some(keys) => SqlValue::Blob(keys.seal_whole(position.get(), text.as_bytes())?),
             None => SqlValue::Text(text.into()),
         };
-        Ok(Self { key, position, answer })
+        Ok(Self { key, position, content })
     }
 
     /// Returns the text of the receipt.
     pub(super) fn text(&self, keys: Option<&LogKeys>) -> Result<String, LogError> {
-        let opened = match (&self.answer, keys) {
+        let opened = match (&self.content, keys) {
             (SqlValue::Text(text), _) => Some(text.clone()),
             (SqlValue::Blob(bytes), Some(keys)) => {
                 let text = keys.open_whole(self.position.get(), bytes);
@@ -86,12 +86,12 @@ impl EncodedReceipt {
 
     /// Encrypts the row.
     pub(super) fn sealed(&self, keys: &LogKeys) -> Result<Self, LogError> {
-        let answer = SqlValue::Blob(keys.seal_whole(self.position.get(), self.bytes())?);
-        Ok(Self { key: keys.hide(self.key), position: self.position, answer })
+        let content = SqlValue::Blob(keys.seal_whole(self.position.get(), self.bytes())?);
+        Ok(Self { key: keys.hide(self.key), position: self.position, content })
     }
 
     fn bytes(&self) -> &[u8] {
-        match &self.answer {
+        match &self.content {
             SqlValue::Text(text) => text.as_bytes(),
             SqlValue::Blob(bytes) => bytes,
             SqlValue::Null | SqlValue::Integer(_) | SqlValue::Real(_) => &[],
@@ -107,27 +107,28 @@ impl EncodedReceipt {
             self.key,
             position,
             self.checksum(),
-            self.answer
+            self.content
         ])?;
         Ok(())
     }
 
     pub(super) fn checksum(&self) -> Fingerprint {
         let position = self.position.get().to_le_bytes();
-        Fingerprint::of(FingerprintKind::Answer, &[self.key.bytes(), &position, self.bytes()])
+        Fingerprint::of(FingerprintKind::Receipt, &[self.key.bytes(), &position, self.bytes()])
     }
 
     /// Reads a row and its checksum.
     pub(super) fn from_row(row: &Row<'_>) -> rusqlite::Result<(Self, Fingerprint)> {
         let position = Position::new(row.get(1).map(i64::cast_unsigned)?);
-        Ok((Self { key: row.get(0)?, position, answer: row.get(3)? }, row.get(2)?))
+        Ok((Self { key: row.get(0)?, position, content: row.get(3)? }, row.get(2)?))
     }
 
-    fn checked((answer, checksum): (Self, Fingerprint)) -> Result<Self, LogError> {
-        if answer.checksum() == checksum {
-            return Ok(answer);
+    fn checked((receipt, checksum): (Self, Fingerprint)) -> Result<Self, LogError> {
+        if receipt.checksum() == checksum {
+            return Ok(receipt);
         }
-        let detail = format!("a receipt that was given after event {} is damaged", answer.position);
+        let detail =
+            format!("a receipt that was given after event {} is damaged", receipt.position);
         Err(LogError::Corrupt { detail })
     }
 }
@@ -169,10 +170,10 @@ pub(super) fn find_row(
     ] {
         let mut statement = connection.prepare_cached(select)?;
         let found = statement.query_row([name], EncodedReceipt::from_row).optional()?;
-        if let Some(answer) = found.map(EncodedReceipt::checked).transpose()?
-            && answer.key == name
+        if let Some(receipt) = found.map(EncodedReceipt::checked).transpose()?
+            && receipt.key == name
         {
-            return Ok(Some(answer));
+            return Ok(Some(receipt));
         }
     }
     Ok(None)
@@ -197,10 +198,10 @@ pub(super) fn for_each(
         )?;
         let page: Vec<_> = page.collect::<rusqlite::Result<_>>()?;
         let is_last = page.len() < PAGE;
-        for answer in page {
-            let answer = EncodedReceipt::checked(answer)?;
-            take(&answer)?;
-            last = answer.key;
+        for receipt in page {
+            let receipt = EncodedReceipt::checked(receipt)?;
+            take(&receipt)?;
+            last = receipt.key;
         }
         if is_last {
             return Ok(());

@@ -43,7 +43,7 @@ pub(super) struct WrittenBatch {
     end: LogTail,
     step: SweepStep,
     /// The key of its last receipt.
-    answer: Option<Fingerprint>,
+    last_receipt: Option<Fingerprint>,
 }
 
 /// Returns the slot for the secret of a new subject.
@@ -59,7 +59,7 @@ impl BatchRows {
     pub(crate) fn append(&mut self, mut group: Self) {
         self.events.append(&mut group.events);
         let count = self.count();
-        self.appended.extend(group.answers.into_iter().map(|answer| (count, answer)));
+        self.appended.extend(group.answers.into_iter().map(|receipt| (count, receipt)));
     }
 
     /// Returns the slot after the highest one that an event uses.
@@ -84,7 +84,7 @@ impl SqliteLog {
         &self,
         connection: &Connection,
         drafts: &[Draft],
-        answers: &[IdempotencyRecord],
+        receipts: &[IdempotencyRecord],
         allocate_slot: AllocateSlot<'_>,
     ) -> Result<BatchRows, LogError> {
         let mut position = self.end.position;
@@ -123,8 +123,9 @@ impl SqliteLog {
             let json = if sealed.is_some() { String::new() } else { draft.json.clone() };
             events.push(EventRow { names: [stream, identity], version, json, sealed });
         }
-        let row = |answer| EncodedReceipt::new(answer, position, keys).map(|answer| answer.row());
-        let answers = answers.iter().map(row).collect::<Result<_, _>>()?;
+        let row =
+            |receipt| EncodedReceipt::new(receipt, position, keys).map(|receipt| receipt.row());
+        let answers = receipts.iter().map(row).collect::<Result<_, _>>()?;
         Ok(BatchRows { events, answers, appended: Vec::new() })
     }
 
@@ -136,10 +137,10 @@ impl SqliteLog {
         self.check_whole()?;
         let before = self.end.position;
         self.resume_writing()?;
-        let WrittenBatch { events, end, step, answer } =
+        let WrittenBatch { events, end, step, last_receipt } =
             self.with_connection(|log, connection| log.commit(connection, make))?;
         self.end = end;
-        self.advance_watermark(answer);
+        self.advance_watermark(last_receipt);
         self.lookups.get_mut().wrote(&events, &step.entries);
         self.indexer.wrote(&step, &self.shared.recent);
         // The entries come first: readers expect them for every event up to the head.
@@ -181,18 +182,18 @@ impl SqliteLog {
             terms::write(&transaction, term, end)?;
         }
         let mut last_receipt = None;
-        for answer in rows.answers {
-            let answer = answer.at(end.position);
-            answer.insert(&transaction)?;
-            last_receipt = Some(answer.key);
+        for receipt in rows.answers {
+            let receipt = receipt.at(end.position);
+            receipt.insert(&transaction)?;
+            last_receipt = Some(receipt.key);
         }
-        for (count, answer) in rows.appended {
-            answer.at(Position::new(self.end.position.get() + count)).insert(&transaction)?;
+        for (count, receipt) in rows.appended {
+            receipt.at(Position::new(self.end.position.get() + count)).insert(&transaction)?;
         }
         let most = self.indexer.pace(events.len(), bytes_of(&events), end);
         let step = self.indexer.write(&transaction, &self.shared.recent, most)?;
         transaction.commit()?;
-        Ok(WrittenBatch { events, end, step, answer: last_receipt })
+        Ok(WrittenBatch { events, end, step, last_receipt })
     }
 
     /// Returns the events of rows that follow the head, decrypted.

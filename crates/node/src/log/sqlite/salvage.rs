@@ -82,13 +82,13 @@ pub(super) fn for_each_receipt(
 ) -> Result<(), LogError> {
     let mut after = 0;
     loop {
-        let page = answers_after(log, after, PAGE)?;
+        let page = receipts_after(log, after, PAGE)?;
         let is_last = page.len() < PAGE && !matches!(page.last(), Some(SalvagedPart::Unreadable));
         let before = after;
         for part in page {
             // A damaged key could lead past whole rows.
-            if let SalvagedPart::Whole(answer) = &part {
-                after = after.max(answer.key.number());
+            if let SalvagedPart::Whole(receipt) = &part {
+                after = after.max(receipt.key.number());
             }
             take(part)?;
         }
@@ -103,16 +103,16 @@ pub(super) fn for_each_receipt(
     }
 }
 
-fn answers_after(log: &Connection, key: u128, most: usize) -> Result<Vec<SalvagedPart>, LogError> {
+fn receipts_after(log: &Connection, key: u128, most: usize) -> Result<Vec<SalvagedPart>, LogError> {
     let select = "SELECT key, position, checksum, answer FROM answers WHERE ?1 < key ORDER BY key";
     let mut select = log.prepare_cached(select)?;
     let mut page = Vec::new();
     for row in select.query_map([key.to_be_bytes()], EncodedReceipt::from_row)?.take(most) {
         page.push(match unless_damaged(row.map_err(LogError::from))? {
-            Some((answer, checksum)) if answer.checksum() == checksum => {
-                SalvagedPart::Whole(answer)
+            Some((receipt, checksum)) if receipt.checksum() == checksum => {
+                SalvagedPart::Whole(receipt)
             }
-            Some((answer, _)) => SalvagedPart::Damaged(answer),
+            Some((receipt, _)) => SalvagedPart::Damaged(receipt),
             None => SalvagedPart::Unreadable,
         });
     }
@@ -123,9 +123,9 @@ fn answers_after(log: &Connection, key: u128, most: usize) -> Result<Vec<Salvage
 /// page, but it can seek to the next one.
 fn end_of_damage(log: &Connection, mut damaged: u128) -> Result<Option<u128>, LogError> {
     let is_readable = |key| {
-        let next = answers_after(log, key, 1)?.pop();
+        let next = receipts_after(log, key, 1)?.pop();
         let is_whole =
-            |next| matches!(next, SalvagedPart::Whole(answer) if key < answer.key.number());
+            |next| matches!(next, SalvagedPart::Whole(receipt) if key < receipt.key.number());
         Ok::<_, LogError>(next.is_none_or(is_whole))
     };
     let mut step = 1_u128;

@@ -224,30 +224,30 @@ impl SourceLog {
     ) -> Result<SalvageReport, LogError> {
         let keys = self.keys.as_ref();
         let hidings = keys.map_or(0, LogKeys::hidings);
-        let moved = |answer: &EncodedReceipt, text| MovedReceipt {
-            name: answer.key,
+        let moved = |receipt: &EncodedReceipt, text| MovedReceipt {
+            name: receipt.key,
             hidings,
-            position: answer.position,
+            position: receipt.position,
             text,
         };
-        let is_later = |answer: &EncodedReceipt| {
-            self.head < answer.position
-                || self.rewind.as_ref().is_some_and(|rewind| rewind.later.contains(&answer.key))
+        let is_later = |receipt: &EncodedReceipt| {
+            self.head < receipt.position
+                || self.rewind.as_ref().is_some_and(|rewind| rewind.later.contains(&receipt.key))
         };
         let mut salvage = SalvageReport::default();
         salvage::for_each_receipt(&self.reader.connection, |part| {
             match part {
-                SalvagedPart::Whole(answer) if is_later(&answer) => {}
-                SalvagedPart::Whole(answer) => take(moved(&answer, answer.text(keys)?))?,
-                SalvagedPart::Damaged(answer) => {
-                    salvage.damaged.push(moved(&answer, String::new()));
+                SalvagedPart::Whole(receipt) if is_later(&receipt) => {}
+                SalvagedPart::Whole(receipt) => take(moved(&receipt, receipt.text(keys)?))?,
+                SalvagedPart::Damaged(receipt) => {
+                    salvage.damaged.push(moved(&receipt, String::new()));
                 }
                 SalvagedPart::Unreadable => salvage.has_gaps = true,
             }
             Ok(())
         })?;
-        for answer in self.rewind.iter().flat_map(|rewind| &rewind.needed) {
-            take(moved(answer, answer.text(keys)?))?;
+        for receipt in self.rewind.iter().flat_map(|rewind| &rewind.needed) {
+            take(moved(receipt, receipt.text(keys)?))?;
         }
         Ok(salvage)
     }

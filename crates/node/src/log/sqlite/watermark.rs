@@ -68,12 +68,17 @@ impl Watermark {
     }
 
     /// Records a write that is on disk. That write stands, so a failure is only printed.
-    pub(super) fn advance(&mut self, epoch: Epoch, end: LogTail, answer: Option<Fingerprint>) {
+    pub(super) fn advance(
+        &mut self,
+        epoch: Epoch,
+        end: LogTail,
+        last_receipt: Option<Fingerprint>,
+    ) {
         self.reached = LatestWrite {
             epoch: epoch.get(),
             head: end.position.get(),
             checksum: end.checksum,
-            answer: answer.unwrap_or(self.reached.answer),
+            answer: last_receipt.unwrap_or(self.reached.answer),
         };
         let written = self.write();
         if let Err(error) = &written
@@ -178,8 +183,9 @@ impl LatestWrite {
         if checksum.is_some_and(|checksum| checksum != self.checksum) {
             return Ok(Some(format!("expected the {head} events that it had, found others")));
         }
-        let mut answer = connection.prepare("SELECT 1 FROM answers WHERE key = ?1")?;
-        let has_receipt = self.answer == Fingerprint::default() || answer.exists([self.answer])?;
+        let mut select_receipt = connection.prepare("SELECT 1 FROM answers WHERE key = ?1")?;
+        let has_receipt =
+            self.answer == Fingerprint::default() || select_receipt.exists([self.answer])?;
         let loss = "it has all events, but not the latest receipts of commands or metadata records";
         Ok((!has_receipt).then(|| loss.into()))
     }

@@ -27,7 +27,7 @@ pub(crate) async fn preview(
     let failure =
         lease.as_ref().err().map(|error| format!("Their streams are not listed: {error}."));
     // On the thread of the views, the permissions stay as they are meanwhile.
-    let look = move |engine: &mut Engine| {
+    let inspect = move |engine: &mut Engine| {
         let mut view = UserView::default();
         view.caveats.extend(failure);
         view.groups = slice.groups().into_iter().collect();
@@ -49,7 +49,7 @@ pub(crate) async fn preview(
         }
         (view, followed.map(|(_, whole)| whole), engine.definitions().clone())
     };
-    let (mut view, whole, definitions) = views.run_on_latest(look).await?;
+    let (mut view, whole, definitions) = views.run_on_latest(inspect).await?;
     let records = if let Some(whole) = whole { records_of(&whole, readers).await } else { None };
     let fold = move || {
         let engine = page_engine(definitions, &records?)?;

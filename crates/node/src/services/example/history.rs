@@ -90,12 +90,12 @@ pub(super) async fn fill(node: &Node, rate: f64, days: u16) {
     let mut time = last.await.ok().flatten().map_or(earliest, |last| last.max(earliest));
     let done = usize::try_from(placed(node).await).unwrap_or(usize::MAX);
     let mut orders = orders().skip(done).map(|generated| generated.to_event());
-    let mut last_told = None;
+    let mut last_reported = None;
     loop {
         let mut events = Vec::new();
         let now = clock::now();
         let days_left = today - time.millis() / DAY_MS;
-        if last_told.replace(days_left) != Some(days_left) {
+        if last_reported.replace(days_left) != Some(days_left) {
             logging::info!(days_left, "the example shop writes its past orders");
         }
         while events.len() < BATCH {

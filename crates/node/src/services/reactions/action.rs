@@ -264,9 +264,10 @@ impl DueJob {
             {
                 let status = json!(response.as_ref().map(|it| it.status.as_u16()));
                 let body = response.and_then(|it| it.body.ok()).unwrap_or(Value::Null);
-                let told = quoted(&reason);
-                let data =
-                    format!(r#"{{"row":{row},"status":{status},"body":{body},"reason":{told}}}"#);
+                let quoted_reason = quoted(&reason);
+                let data = format!(
+                    r#"{{"row":{row},"status":{status},"body":{body},"reason":{quoted_reason}}}"#
+                );
                 Ok(ReplyCommand { command_type, data, failure: Some(reason) })
             }
             (attempt_result, _) => Err(attempt_result),

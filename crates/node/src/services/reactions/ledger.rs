@@ -65,7 +65,7 @@ impl ReactionJob {
 
     /// Returns the number of attempts that have failed.
     pub(super) fn attempts(&self) -> u32 {
-        self.trouble.as_ref().map_or(0, |trouble| trouble.attempts)
+        self.trouble.as_ref().map_or(0, |failure| failure.attempts)
     }
 
     /// Returns true if it waits for a stale row. Other held work has no next attempt.
@@ -74,7 +74,7 @@ impl ReactionJob {
     }
 
     pub(super) fn state(&self) -> WorkState {
-        self.trouble.as_ref().map_or(WorkState::Waiting, |trouble| trouble.state)
+        self.trouble.as_ref().map_or(WorkState::Waiting, |failure| failure.state)
     }
 }
 

@@ -206,16 +206,16 @@ impl LedgerExcerpt {
         } else {
             locate(engine, &reaction.view, &columns, &self.salt, &keys)
         };
-        for ((_, work), told) in self.open.iter().zip(&mut listed.work) {
+        for ((_, work), entry) in self.open.iter().zip(&mut listed.work) {
             if let Some((_, row)) = work.key.and_then(|key| rows.get(&key)) {
                 let due = columns.due(row);
-                told.row = Some(json(row));
-                told.lane = columns
+                entry.row = Some(json(row));
+                entry.lane = columns
                     .lane(&self.salt, work, row)
                     .filter(|_| columns.is_overdue(row, clock::now().millis()));
-                told.due = Some(due.ok().flatten().map(|due| due.to_string()));
+                entry.due = Some(due.ok().flatten().map(|due| due.to_string()));
             } else if work.is_stale() && columns.at.is_none() {
-                told.lane = columns.lane(&self.salt, work, &[]);
+                entry.lane = columns.lane(&self.salt, work, &[]);
             }
         }
         if 0 < self.max_skipped {
@@ -227,8 +227,8 @@ impl LedgerExcerpt {
     }
 
     fn without_row(&self, id: HashedId, work: &ReactionJob) -> ListedWork {
-        let trouble = work.trouble.as_ref();
-        let retried = trouble.filter(|it| it.state == WorkState::Retrying);
+        let failure = work.trouble.as_ref();
+        let retried = failure.filter(|it| it.state == WorkState::Retrying);
         let next = retried.zip(self.resumes).map(|(it, resumes)| it.next.max(resumes));
         ListedWork {
             id: id.to_string(),
@@ -236,8 +236,8 @@ impl LedgerExcerpt {
             position: work.position,
             row: None,
             due: None,
-            reason: trouble.map(|it| it.reason.clone()),
-            attempts: trouble.map(|it| it.attempts),
+            reason: failure.map(|it| it.reason.clone()),
+            attempts: failure.map(|it| it.attempts),
             next_attempt: next.map(|next| Timestamp::from_millis(next).to_string()),
             lane: None,
         }

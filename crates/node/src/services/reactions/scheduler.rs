@@ -341,7 +341,7 @@ impl Scheduler {
         if held != work.trouble && (held.is_some() || is_released) {
             self.record(ctx, LedgerChange::Trouble(id, held));
         }
-        let time = due.ok()?.max(work.trouble.as_ref().map_or(0, |trouble| trouble.next));
+        let time = due.ok()?.max(work.trouble.as_ref().map_or(0, |failure| failure.next));
         self.enqueue(id, Some((time, work.order())));
         Some(time)
     }

@@ -112,7 +112,7 @@ impl ReactionsSummary {
                 add(&format!("waits, since {}; open work", pause.reason()), open);
             }
             let [failed, retrying, held, _] = reaction_counts.states;
-            let troubles = [
+            let failures = [
                 (failed, "has work that failed and waits for an operator"),
                 (retrying, "has work that failed and is tried again"),
                 (held, "has rows without a time or a stream, or stale ones"),
@@ -121,7 +121,7 @@ impl ReactionsSummary {
                     "has skipped rows that an import, a copy, an erasure or a release has brought",
                 ),
             ];
-            for (count, text) in troubles.into_iter().filter(|(count, _)| 0 < *count) {
+            for (count, text) in failures.into_iter().filter(|(count, _)| 0 < *count) {
                 add(text, Some(count));
             }
             if reaction_counts.lacks_identity {

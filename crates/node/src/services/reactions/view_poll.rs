@@ -177,7 +177,7 @@ impl ViewSubscriptions {
     }
 
     /// Fills in the results of polls until the time slice ends.
-    pub(super) fn answer(
+    pub(super) fn run_polls(
         &mut self,
         polls: &mut [ViewPoll],
         past: &mut RewoundViews<'_>,

@@ -460,10 +460,10 @@ impl ReactionWorker {
         let salt = ctx.salt;
         let mut subscriptions = std::mem::take(&mut self.subscriptions);
         let cursor = polls.iter().map(ViewPoll::first).min();
-        let answered = self.services.node.views.run_in_past(cursor, move |past| {
+        let polling = self.services.node.views.run_in_past(cursor, move |past| {
             let start = Instant::now();
             if *past.engine().definitions() == declared.definitions {
-                subscriptions.answer(&mut polls, past, &salt);
+                subscriptions.run_polls(&mut polls, past, &salt);
             } else if past.engine().build_error().is_some() {
                 let problem = "the views of its definitions could not be built";
                 for view_poll in &mut polls {
@@ -472,7 +472,7 @@ impl ReactionWorker {
             }
             (polls, subscriptions, start.elapsed())
         });
-        let (polls, subscriptions, took) = answered.await.map_err(|_| WriteError::Stopped)?;
+        let (polls, subscriptions, took) = polling.await.map_err(|_| WriteError::Stopped)?;
         self.subscriptions = subscriptions;
         self.took = took;
         // Another process may have announced these events since the journal was read.

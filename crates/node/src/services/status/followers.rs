@@ -165,18 +165,18 @@ impl FollowerRegistry {
             |one: &Arc<ListedFollower>| (one.position.load(Relaxed).min(head), Arc::clone(one));
         let mut all: Vec<_> = lock(&self.0).connected.values().map(placed).collect();
         all.sort_by_key(|(position, follower)| (*position, Reverse(follower.since)));
-        let told = |(position, follower): &(u64, Arc<ListedFollower>)| {
+        let status_of = |(position, follower): &(u64, Arc<ListedFollower>)| {
             let (ClientIdentity { name, groups, client }, reads) = follower.kind.clone();
-            let mut told = FollowerStatus::default();
-            told.name = name;
-            told.groups = groups;
-            told.client = client;
-            told.reads = reads;
-            told.lag = lag(feed, *position, now);
-            told.connected_ms = millis(now - follower.since);
-            told
+            let mut status = FollowerStatus::default();
+            status.name = name;
+            status.groups = groups;
+            status.client = client;
+            status.reads = reads;
+            status.lag = lag(feed, *position, now);
+            status.connected_ms = millis(now - follower.since);
+            status
         };
-        all.iter().take(most).map(told).collect()
+        all.iter().take(most).map(status_of).collect()
     }
 }
 

@@ -15,7 +15,7 @@ const RATE_SECONDS: u64 = 60;
 pub(super) struct LastHour {
     samples: VecDeque<Sample>,
     /// The write latencies of the last sample.
-    answers: LatencyCounts,
+    latencies: LatencyCounts,
     /// For each of the last seconds: its number, the events, and the milliseconds that were counted.
     seconds: VecDeque<(u64, u64, u64)>,
 }
@@ -30,7 +30,7 @@ impl LastHour {
             let mut sample = Sample::default();
             sample.at_ms = start;
             self.samples.push_back(sample);
-            self.answers = LatencyCounts::default();
+            self.latencies = LatencyCounts::default();
         }
         self.samples.back_mut()
     }
@@ -53,11 +53,11 @@ impl LastHour {
         }
     }
 
-    pub(super) fn add_answers(&mut self, at_ms: u64, answers: &LatencyCounts) {
+    pub(super) fn add_latencies(&mut self, at_ms: u64, latencies: &LatencyCounts) {
         self.sample(at_ms);
-        self.answers.add(answers);
+        self.latencies.add(latencies);
         if let Some(sample) = self.samples.back_mut() {
-            sample.answer_us = self.answers.percentile(50).zip(self.answers.percentile(99));
+            sample.answer_us = self.latencies.percentile(50).zip(self.latencies.percentile(99));
         }
     }
 

@@ -68,12 +68,12 @@ struct StatusObserver {
     /// The time from which a heartbeat that arrives proves that its sender runs.
     trusts_heartbeats_from: Instant,
     /// The last time at which a write was answered, or none waited.
-    answered: Instant,
+    last_progress: Instant,
     /// The write latencies that have not been sent to the other nodes.
     unsent_latencies: LatencyCounts,
-    told: Instant,
+    last_gossip: Instant,
     /// True if the last gossip message said that the log refuses this node's writes.
-    told_write_failure: bool,
+    sent_write_failure: bool,
 }
 
 impl Services {
@@ -94,10 +94,10 @@ impl Services {
             sampled: now,
             head: self.node.feed.head().get(),
             trusts_heartbeats_from: now,
-            answered: now,
+            last_progress: now,
             unsent_latencies: LatencyCounts::default(),
-            told: now,
-            told_write_failure: false,
+            last_gossip: now,
+            sent_write_failure: false,
         };
         let supervisor = &self.node.supervisor;
         tokio::spawn(supervisor.watch("uptime", Arc::clone(&self).sync_observations(started_ms)));
@@ -126,17 +126,17 @@ impl Services {
 impl StatusObserver {
     fn sample(&mut self, now: Instant, now_ms: u64) {
         let services = Arc::clone(&self.services);
-        let (mut answers, is_waiting) = services.node.metrics.write_latency.take();
-        if !is_waiting || !answers.is_empty() {
-            self.answered = now;
+        let (mut latencies, is_waiting) = services.node.metrics.write_latency.take();
+        if !is_waiting || !latencies.is_empty() {
+            self.last_progress = now;
         }
-        *lock(&services.status.stall) = (STALL_TIMEOUT < now - self.answered)
+        *lock(&services.status.stall) = (STALL_TIMEOUT < now - self.last_progress)
             .then(|| format!("no write was answered for more than {STALL_TIMEOUT:?}"));
-        self.unsent_latencies.add(&answers);
+        self.unsent_latencies.add(&latencies);
         let news = services.node.cluster.as_ref().map(|cluster| cluster.members().take_gossips());
         let peers = services.peers(now);
         for gossip in news.iter().flatten() {
-            answers.add(&gossip.answers);
+            latencies.add(&gossip.answers);
             lock(&services.status.observations).all.merge(&gossip.uptime, now_ms);
         }
         let elapsed = now - std::mem::replace(&mut self.sampled, now);
@@ -155,7 +155,7 @@ impl StatusObserver {
         if !is_interrupted {
             hour.count(now_ms, written, millis(elapsed));
         }
-        hour.add_answers(now_ms, &answers);
+        hour.add_latencies(now_ms, &latencies);
         for ObservedPeer { status, .. } in
             peers.iter().filter(|it| it.status.state != Liveness::Unknown)
         {
@@ -169,10 +169,10 @@ impl StatusObserver {
         // The others take this node's heartbeats as proof of accepted writes, until it says otherwise.
         let has_write_failure = peers.first().is_some_and(|own| own.status.write_trouble.is_some());
         let is_urgent = services.status.has_urgent_news.swap(false, Ordering::Relaxed)
-            || has_write_failure != self.told_write_failure;
-        if is_urgent || GOSSIP_INTERVAL <= now - self.told {
-            self.told = now;
-            self.told_write_failure = has_write_failure;
+            || has_write_failure != self.sent_write_failure;
+        if is_urgent || GOSSIP_INTERVAL <= now - self.last_gossip {
+            self.last_gossip = now;
+            self.sent_write_failure = has_write_failure;
             services.record_follower_moves(&peers, now, now_ms);
             if let Some(cluster) = &services.node.cluster {
                 let gossip = self.gossip(&peers, now);
@@ -257,7 +257,7 @@ impl StatusObserver {
     fn gossip(&mut self, peers: &[ObservedPeer], now: Instant) -> Option<StatusGossip> {
         let status = &self.services.status;
         let own = &peers.first()?.status;
-        let short = |trouble: &Option<String>| trouble.as_deref().map(|it| shortened(it, 200));
+        let short = |failure: &Option<String>| failure.as_deref().map(|it| shortened(it, 200));
         let down = peers.iter().filter(|peer| peer.status.state == Liveness::Down);
         let arrived =
             |it: &ObservedPeer| (it.status.node.clone(), status.followers.come_after(it.heard));

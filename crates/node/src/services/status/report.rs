@@ -119,7 +119,7 @@ impl Services {
         let running = heard.into_iter().filter(|node| node.state == Liveness::Running);
         let gossips = running.filter_map(|node| node.gossip);
         gossips
-            .filter(|(_, told)| told.elapsed() < GOSSIP_LIFE)
+            .filter(|(_, received)| received.elapsed() < GOSSIP_LIFE)
             .find_map(|(it, _)| it.source.clone())
     }
 
@@ -128,7 +128,7 @@ impl Services {
         PeerState { report, at, state, gossip }: PeerState,
         now: Instant,
     ) -> ObservedPeer {
-        let gossip = gossip.filter(|(_, told)| at - *told < GOSSIP_LIFE);
+        let gossip = gossip.filter(|(_, received)| at - *received < GOSSIP_LIFE);
         let mut status = NodeStatus::default();
         status.node = report.node;
         status.address = report.address;
@@ -139,12 +139,12 @@ impl Services {
         status.followers = report.followers;
         // A node that runs is compared with the log as it was when the node reported its position.
         let mut compared = (status.position, at);
-        if let Some((gossip, told)) = &gossip {
+        if let Some((gossip, received)) = &gossip {
             status.write_trouble.clone_from(&gossip.write_trouble);
             status.trouble.clone_from(&gossip.trouble);
             status.position = status.position.max(gossip.position);
             status.followers = gossip.connected;
-            compared = (gossip.position, *told);
+            compared = (gossip.position, *received);
         }
         if state != Liveness::Running {
             compared = (status.position, now);
@@ -161,7 +161,7 @@ impl Services {
                 _ if peer.is_own => {
                     (self.status.followers.list(&self.node.feed, MAX_LISTED, now), 0)
                 }
-                Some((gossip, told)) => (gossip.followers.clone(), millis(now - *told)),
+                Some((gossip, received)) => (gossip.followers.clone(), millis(now - *received)),
                 None => continue,
             };
             all.extend(listed.into_iter().map(|mut follower| {
@@ -198,10 +198,10 @@ impl Services {
         }
         let mut left = lost.status.followers;
         for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Running) {
-            let mut told = peer.gossip.iter().flat_map(|(gossip, _)| &gossip.arrived);
-            let told = told.find(|(node, _)| node == name).map_or(0, |(_, count)| *count);
+            let mut reported = peer.gossip.iter().flat_map(|(gossip, _)| &gossip.arrived);
+            let reported = reported.find(|(node, _)| node == name).map_or(0, |(_, count)| *count);
             let came =
-                if peer.is_own { self.status.followers.come_after(lost.heard) } else { told };
+                if peer.is_own { self.status.followers.come_after(lost.heard) } else { reported };
             moved.insert(peer.status.node.clone(), came.min(left));
             left -= came.min(left);
         }
@@ -340,12 +340,12 @@ impl Services {
 
 /// Returns the part of a node's status that `/cluster` and `/readyz` tell a limited key too.
 fn discreet(status: NodeStatus) -> NodeStatus {
-    let mut told = NodeStatus::default();
-    told.node = status.node;
-    told.address = status.address;
-    told.role = status.role;
-    told.state = status.state;
-    told.silent_ms = status.silent_ms;
-    told.write_trouble = status.write_trouble.map(|_| "the log takes no writes".into());
-    told
+    let mut limited = NodeStatus::default();
+    limited.node = status.node;
+    limited.address = status.address;
+    limited.role = status.role;
+    limited.state = status.state;
+    limited.silent_ms = status.silent_ms;
+    limited.write_trouble = status.write_trouble.map(|_| "the log takes no writes".into());
+    limited
 }

@@ -246,7 +246,7 @@ impl ViewsThread {
             self.current.hand_over(next);
         }
         give_back_memory();
-        self.relations.look_again();
+        self.relations.mark_stale();
         // There may be new notices now.
         self.state.send_modify(|_| {});
     }

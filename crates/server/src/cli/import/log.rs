@@ -206,7 +206,7 @@ fn move_whole(
         let others = counted(others, "receipt or metadata record", "receipts and metadata records");
         tally.say(&format!("the target keeps {others} of its own under the same names"));
     }
-    let is_changed = after == Position::START || 0 < tally.new + tally.answers;
+    let is_changed = after == Position::START || 0 < tally.new + tally.receipts;
     match (definitions, target.definitions()?) {
         (Some((text, _)), Some(own)) if text == own => {}
         (Some((text, are_chosen)), own) if own.is_none() || are_chosen && is_changed => {
@@ -254,7 +254,7 @@ fn move_receipts(
         }
         left_out += if parted.is_some() { (count - lacking.len()) as u64 } else { others };
         target.write_receipts(&lacking)?;
-        tally.answers += lacking.len() as u64;
+        tally.receipts += lacking.len() as u64;
         tally.bar.show(seen);
         Ok::<_, LogError>(())
     };

@@ -21,7 +21,7 @@ pub(super) struct ImportTally {
     pub(super) new: u64,
     pub(super) known: u64,
     /// The number of receipts and metadata records that are written.
-    pub(super) answers: u64,
+    pub(super) receipts: u64,
     /// The number of events that only their node may write, such as its audit.
     pub(super) own: u64,
     pub(super) refused: u64,
@@ -39,7 +39,7 @@ impl ImportTally {
             announcer,
             new: 0,
             known: 0,
-            answers: 0,
+            receipts: 0,
             own: 0,
             refused: 0,
             lacks_receipts: false,
@@ -107,7 +107,7 @@ impl ImportTally {
     ) -> Result<ReplayOutcome, ImportError> {
         let mut totals = vec![format!("imported {}", counted(self.new, "event", "events"))];
         let others = [
-            (self.answers, "receipt or metadata record", "receipts and metadata records"),
+            (self.receipts, "receipt or metadata record", "receipts and metadata records"),
             (self.known, "event was there already", "events were there already"),
             (
                 self.erased,

@@ -20,7 +20,7 @@ const LOST: &str = "its row cannot be found since the definitions changed: resto
 const LATE: &str =
     "its time has passed while the definitions lacked its row: retry it, or discard it";
 
-const UNANSWERED: &str = "its row has left after a request was sent, and the rules have got no response: \
+const NO_RESPONSE: &str = "its row has left after a request was sent, and the rules have got no response: \
                           look for this id at the receiver, then discard it";
 
 impl Scheduler {
@@ -105,7 +105,7 @@ impl Scheduler {
     pub(super) fn end_without_row(&mut self, ctx: &mut SchedulerContext<'_>, id: HashedId) {
         let Some(work) = self.work(ctx, id) else { return };
         self.forget_names(ctx, work.key.into_iter().chain(work.identity));
-        let trouble = Some(JobFailure::new(WorkState::Failed, UNANSWERED));
+        let trouble = Some(JobFailure::new(WorkState::Failed, NO_RESPONSE));
         if work.delivery.is_none() {
             self.finish(ctx, id, JobOutcome::Left);
         } else if work.trouble != trouble {

@@ -139,7 +139,7 @@ impl Scheduler {
         if self.replies.len() < MAX_REPLIES {
             self.replies.extend(task.reply.clone().map(|reply| (id, reply)));
         }
-        let trouble = match attempt_result {
+        let job_failure = match attempt_result {
             AttemptResult::Done | AttemptResult::Rejected(_) => return 0,
             AttemptResult::Postponed => return POSTPONED_MILLIS,
             AttemptResult::Stale(stale) => {
@@ -160,8 +160,8 @@ impl Scheduler {
                 JobFailure { attempts, next: ctx.now + backoff, ..JobFailure::new(state, reason) }
             }
         };
-        let backoff = trouble.next - ctx.now;
-        self.record(ctx, LedgerChange::Trouble(id, Some(trouble)));
+        let backoff = job_failure.next - ctx.now;
+        self.record(ctx, LedgerChange::Trouble(id, Some(job_failure)));
         backoff
     }
 }

@@ -91,8 +91,8 @@ impl SourceDatabase {
     /// Connects to the primary with the latest timeline.
     pub(super) async fn connect(source: &Source) -> Result<Self, SourceError> {
         let hosts = logins(source)?.into_iter().map(|login| Self::open(login, source.prefix()));
-        let answers = join_all(hosts).await.into_iter();
-        let newest = answers.max_by_key(|answer| answer.as_ref().ok().map(|it| it.server.timeline));
+        let results = join_all(hosts).await.into_iter();
+        let newest = results.max_by_key(|result| result.as_ref().ok().map(|it| it.server.timeline));
         newest.unwrap_or_else(|| Err(SourceError::Settings("expected a host".into())))
     }
 

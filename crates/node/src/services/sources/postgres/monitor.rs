@@ -38,7 +38,7 @@ pub(super) async fn run(services: &Services, source: &Source) -> Infallible {
         tracing::debug!("the WAL of the source is not known: {error}");
         services.source.wal.send_modify(|wal| {
             wal.retained_bytes = None;
-            wal.unanswered.get_or_insert_with(Instant::now);
+            wal.pending_since.get_or_insert_with(Instant::now);
         });
         sleep(SAMPLE_INTERVAL).await;
     }
@@ -52,7 +52,7 @@ async fn watch(
     let database = SourceDatabase::connect(source).await?;
     loop {
         let asked = Instant::now();
-        services.source.wal.send_modify(|wal| _ = wal.unanswered.get_or_insert(asked));
+        services.source.wal.send_modify(|wal| _ = wal.pending_since.get_or_insert(asked));
         let lsn = database.wal_end().await?;
         let slot = database.slot().await?;
         let status = services.source_status().unwrap_or_default();
@@ -91,7 +91,7 @@ impl WalSamples {
         self.ends.retain(|earlier| reached < earlier.lsn && earlier.lsn <= end.lsn);
         self.ends.truncate(MAX_ENDS);
         self.ends.push_back(end);
-        self.unanswered = None;
+        self.pending_since = None;
         self.retained_bytes = Some(slot.map_or(0, |slot| slot.retained_bytes));
     }
 }
