@@ -222,9 +222,9 @@ impl Everview {
             unready.clone().map_or(Ok(()), Err)?;
             let before = engine.position();
             engine.seek(playhead.unwrap_or(before));
-            let answer = task(engine);
+            let result = task(engine);
             engine.seek(before);
-            Ok(answer)
+            Ok(result)
         })
     }
 

@@ -119,12 +119,12 @@ impl HybridClock {
     /// # Errors
     ///
     /// Returns an error if the received time is too far ahead of `now`.
-    pub fn hear(&mut self, now: Timestamp, heard: HybridTime) -> Result<HybridTime, AheadError> {
+    pub fn hear(&mut self, now: Timestamp, received: HybridTime) -> Result<HybridTime, AheadError> {
         let latest = now.plus_millis(self.max_ahead_ms);
-        if latest < heard.wall {
-            return Err(AheadError { latest, found: heard.wall });
+        if latest < received.wall {
+            return Err(AheadError { latest, found: received.wall });
         }
-        self.latest = self.latest.max(heard);
+        self.latest = self.latest.max(received);
         Ok(self.tick(now))
     }
 

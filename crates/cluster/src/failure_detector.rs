@@ -65,7 +65,7 @@ impl Detector {
         }
         peer.heard = Some(now);
         peer.since = now;
-        peer.deadline = now.plus_millis(peer.intervals.patience_ms(&self.timing));
+        peer.deadline = now.plus_millis(peer.intervals.timeout_ms(&self.timing));
         was_down.then_some(Verdict::Up(id))
     }
 

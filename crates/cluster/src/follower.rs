@@ -183,7 +183,7 @@ pub struct Follower {
     needs_all: bool,
     epoch: Epoch,
     /// The time at which a leader was last heard.
-    heard: Timestamp,
+    last_heard: Timestamp,
     /// The intervals at which the followed node was heard.
     intervals: HeartbeatIntervals,
     /// The position at which the last heartbeat found the follower behind. If the next one finds it
@@ -238,7 +238,7 @@ impl Follower {
             base: Position::START,
             start: Cursor::default(),
             epoch: Epoch::default(),
-            heard: now,
+            last_heard: now,
             intervals: HeartbeatIntervals::default(),
             behind_at: None,
         }
@@ -266,7 +266,7 @@ impl Follower {
 
     /// Returns the time at which a leader was last heard.
     pub const fn heard(&self) -> Timestamp {
-        self.heard
+        self.last_heard
     }
 
     /// Returns true if it follows a node by this connection.
@@ -276,7 +276,7 @@ impl Follower {
 
     /// Shifts all stored times, when the simulator skips idle time.
     pub(crate) fn shift(&mut self, millis: i64) {
-        self.heard = self.heard.plus_millis(millis);
+        self.last_heard = self.last_heard.plus_millis(millis);
         match &mut self.link {
             Link::Waiting { until } | Link::Following { until, .. } => {
                 *until = until.plus_millis(millis);
@@ -306,12 +306,12 @@ impl Follower {
     /// is on.
     pub fn phi_milli(&self, now: Timestamp) -> Option<u32> {
         self.node()?;
-        self.intervals.phi_milli(&self.config.timing, now.micros() - self.heard.micros())
+        self.intervals.phi_milli(&self.config.timing, now.micros() - self.last_heard.micros())
     }
 
     /// Returns whether it is up to date.
     pub fn health(&self, now: Timestamp) -> Health {
-        let since = self.heard;
+        let since = self.last_heard;
         match self.link {
             Link::Waiting { .. } | Link::Asking { .. } => Health::Reconnecting { since },
             Link::Restoring { .. } => Health::Restoring { since },
@@ -445,13 +445,13 @@ impl Follower {
         }
         self.epoch = epoch;
         self.history = history;
-        self.heard = ctx.now;
+        self.last_heard = ctx.now;
         self.intervals = HeartbeatIntervals::new(&self.config.timing);
         self.failures = 0;
         self.needs_all = self.config.needs_all;
         self.silent = None;
         self.next = self.config.nodes.iter().position(|&one| one == node).unwrap_or(self.next);
-        self.link = Link::Following { node, until: self.patient_until() };
+        self.link = Link::Following { node, until: self.silence_deadline() };
     }
 
     /// Returns the last position that its log shares with the log of this history, at most
@@ -516,17 +516,17 @@ impl Follower {
     }
 
     fn record_leader_contact(&mut self, now: Timestamp) {
-        self.intervals.note(&self.config.timing, now.micros() - self.heard.micros());
-        self.heard = now;
-        let patient_until = self.patient_until();
+        self.intervals.note(&self.config.timing, now.micros() - self.last_heard.micros());
+        self.last_heard = now;
+        let silence_deadline = self.silence_deadline();
         if let Link::Following { until, .. } = &mut self.link {
-            *until = patient_until;
+            *until = silence_deadline;
         }
     }
 
     /// Returns the time from which the leader has been quiet for too long.
-    fn patient_until(&self) -> Timestamp {
-        self.heard.plus_millis(self.intervals.patience_ms(&self.config.timing))
+    fn silence_deadline(&self) -> Timestamp {
+        self.last_heard.plus_millis(self.intervals.timeout_ms(&self.config.timing))
     }
 
     fn rewind(&mut self, ctx: &mut FollowerContext<'_>, position: Position) {

@@ -121,8 +121,8 @@ pub(crate) struct Table {
     len: usize,
     order: KeyOrder,
     digest: RefCell<RowsDigest>,
-    pub(crate) aside: BlockedKeys,
-    pub(crate) held: QuarantineEffects,
+    pub(crate) blocked: BlockedKeys,
+    pub(crate) quarantine_effects: QuarantineEffects,
     /// The rule by which old rows are removed, if there is one.
     pub(crate) retention: Option<RetentionQueue>,
 }
@@ -141,8 +141,8 @@ pub(crate) struct TableState {
 #[derive(Debug, Clone)]
 pub(crate) struct TableJournal {
     pub(crate) history: UndoHistory,
-    aside: BlockedKeys,
-    held: QuarantineEffects,
+    blocked: BlockedKeys,
+    quarantine_effects: QuarantineEffects,
     retention: Option<RetentionQueue>,
 }
 
@@ -216,8 +216,8 @@ impl Table {
             len: 0,
             order: KeyOrder::default(),
             digest: RefCell::default(),
-            aside: BlockedKeys::default(),
-            held: QuarantineEffects::default(),
+            blocked: BlockedKeys::default(),
+            quarantine_effects: QuarantineEffects::default(),
             retention: None,
         }
     }
@@ -382,16 +382,16 @@ impl Table {
     pub(crate) fn journal(&self) -> TableJournal {
         TableJournal {
             history: self.history.clone(),
-            aside: self.aside.clone(),
-            held: self.held.clone(),
+            blocked: self.blocked.clone(),
+            quarantine_effects: self.quarantine_effects.clone(),
             retention: self.retention.clone(),
         }
     }
 
     pub(crate) const fn exchange_journal(&mut self, other: &mut TableJournal) {
         core::mem::swap(&mut self.history, &mut other.history);
-        core::mem::swap(&mut self.aside, &mut other.aside);
-        core::mem::swap(&mut self.held, &mut other.held);
+        core::mem::swap(&mut self.blocked, &mut other.blocked);
+        core::mem::swap(&mut self.quarantine_effects, &mut other.quarantine_effects);
         core::mem::swap(&mut self.retention, &mut other.retention);
     }
 
@@ -403,8 +403,8 @@ impl Table {
 
     /// Drops the blocked keys, quarantine effects and retention entries of the events after a position.
     pub(crate) fn truncate(&mut self, last: Position) {
-        self.aside.truncate(last);
-        self.held.truncate(last);
+        self.blocked.truncate(last);
+        self.quarantine_effects.truncate(last);
         if let Some(retention) = &mut self.retention {
             retention.truncate(last);
         }

@@ -245,7 +245,7 @@ impl Upcasters {
     }
 
     /// Converts an event as far as upcasters lead. Returns none if no upcaster applies.
-    pub(crate) fn lift(&self, event: &Event<'_>) -> Result<Option<UpcastEvent>, UpcastError> {
+    pub(crate) fn upcast(&self, event: &Event<'_>) -> Result<Option<UpcastEvent>, UpcastError> {
         let Some(mut step) = self.begin(event) else { return Ok(None) };
         let mut converted: Option<UpcastEvent> = None;
         // The chain was checked to have an end.

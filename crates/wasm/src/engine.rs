@@ -372,10 +372,10 @@ impl Engine {
         &mut self,
         ask: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
-        let answer = ask(self.engine());
+        let result = ask(self.engine());
         self.fit_budget();
         self.check()?;
-        Ok(answer)
+        Ok(result)
     }
 
     /// Returns the engine as reading left it, and its commands.

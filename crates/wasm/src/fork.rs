@@ -85,8 +85,8 @@ impl Engine {
         let position: Position = place(position);
         let now = now.map(javascript::moment);
         let query = read(&query)?;
-        let answer = self.ask(|engine| engine.query_at(position, &query, now))?;
-        out_rows(&Answer::from(answer.map_err(refused)?), self.engine().nested_columns(&query.view))
+        let result = self.ask(|engine| engine.query_at(position, &query, now))?;
+        out_rows(&Answer::from(result.map_err(refused)?), self.engine().nested_columns(&query.view))
     }
 }
 

@@ -23,8 +23,8 @@ impl Engine {
         let now = now.map(javascript::moment);
         let engine = self.engine();
         let read = read(&query)?;
-        let answer = engine.query(&read, now).map_err(refused)?;
-        out_rows(&Answer::from(answer), engine.nested_columns(&read.view))
+        let result = engine.query(&read, now).map_err(refused)?;
+        out_rows(&Answer::from(result), engine.nested_columns(&read.view))
     }
 
     /// Returns the number of source rows of a view that quarantined events make stale. Above 0, the rows of
@@ -57,7 +57,7 @@ impl Engine {
     ) -> Result<Ts<Answer>, JsValue> {
         let now = now.map(javascript::moment);
         let selection = read(&query)?.into();
-        answer(self.engine().find_aggregates(&selection, aggregates, now).map_err(refused)?)
+        out_found(self.engine().find_aggregates(&selection, aggregates, now).map_err(refused)?)
     }
 
     /// Subscribes to a query. Returns the number for `poll`, which first returns every row as new.
@@ -124,7 +124,7 @@ impl Engine {
     }
 }
 
-pub(crate) fn answer(found: core::Found) -> Result<Ts<Answer>, JsValue> {
+pub(crate) fn out_found(found: core::Found) -> Result<Ts<Answer>, JsValue> {
     let nested = found.columns.nested().to_vec();
     out_rows(&Answer::from(core::Answer::from(found)), nested)
 }

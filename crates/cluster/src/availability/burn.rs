@@ -42,9 +42,9 @@ impl BurnRate {
         let allowed =
             u128::from(tally.total()) * u128::from(objective.availability.unavailability().0);
         let bad = u128::from(tally.bad);
-        let lift = u128::from(WHOLE) * u128::from(UNIT);
+        let scale = u128::from(WHOLE) * u128::from(UNIT);
         let highest = if bad == 0 { 0 } else { u128::MAX };
-        let rate = match bad.checked_mul(lift) {
+        let rate = match bad.checked_mul(scale) {
             Some(bad) => bad.checked_div(allowed),
             // The exact product does not fit, so the last digits are dropped.
             None => (bad * u128::from(WHOLE)).checked_div(allowed.div_ceil(u128::from(UNIT))),

@@ -52,7 +52,7 @@ impl HeartbeatIntervals {
     }
 
     /// Returns the milliseconds for which the node may be quiet before it counts as down.
-    pub(crate) fn patience_ms(&self, timing: &Timing) -> i64 {
+    pub(crate) fn timeout_ms(&self, timing: &Timing) -> i64 {
         let ceiling = timing.suspicion_ms;
         let Some(z_milli) = timing.phi().and_then(|phi| phi::z_milli(phi.threshold_milli)) else {
             return ceiling;

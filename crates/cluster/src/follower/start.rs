@@ -25,7 +25,7 @@ impl Follower {
             return self.refuse(ctx, node, refused);
         }
         self.epoch = offer.epoch;
-        self.heard = ctx.now;
+        self.last_heard = ctx.now;
         self.start = offer.snapshot.at.clone();
         self.link = Link::Restoring { node };
         ctx.out.push(FollowerOutput::Restore(offer.snapshot));

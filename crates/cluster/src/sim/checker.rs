@@ -325,8 +325,8 @@ impl InvariantChecker {
         }
     }
 
-    /// Checks that the events a client is told of are committed, and belong to its own command.
-    pub(super) fn answers(
+    /// Checks that the events reported to a client are committed, and belong to its own command.
+    pub(super) fn check_receipt(
         &self,
         ticket: Ticket,
         key: &str,

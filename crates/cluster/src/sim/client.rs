@@ -173,7 +173,12 @@ impl SimClient {
         self.wake = self.wake.map(|wake| wake.plus_millis(millis));
     }
 
-    pub(super) fn hear(&mut self, now: Timestamp, response: Response, out: &mut Vec<ClientOutput>) {
+    pub(super) fn receive_response(
+        &mut self,
+        now: Timestamp,
+        response: Response,
+        out: &mut Vec<ClientOutput>,
+    ) {
         let mut outputs = Vec::new();
         let reply = self.follower.hear(now, response, &mut outputs);
         out.extend(outputs.into_iter().map(ClientOutput::from));
@@ -209,8 +214,8 @@ impl SimClient {
     }
 
     fn send(&mut self, now: Timestamp, out: &mut Vec<ClientOutput>) {
-        let is_unanswered = |open: &PendingCommand| open.sent_to.is_some() && open.due <= now;
-        if self.leader.is_none() && self.open.values().any(is_unanswered) {
+        let is_timed_out = |open: &PendingCommand| open.sent_to.is_some() && open.due <= now;
+        if self.leader.is_none() && self.open.values().any(is_timed_out) {
             self.hint = (self.hint + 1) % self.nodes.len();
         }
         let leader = self.leader.unwrap_or(self.nodes[self.hint]);
@@ -245,7 +250,7 @@ impl SimClient {
                 }
                 let since = open.since;
                 self.open.remove(&ticket);
-                self.service.add_answer(now.micros() - since.micros());
+                self.service.add_response(now.micros() - since.micros());
                 return Some(ClientOutput::Decided(ticket, decided));
             }
             Reply::NotLeader(Some(leader)) => self.place(leader),

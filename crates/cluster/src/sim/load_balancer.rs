@@ -94,13 +94,13 @@ impl Simulation {
     /// Forwards a client's command. One that was forwarded a while ago without an answer goes to
     /// another server.
     pub(super) fn balance(&mut self, client: ClientId, ticket: Ticket, command: Command) {
-        let patience_ms = self.config.timing.suspicion_ms / 2;
+        let timeout_ms = self.config.timing.suspicion_ms / 2;
         let now = self.now;
         let place = (client, ticket);
         let Some(load_balancer) = &mut self.load_balancer else { return };
         if let Some(forwarded) = load_balancer.commands.get_mut(&place) {
             match forwarded.attempt {
-                Some(attempt) if now.millis_since(attempt.since) < patience_ms => return,
+                Some(attempt) if now.millis_since(attempt.since) < timeout_ms => return,
                 Some(attempt) => {
                     load_balancer.balancer.finish(now, attempt.server, Outcome::Failed);
                 }
@@ -156,7 +156,7 @@ impl Simulation {
                 load_balancer.commands.remove(&place)
         {
             if let Reply::Decided(Ok(command::Outcome::Accepted { positions, .. })) = &reply {
-                self.checker.answers(place.1, &key, positions)?;
+                self.checker.check_receipt(place.1, &key, positions)?;
             }
             let is_gone = self.hosts.iter().any(|host| host.state() == MachineState::Down);
             self.coverage.reach_if(is_gone, Sometimes::ServerGone);

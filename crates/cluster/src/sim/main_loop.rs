@@ -129,7 +129,7 @@ impl Simulation {
                 let client = self.client_mut(id);
                 client.account(now);
                 let mut outputs = Vec::new();
-                client.hear(now, response, &mut outputs);
+                client.receive_response(now, response, &mut outputs);
                 self.handle_client_outputs(id, outputs)
             }
             _ => unreachable!("no packet is sent this way"),

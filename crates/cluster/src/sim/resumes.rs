@@ -330,11 +330,11 @@ impl World {
     fn ask(&mut self, client: ClientId, request: Request) -> Vec<Response> {
         let mut out = Vec::new();
         self.node.step(self.now, Input::Client { client, request }, &mut out);
-        let told = out.into_iter().filter_map(|output| match output {
+        let responses = out.into_iter().filter_map(|output| match output {
             Output::Respond { client: to, response } if to == client => Some(response),
             _ => None,
         });
-        told.collect()
+        responses.collect()
     }
 
     /// Lets a client resume. With `events`, the connection is lost after that many.
@@ -356,8 +356,8 @@ impl World {
                     FollowerOutput::Connect { session: with, after, silent, needs_all, .. } => {
                         session = Some(with);
                         let request = Request::Resume { session: with, after, silent, needs_all };
-                        let told = self.ask(ClientId(index as u64), request);
-                        inputs = heard(told, &mut events);
+                        let responses = self.ask(ClientId(index as u64), request);
+                        inputs = follower_inputs(responses, &mut events);
                         inputs.reverse();
                     }
                     FollowerOutput::Rewind(to) => {
@@ -473,9 +473,9 @@ impl World {
 }
 
 /// Turns responses into inputs of a follower, up to the event where its connection is lost.
-fn heard(told: Vec<Response>, events: &mut Option<usize>) -> Vec<FollowerInput> {
+fn follower_inputs(responses: Vec<Response>, events: &mut Option<usize>) -> Vec<FollowerInput> {
     let mut inputs = Vec::new();
-    for response in told {
+    for response in responses {
         match response {
             Response::Answer { session, answer } => {
                 inputs.push(FollowerInput::Answer { session, answer });

@@ -49,7 +49,7 @@ impl Service {
         }
     }
 
-    pub(super) fn add_answer(&mut self, waited_us: i64) {
+    pub(super) fn add_response(&mut self, waited_us: i64) {
         self.answered += 1;
         self.waited_us += waited_us;
         self.longest_us = self.longest_us.max(waited_us);

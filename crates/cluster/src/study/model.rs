@@ -181,9 +181,9 @@ impl<'a> YearModel<'a> {
         let Serving::Servers { needed, .. } = self.one.serving else {
             return leads;
         };
-        let (tried, answering) = region.servers(self.now, health);
-        let reached = (ALL * answering).checked_div(tried).unwrap_or(0);
-        let carried = (ALL * answering * count / u64::from(needed.max(1))).min(ALL);
+        let (tried, responding) = region.servers(self.now, health);
+        let reached = (ALL * responding).checked_div(tried).unwrap_or(0);
+        let carried = (ALL * responding * count / u64::from(needed.max(1))).min(ALL);
         let reads = u64::from(self.study.load.reads_percent.min(100));
         let possible = (reads * ALL + (100 - reads) * leads) / 100;
         let part =

@@ -78,13 +78,13 @@ impl RegionModel {
         self.failing_since.is_some_and(|since| since.saturating_add(after) <= now)
     }
 
-    /// Returns the number of servers that requests are sent to, and how many of them answer.
+    /// Returns the number of servers that requests are sent to, and how many of them respond.
     pub(super) fn servers(&self, now: i64, health: &RegionHealth) -> (u64, u64) {
         let all = self.missed_at.iter().zip(&health.servers);
         let is_tried =
             |(missed, up): &(&Option<i64>, &bool)| **up || missed.is_some_and(|at| now < at);
-        let answering = health.servers.iter().filter(|up| **up).count();
-        (all.filter(is_tried).count() as u64, answering as u64)
+        let responding = health.servers.iter().filter(|up| **up).count();
+        (all.filter(is_tried).count() as u64, responding as u64)
     }
 
     /// Returns the time of the next update, if nothing fails or is repaired before.

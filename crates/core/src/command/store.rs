@@ -228,7 +228,7 @@ impl EventStore for Engine {
     }
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
-        let converted = self.lift(event)?;
+        let converted = self.upcast_event(event)?;
         Ok(converted.map(|it| Draft { event_type: it.event_type.into(), data: it.data }))
     }
 

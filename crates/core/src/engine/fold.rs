@@ -75,7 +75,7 @@ impl ViewSet {
         let Some((segment, _)) = log.segment_of(timeline.folded.next()) else { return last };
         let last = self.read_batch(log, timeline.folded, last);
         let source = FoldSource { log, timeline, block: &segment.block };
-        let mut refused = self.unlifted();
+        let mut refused = self.upcast_failures();
         for index in 0..self.all.len() {
             match self.all[index].fold {
                 _ if self.is_outside_trial.get(index) == Some(&true) => {}
@@ -88,16 +88,16 @@ impl ViewSet {
         }
         self.retention_sweep.pass(&self.batch.events);
         if !refused.is_empty() {
-            self.set_aside(refused, source);
+            self.quarantine_refused(refused, source);
         }
         last
     }
 
     /// Returns the events of the batch that could not be upcast, for each view that would read them.
     #[inline(never)]
-    fn unlifted(&self) -> FoldRefusals {
+    fn upcast_failures(&self) -> FoldRefusals {
         let mut refused = Vec::new();
-        for (event_type, position, error) in &self.batch.unlifted {
+        for (event_type, position, error) in &self.batch.upcast_failures {
             let ends = self.upcasters.ends(event_type);
             for (index, view) in self.all.iter().enumerate() {
                 if ends.iter().any(|end| view.clauses(end).is_some()) {
@@ -109,7 +109,7 @@ impl ViewSet {
     }
 
     #[inline(never)]
-    fn set_aside(
+    fn quarantine_refused(
         &mut self,
         mut refused: FoldRefusals,
         FoldSource { log, block, .. }: FoldSource<'_>,
@@ -282,9 +282,9 @@ impl ViewSet {
         let pending = |seen: &BatchEvent| {
             let type_index = kinds.clauses(seen.kind, index)?;
             let event = log.get(seen.position)?;
-            let lifted = upcasters.lift(&event).ok().flatten();
+            let converted = upcasters.upcast(&event).ok().flatten();
             let number = timeline.event(seen.position);
-            Some(PendingEvent { event, lifted, type_index, stream: seen.stream, number })
+            Some(PendingEvent { event, converted, type_index, stream: seen.stream, number })
         };
         let events = batch.events.iter().filter_map(pending).collect();
         let mut refuse = |event: &Event<'_>, error| refused.push((event.position, index, error));

@@ -251,7 +251,7 @@ impl Engine {
             cells(out, table.row(*slot).unwrap_or_default());
         });
         write_retention(out, table.retention.as_ref(), &rows);
-        out.list(table.aside.iter(), |out, (position, key)| {
+        out.list(table.blocked.iter(), |out, (position, key)| {
             out.number(position.get());
             if view.has_declared_keys() {
                 cells(out, table.key(key));
@@ -552,7 +552,7 @@ impl Engine {
                 let stream = u32::try_from(blob.number()?).ok().filter(|code| *code < streams);
                 stream.ok_or_else(|| blob.damaged("a stream that is not there"))?
             };
-            table.aside.add(key, first);
+            table.blocked.add(key, first);
             Ok(())
         })?;
         *quarantine = Quarantine::read(blob, &name, head)?;

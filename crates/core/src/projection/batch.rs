@@ -29,7 +29,7 @@ pub(crate) struct EventBatch {
     /// The cells of the block's texts, as far as views have read them.
     cells: TextLookupCache<Cell>,
     /// The events that could not be upcast, with their types.
-    pub(crate) unlifted: Vec<(String, Position, UpcastError)>,
+    pub(crate) upcast_failures: Vec<(String, Position, UpcastError)>,
     /// The position before the block and the last one that was read, as long as the plans are for that block.
     progress: Option<(u64, Position)>,
     /// The plans by the codes of the block's layouts.
@@ -147,7 +147,7 @@ impl EventBatch {
         last: Position,
     ) -> Position {
         self.events.clear();
-        self.unlifted.clear();
+        self.upcast_failures.clear();
         self.values.found.clear();
         self.values.found_ranges.clear();
         let log = from.log;
@@ -241,7 +241,8 @@ impl EventBatch {
         mut kind: KindOf,
     ) -> Option<()> {
         let recorded = from.log.read(event.position, &mut self.text)?;
-        let converted = if kind.may_be_upcast { from.upcasters.lift(&recorded) } else { Ok(None) };
+        let converted =
+            if kind.may_be_upcast { from.upcasters.upcast(&recorded) } else { Ok(None) };
         let data = match &converted {
             Ok(None) => &*recorded.data,
             Ok(Some(UpcastEvent { event_type, data })) => {
@@ -250,7 +251,11 @@ impl EventBatch {
                 data
             }
             Err(error) => {
-                self.unlifted.push((recorded.event_type.into(), event.position, error.clone()));
+                self.upcast_failures.push((
+                    recorded.event_type.into(),
+                    event.position,
+                    error.clone(),
+                ));
                 kind = KindOf::NONE;
                 Json::NULL.text()
             }

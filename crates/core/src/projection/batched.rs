@@ -79,7 +79,7 @@ pub(crate) struct PendingEvent<'a> {
     /// The event as the log has it.
     pub(crate) event: Event<'a>,
     /// The event's type and data after upcasting, if an upcaster applied.
-    pub(crate) lifted: Option<UpcastEvent>,
+    pub(crate) converted: Option<UpcastEvent>,
     /// The result of [`BatchedProjection::type_index`] for its type.
     pub(crate) type_index: usize,
     /// The number of its stream in the log.
@@ -92,8 +92,8 @@ impl PendingEvent<'_> {
     /// Returns the event as the view sees it.
     fn seen(&self) -> Event<'_> {
         let Event { position, epoch, version, source, subject, time, .. } = self.event;
-        let (event_type, data) = match &self.lifted {
-            Some(lifted) => (&*lifted.event_type, &*lifted.data),
+        let (event_type, data) = match &self.converted {
+            Some(converted) => (&*converted.event_type, &*converted.data),
             None => (self.event.event_type, &*self.event.data),
         };
         let [id, data, raw] = [&*self.event.id, data, &*self.event.raw].map(Cow::Borrowed);
@@ -190,7 +190,7 @@ impl BatchedProjection<'_> {
         stream: u32,
         refuse: &mut dyn FnMut(&Event<'_>, ProjectError),
     ) -> bool {
-        let first = self.table.aside.behind(stream);
+        let first = self.table.blocked.behind(stream);
         if let Some(first) = first {
             refuse(event, ProjectError::Waiting { first });
         }
@@ -214,7 +214,7 @@ impl BatchedProjection<'_> {
             match result.and_then(|changes| self.put(&changes)) {
                 Ok(()) => self.table.history.push(*number, self.changes),
                 Err(error) => {
-                    self.table.aside.add(*stream, event.position);
+                    self.table.blocked.add(*stream, event.position);
                     refuse(event, error);
                     if is_accepted_by_projector {
                         // The results of later events may depend on it.

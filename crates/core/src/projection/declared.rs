@@ -108,7 +108,7 @@ impl DeclaredProjection {
         let decided = self.decide(plan, event, scratch, recorder.table);
         if let Err(error) = &decided {
             if !error.is_number() && !event.log.is_erased(event.event.position) {
-                self.set_aside(event, &mut scratch.key, recorder.table);
+                self.block_keys(event, &mut scratch.key, recorder.table);
             }
             return decided;
         }
@@ -145,19 +145,19 @@ impl DeclaredProjection {
 
     /// Blocks all keys of an event that can be computed.
     #[cold]
-    fn set_aside(&self, event: &mut EventScope<'_>, key: &mut Vec<Cell>, table: &mut Table) {
+    fn block_keys(&self, event: &mut EventScope<'_>, key: &mut Vec<Cell>, table: &mut Table) {
         let position = event.event.position;
-        let mut set_aside = |mut scope: ClauseScope<'_, '_>| {
+        let mut block_key = |mut scope: ClauseScope<'_, '_>| {
             if self.find_key(&mut scope, key).is_ok() {
                 let slot = table.slot(key);
-                table.aside.add(slot, position);
+                table.blocked.add(slot, position);
             }
         };
-        let Some(each) = &self.each else { return set_aside(ClauseScope::new(event, None)) };
+        let Some(each) = &self.each else { return block_key(ClauseScope::new(event, None)) };
         let elements = item::elements(event.json(each.slot)).ok().flatten();
         for (index, element) in elements.into_iter().flatten().enumerate() {
             let item = ArrayItem { index, element, paths: &each.paths };
-            set_aside(ClauseScope::new(event, Some(item)));
+            block_key(ClauseScope::new(event, Some(item)));
         }
     }
 
@@ -173,7 +173,7 @@ impl DeclaredProjection {
         let mut scope = scope;
         self.find_key(&mut scope, key)?;
         let slot = table.slot(key);
-        if let Some(first) = table.aside.behind(slot) {
+        if let Some(first) = table.blocked.behind(slot) {
             return Err(ProjectError::Waiting { first });
         }
         let before = table.row(slot);

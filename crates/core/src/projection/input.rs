@@ -24,7 +24,7 @@ impl ProjectorInput<'_> {
     pub(crate) fn with_event<T>(&self, read: impl FnOnce(&Event<'_>) -> T) -> Option<T> {
         let mut buffer = self.buffer.take();
         let recorded = self.log.read(self.event.position, &mut buffer)?;
-        let converted = self.upcasters.and_then(|upcasters| upcasters.lift(&recorded).ok()?);
+        let converted = self.upcasters.and_then(|upcasters| upcasters.upcast(&recorded).ok()?);
         let upcast = converted.as_ref().map(|converted| converted.event(&recorded));
         let result = read(upcast.as_ref().unwrap_or(&recorded));
         self.buffer.set(buffer);

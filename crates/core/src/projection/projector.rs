@@ -201,7 +201,7 @@ impl dyn AnyProjector {
         dictionary: &mut Dictionary,
         recorder: &mut ChangeRecorder<'_>,
     ) -> Result<(), ProjectError> {
-        if let Some(first) = recorder.table.aside.behind(input.event.stream) {
+        if let Some(first) = recorder.table.blocked.behind(input.event.stream) {
             return Err(ProjectError::Waiting { first });
         }
         let error = if type_index == OTHER_VERSION {
@@ -217,7 +217,7 @@ impl dyn AnyProjector {
             }
         };
         recorder.take_back();
-        recorder.table.aside.add(input.event.stream, input.event.position);
+        recorder.table.blocked.add(input.event.stream, input.event.position);
         Err(error)
     }
 }

@@ -35,7 +35,7 @@ fn lift(upcasters: &mut Upcasters, event_type: &str, data: &str) -> String {
     };
     let mut log = Log::new();
     log.append(Epoch::new(1), &event).unwrap();
-    match upcasters.lift(&log.get(Position::new(1)).unwrap()) {
+    match upcasters.upcast(&log.get(Position::new(1)).unwrap()) {
         Ok(Some(lifted)) => [lifted.event_type, lifted.data].join(" "),
         Ok(None) => "as it is".into(),
         Err(error) => error.to_string(),

@@ -129,7 +129,7 @@ impl Decimal {
     }
 
     /// Returns the mantissa for more digits after the point, or none if it has no room for them.
-    fn lifted(self, places: i32) -> Option<i128> {
+    fn scaled_to(self, places: i32) -> Option<i128> {
         let more = u32::try_from(places - self.places()).ok()?;
         self.mantissa().checked_mul(10_i128.checked_pow(more)?)
     }
@@ -138,7 +138,7 @@ impl Decimal {
     /// Returns none if a mantissa has no room for them.
     fn aligned(self, other: Self) -> Option<(i128, i128, i32)> {
         let places = self.places().max(other.places());
-        Some((self.lifted(places)?, other.lifted(places)?, places))
+        Some((self.scaled_to(places)?, other.scaled_to(places)?, places))
     }
 
     /// Does the same, but rounds the number with more digits after the point if there is no room
@@ -218,8 +218,8 @@ impl Decimal {
     fn short_quotient(self, other: Self) -> Option<Self> {
         let (a, b, _) = self.aligned(other)?;
         (6..=MAX_SCALE).rev().find_map(|scale| {
-            let lifted = a.checked_mul(10_i128.checked_pow(scale.unsigned_abs())?)?;
-            Self::with_places(quotient(lifted, b), scale)
+            let dividend = a.checked_mul(10_i128.checked_pow(scale.unsigned_abs())?)?;
+            Self::with_places(quotient(dividend, b), scale)
         })
     }
 
@@ -389,7 +389,7 @@ impl PartialOrd for Decimal {
 impl Ord for Decimal {
     fn cmp(&self, other: &Self) -> Ordering {
         let places = self.places().max(other.places());
-        match (self.lifted(places), other.lifted(places)) {
+        match (self.scaled_to(places), other.scaled_to(places)) {
             (Some(a), Some(b)) => a.cmp(&b),
             // The number without room for the other's digits after the point is the one further
             // from zero.

@@ -168,9 +168,10 @@ pub(super) fn propose(
         return board;
     }
     let mut board = Board { name: BOARD_NAME.into(), ..Board::default() };
-    let is_telling = |view: &&ViewFacts| view.rows != 1 || !GENERIC_VIEWS.contains(&&*view.name);
-    let telling: Vec<_> = views.iter().filter(is_telling).cloned().collect();
-    let views = if telling.is_empty() { &views[views.len().saturating_sub(1)..] } else { &telling };
+    let is_specific = |view: &&ViewFacts| view.rows != 1 || !GENERIC_VIEWS.contains(&&*view.name);
+    let specific: Vec<_> = views.iter().filter(is_specific).cloned().collect();
+    let views =
+        if specific.is_empty() { &views[views.len().saturating_sub(1)..] } else { &specific };
     let sums = sums(engine, views);
     let Some((view, main)) = sums.first() else { return board };
     let history = history(engine, main, clock_ms);

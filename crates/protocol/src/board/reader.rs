@@ -109,10 +109,10 @@ impl TileReader {
                 ReadPass::new(engine, &mut self.tiles, range, is_due).and_then(|it| it.read(tiles))
             }
             TileQuestion::Why { tile, range, figure } => self
-                .aside(engine, range, is_due)
+                .side_pass(engine, range, is_due)
                 .and_then(|mut it| it.why(&it.in_range(tile), figure)),
             TileQuestion::Alert { tile, range, threshold } => self
-                .aside(engine, &BoardRange { span: None, ..range.clone() }, is_due)
+                .side_pass(engine, &BoardRange { span: None, ..range.clone() }, is_due)
                 .and_then(|mut it| alert::of_tile(&mut it, tile, threshold)),
             TileQuestion::Csv { tile, range } => {
                 let csv = ReadPass::new(engine, &mut self.csv, range, is_due)
@@ -129,8 +129,8 @@ impl TileReader {
         answer.unwrap_or_else(Into::into)
     }
 
-    /// Begins an answer that leaves the `SELECT`s of the tiles open.
-    pub(super) fn aside<'a>(
+    /// Begins a pass that leaves the `SELECT`s of the tiles open.
+    pub(super) fn side_pass<'a>(
         &'a mut self,
         engine: &'a mut Engine,
         range: &BoardRange,

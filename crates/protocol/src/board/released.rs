@@ -111,7 +111,7 @@ impl TileReader {
                 figure: TileFigure::Cell { row, column },
             },
             Question::Changes { measure, group, positions: (after, last) } => {
-                let pass = self.aside(engine, &range, is_due);
+                let pass = self.side_pass(engine, &range, is_due);
                 let found = pass
                     .and_then(|mut it| changes(&mut it, measure, group.as_deref(), after..last));
                 return found.map_or_else(

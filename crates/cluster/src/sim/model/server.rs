@@ -110,7 +110,7 @@ pub enum ServerNote {
 #[derive(Debug)]
 pub struct Server {
     follower: Follower,
-    patience_ms: i64,
+    timeout_ms: i64,
     weakness: BrokenRule,
     log: Log,
     bus: CommandBus,
@@ -155,7 +155,7 @@ impl Server {
         // A decision needs all events of the stream.
         let follower = FollowerConfig { needs_all: true, ..config.follower };
         Self {
-            patience_ms: config.patience_ms,
+            timeout_ms: config.patience_ms,
             weakness: follower.weakness,
             follower: Follower::new(follower, now),
             log: Log::new(),
@@ -188,11 +188,11 @@ impl Server {
         match input {
             ServerInput::Tick => {}
             ServerInput::Dispatch { ticket, command } => {
-                let until = now.plus_millis(self.patience_ms);
+                let until = now.plus_millis(self.timeout_ms);
                 let stage = CommandStage::Waiting { version: 0, until: now };
                 self.open.insert(ticket, OpenCommand { command, until, stage });
             }
-            ServerInput::Response(response) => self.hear(now, response, out),
+            ServerInput::Response(response) => self.receive_response(now, response, out),
         }
         let mut outputs = Vec::new();
         self.follower.step(now, FollowerInput::Tick, &mut outputs);
@@ -211,7 +211,12 @@ impl Server {
         }
     }
 
-    fn hear(&mut self, now: Timestamp, response: Response, out: &mut Vec<ServerOutput>) {
+    fn receive_response(
+        &mut self,
+        now: Timestamp,
+        response: Response,
+        out: &mut Vec<ServerOutput>,
+    ) {
         let mut outputs = Vec::new();
         let reply = self.follower.hear(now, response, &mut outputs);
         self.follow(outputs, out);
@@ -279,7 +284,7 @@ impl Server {
                 out.push(ServerOutput::Note(ServerNote::Known(ticket)));
             }
             out.push(ServerOutput::Send { to: node, request });
-            let until = now.plus_millis(self.patience_ms / 3);
+            let until = now.plus_millis(self.timeout_ms / 3);
             open.stage = CommandStage::Asked { ticket: Ticket(*asked), leader, decided, until };
         }
     }
@@ -296,7 +301,7 @@ impl Server {
             return;
         };
         // Long enough for a message: by then, another leader is followed or the copy has caught up.
-        let later = now.plus_millis(self.patience_ms / 6);
+        let later = now.plus_millis(self.timeout_ms / 6);
         let (version, note) = match reply {
             Reply::Decided(Err(DispatchError::Conflict { stream, expected, found })) => {
                 (found, Some(ServerNote::Conflict { stream, expected, found }))

@@ -16,8 +16,8 @@ use crate::sim::model::exchange::Site;
 /// Sees all regions, and compares them with the promises.
 #[derive(Debug, Default)]
 pub(super) struct RegionsChecker {
-    /// All changes that another region or a client was told of.
-    told: BTreeMap<(Region, u64), Arc<Change>>,
+    /// All changes that were announced to another region or a client.
+    announced: BTreeMap<(Region, u64), Arc<Change>>,
     /// The changes that each node has accepted since its last crash.
     taken: BTreeMap<NodeId, VersionVector>,
     confirmed: BTreeSet<Stamp>,
@@ -41,7 +41,7 @@ impl RegionsChecker {
         let is_next = previous + 1 == effect.number;
         known.see(effect.region, effect.number);
         for (region, last) in change.seen.iter().filter(|(_, last)| 0 < *last) {
-            let cause = self.told.get(&(region, last)).map(|cause| cause.stamp);
+            let cause = self.announced.get(&(region, last)).map(|cause| cause.stamp);
             let is_late = cause.is_some_and(|cause| effect.time <= cause.time);
             let is_own = region == effect.region;
             let is_missing = !is_own && known.get(region) < last;
@@ -51,7 +51,7 @@ impl RegionsChecker {
             }
         }
         // A node's own change may still be lost before it is synced, and its number be used again.
-        if self.told.contains_key(&(effect.region, effect.number)) {
+        if self.announced.contains_key(&(effect.region, effect.number)) {
             self.same(node, change)?;
         }
         Ok(())
@@ -68,7 +68,7 @@ impl RegionsChecker {
 
     fn same(&mut self, node: NodeId, change: &Arc<Change>) -> Result<(), Violation> {
         let key = (change.stamp.region, change.stamp.number);
-        let known = self.told.entry(key).or_insert_with(|| change.clone());
+        let known = self.announced.entry(key).or_insert_with(|| change.clone());
         if known == change {
             return Ok(());
         }
@@ -133,11 +133,11 @@ fn check_overruled(
             let is_there = matches!(shown, Some(Field::Value(shown)) if shown == value);
             let is_replaced =
                 changes.iter().any(|other| other.write(field).is_some() && other.has_seen(change));
-            let is_told = resolved.conflicts.iter().any(|conflict| {
+            let is_reported = resolved.conflicts.iter().any(|conflict| {
                 let about = conflict.field.as_ref() == Some(field);
                 about && conflict.versions.iter().any(|one| one.change.stamp == change.stamp)
             });
-            if !(is_there || is_replaced || is_told) {
+            if !(is_there || is_replaced || is_reported) {
                 let stamp = change.stamp;
                 let row = row.to_string();
                 return Err(Violation::OverruledUntold { stamp, row });

@@ -120,7 +120,7 @@ impl Engine {
 
     /// Marks the new views that are the same as a current one.
     fn find_unchanged(&self, build: &mut ViewBuild, rust_code: &RustCode) {
-        let lifted = self.types_with_changed_upcasters(build, rust_code);
+        let changed_types = self.types_with_changed_upcasters(build, rust_code);
         let ViewBuild { definitions, views, .. } = build;
         let is_table = |index: &usize| !views.all[*index].is_derived();
         let tables: Vec<usize> = (0..views.all.len()).filter(is_table).collect();
@@ -129,16 +129,17 @@ impl Engine {
             let Some(known) = self.views.find(&view.name) else { continue };
             let is_defined_so =
                 || self.definitions.view(view.definition()) == definitions.view(view.definition());
-            let is_lifted_so = || !lifted.iter().any(|name| view.clauses(name).is_some());
+            let has_same_upcasters =
+                || !changed_types.iter().any(|name| view.clauses(name).is_some());
             let is_unchanged = match (&known.fold, &view.fold) {
                 (FoldStrategy::Declared(_), FoldStrategy::Declared(_)) => {
-                    is_defined_so() && is_lifted_so()
+                    is_defined_so() && has_same_upcasters()
                 }
                 (FoldStrategy::Projector(a), FoldStrategy::Projector(b)) => {
-                    Rc::ptr_eq(a, b) && is_lifted_so()
+                    Rc::ptr_eq(a, b) && has_same_upcasters()
                 }
                 (FoldStrategy::Batched(a), FoldStrategy::Batched(b)) => {
-                    Rc::ptr_eq(a, b) && is_lifted_so()
+                    Rc::ptr_eq(a, b) && has_same_upcasters()
                 }
                 (FoldStrategy::Query { .. }, FoldStrategy::Query { sources, .. }) => {
                     is_defined_so() && sources.iter().all(|source| views.all[*source].is_elsewhere)

@@ -45,8 +45,11 @@ impl Engine {
         Some(engine)
     }
 
-    pub(crate) fn lift(&self, event: &Event<'_>) -> Result<Option<UpcastEvent>, UpcastError> {
-        self.views.upcasters.lift(event)
+    pub(crate) fn upcast_event(
+        &self,
+        event: &Event<'_>,
+    ) -> Result<Option<UpcastEvent>, UpcastError> {
+        self.views.upcasters.upcast(event)
     }
 
     /// Returns the types that upcasters may give events of a type in the end.

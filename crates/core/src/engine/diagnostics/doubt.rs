@@ -140,7 +140,7 @@ fn replacements(views: &mut ViewSet, keys: &BTreeSet<(String, Key)>) -> [Vec<Rep
         let slot = table.slot(&cells);
         without[index].insert(slot, None);
         if let (FoldStrategy::Declared(declared), None, Some(_)) =
-            (fold, table.row(slot), table.aside.behind(slot))
+            (fold, table.row(slot), table.blocked.behind(slot))
         {
             with[index].insert(slot, Some(declared.new_row(table.key(slot))));
         }

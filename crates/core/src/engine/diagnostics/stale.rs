@@ -84,7 +84,9 @@ impl Engine {
         search.work += ROW_WORK + all.len();
         if search.is_exhausted() {
             return view.everything(
-                failing.cause(failing.table.held.keys.first().map(QuarantinedKey::first)),
+                failing.cause(
+                    failing.table.quarantine_effects.keys.first().map(QuarantinedKey::first),
+                ),
             );
         }
         let mut rows = Vec::new();
@@ -101,12 +103,13 @@ impl Engine {
             let own = DataflowView { name: view.definition(), table: &view.table };
             rows = (interpreter.stale)(query, own, wanted, source_results, search);
         } else {
-            for held in view.held_for(wanted, search.dictionary) {
-                let Some(effect) = held.effect_at(self.position()) else { continue };
-                let mut found = HeldRows { view, held, effect, wanted, search, rows: &mut rows };
-                if !held.key().contains(&Cell::UNREADABLE) {
-                    found.add(view.table.find(held.key()), held.key());
-                } else if found.search.may_have(held.key(), &wanted.key) {
+            for quarantined in view.quarantined_keys(wanted, search.dictionary) {
+                let Some(effect) = quarantined.effect_at(self.position()) else { continue };
+                let mut found =
+                    QuarantinedRows { view, quarantined, effect, wanted, search, rows: &mut rows };
+                if !quarantined.key().contains(&Cell::UNREADABLE) {
+                    found.add(view.table.find(quarantined.key()), quarantined.key());
+                } else if found.search.may_have(quarantined.key(), &wanted.key) {
                     self.add_candidates(&mut found);
                 }
             }
@@ -123,7 +126,7 @@ impl ViewState {
     fn has_failure(&self) -> bool {
         match &self.fold {
             FoldStrategy::Query { query, .. } => query.errors().next().is_some(),
-            _ => !self.table.held.keys.is_empty(),
+            _ => !self.table.quarantine_effects.keys.is_empty(),
         }
     }
 
@@ -136,13 +139,17 @@ impl ViewState {
     }
 
     /// Returns the keys with quarantined events that may match a request.
-    fn held_for(&self, wanted: &WantedRows, dictionary: &Dictionary) -> Vec<&QuarantinedKey> {
-        let held = &self.table.held;
-        let Some(key) = known(&wanted.key) else { return held.keys.iter().collect() };
+    fn quarantined_keys(
+        &self,
+        wanted: &WantedRows,
+        dictionary: &Dictionary,
+    ) -> Vec<&QuarantinedKey> {
+        let effects = &self.table.quarantine_effects;
+        let Some(key) = known(&wanted.key) else { return effects.keys.iter().collect() };
         let cell = |value: &Value| dictionary.find(&value.canonical()).unwrap_or(Cell::UNREADABLE);
         let key: Vec<Cell> = key.iter().map(cell).collect();
-        let named = |tag| held.get(&[&key[..], &[tag]].concat());
-        [FROZEN, LOOSE].into_iter().filter_map(named).chain(held.vague()).collect()
+        let named = |tag| effects.get(&[&key[..], &[tag]].concat());
+        [FROZEN, LOOSE].into_iter().filter_map(named).chain(effects.vague()).collect()
     }
 
     /// Returns the row that a key has before its first event.
@@ -161,16 +168,16 @@ impl ViewState {
 }
 
 /// Collects the rows that the quarantined events of one key make stale.
-struct HeldRows<'a, 's> {
+struct QuarantinedRows<'a, 's> {
     view: &'a ViewState,
-    held: &'a QuarantinedKey,
+    quarantined: &'a QuarantinedKey,
     effect: &'a QuarantineEffect,
     wanted: &'a WantedRows,
     search: &'a mut StaleSearch<'s>,
     rows: &'a mut Vec<StaleRow>,
 }
 
-impl HeldRows<'_, '_> {
+impl QuarantinedRows<'_, '_> {
     fn add(&mut self, slot: Option<Slot>, key: &[Cell]) {
         let before = slot.and_then(|slot| self.view.table.row(slot));
         let mut after = before.map_or_else(|| self.view.new_row(key), <[Cell]>::to_vec);
@@ -180,7 +187,7 @@ impl HeldRows<'_, '_> {
             if after[column] != *old {
                 differs |= self.wanted.is_read[column];
                 // A later event may have written it again.
-                if self.held.tag() != FROZEN {
+                if self.quarantined.tag() != FROZEN {
                     after[column] = Cell::UNREADABLE;
                 }
             }
@@ -217,7 +224,7 @@ impl HeldRows<'_, '_> {
                 key: search.pattern(key),
                 cells: search.pattern(cells),
                 is_missing,
-                cause: self.view.cause(Some(self.held.first())),
+                cause: self.view.cause(Some(self.quarantined.first())),
             });
         }
     }

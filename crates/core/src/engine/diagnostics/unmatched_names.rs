@@ -91,7 +91,7 @@ impl Engine {
         let types: Vec<&str> =
             self.log.types().filter(|(_, count)| *count > 0).map(|(name, _)| name).collect();
         // Upcasters produce other types and fields.
-        let lifted: Vec<&str> = self.upcast_types().collect();
+        let upcast_types: Vec<&str> = self.upcast_types().collect();
         let mentioned: Vec<&str> =
             table.on.iter().flat_map(|(names, _)| names.split(',').map(str::trim)).collect();
         let others = || types.iter().copied().filter(|name| !mentioned.contains(name));
@@ -101,7 +101,7 @@ impl Engine {
             let names: Vec<&str> = names.split(',').map(str::trim).collect();
             let place = format!("on.{}", names.join(", "));
             for name in names.iter().filter(|name| **name != "*") {
-                if !types.contains(name) && !lifted.contains(name) {
+                if !types.contains(name) && !upcast_types.contains(name) {
                     let closest = closest(name, others()).map(String::from);
                     let view = view.to_string();
                     let name = (*name).to_string();
@@ -114,7 +114,7 @@ impl Engine {
                 .copied()
                 .filter(|name| names.contains(&"*") || names.contains(name))
                 .collect();
-            if !names.iter().any(|name| lifted.contains(name)) {
+            if !names.iter().any(|name| upcast_types.contains(name)) {
                 for (part, text) in expressions(clause) {
                     let place = format!("{place}.{part}");
                     self.check_fields(view, &place, text, &found, unmatched);
@@ -122,7 +122,7 @@ impl Engine {
             }
             read.extend(found);
         }
-        let is_read = !read.is_empty() || mentioned.iter().any(|name| lifted.contains(name));
+        let is_read = !read.is_empty() || mentioned.iter().any(|name| upcast_types.contains(name));
         missing.retain(|missing| missing.closest.is_some() || !is_read);
         // Without a similar type, the existing types are listed.
         for missing in &mut missing {
@@ -135,7 +135,7 @@ impl Engine {
         // Without `*`, only as many types are read as the definition names.
         let reads_all = mentioned.contains(&"*");
         let is_left_out = |(name, events): &(&str, u64)| {
-            *events > 0 && !reads_all && !read.contains(name) && !lifted.contains(name)
+            *events > 0 && !reads_all && !read.contains(name) && !upcast_types.contains(name)
         };
         for (name, events) in self.log.types().filter(is_left_out) {
             if let Some(closest) = read.iter().find(|read| is_alike(read, name)) {
@@ -146,7 +146,7 @@ impl Engine {
                 unmatched.push(Unmatched { view, place, name, events, closest });
             }
         }
-        if lifted.is_empty() {
+        if upcast_types.is_empty() {
             for text in table.key.iter().chain(&table.each) {
                 self.check_fields(view, "key", text, &read, unmatched);
             }

@@ -40,7 +40,7 @@ impl Engine {
         let in_rust =
             all.iter().flat_map(|(views, _)| &views.all).filter(|it| !it.has_declared_keys());
         let mut kept: Vec<u32> =
-            in_rust.flat_map(|view| view.table.aside.iter()).map(|(_, stream)| stream).collect();
+            in_rust.flat_map(|view| view.table.blocked.iter()).map(|(_, stream)| stream).collect();
         kept.extend(self.rust_code.kept_streams(&self.log).map(|(code, _)| code));
         let codes = self.log.forget_up_to(cut, &kept);
         for (views, timeline) in &mut all {
@@ -51,7 +51,7 @@ impl Engine {
             for view in &mut views.all {
                 view.table.history.forget_up_to(event);
                 if !view.has_declared_keys() {
-                    view.table.aside.renumber(|stream| codes[stream as usize]);
+                    view.table.blocked.renumber(|stream| codes[stream as usize]);
                 }
             }
         }
@@ -190,7 +190,7 @@ impl ViewState {
         let bytes = table.memory()
             + (table.history.memory() - table.history.blocks_memory())
             + table.retention.as_ref().map_or(0, RetentionQueue::memory)
-            + table.held.memory(table.columns.len())
+            + table.quarantine_effects.memory(table.columns.len())
             + size_of_val(self.quarantine.positions());
         bytes as u64
     }

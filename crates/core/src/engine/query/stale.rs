@@ -77,7 +77,7 @@ impl Engine {
     }
 
     pub(super) fn has_quarantined_keys(&self) -> bool {
-        self.views.all.iter().any(|view| !view.table.held.keys.is_empty())
+        self.views.all.iter().any(|view| !view.table.quarantine_effects.keys.is_empty())
     }
 
     fn counted_rows(&self, selection: &Selection) -> Option<CountedRows> {

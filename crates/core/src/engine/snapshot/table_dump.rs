@@ -113,7 +113,7 @@ impl Engine {
         out.list(table.known_digest(dictionary).into_iter(), |out, digest| {
             out.bytes(&digest.to_u128().to_le_bytes());
         });
-        out.list(table.aside.iter(), |out, (position, key)| {
+        out.list(table.blocked.iter(), |out, (position, key)| {
             out.number(position.get());
             if view.has_declared_keys() {
                 out.list(table.key(key).iter(), |out, cell| out.value(&dictionary.value(*cell)));
@@ -124,7 +124,7 @@ impl Engine {
             }
         });
         view.quarantine.write(out);
-        table.held.write(out, dictionary);
+        table.quarantine_effects.write(out, dictionary);
     }
 }
 
@@ -313,18 +313,19 @@ impl Engine {
             let columns = chunk.list(BlobReader::text)?;
             let count = chunk.number()?;
             let digest = chunk.list(BlobReader::array)?.pop();
-            let aside =
+            let blocked =
                 chunk.list(|chunk| Ok((chunk.number()?, chunk.list(BlobReader::value)?)))?;
             let quarantine = Quarantine::read(chunk, name, image.head)?;
-            let held = QuarantineEffects::read(chunk, &mut self.views.dictionary)?;
+            let effects = QuarantineEffects::read(chunk, &mut self.views.dictionary)?;
             let Some(index) = self.views.index(name) else { return Ok(()) };
             let view = &mut self.views.all[index];
-            if *view.table.columns != *columns || !held.fits(view.table.key_width(), columns.len())
+            if *view.table.columns != *columns
+                || !effects.fits(view.table.key_width(), columns.len())
             {
                 return Err(chunk.damaged("other columns"));
             }
-            view.table.held = held;
-            for (position, key) in aside {
+            view.table.quarantine_effects = effects;
+            for (position, key) in blocked {
                 let key = match (view.has_declared_keys(), &key[..]) {
                     (true, _) if key.len() == view.table.key_width() => {
                         let cells: Vec<_> =
@@ -336,7 +337,7 @@ impl Engine {
                     }
                     _ => return Err(chunk.damaged("a key of another width")),
                 };
-                view.table.aside.add(key, Position::new(position));
+                view.table.blocked.add(key, Position::new(position));
             }
             view.quarantine = quarantine;
             rows = rows.saturating_add(count);

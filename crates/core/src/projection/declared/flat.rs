@@ -157,7 +157,7 @@ impl DeclaredProjection {
             return None;
         }
         let slot = table.slot(&[key]);
-        if table.aside.behind(slot).is_some() {
+        if table.blocked.behind(slot).is_some() {
             return None;
         }
         changes.clear();

@@ -72,10 +72,10 @@ impl DeclaredProjection {
         scope: Option<ClauseScope<'_, '_>>,
         table: &mut Table,
     ) {
-        let waits = |slot: &_| table.aside.behind(*slot).is_some_and(|it| it <= event.position);
+        let waits = |slot: &_| table.blocked.behind(*slot).is_some_and(|it| it <= event.position);
         let frozen = table.find(key).filter(|slot| table.retention.is_none() && waits(slot));
         let name = if frozen.is_some() { [key, &[FROZEN]].concat() } else { event.name(key) };
-        let earlier = table.held.get(&name).and_then(|held| held.effects.last());
+        let earlier = table.quarantine_effects.get(&name).and_then(|held| held.effects.last());
         let width = self.columns.len();
         let mut effect =
             earlier.map_or_else(|| QuarantineEffect::none(width), |(_, it)| it.clone());
@@ -111,7 +111,7 @@ impl DeclaredProjection {
         if frozen.is_none() {
             self.spread(&mut row, &mut effect);
         }
-        table.held.put(&name, event.position, effect);
+        table.quarantine_effects.put(&name, event.position, effect);
     }
 
     /// Adds the columns that later events may compute wrongly, since they read a column that is stale.

@@ -220,34 +220,34 @@ impl Parser<'_> {
         let columns =
             (0..).zip(&keys).map(|(number, (_, inner))| (key(number), inner.clone())).collect();
         let outside = keys.into_iter().map(|(outer, _)| outer).collect();
-        let answer = SubqueryView { name, body, columns, outside, offset };
-        let answer = match kind {
-            SubqueryKind::Value => self.value(answer, order, is_alone)?,
-            SubqueryKind::Exists => self.existence(answer),
+        let view = SubqueryView { name, body, columns, outside, offset };
+        let view = match kind {
+            SubqueryKind::Value => self.value(view, order, is_alone)?,
+            SubqueryKind::Exists => self.existence(view),
             SubqueryKind::Holds(first) => {
-                let answer = self.values(answer)?;
+                let view = self.values(view)?;
                 if is_unsure {
-                    self.join(select, answer.of_null());
+                    self.join(select, view.of_null());
                 }
-                self.join(select, answer.membership(first));
+                self.join(select, view.membership(first));
                 return Ok(());
             }
         };
         if select.is_grouped() && names.iter().all(|name| is_group_key(select, name)) {
-            use_in_groups(select, &answer.name, &self.nested)?;
+            use_in_groups(select, &view.name, &self.nested)?;
         }
-        self.join(select, answer);
+        self.join(select, view);
         Ok(())
     }
 
     /// Builds the view for a SELECT used as a value. If it has several rows, the first one counts.
     fn value(
         &mut self,
-        answer: SubqueryView,
+        view: SubqueryView,
         order: Vec<SortTerm>,
         is_alone: bool,
     ) -> Result<SubqueryView, SqlError> {
-        let SubqueryView { name, mut body, mut columns, outside, offset } = answer;
+        let SubqueryView { name, mut body, mut columns, outside, offset } = view;
         let value = body.value(offset)?;
         let order = body.order_of_value(order, &value);
         columns.push((VALUE.into(), value));
@@ -268,8 +268,8 @@ impl Parser<'_> {
     }
 
     /// Builds the view for `EXISTS`.
-    fn existence(&mut self, answer: SubqueryView) -> SubqueryView {
-        let SubqueryView { name, mut body, mut columns, outside, offset } = answer;
+    fn existence(&mut self, view: SubqueryView) -> SubqueryView {
+        let SubqueryView { name, mut body, mut columns, outside, offset } = view;
         let found = (FOUND.into(), Expr::Literal(Value::Bool(true)));
         if body.is_more() {
             columns.push(found.clone());
@@ -283,8 +283,8 @@ impl Parser<'_> {
 
     /// Builds a view with the values of a SELECT as its last column. Equal values are not yet
     /// merged.
-    fn values(&mut self, answer: SubqueryView) -> Result<SubqueryView, SqlError> {
-        let SubqueryView { name, mut body, mut columns, outside, offset } = answer;
+    fn values(&mut self, view: SubqueryView) -> Result<SubqueryView, SqlError> {
+        let SubqueryView { name, mut body, mut columns, outside, offset } = view;
         columns.push((FOUND.into(), body.value(offset)?));
         if body.is_more() {
             body = self.nest(body, &mut columns);
@@ -338,8 +338,8 @@ impl Parser<'_> {
         outer
     }
 
-    fn join(&mut self, select: &mut Select, answer: SubqueryView) {
-        let SubqueryView { name, body, columns, outside, .. } = answer;
+    fn join(&mut self, select: &mut Select, view: SubqueryView) {
+        let SubqueryView { name, body, columns, outside, .. } = view;
         let offset = body.offset;
         let equal = outside.into_iter().zip(&columns);
         let equal = equal.map(|(outer, (inner, _))| {

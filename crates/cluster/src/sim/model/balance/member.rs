@@ -111,7 +111,7 @@ pub(super) struct Member {
     pub(super) ejections: u32,
     pub(super) failures_in_a_row: u32,
     /// Of the current interval, as are `failures`.
-    pub(super) answers: u32,
+    pub(super) responses: u32,
     pub(super) failures: u32,
     picked: u64,
     failed: u64,
@@ -133,7 +133,7 @@ impl Member {
             ejected_until: None,
             ejections: 0,
             failures_in_a_row: 0,
-            answers: 0,
+            responses: 0,
             failures: 0,
             picked: 0,
             failed: 0,
@@ -183,7 +183,7 @@ impl Member {
 
     pub(super) const fn finished(&mut self, outcome: Outcome) {
         self.in_flight = self.in_flight.saturating_sub(1);
-        self.answers = self.answers.saturating_add(1);
+        self.responses = self.responses.saturating_add(1);
         match outcome {
             Outcome::Answered => self.failures_in_a_row = 0,
             Outcome::Failed => {

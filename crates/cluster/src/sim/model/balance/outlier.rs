@@ -69,7 +69,7 @@ impl Balancer {
         let failing = self.members.iter().filter(|member| self.fails_too_often(member));
         let failing: Vec<ServerId> = failing.map(Member::server).collect();
         for member in &mut self.members {
-            member.answers = 0;
+            member.responses = 0;
             member.failures = 0;
             let since = member.ejected_until.map_or(begun, |until| until.max(begun));
             let forgiven = (ended.millis_since(since) / interval_ms).max(0);
@@ -83,11 +83,11 @@ impl Balancer {
 
     fn fails_too_often(&self, member: &Member) -> bool {
         let Ejection { failure_percent, least_answers, .. } = self.config.ejection;
-        let answers = u64::from(member.answers);
+        let responses = u64::from(member.responses);
         let failures = u64::from(member.failures);
         0 < failure_percent
-            && u64::from(least_answers.max(1)) <= answers
-            && u64::from(failure_percent) * answers <= 100 * failures
+            && u64::from(least_answers.max(1)) <= responses
+            && u64::from(failure_percent) * responses <= 100 * failures
     }
 
     /// Returns true if `server` has failed too many times in a row.

@@ -108,14 +108,14 @@ impl Node {
         self.leader = Some(self.config.id);
         let renew_at = ctx.now.plus_millis(self.config.timing.lease_ms / 3);
         let lease = HeldLease { epoch, until, renew_at };
-        let patience_ms = match self.config.replication {
+        let timeout_ms = match self.config.replication {
             Replication::Asynchronous => self.config.timing.heartbeat_ms,
             Replication::Quorum | Replication::Synchronous => 0,
         };
         self.state = RoleState::Candidate(Candidate {
             lease,
             since: ctx.now,
-            waits_for_all_until: ctx.now.plus_millis(patience_ms),
+            waits_for_all_until: ctx.now.plus_millis(timeout_ms),
             promises: BTreeMap::new(),
             source: None,
         });

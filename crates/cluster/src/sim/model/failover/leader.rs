@@ -78,8 +78,8 @@ impl Node {
         let suspicion_ms = self.config.timing.suspicion_ms;
         let RoleState::Leader(leader) = &mut self.state else { return };
         let standbys = leader.standbys.values();
-        let answer = standbys.filter(|one| ctx.now.millis_since(one.heard) < suspicion_ms);
-        if answer.count() + 1 < needed {
+        let responsive = standbys.filter(|one| ctx.now.millis_since(one.heard) < suspicion_ms);
+        if responsive.count() + 1 < needed {
             self.step_down(ctx, StepDown::NoQuorum);
         } else if heartbeat_due {
             for progress in leader.standbys.values_mut() {

@@ -138,15 +138,16 @@ impl Node {
         };
         match self.leader_elsewhere().filter(|&leader| !is_silent(leader)) {
             Some(leader) => Some(Answer::GoTo(leader)),
-            None if self.hears_majority() => None,
+            None if self.reaches_majority() => None,
             None => Some(Answer::Unavailable),
         }
     }
 
-    /// Returns true if it hears enough nodes to learn of any leader with a majority.
-    fn hears_majority(&self) -> bool {
-        let heard = self.config.peers.iter().filter(|&&peer| !self.detector.is_down(peer)).count();
-        Replication::Quorum.promises(self.size()) <= heard + 1
+    /// Returns true if enough nodes are reachable to learn of any leader with a majority.
+    fn reaches_majority(&self) -> bool {
+        let reachable =
+            self.config.peers.iter().filter(|&&peer| !self.detector.is_down(peer)).count();
+        Replication::Quorum.promises(self.size()) <= reachable + 1
     }
 
     fn resume(&mut self, client: ClientId, held: &HeldRequest) -> Answer {

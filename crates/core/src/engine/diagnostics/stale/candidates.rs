@@ -9,7 +9,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::HeldRows;
+use super::QuarantinedRows;
 use crate::collections::sort;
 use crate::encoding::json::Json;
 use crate::engine::{Engine, ViewState};
@@ -32,14 +32,14 @@ impl Engine {
         self.rust_code.streams = Some(Rc::new(reader));
     }
 
-    pub(super) fn add_candidates(&self, found: &mut HeldRows<'_, '_>) {
-        let HeldRows { view, held, .. } = *found;
+    pub(super) fn add_candidates(&self, found: &mut QuarantinedRows<'_, '_>) {
+        let QuarantinedRows { view, quarantined, .. } = *found;
         let table = &view.table;
-        let candidates = &mut *held.candidates.borrow_mut();
-        let is_stray = held.tag().is_text();
-        if let Value::Text(stream) = found.search.dictionary.value(held.tag()) {
+        let candidates = &mut *quarantined.candidates.borrow_mut();
+        let is_stray = quarantined.tag().is_text();
+        if let Value::Text(stream) = found.search.dictionary.value(quarantined.tag()) {
             if self.read_stream(view, &stream, candidates, found.search).is_none() {
-                return found.rows.extend(view.everything(view.cause(Some(held.first()))));
+                return found.rows.extend(view.everything(view.cause(Some(quarantined.first()))));
             }
             for (key, _) in candidates.keys.iter().filter(|(_, at)| *at <= self.position()) {
                 found.add_values(key);
@@ -48,10 +48,10 @@ impl Engine {
                 return;
             }
         } else {
-            found.add(None, held.key());
+            found.add(None, quarantined.key());
         }
         for slot in core::mem::replace(&mut candidates.scanned, table.slots())..table.slots() {
-            let mut parts = table.key(slot).iter().zip(held.key());
+            let mut parts = table.key(slot).iter().zip(quarantined.key());
             let value = |cell: &Cell| found.search.dictionary.value(*cell);
             let fits = if is_stray {
                 parts.any(|(cell, _)| candidates.values.binary_search(&value(cell)).is_ok())
@@ -119,10 +119,10 @@ impl Engine {
             engine.receive(&mut reader, [json, "\n"].concat().as_bytes());
             engine.seek_tables(next);
             let event = engine.log.get(next)?;
-            let lifted = engine.lift(&event).ok().flatten();
-            let data = lifted.as_ref().map_or(&*event.data, |lifted| &lifted.data);
+            let converted = engine.upcast_event(&event).ok().flatten();
+            let data = converted.as_ref().map_or(&*event.data, |converted| &converted.data);
             let table = &mut engine.views.all[index].table;
-            table.aside.truncate(Position::START);
+            table.blocked.truncate(Position::START);
             for slot in slots..table.slots() {
                 candidates.keys.push((engine.views.dictionary.values(table.key(slot)), *position));
             }

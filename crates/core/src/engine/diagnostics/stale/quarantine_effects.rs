@@ -26,7 +26,9 @@ impl ViewSet {
         let stream = stream_cell(log.stream_at(position), dictionary);
         let held = |plan| QuarantinedEvent { position, stream, plan };
         let number = batch.events.partition_point(|event| event.position < position);
-        if let Some((event_type, ..)) = batch.unlifted.iter().find(|(_, at, _)| *at == position) {
+        if let Some((event_type, ..)) =
+            batch.upcast_failures.iter().find(|(_, at, _)| *at == position)
+        {
             for end in upcasters.ends(event_type) {
                 if let Some(plan) = view.clauses(end) {
                     view.hold(self.interpreter, held(Some(plan)), None);
@@ -48,8 +50,8 @@ impl ViewSet {
                 stream: stream_cell(stream, &mut self.dictionary),
                 plan: None,
             };
-            let aside: Vec<_> = view.table.aside.iter().collect();
-            for &(position, key) in &aside {
+            let blocked: Vec<_> = view.table.blocked.iter().collect();
+            for &(position, key) in &blocked {
                 if let FoldStrategy::Declared(declared) = &view.fold {
                     let key = view.table.key(key).to_vec();
                     declared.record_key_effect(event(position, None), &key, None, &mut view.table);
@@ -58,7 +60,7 @@ impl ViewSet {
                 }
             }
             for position in view.quarantine.refused(self.kept) {
-                if aside.binary_search_by_key(&position, |(first, _)| *first).is_err() {
+                if blocked.binary_search_by_key(&position, |(first, _)| *first).is_err() {
                     view.hold(
                         self.interpreter,
                         event(position, log.earlier_stream_at(position)),
@@ -90,7 +92,7 @@ impl ViewState {
         let mut cells = vec![None; key.len()];
         cells.resize(table.columns.len(), Some(Cell::UNREADABLE));
         let effect = QuarantineEffect { cells, may_write: true, may_delete: true };
-        table.held.put(&event.name(&key), event.position, effect);
+        table.quarantine_effects.put(&event.name(&key), event.position, effect);
     }
 }
 
