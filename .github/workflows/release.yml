@@ -55,7 +55,7 @@ jobs:
       - run: echo "VERSION=$(node -p 'require("./package.json").version')" >> "$GITHUB_ENV"
       - if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$VERSION"
-      - run: cargo xtask npm --pack
+      - run: cargo xtask npm --pack --release
       - name: Install the tarballs, and use them
         run: |
           mkdir target/tried && cd target/tried

@@ -140,7 +140,8 @@ export class Site extends Cluster {
   async redis(settings) {
     const port = await freePort();
     const file = this.file(`${port}.conf`, `bind 127.0.0.1\nsave ""\ndir ${this.folder}\n${settings(port)}`);
-    const machine = new Machine(["sh", "-c", 'exec redis-server "$0" >&2', file], /Ready to accept/);
+    const program = process.env.REDIS ?? "redis-server";
+    const machine = new Machine(["sh", "-c", 'exec "$0" "$1" >&2', program, file], /Ready to accept/);
     this.#machines.push(machine);
     await machine.start();
     return Object.assign(machine, { port });

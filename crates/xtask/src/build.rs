@@ -9,6 +9,9 @@ use crate::{project, shell};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
+/// The option of cargo for the shortest build, without the assertions that tests want.
+pub(crate) const DEMO_PROFILES: &str = "--config crates/xtask/demo-profiles.toml";
+
 /// The purpose of a build.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Build {

@@ -15,28 +15,22 @@ const PLACES: [&str; 3] = [
     "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
     r"C:\Program Files\Google\Chrome\Application\chrome.exe",
 ];
-const DRIVER: &str = "chromedriver";
 
-/// An installed Chromium.
-#[derive(Debug)]
-pub(crate) struct Chromium {
-    /// Its executable.
-    pub(crate) browser: PathBuf,
-    /// The executable of its driver.
-    pub(crate) driver: PathBuf,
-}
-
-/// Finds Chromium and its driver. On Debian they are installed when missing.
-pub(crate) fn require() -> Result<Chromium> {
+/// Returns the path of Chromium. On Debian it is installed when missing.
+pub(crate) fn browser() -> Result<PathBuf> {
     if let Some(found) = find() {
         return Ok(found);
     }
-    packages::install(&["chromium", "chromium-driver", "chromium-headless-shell"])?;
+    packages::install(&["chromium-headless-shell"])?;
     find().context("Chromium was installed but is not on the PATH")
 }
 
-fn find() -> Option<Chromium> {
+/// Returns the path of its driver. Debian's package brings the whole browser, which the driver needs.
+pub(crate) fn driver() -> Result<PathBuf> {
+    packages::require("chromedriver", "chromium-driver")
+}
+
+fn find() -> Option<PathBuf> {
     let installed = || PLACES.into_iter().map(PathBuf::from).find(|place| place.is_file());
-    let browser = NAMES.into_iter().find_map(shell::find).or_else(installed)?;
-    Some(Chromium { browser, driver: shell::find(DRIVER)? })
+    NAMES.into_iter().find_map(shell::find).or_else(installed)
 }

@@ -9,20 +9,16 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 
-use crate::build::Build;
+use crate::build::{Build, DEMO_PROFILES};
 use crate::{http, shell};
 pub(crate) use bundle::{EDITOR, bundle};
 pub(crate) use embed::{embed, pack_into};
 
 /// Builds the dashboard and returns its folder.
 pub(crate) fn build(build: Build) -> Result<PathBuf> {
-    build_with(build, "")
-}
-
-/// Builds the dashboard with further options of cargo.
-pub(crate) fn build_with(build: Build, options: &str) -> Result<PathBuf> {
     // Node.js is only needed at the end. Without it, the build would fail after minutes.
     shell::find("node").context("Node.js is missing: install it (README.md names versions)")?;
+    let options = if build == Build::Quick { DEMO_PROFILES } else { "" };
     build.compile(&format!("--package everview-dashboard --bins {options}"))?;
     bundle(build)
 }

@@ -3,17 +3,15 @@
 use std::env;
 use std::io::{self, BufRead as _, BufReader};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Stdio};
 use std::thread;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 
-use crate::build::Build;
+use crate::build::{Build, DEMO_PROFILES};
+use crate::server::{self, ServerBuild};
 use crate::{dashboard, project, shell};
-
-/// The option of cargo for the shortest build.
-const PROFILES: &str = "--config crates/xtask/demo-profiles.toml";
 
 /// The words that a node logs once its views have the past orders.
 const OPENS: &str = "the example shop opens";
@@ -43,7 +41,7 @@ pub(crate) fn run(options: &DemoOptions) -> Result<()> {
 }
 
 fn start_release(address: SocketAddr, data: &Path) -> Result<DemoNode> {
-    let mut server = Command::new(build(true)?);
+    let mut server = Command::new(server::build(ServerBuild::Release)?);
     server.args(["serve", "--example", "0.5", "--example-days", "7"]);
     DemoNode::start(server.args(["--listen", &address.to_string(), "--data"]).arg(data))
 }
@@ -55,12 +53,13 @@ fn start_quick(address: SocketAddr, data: &Path) -> Result<DemoNode> {
     eprintln!("   The first time, this takes some minutes.\n");
     thread::scope(|scope| {
         let node = scope.spawn(|| {
-            let build = format!("build --quiet --package everview-node --features demo {PROFILES}");
+            let build =
+                format!("build --quiet --package everview-node --features demo {DEMO_PROFILES}");
             shell::run(&mut shell::cargo(&build))?;
             let mut node = Command::new(project::target("debug/everview-demo"));
             DemoNode::start(node.current_dir(&page).arg(address.to_string()).arg(data))
         });
-        let built = dashboard::build_with(Build::Quick, PROFILES)?;
+        let built = dashboard::build(Build::Quick)?;
         dashboard::pack_into(Build::Quick, &built, &page)?;
         if !node.is_finished() {
             eprintln!("\n== The dashboard is built. Waiting for the node and its orders");
@@ -106,26 +105,6 @@ impl Drop for DemoNode {
             eprintln!("cannot stop the node, process {}: {error}", self.process.id());
         }
     }
-}
-
-/// Builds the server with its dashboard, and returns its path.
-pub(crate) fn build(is_release: bool) -> Result<PathBuf> {
-    let build = if is_release { Build::Published } else { Build::Quick };
-    let (profile, folder) = if is_release { ("release", "release") } else { ("dev", "debug") };
-    let server = || shell::cargo(&format!("build --package everview-server --profile {profile}"));
-    thread::scope(|scope| {
-        // Beside the page, since both often keep only one core busy. It says nothing, so that the
-        // page's progress can be read; its errors come again in the last part.
-        let first = scope.spawn(|| shell::try_output(server().arg("--lib")));
-        eprintln!("\n== 1/3 the dashboard, and beside it the server; the first time takes minutes");
-        dashboard::embed(build, &dashboard::build(build)?)?;
-        eprintln!("\n== 2/3 the rest of the server");
-        drop(first.join());
-        anyhow::Ok(())
-    })?;
-    eprintln!("\n== 3/3 the server with the dashboard inside");
-    shell::run(&mut server())?;
-    Ok(project::target(folder).join("everview"))
 }
 
 /// Prints the address of a dashboard, and opens it if there is a screen.

@@ -7,7 +7,7 @@
 //! | `cargo xtask cluster` | starts a cluster whose processes the dashboard can make fail |
 //! | `cargo xtask page` | builds the dashboard into the server |
 //! | `cargo xtask lint` | checks the source |
-//! | `cargo xtask test` | runs the tests; with `--full`, every check |
+//! | `cargo xtask test` | runs the tests; with `--slow` the slow ones, and with `--full` every check |
 //! | `cargo xtask npm` | builds the npm package |
 //! | `cargo xtask bench` | measures speed and size |
 //! | `cargo xtask fuzz` | searches for inputs that break an invariant |
@@ -40,8 +40,10 @@ mod node;
 mod npm;
 mod packages;
 mod page;
+mod programs;
 mod project;
 mod python;
+mod server;
 mod shell;
 mod simulate;
 mod test;

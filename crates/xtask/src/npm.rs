@@ -16,11 +16,15 @@ use serde_json::Value;
 use wasm_bindgen_cli_support::Bindgen;
 
 use crate::build::Build;
-use crate::{demo, folder, node, project, shell};
-pub(crate) use platform::{pack_program, pack_with_program};
+use crate::server::{self, ServerBuild};
+use crate::{folder, node, project, shell};
+pub(crate) use platform::{pack_program, pack_with_reference};
 
 /// The folder with the package's TypeScript, its compiler and its tests.
 pub(crate) const SOURCES: &str = "crates/wasm/npm";
+
+/// The folder of the built package, below the target folder.
+const PACKAGE: &str = "npm/everview";
 
 const LICENCES: [&str; 2] = ["LICENSE-MIT", "LICENSE-APACHE"];
 
@@ -87,21 +91,56 @@ pub(crate) struct NpmOptions {
     /// Make its tarball too, and that of the `everview` program for this machine.
     #[arg(long)]
     pack: bool,
+    /// With --pack: leave out the program, which only `npx everview` needs.
+    #[arg(long, requires = "pack")]
+    no_server: bool,
+    #[command(flatten)]
+    optimisation: Optimisation,
+}
+
+#[derive(Debug, clap::Args)]
+#[group(multiple = false)]
+struct Optimisation {
     /// Build quickly, to try something. The package is larger and slower.
     #[arg(long)]
     quick: bool,
+    /// Optimise all of the program and its dashboard, for production. This takes much longer.
+    #[arg(long)]
+    release: bool,
 }
 
-/// Builds the package and prints its path.
+/// Builds the package and prints its path, or the command that installs its tarballs.
 pub(crate) fn run(options: &NpmOptions) -> Result<()> {
-    let package = if options.quick { build_as(Build::Quick)? } else { build()? };
-    eprintln!("The package is in {}", package.display());
+    let Optimisation { quick, release } = options.optimisation;
+    let build = if quick { Build::Quick } else { Build::Published };
+    let out = project::target("npm");
+    let mut tarballs = Vec::new();
+    if options.pack && !options.no_server {
+        let kind = match build {
+            Build::Quick => ServerBuild::Debug,
+            Build::Published if release => ServerBuild::Release,
+            Build::Published => ServerBuild::Local,
+        };
+        eprintln!(
+            "This builds the package, the dashboard and the server, which takes some minutes."
+        );
+        let (program, package) =
+            server::build_beside(kind, || pack_with_reference(&build_as(build)?, &out))?;
+        tarballs.extend([package, pack_program(&program, &out)?]);
+        eprintln!("\nThe `everview` program is {}.", kind.description());
+    } else {
+        let package = build_as(build)?;
+        if options.pack {
+            tarballs.push(pack_with_reference(&package, &out)?);
+        }
+    }
+    let kind = if quick { "a debug build" } else { "fully optimised" };
+    eprintln!("The package is {kind}. It is in {}", project::target(PACKAGE).display());
     if options.pack {
-        let program = demo::build(!options.quick)?;
-        let [own, platform] = pack_with_program(&package, &program, &project::target("npm"))?;
-        eprintln!("\nTo install the tarballs, run in the folder of your project:\n");
-        println!("npm install \"{}\" \"{}\"", own.display(), platform.display());
-        eprintln!("\nWith pnpm, Yarn or Bun, name the same two files after `add`.");
+        let files: Vec<_> = tarballs.iter().map(|it| format!("\"{}\"", it.display())).collect();
+        eprintln!("\nTo install it, run in the folder of your project:\n");
+        println!("npm install {}", files.join(" "));
+        eprintln!("\nWith pnpm, Yarn or Bun, write `add` for `install`.");
     }
     Ok(())
 }
@@ -112,19 +151,26 @@ pub(crate) fn build() -> Result<PathBuf> {
 }
 
 pub(crate) fn build_as(build: Build) -> Result<PathBuf> {
-    // One by one, so that no module gets the features of another.
-    for module in &MODULES {
-        build.compile(&format!("--package {}", module.name))?;
-    }
-    assemble(build)
+    assemble_after(build, |module| {
+        shell::announce(&format!("the package's module {}", module.name));
+        // One by one, so that no module gets the features of another.
+        build.compile(&format!("--package {}", module.name))
+    })
 }
 
 /// Makes the package from the compiled modules, and returns its folder.
 pub(crate) fn assemble(build: Build) -> Result<PathBuf> {
-    let package = project::empty_target("npm/everview")?;
-    for module in &MODULES {
-        module.assemble(build, &package.join(module.folder))?;
-    }
+    assemble_after(build, |_| Ok(()))
+}
+
+/// Makes the package. A module is assembled while the next one is compiled.
+fn assemble_after(build: Build, compile: impl Fn(&PackageModule) -> Result<()>) -> Result<PathBuf> {
+    node::install(SOURCES)?;
+    let package = project::empty_target(PACKAGE)?;
+    let [engine, simulator] = &MODULES;
+    compile(engine)?;
+    shell::both(|| engine.assemble(build, &package.join(engine.folder)), || compile(simulator))?;
+    simulator.assemble(build, &package.join(simulator.folder))?;
     for file in LICENCES
         .into_iter()
         .chain(["crates/wasm/npm/README.md", "crates/node/src/rules/host.bundle"])

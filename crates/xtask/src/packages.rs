@@ -1,11 +1,23 @@
 //! Programs of other projects that tests run, from Debian or conda-forge.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+use std::{fmt, fs};
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, ensure};
 
 use crate::{project, shell};
+
+/// The error for a program that cannot be installed here. It says how to get the program.
+#[derive(Debug)]
+pub(crate) struct MissingProgram(pub(crate) String);
+
+impl fmt::Display for MissingProgram {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
 
 /// Returns the path of a program. If it is missing, installs the Debian package that has it.
 pub(crate) fn require(program: &str, package: &str) -> Result<PathBuf> {
@@ -39,7 +51,9 @@ pub(crate) fn from_conda_into(
         let Some(micromamba) = shell::find("micromamba") else { return Ok(None) };
         let mut create = shell::command(&micromamba.display().to_string());
         create.args(["create", "--yes", "--quiet", "--channel", "conda-forge", "--prefix"]);
-        shell::run(create.arg(&folder).arg(format!("{package}={version}")))?;
+        shell::run(create.arg(&folder).arg(format!("{package}={version}"))).with_context(|| {
+            MissingProgram(format!("install {package} {version}, which micromamba cannot fetch"))
+        })?;
     }
     Ok(Some(installed))
 }
@@ -51,6 +65,7 @@ pub(crate) fn from_unstable(package: &str) -> Result<PathBuf> {
     if unpacked.exists() {
         return Ok(unpacked);
     }
+    shell::find("apt-get").context("there is no apt-get")?;
     let folder = project::empty_target("tools/apt")?;
     let keys = "/usr/share/keyrings/debian-archive-keyring.gpg";
     fs::write(
@@ -68,24 +83,27 @@ pub(crate) fn from_unstable(package: &str) -> Result<PathBuf> {
 /// Installs Debian packages.
 pub(crate) fn install(packages: &[&str]) -> Result<()> {
     let names = packages.join(" ");
-    if shell::find("apt-get").is_none() {
-        bail!("install what Debian calls {names}, so that its programs are on the PATH");
-    }
+    let missing =
+        || MissingProgram(format!("install what `apt-get install {names}` installs on Debian"));
+    ensure!(has_apt(), missing());
     eprintln!("Installing {names}; this takes about a minute.");
-    apt_get(&["update"], &names)?;
-    apt_get(&[&["install", "--yes", "--no-install-recommends"], packages].concat(), &names)
+    let mut install = apt_get();
+    shell::run(install.args(["install", "--yes", "--no-install-recommends"]).args(packages))
+        .with_context(missing)
 }
 
-fn apt_get(arguments: &[&str], names: &str) -> Result<()> {
-    let user = shell::output(shell::command("id").arg("-u"))?;
-    let mut command = if user.trim() == "0" {
-        shell::command("apt-get")
-    } else if shell::find("sudo").is_some() {
-        let mut sudo = shell::command("sudo");
-        sudo.arg("apt-get");
-        sudo
-    } else {
-        bail!("run this as root: apt-get install {names}");
-    };
-    shell::run(command.env("DEBIAN_FRONTEND", "noninteractive").args(arguments))
+/// Returns true if this user can install Debian packages. The first call updates their lists.
+pub(crate) fn has_apt() -> bool {
+    static HAS_APT: LazyLock<bool> = LazyLock::new(|| {
+        shell::find("apt-get").is_some() && shell::run(apt_get().arg("update")).is_ok()
+    });
+    *HAS_APT
+}
+
+fn apt_get() -> Command {
+    let user = shell::try_output(shell::command("id").arg("-u"));
+    let is_root = user.is_some_and(|id| id.trim() == "0");
+    let mut command = shell::command(if is_root { "apt-get" } else { "sudo" });
+    command.args((!is_root).then_some("apt-get")).env("DEBIAN_FRONTEND", "noninteractive");
+    command
 }

@@ -1,10 +1,12 @@
 //! Running other programs.
 
-use std::env;
 use std::ffi::OsString;
 use std::io::{self, BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::LazyLock;
+use std::time::Instant;
+use std::{env, panic, thread};
 
 use anyhow::{Context as _, Result, bail};
 
@@ -25,6 +27,13 @@ pub(crate) fn cargo(arguments: &str) -> Command {
     cargo
 }
 
+/// Prints the part of a long build that begins now, with the time since the first part began.
+pub(crate) fn announce(part: &str) {
+    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    let seconds = START.elapsed().as_secs();
+    eprintln!("\n== {}:{:02} Building {part}", seconds / 60, seconds % 60);
+}
+
 /// Runs a command to its end and shows its output.
 pub(crate) fn run(command: &mut Command) -> Result<()> {
     let status = command.status().with_context(|| cannot_start(command))?;
@@ -32,6 +41,18 @@ pub(crate) fn run(command: &mut Command) -> Result<()> {
         bail!("`{}` failed ({status})", display(command));
     }
     Ok(())
+}
+
+/// Does two jobs side by side, and returns both results.
+pub(crate) fn both<A: Send, B>(
+    first: impl FnOnce() -> Result<A> + Send,
+    second: impl FnOnce() -> Result<B>,
+) -> Result<(A, B)> {
+    thread::scope(|scope| {
+        let first = scope.spawn(first);
+        let second = second();
+        Ok((first.join().unwrap_or_else(|error| panic::resume_unwind(error))?, second?))
+    })
 }
 
 /// The stream of a command that is read.

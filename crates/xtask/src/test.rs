@@ -1,4 +1,4 @@
-//! `cargo xtask lint` and `cargo xtask test`: the checks, in three tiers.
+//! `cargo xtask lint` and `cargo xtask test`: the checks, in four tiers.
 
 mod analysis;
 mod count;
@@ -28,7 +28,7 @@ use std::time::{Duration, Instant};
 
 use self::gate::Gate;
 pub(crate) use self::rust::server;
-use self::step::{FULL, LINT, Skipped, Step, TEST};
+use self::step::{FULL, LINT, SLOW, Skipped, Step, TEST};
 
 /// The variable that means `--full`. Tests read it to run whole instead of as samples.
 const FULL_VARIABLE: &str = "EVERVIEW_FULL";
@@ -43,8 +43,10 @@ pub(crate) struct LintOptions {
 /// Run the tests, and stop at the first step that fails.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TestOptions {
-    /// Also run the lints and the slow steps, with release builds, and with all cases instead of
-    /// samples.
+    /// Also run the slow steps: clusters under faults, earlier releases, and more in the browser.
+    #[arg(long)]
+    slow: bool,
+    /// Run the lints and every step, with release builds, and with all cases instead of samples.
     #[arg(long, env = FULL_VARIABLE, value_parser = clap::builder::FalseyValueParser::new())]
     full: bool,
     #[command(flatten)]
@@ -59,6 +61,9 @@ struct Choice {
     /// List the steps without running them.
     #[arg(long)]
     list: bool,
+    /// Fail if a program cannot be installed, instead of skipping the tests that need it.
+    #[arg(long)]
+    require_programs: bool,
 }
 
 pub(crate) fn lint(options: &LintOptions) -> ExitCode {
@@ -66,13 +71,21 @@ pub(crate) fn lint(options: &LintOptions) -> ExitCode {
 }
 
 pub(crate) fn test(options: &TestOptions) -> ExitCode {
-    let tiers: &[_] = if options.full { &[LINT, TEST, FULL] } else { &[TEST] };
+    let tiers: &[_] = if options.full {
+        &[LINT, TEST, SLOW, FULL]
+    } else if options.slow {
+        &[TEST, SLOW]
+    } else {
+        &[TEST]
+    };
     run(tiers, &options.choice, Gate::new(options.full))
 }
 
 /// Runs the steps. The last line printed has the numbers of passed, failed and skipped tests.
-fn run(tiers: &[&'static [Step]], Choice { only, list }: &Choice, mut gate: Gate) -> ExitCode {
-    let all = || [LINT, TEST, FULL].into_iter().flatten();
+fn run(tiers: &[&'static [Step]], choice: &Choice, mut gate: Gate) -> ExitCode {
+    let Choice { only, list, require_programs } = choice;
+    gate.requires_programs = *require_programs;
+    let all = || [LINT, TEST, SLOW, FULL].into_iter().flatten();
     if let Some(unknown) = only.iter().find(|only| all().all(|step| step.name != **only)) {
         eprintln!("error: there is no step `{unknown}`; cargo xtask test --full --list shows them");
         return ExitCode::FAILURE;
@@ -102,9 +115,9 @@ fn run_all(steps: &[&Step], gate: &mut Gate) -> bool {
         return false;
     }
     let time = shown(start.elapsed());
-    match gate.skipped.join(", ").as_str() {
+    match gate.skipped.join("\n  ").as_str() {
         "" => println!("\nEvery step passed, in {time}."),
-        skipped => println!("\nSkipped: {skipped}. The other steps passed, in {time}."),
+        skipped => println!("\nSkipped:\n  {skipped}\nThe other steps passed, in {time}."),
     }
     true
 }
@@ -133,17 +146,15 @@ fn run_one(Step { name, about, run, .. }: &Step, place: &str, gate: &mut Gate) {
     println!("\n== {place} {name}: {about}");
     let start = Instant::now();
     let passed = gate.count.passed;
-    match run(gate).map_err(anyhow::Error::downcast) {
-        Ok(()) => {
+    let result = run(gate);
+    match gate.available(name, result) {
+        Ok(None) => {}
+        Ok(Some(())) => {
             gate.count.passed = gate.count.passed.max(passed + 1);
             println!("-- {name} passed, in {}", shown(start.elapsed()));
         }
-        Err(Ok(Skipped(reason))) => {
-            gate.count.skipped += 1;
-            gate.skipped.push(name);
-            println!("-- {name} skipped: {reason}");
-        }
-        Err(Err(error)) => {
+        Err(error) if error.is::<Skipped>() => gate.skip(name, &error),
+        Err(error) => {
             gate.count.failed = gate.count.failed.max(1);
             let full = if gate.is_full { " --full" } else { "" };
             let again = format!("Again, alone: cargo xtask test{full} --only {name}");
@@ -161,10 +172,11 @@ fn shown(duration: Duration) -> String {
 
 #[cfg(test)]
 mod tests {
-    use anyhow::bail;
+    use anyhow::{Context as _, bail};
 
     use super::step::step;
     use super::{Gate, Skipped, Step, run_all};
+    use crate::packages::MissingProgram;
 
     fn counted(steps: &[&Step]) -> (bool, String) {
         let mut gate = Gate::new(false);
@@ -179,6 +191,16 @@ mod tests {
         let skips = step("skips", "", |_| bail!(Skipped("there is no tool".into())));
 
         assert_eq!(counted(&[&skips, &PASSES]), (true, "1 passed, 0 failed, 1 skipped".into()));
+    }
+
+    #[test]
+    fn a_missing_program_skips_its_step_unless_programs_are_required() {
+        let lacks = step("lacks", "", |_| None.context(MissingProgram("install it".into())));
+        assert_eq!(counted(&[&lacks, &PASSES]), (true, "1 passed, 0 failed, 1 skipped".into()));
+
+        let mut gate = Gate::new(false);
+        gate.requires_programs = true;
+        assert!(!run_all(&[&lacks, &PASSES], &mut gate));
     }
 
     #[test]

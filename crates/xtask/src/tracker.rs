@@ -7,7 +7,8 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 
 use crate::build::Build;
-use crate::{demo, folder, node, npm, project, shell};
+use crate::server::{self, ServerBuild};
+use crate::{folder, node, npm, project, shell};
 
 /// The folder of the application.
 pub(crate) const FOLDER: &str = "examples/tracker";
@@ -28,9 +29,9 @@ pub(crate) fn check_ports() -> Result<()> {
 /// Builds the package and the server, starts the application, and waits until it ends.
 pub(crate) fn run() -> Result<()> {
     check_ports()?;
-    eprintln!("\n== the npm package; the first time takes minutes");
+    eprintln!("The first build takes some minutes.");
     install(&npm::build_as(Build::Quick)?)?;
-    let mut programs = demo::build(false)?;
+    let mut programs = server::build(ServerBuild::Debug)?;
     programs.pop();
     eprintln!("\n== the tracker");
     // Without a platform package, the plugin takes the program from the PATH.

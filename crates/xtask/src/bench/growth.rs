@@ -10,7 +10,7 @@ use super::Size;
 use super::contender::measured;
 use super::report::Report;
 use super::rules::FOLDER;
-use crate::{cluster, node, npm, project, shell};
+use crate::{node, npm, programs, project, shell};
 
 /// The commit of the release that a node is compared with.
 const RELEASE: &str = "34c20cb";
@@ -52,8 +52,8 @@ pub(super) fn run(size: Size, release: Option<&Path>, report: &mut Report) -> Re
     shell::run(&mut shell::cargo("build --release --package everview-server"))?;
     node::install(FOLDER)?;
     let mut script = script("node")?;
-    script.env("POSTGRES", cluster::postgres()?);
-    script.args([project::target("release/everview"), release, package, python, cluster::nats()?]);
+    script.env("POSTGRES", programs::postgres()?);
+    script.args([project::target("release/everview"), release, package, python, programs::nats()?]);
     let found = measured("node", script.args([size.events.to_string(), size.rounds.to_string()]))?;
     for (name, unit, peer, _) in FIGURES {
         for (length, who) in LENGTHS.iter().flat_map(|it| [(it, "everview"), (it, peer)]) {

@@ -5,7 +5,7 @@ use anyhow::Result;
 use super::Size;
 use super::contender::measured;
 use super::report::Report;
-use crate::cluster;
+use crate::{cluster, programs};
 
 /// The figures: their names, units and goals, and what they are in words.
 pub(super) const FIGURES: [(&str, &str, &str, &str); 7] = [
@@ -42,7 +42,7 @@ pub(super) const FIGURES: [(&str, &str, &str, &str); 7] = [
 pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
     let mut script = cluster::script_with_release()?;
     script.arg("source-measure.mjs").args([size.events.to_string(), size.rounds.to_string()]);
-    let found = measured("source", script.env("POSTGRES", cluster::postgres()?))?;
+    let found = measured("source", script.env("POSTGRES", programs::postgres()?))?;
     for (name, unit, ..) in FIGURES {
         report.add(name, "everview", found.figure(name), unit);
     }

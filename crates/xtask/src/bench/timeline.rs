@@ -75,7 +75,7 @@ fn command(who: &str, package: Option<&Path>, file: &Path) -> Result<Command> {
         node::install(npm::SOURCES)?;
         let pages = project::path("crates/xtask/bench/timeline-chromium.mjs");
         node.arg(pages).args([package, file, &project::path(npm::SOURCES)]);
-        node.env("CHROMIUM", chromium::require()?.browser);
+        node.env("CHROMIUM", chromium::browser()?);
     } else {
         let program = project::path("crates/xtask/bench/timeline-node.mjs");
         node.arg(program).args([package, file]);

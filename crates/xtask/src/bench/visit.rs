@@ -9,7 +9,8 @@ use anyhow::{Context as _, Result, ensure};
 use super::Size;
 use super::contender::measured;
 use super::report::Report;
-use crate::{chromium, demo, node, npm, project, shell};
+use crate::server::{self, ServerBuild};
+use crate::{chromium, node, npm, project, shell};
 
 /// The folder with the pages and the script that measures them.
 pub(crate) const FOLDER: &str = "crates/xtask/bench/visit";
@@ -61,7 +62,7 @@ pub(super) fn queue(size: Size, report: &mut Report) -> Result<()> {
     script.args(["run", "--silent", "queue", "--"]).arg(npm::build()?);
     shell::run(&mut shell::cargo("build --release --package everview-server"))?;
     script.arg(project::target("release/everview")).arg(size.rounds.to_string());
-    let figures = measured("queue", script.env("CHROMIUM", chromium::require()?.browser))?;
+    let figures = measured("queue", script.env("CHROMIUM", chromium::browser()?))?;
     for (name, unit, ..) in QUEUE {
         report.add(name, PROGRAMS[0], figures.figure(name), unit);
     }
@@ -71,10 +72,10 @@ pub(super) fn queue(size: Size, report: &mut Report) -> Result<()> {
 /// Builds the server with its dashboard, fills its log, and measures the dashboard's visits.
 pub(super) fn first_rows(size: Size, report: &mut Report) -> Result<()> {
     let mut script = node::command(FOLDER, "npm")?;
-    script.args(["run", "--silent", "dashboard", "--"]).arg(demo::build(true)?);
+    script.args(["run", "--silent", "dashboard", "--"]).arg(server::build(ServerBuild::Release)?);
     script.arg(project::path("crates/core/src/orders/views.toml"));
     script.args([size.events.to_string(), size.rounds.to_string()]);
-    let visits = measured("first rows", script.env("CHROMIUM", chromium::require()?.browser))?;
+    let visits = measured("first rows", script.env("CHROMIUM", chromium::browser()?))?;
     for (name, unit, ..) in
         FIRST_ROWS.into_iter().filter(|(name, ..)| !visits.figure(name).is_nan())
     {
@@ -88,7 +89,7 @@ pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
     let mut script = script(&npm::build()?)?;
     shell::run(&mut shell::cargo("build --release --package everview-server"))?;
     script.arg(project::target("release/everview")).arg(size.rounds.to_string());
-    let visits = measured("visit", script.env("CHROMIUM", chromium::require()?.browser))?;
+    let visits = measured("visit", script.env("CHROMIUM", chromium::browser()?))?;
     for (name, ..) in SCRIPTS {
         report.add(name, PROGRAMS[0], visits.figure(name), "bytes");
     }

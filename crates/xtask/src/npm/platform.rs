@@ -14,16 +14,12 @@ use serde_json::json;
 use super::{LICENCES, SOURCES, copy_into, pack};
 use crate::{folder, node, project, shell};
 
-/// Makes the tarballs of the package and of this machine's program in a folder, and returns their paths.
-pub(crate) fn pack_with_program(
-    package: &Path,
-    program: &Path,
-    out: &Path,
-) -> Result<[PathBuf; 2]> {
+/// Makes the tarball of the package with its API reference in a folder, and returns its path.
+pub(crate) fn pack_with_reference(package: &Path, out: &Path) -> Result<PathBuf> {
     let copy = project::target("npm/packed");
     folder::mirror(package, &copy)?;
     add_reference(&copy)?;
-    Ok([pack(&copy, out)?, pack_program(program, out)?])
+    pack(&copy, out)
 }
 
 /// Makes the tarball of this machine's program in a folder, and returns its path.

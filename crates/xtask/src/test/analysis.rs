@@ -7,6 +7,7 @@ use anyhow::{Result, bail, ensure};
 
 use super::gate::Gate;
 use super::step::Skipped;
+use crate::packages::MissingProgram;
 use crate::{packages, project, shell};
 
 /// A program for static analysis, from conda-forge.
@@ -94,7 +95,9 @@ pub(super) fn workflows(_: &mut Gate) -> Result<()> {
 fn find(Analyzer { program, version }: Analyzer) -> Result<String> {
     match packages::from_conda(program, version)? {
         Some(path) => Ok(path.display().to_string()),
-        None => bail!(Skipped(format!("install {program} {version}, or micromamba to fetch it"))),
+        None => {
+            bail!(MissingProgram(format!("install {program} {version}, or micromamba to fetch it")))
+        }
     }
 }
 

@@ -5,8 +5,8 @@ use std::{env, fs};
 use anyhow::{Result, bail, ensure};
 
 use super::gate::Gate;
-use super::step::Skipped;
-use crate::{cluster, packages, project, shell};
+use crate::packages::MissingProgram;
+use crate::{packages, programs, project, shell};
 
 /// The program and its version, defined only here.
 const COMPOSE: (&str, &str) = ("docker-compose", "5.5.1");
@@ -14,7 +14,7 @@ const COMPOSE: (&str, &str) = ("docker-compose", "5.5.1");
 pub(super) fn alerts(_: &mut Gate) -> Result<()> {
     let unpacked = || packages::from_unstable("promtool").map(|it| it.join("usr/bin/promtool"));
     let Some(program) = shell::find("promtool").or_else(|| unpacked().ok()) else {
-        bail!(Skipped("install promtool, which comes with Prometheus".into()));
+        bail!(MissingProgram("install promtool, which comes with Prometheus".into()));
     };
     for task in [["check", "config", "prometheus.yml"], ["test", "rules", "alerts.test.yml"]] {
         let mut promtool = shell::command(&program.display().to_string());
@@ -25,18 +25,18 @@ pub(super) fn alerts(_: &mut Gate) -> Result<()> {
 
 pub(super) fn compose(_: &mut Gate) -> Result<()> {
     let Some(program) = packages::from_conda(COMPOSE.0, COMPOSE.1)? else {
-        bail!(Skipped("install docker-compose, or micromamba to fetch it".into()));
+        bail!(MissingProgram("install docker-compose, or micromamba to fetch it".into()));
     };
     let mut compose = shell::command(&program.display().to_string());
     compose.args(["--file", "deploy/compose.yaml", "--profile", "monitoring"]);
     shell::run(compose.args(["config", "--quiet"]))?;
-    let mut nats = shell::command(&cluster::nats()?.display().to_string());
+    let mut nats = shell::command(&programs::nats()?.display().to_string());
     shell::run(nats.env("NAME", "nats-1").args(["-t", "--config", "deploy/nats.conf"]))
 }
 
 pub(super) fn unit(_: &mut Gate) -> Result<()> {
     if shell::find("systemd-analyze").is_none() {
-        bail!(Skipped("there is no systemd-analyze".into()));
+        bail!(MissingProgram("install systemd, which has systemd-analyze".into()));
     }
     // The tool wants the program to exist, and any will do.
     let program = env::current_exe()?.display().to_string();

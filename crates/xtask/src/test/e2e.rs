@@ -11,7 +11,7 @@ use super::count::Runner;
 use super::gate::Gate;
 use super::{rust, wasm};
 use crate::build::Build;
-use crate::{chromium, cluster, http, node, npm, packages, project, shell, tracker};
+use crate::{chromium, http, node, npm, packages, programs, project, shell, tracker};
 
 pub(super) const FOLDER: &str = "tests/e2e";
 
@@ -29,9 +29,9 @@ fn run_some(gate: &mut Gate, options: &[&str]) -> Result<()> {
     playwright
         .args(["--no-install", "playwright", "test"])
         .args(options)
-        .env("CHROMIUM", chromium::require()?.browser)
-        .env("NATS", cluster::nats()?)
-        .env("POSTGRES", cluster::postgres()?)
+        .env("CHROMIUM", chromium::browser()?)
+        .env("NATS", programs::nats()?)
+        .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
         .env("DASHBOARD_PORT", http::free_address()?.port().to_string())
         // Before the server, which contains it.
@@ -88,7 +88,8 @@ pub(super) fn tutorial(gate: &mut Gate) -> Result<()> {
     let tarballs = project::empty_target("tutorial")?;
     // Before the server, which contains it.
     gate.dashboard()?;
-    npm::pack_with_program(&gate.package()?, &rust::server()?, &tarballs)?;
+    npm::pack_with_reference(&gate.package()?, &tarballs)?;
+    npm::pack_program(&rust::server()?, &tarballs)?;
     for spec in ["init.spec.ts", "tutorial.spec.ts"] {
         gate.run(Runner::Playwright, of_example(spec)?.env("TARBALLS", &tarballs))?;
     }
@@ -100,7 +101,7 @@ fn of_example(spec: &str) -> Result<Command> {
     let mut playwright = node::command(FOLDER, "npx")?;
     playwright
         .args(["--no-install", "playwright", "test", "--config", "example", spec])
-        .env("CHROMIUM", chromium::require()?.browser)
+        .env("CHROMIUM", chromium::browser()?)
         .env("EVERVIEW", rust::server()?);
     Ok(playwright)
 }

@@ -2,16 +2,15 @@
 
 use std::path::PathBuf;
 use std::process::Command;
-use std::thread;
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Error, Result, ensure};
 
 use super::count::{Count, Runner};
 use super::{FULL_VARIABLE, e2e, rust, wasm};
 use crate::build::Build;
+use crate::packages::MissingProgram;
 use crate::shell::{self, Observed};
-use crate::tool::{self, Tool};
-use crate::{chromium, cluster, dashboard, node, npm};
+use crate::{chromium, dashboard, node, npm, programs};
 
 /// A run of the checks.
 #[derive(Debug, Default)]
@@ -19,8 +18,10 @@ pub(super) struct Gate {
     /// True for release builds, and for all cases instead of samples.
     pub(super) is_full: bool,
     pub(super) count: Count,
-    /// The names of the steps that were skipped.
-    pub(super) skipped: Vec<&'static str>,
+    /// True if a program that cannot be installed fails its step.
+    pub(super) requires_programs: bool,
+    /// The steps and parts of steps that were skipped, each with the reason.
+    pub(super) skipped: Vec<String>,
     /// The reports of the steps that have failed.
     pub(super) failures: Vec<String>,
     /// True if other steps print meanwhile. A runner's output is then printed at its end.
@@ -36,7 +37,11 @@ impl Gate {
 
     /// Returns the run of a step beside those of another run.
     pub(super) fn beside(other: &Self) -> Self {
-        Self { is_beside: true, ..Self::new(other.is_full) }
+        Self {
+            is_beside: true,
+            requires_programs: other.requires_programs,
+            ..Self::new(other.is_full)
+        }
     }
 
     /// Adds the outcome of a run beside this one.
@@ -70,25 +75,47 @@ impl Gate {
         Ok(())
     }
 
+    /// Returns a program, or none if it cannot be had. The tests that need it, `part`, then count as skipped.
+    pub(super) fn available<T>(
+        &mut self,
+        part: &'static str,
+        program: Result<T>,
+    ) -> Result<Option<T>> {
+        match program {
+            Err(error) if error.is::<MissingProgram>() && !self.requires_programs => {
+                self.skip(part, &error);
+                Ok(None)
+            }
+            other => other.map(Some),
+        }
+    }
+
+    pub(super) fn skip(&mut self, part: &str, reason: &Error) {
+        println!("-- {part} skipped: {reason:#}");
+        self.count.skipped += 1;
+        self.skipped.push(format!("{part}: {reason}"));
+    }
+
     /// Builds what the tests need. Other projects' programs are downloaded meanwhile.
     pub(super) fn build(&mut self) -> Result<()> {
-        node::install(npm::SOURCES)?;
-        thread::scope(|scope| {
-            let programs = scope.spawn(|| {
-                chromium::require()?;
-                rust::redis()?;
-                cluster::postgres()?;
-                cluster::pgbouncer()?;
-                cluster::nats()?;
-                node::install(e2e::FOLDER)
-            });
-            tool::require(&[Tool::WasmBindgen])?;
-            self.package()?;
-            self.dashboard()?;
-            // After the dashboard, which it contains.
-            rust::server()?;
-            programs.join().map_err(|_| anyhow!("installing the programs has panicked"))?
-        })
+        let download = || {
+            // A step that needs one of these tries again, and reports the error.
+            drop([chromium::browser(), programs::redis(), programs::postgres(), programs::nats()]);
+            node::install(e2e::FOLDER)
+        };
+        let compile = || {
+            if self.is_full {
+                self.package()?;
+                self.dashboard()?;
+                return rust::server().map(drop);
+            }
+            wasm::compile()?;
+            // The server comes after the dashboard, which it contains.
+            let server = || self.dashboard().and_then(|_| rust::server());
+            self.package = Some(shell::both(|| npm::assemble(Build::Quick), server)?.0);
+            Ok(())
+        };
+        shell::both(download, compile).map(drop)
     }
 
     /// Returns the folder of the dashboard. Servers that are built afterwards contain it.

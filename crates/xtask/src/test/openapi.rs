@@ -5,7 +5,7 @@ use anyhow::{Result, bail};
 use super::count::Runner;
 use super::gate::Gate;
 use super::rust;
-use super::step::Skipped;
+use crate::packages::MissingProgram;
 use crate::{python, shell};
 
 /// The version of Schemathesis, defined only here.
@@ -13,7 +13,7 @@ const VERSION: &str = "4.32.5";
 
 pub(super) fn run(gate: &mut Gate) -> Result<()> {
     let Some(programs) = python::install("schemathesis", VERSION)? else {
-        bail!(Skipped(python::MISSING.into()));
+        bail!(MissingProgram(python::MISSING.into()));
     };
     let schemathesis = programs.join("schemathesis");
     let mut test = shell::command("node");

@@ -9,8 +9,8 @@ use anyhow::{Result, bail};
 use super::count::Runner;
 use super::gate::Gate;
 use super::rust;
-use super::step::Skipped;
-use crate::{api, chromium, cluster, node, npm, packages, project, shell};
+use crate::packages::MissingProgram;
+use crate::{api, chromium, cluster, node, npm, packages, programs, project, shell};
 
 /// The arguments with which Node.js runs files of tests. These mostly wait, so two run at a time.
 const TESTS: [&str; 4] =
@@ -19,44 +19,75 @@ const TESTS: [&str; 4] =
 /// The newest release of Node.js with long-term support.
 const NEWEST_NODE: &str = "26";
 
+/// The files of the step `npm`, below `test` and without `.test.mjs`. They need no browser.
+const QUICK_FILES: &[&str] = &[
+    "everview",
+    "sources",
+    "predictions",
+    "tokens",
+    "app",
+    "deciders",
+    "rows",
+    "versions",
+    "upcasters",
+    "testing",
+    "frameworks",
+    "stale",
+    "rules",
+    "zones",
+    "nested",
+    "options",
+];
+
+/// The files of the step `npm-slow`.
+const SLOW_FILES: &[&str] = &[
+    "package",
+    "border",
+    "live",
+    "network",
+    "types",
+    "first",
+    "queue",
+    "connections",
+    "build",
+    "same",
+    "behind",
+    "roads",
+    "dev",
+    "init",
+    "keep/folder",
+    "keep/commands",
+    "keep/chromium",
+    "reactions/history",
+    "reactions/receivers",
+    "reactions/services",
+];
+
 pub(super) fn run(gate: &mut Gate) -> Result<()> {
     api::check_package(&gate.package()?)?;
-    let mut test = package_tests(gate)?;
+    let mut test = quick_tests(gate)?;
     gate.run(Runner::Node, &mut test)
 }
 
-fn package_tests(gate: &mut Gate) -> Result<Command> {
+pub(super) fn slow(gate: &mut Gate) -> Result<()> {
+    let mut test = slow_tests(gate)?;
+    gate.run(Runner::Node, &mut test)
+}
+
+fn quick_tests(gate: &mut Gate) -> Result<Command> {
+    package_tests(gate, QUICK_FILES)
+}
+
+fn slow_tests(gate: &mut Gate) -> Result<Command> {
+    let mut test = package_tests(gate, SLOW_FILES)?;
+    test.env("CHROMIUM", chromium::browser()?);
+    Ok(test)
+}
+
+fn package_tests(gate: &mut Gate, files: &[&str]) -> Result<Command> {
     let mut test = in_consumer(gate, npm::SOURCES)?;
-    let names =
-        ["package", "border", "live", "everview", "network", "sources", "predictions", "tokens"];
-    test.args(names.map(|name| format!("test/{name}.test.mjs")));
-    test.args(
-        [
-            "app",
-            "deciders",
-            "types",
-            "first",
-            "rows",
-            "versions",
-            "upcasters",
-            "queue",
-            "connections",
-            "testing",
-            "frameworks",
-            "stale",
-        ]
-        .map(|name| format!("test/{name}.test.mjs")),
-    );
-    test.args(
-        ["rules", "build", "same", "behind", "zones", "nested", "roads", "dev", "init"]
-            .map(|name| format!("test/{name}.test.mjs")),
-    );
-    test.args(["folder", "commands", "chromium"].map(|name| format!("test/keep/{name}.test.mjs")));
-    test.args(
-        ["history", "receivers", "services"].map(|name| format!("test/reactions/{name}.test.mjs")),
-    );
-    test.arg("test/options.test.mjs").env("XTASK", project::target("debug/xtask"));
-    test.env("EVERVIEW", rust::server()?);
+    test.args(files.iter().map(|name| format!("test/{name}.test.mjs")));
+    test.env("XTASK", project::target("debug/xtask")).env("EVERVIEW", rust::server()?);
     Ok(test)
 }
 
@@ -72,7 +103,8 @@ fn promise_tests(gate: &mut Gate) -> Result<Command> {
     if gate.is_full {
         // Bun is among the hosts.
         node::install(&format!("{}/test/hosts", npm::SOURCES))?;
-        npm::pack_with_program(&gate.package()?, &server, &tarballs)?;
+        npm::pack_with_reference(&gate.package()?, &tarballs)?;
+        npm::pack_program(&server, &tarballs)?;
     } else {
         npm::pack(&gate.package()?, &tarballs)?;
         // The program of the tests is so large that packing and unpacking it would take minutes.
@@ -89,9 +121,9 @@ fn promise_tests(gate: &mut Gate) -> Result<Command> {
 pub(super) fn on_newest_node(gate: &mut Gate) -> Result<()> {
     let tools = project::target("tools");
     let Some(node) = packages::from_conda_into(&tools, "nodejs", "node", NEWEST_NODE)? else {
-        bail!(Skipped(format!("install micromamba, which fetches Node.js {NEWEST_NODE}")));
+        bail!(MissingProgram(format!("install micromamba, which fetches Node.js {NEWEST_NODE}")));
     };
-    for tests in [package_tests, promise_tests] {
+    for tests in [quick_tests, slow_tests, promise_tests] {
         let mut test = with_node(&node, &tests(gate)?)?;
         gate.run(Runner::Node, &mut test)?;
     }
@@ -114,6 +146,7 @@ fn with_node(node: &Path, command: &Command) -> Result<Command> {
 
 pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
     let mut test = in_consumer(gate, &format!("{}/test/setups", npm::SOURCES))?;
+    test.env("CHROMIUM", chromium::browser()?);
     gate.run(Runner::Node, test.arg("setups.test.mjs").env("EVERVIEW", rust::server()?))
 }
 
@@ -123,15 +156,26 @@ pub(super) fn in_hosts(gate: &mut Gate) -> Result<()> {
         packages::install(&["webkit2gtk-driver", "xvfb", "xauth", "dbus-x11"])?;
     }
     let mut test = in_consumer(gate, &format!("{}/test/hosts", npm::SOURCES))?;
+    test.env("CHROMIUM", chromium::browser()?);
     gate.run(
         Runner::Node,
         test.args(["hosts.test.mjs", "libraries.test.mjs"]).env("EVERVIEW", rust::server()?),
     )
 }
 
+/// Kills a leader on each store that can be had.
+pub(super) fn failover(gate: &mut Gate) -> Result<()> {
+    let mut test = node::command(cluster::SCRIPTS, "node")?;
+    test.env("POSTGRES", programs::postgres()?);
+    if let Some(nats) = gate.available("the failover on NATS", programs::nats())? {
+        test.env("NATS", nats);
+    }
+    test.env("PACKAGE", gate.package()?).env("EVERVIEW", rust::server()?);
+    gate.run(Runner::Node, test.args(TESTS).arg("failover.test.mjs"))
+}
+
 /// Runs the tests of clusters, with the package as their client.
 pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
-    packages::require("redis-server", "redis-server")?;
     if gate.is_full {
         packages::require("faketime", "faketime")?;
         packages::require("openssl", "openssl")?;
@@ -144,7 +188,6 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "commands.test.mjs",
         "damage.test.mjs",
         "erasure.test.mjs",
-        "failover.test.mjs",
         "full.test.mjs",
         "import.test.mjs",
         "mounted.test.mjs",
@@ -173,8 +216,9 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     let files: &[&str] = if gate.is_full { &[] } else { &quick };
     test.args(TESTS)
         .args(files)
-        .env("PGBOUNCER", cluster::pgbouncer()?)
-        .env("POSTGRES", cluster::postgres()?)
+        .env("REDIS", programs::redis()?)
+        .env("PGBOUNCER", programs::pgbouncer()?)
+        .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
         .env("EVERVIEW", rust::server()?);
     gate.run(Runner::Node, &mut test)
@@ -184,7 +228,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
 pub(super) fn together(gate: &mut Gate) -> Result<()> {
     let mut test = cluster::script()?;
     test.args(["--test", "--test-reporter=spec", "--test-timeout=2400000", "together.mjs"])
-        .env("POSTGRES", cluster::postgres()?)
+        .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
         .env("EVERVIEW", rust::server()?);
     gate.run(Runner::Node, &mut test)
@@ -193,7 +237,7 @@ pub(super) fn together(gate: &mut Gate) -> Result<()> {
 /// Returns the test runner of Node.js in a folder, with a project that has installed the package.
 fn in_consumer(gate: &mut Gate, folder: &str) -> Result<Command> {
     let mut test = node::command(folder, "node")?;
-    test.args(TESTS).env("CHROMIUM", chromium::require()?.browser).env("CONSUMER", install(gate)?);
+    test.args(TESTS).env("CONSUMER", install(gate)?);
     Ok(test)
 }
 

@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 
 use super::gate::Gate;
-use super::step::Skipped;
+use crate::packages::MissingProgram;
 use crate::{component, python, shell};
 
 const SOURCES: [&str; 3] = [
@@ -15,7 +15,7 @@ const SOURCES: [&str; 3] = [
 pub(super) fn run(_: &mut Gate) -> Result<()> {
     let tool = |name: &str, version| match python::install(name, version)? {
         Some(programs) => Ok(shell::command(&programs.join(name).display().to_string())),
-        None => bail!(Skipped(python::MISSING.into())),
+        None => bail!(MissingProgram(python::MISSING.into())),
     };
     for task in [&["check"][..], &["format", "--check"]] {
         let options = ["--no-cache", "--line-length=120", "tests/component"];

@@ -71,9 +71,9 @@ pub(super) fn install(_: &mut Gate) -> Result<()> {
     let root = project::empty_target("installed")?;
     let address = project::root().display();
     // Cargo takes what it has built from a git address for current, even after another commit.
-    let own =
-        ["core", "cluster", "protocol", "server"].map(|it| format!("--package=everview-{it}"));
-    shell::run(shell::cargo("clean --release").args(own))?;
+    let own = ["core", "cluster", "sync", "protocol", "client", "node", "server"]
+        .map(|it| format!("--package=everview-{it}"));
+    shell::run(shell::cargo("clean --profile local").args(own))?;
     let mut install = shell::command("cargo");
     install
         .args(arguments.split(' ').map(|it| it.replace("ADDRESS", &format!("file://{address}"))));

@@ -7,7 +7,7 @@ use anyhow::Result;
 use super::count::Runner;
 use super::gate::Gate;
 use super::wasm;
-use crate::{component, packages, project, shell, tool};
+use crate::{component, programs, project, shell, tool};
 
 const NO_STD_TARGET: &str = "x86_64-unknown-none";
 
@@ -52,26 +52,29 @@ pub(crate) fn server() -> Result<PathBuf> {
     Ok(project::target("debug/everview"))
 }
 
-pub(super) fn redis() -> Result<PathBuf> {
-    packages::require("redis-server", "redis-server")
+pub(super) fn test(gate: &mut Gate) -> Result<()> {
+    let (runner, mut test) = if shell::find("cargo-nextest").is_some() {
+        // It runs the tests of all programs side by side. Some of them wait, so there are more threads than cores.
+        let threads = std::thread::available_parallelism()?.get() + 1;
+        (Runner::Nextest, shell::cargo(&format!("nextest run --test-threads {threads}")))
+    } else {
+        (Runner::Cargo, shell::cargo("test --tests"))
+    };
+    test.args(["--no-fail-fast", "--"]);
+    // Without what they need these tests would say so, but be counted as passed.
+    if let Some(redis) = gate.available("rate limits in Redis", programs::redis())? {
+        test.env("REDIS", redis);
+    } else {
+        test.args(["--skip", "together_in_redis"]);
+    }
+    if !project::path(REAL_LOGS).exists() {
+        println!("The tests `real_logs` are skipped: there is no {REAL_LOGS}.");
+        test.args(["--skip", "real_logs::"]);
+    }
+    gate.run(runner, &mut test)
 }
 
-pub(super) fn test(gate: &mut Gate) -> Result<()> {
-    redis()?;
-    // Without their files these tests would say so, but be counted as passed.
-    let skip = if project::path(REAL_LOGS).exists() {
-        ""
-    } else {
-        println!("The tests `real_logs` are skipped: there is no {REAL_LOGS}.");
-        "-- --skip real_logs::"
-    };
-    if shell::find("cargo-nextest").is_none() {
-        return gate.run(Runner::Cargo, &mut shell::cargo(&format!("test --no-fail-fast {skip}")));
-    }
-    // It runs the tests of all programs side by side. Some of them wait, so there are more threads than cores.
-    let threads = std::thread::available_parallelism()?.get() + 1;
-    let nextest = format!("nextest run --no-fail-fast --test-threads {threads} {skip}");
-    gate.run(Runner::Nextest, &mut shell::cargo(&nextest))?;
+pub(super) fn doc_tests(gate: &mut Gate) -> Result<()> {
     gate.run(Runner::Cargo, &mut shell::cargo("test --doc --no-fail-fast"))
 }
 

@@ -1,4 +1,4 @@
-//! The steps of the three tiers, in their order.
+//! The steps of the four tiers, in their order.
 
 use std::fmt;
 
@@ -28,7 +28,7 @@ impl Step {
     }
 }
 
-/// The error of a step that lacks something to run, with the reason. The other steps go on.
+/// The error of a step that lacks a file or a system to run on, with the reason. The other steps go on.
 #[derive(Debug)]
 pub(super) struct Skipped(pub(super) String);
 
@@ -65,16 +65,23 @@ pub(super) const LINT: &[Step] = &[
 /// The steps of `cargo xtask test`.
 pub(super) const TEST: &[Step] = &[
     step("build", "the dashboard, the npm package, the server and the tests", Gate::build),
-    step("api", "everything that a release offered still exists", |_| api::check()),
-    step("test", "Rust's unit, property, integration and doc tests", rust::test),
-    step("wasm-node", "the tests of WebAssembly modules, in Node.js", wasm::node).beside(),
+    step("test", "Rust's unit, property and integration tests", rust::test),
     step("npm", "the npm package, installed and used", package::run),
+    step("failover", "a failover on PostgreSQL and on NATS", package::failover),
+    step("seats", "the example in Rust: its Leptos page, its module and the dashboard", e2e::seats),
+];
+
+/// The steps that `cargo xtask test --slow` adds.
+pub(super) const SLOW: &[Step] = &[
+    step("api", "everything that a release offered still exists", |_| api::check()),
+    step("doc-tests", "the examples in Rust's docs and in the manual", rust::doc_tests),
+    step("wasm-node", "the tests of WebAssembly modules, in Node.js", wasm::node).beside(),
+    step("npm-slow", "the npm package in Chromium, on bad networks, and its tools", package::slow),
     step("promises", "programs of earlier releases; package managers", package::promises),
-    step("cluster", "failovers on NATS and PostgreSQL; disks of releases", package::in_cluster),
+    step("cluster", "clusters on NATS and PostgreSQL; disks of releases", package::in_cluster),
     step("together", "one application with all features, under faults", package::together),
     step("e2e", "the dashboard, in Chromium", e2e::run),
     step("tracker", "the example application: its types, and in Chromium", e2e::tracker),
-    step("seats", "the example in Rust: its Leptos page, its module and the dashboard", e2e::seats),
 ];
 
 /// The steps that only `cargo xtask test --full` runs.

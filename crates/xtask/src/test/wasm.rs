@@ -44,7 +44,7 @@ pub(super) fn component(_: &mut Gate) -> Result<()> {
 }
 
 pub(super) fn chromium(gate: &mut Gate) -> Result<()> {
-    let driver = chromium::require()?.driver.display().to_string();
+    let driver = chromium::driver()?.display().to_string();
     run(gate, "it", &[("WASM_BINDGEN_USE_BROWSER", "1"), ("CHROMEDRIVER", &driver)])
 }
 

@@ -191,7 +191,7 @@ fn too_many_requests_are_told_when_to_come_back() {
 fn nodes_count_requests_together_in_redis_and_alone_without_it() {
     let folder = tempfile::tempdir().unwrap();
     let socket = folder.path().join("redis.sock");
-    let mut redis = Command::new("redis-server");
+    let mut redis = Command::new(std::env::var_os("REDIS").unwrap_or("redis-server".into()));
     let redis = redis.args(["--port", "0", "--save", "", "--unixsocket"]).arg(&socket);
     let Ok(mut redis) = redis.stdout(std::process::Stdio::null()).spawn() else {
         // Not by `eprintln!`, whose text is hidden for a test that passes.
