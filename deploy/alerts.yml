@@ -1,4 +1,4 @@
-# docs/runbook.md says what each alert means, and what to do.
+# docs/operate/runbook.md says what each alert means, and what to do.
 groups:
   - name: everview
     rules:

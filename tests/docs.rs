@@ -12,7 +12,7 @@ fn blocks<'a>(markdown: &'a str, name: &str) -> Vec<&'a str> {
 
 #[test]
 fn the_guide_to_views_can_be_followed() {
-    let guide = include_str!("../docs/views.md");
+    let guide = include_str!("../docs/reference/views.md");
     let definitions = blocks(guide, "toml");
     let mut engine = Engine::default();
     engine.define(&definitions::parse(&definitions.join("\n")).unwrap()).unwrap();

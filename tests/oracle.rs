@@ -74,7 +74,7 @@ fn accepted_statements_are_valid_for_a_standard_parser() {
             assert_eq!(is_standard(&statement.sql.ours), Ok(()));
         }
     }
-    for guide in [include_str!("../docs/views.md"), include_str!("../README.md")] {
+    for guide in [include_str!("../docs/reference/views.md"), include_str!("../README.md")] {
         for block in guide.split("```toml\n").skip(1) {
             let block = block.split("```").next().unwrap();
             let Ok(definitions) = definitions::parse(block) else { continue };

@@ -71,7 +71,7 @@ const OTHERS = [
 /** The operands that PostgreSQL prints in another way. */
 const PRINTED_OTHERWISE = /\b(stamp|wall|object|shuffled|list)\b(?! ->)|jsonb_build|price \* 2|(?<!')9\.0/;
 
-/** The expressions whose differences are meant, and documented in docs/views.md. */
+/** The expressions whose differences are meant, and documented in docs/reference/views.md. */
 const DOCUMENTED = {
   "values are printed as in JSON": (sql) => / \|\| |::text$/.test(sql) && PRINTED_OTHERWISE.test(sql),
   "CHAR is TEXT, and is not padded": (sql) => /::char/.test(sql),

@@ -1,4 +1,4 @@
-// Runs the modules of docs/recipes.md.
+// Runs the modules of docs/build/recipes.md.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { everview } from "./cluster.mjs";
 import { Disk } from "./stores.mjs";
 import { Shop, token } from "./users.mjs";
 
-const PAGE = readFileSync(new URL("../../docs/recipes.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../docs/build/recipes.md", import.meta.url), "utf8");
 const codeOf = (heading) => /```\w+\n(.*?)\n```/s.exec(PAGE.split(`## ${heading}\n`)[1])[1];
 const keyOf = (user) => token(user, { role: user === "root" ? "admin" : "user" });
 

@@ -1,4 +1,4 @@
-// Nodes with exactly the rights that docs/stores.md lists. The variables are those of cluster.test.mjs.
+// Nodes with exactly the rights that docs/operate/stores.md lists. The variables are those of cluster.test.mjs.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -9,10 +9,10 @@ import { Cluster, everview, Node } from "./cluster.mjs";
 import { freePort, Machine, until } from "./machine.mjs";
 import { Postgres } from "./stores.mjs";
 
-const MANUAL = readFileSync(join(import.meta.dirname, "../../docs/stores.md"), "utf8");
+const MANUAL = readFileSync(join(import.meta.dirname, "../../docs/operate/stores.md"), "utf8");
 const LISTENS = /everview: https?:/;
 
-/** Returns the block of code in docs/stores.md that has this text. */
+/** Returns the block of code in docs/operate/stores.md that has this text. */
 export function documented(text) {
   const blocks = [...MANUAL.matchAll(/^```\w+\n([^`]*)```/gm)].map(([, block]) => block);
   return blocks.find((block) => block.includes(text));

@@ -40,7 +40,7 @@ pub(crate) struct BenchOptions {
     /// Write all figures to this file too.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write the figures to docs/measured.md and docs/speed.svg too.
+    /// Write the figures to docs/reference/benchmarks.md and docs/speed.svg too.
     #[arg(long)]
     document: bool,
     /// The number of events.

@@ -50,7 +50,7 @@ test("three commands lead from an empty folder to a live row in two browsers wit
     for (const name of entries.map((path) => path.slice(2))) {
       // Only the settings of Jest name that one, so it has no declarations.
       if (name !== "jest") expect(read(`reference/${name}.md`)).toContain(`# ${name}\n`);
-      expect(read("docs/reference.md")).toContain(`\`everview/${name}\``);
+      expect(read("docs/reference/javascript.md")).toContain(`\`everview/${name}\``);
     }
     expect(read("reference/everview.md")).toMatch(/# Everview\n.*# send\(\)\n.*Sends a command/s);
   });

@@ -1,4 +1,4 @@
-// Follows docs/tutorial.md as it is written. Only the ports are others.
+// Follows docs/start/tutorial.md as it is written. Only the ports are others.
 //
 // | block | after a sentence with | is |
 // |---|---|---|
@@ -99,7 +99,7 @@ test("the tutorial leads from an empty folder to the tracker", async ({ context,
   ];
 
   const steps = machine
-    .local(readFileSync(join(DOCS, "tutorial.md"), "utf8"))
+    .local(readFileSync(join(DOCS, "start/tutorial.md"), "utf8"))
     .split(/^## (?=\d\. )/m)
     .slice(1);
   expect(steps).toHaveLength(promises.length);

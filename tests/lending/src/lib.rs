@@ -2,10 +2,10 @@
 //! other crates beside it, and the examples of both READMEs run here.
 #![cfg_attr(doctest, doc = include_str!("../../../README.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../crates/everview/README.md"))]
-#![cfg_attr(doctest, doc = include_str!("../../../docs/views-in-rust.md"))]
-#![cfg_attr(doctest, doc = include_str!("../../../docs/testing-in-rust.md"))]
-#![cfg_attr(doctest, doc = include_str!("../../../docs/following-in-rust.md"))]
-#![cfg_attr(doctest, doc = include_str!("../../../docs/embedding.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/rust/projectors.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/rust/testing.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/rust/client.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/rust/server.md"))]
 
 #[cfg(test)]
 mod bank;

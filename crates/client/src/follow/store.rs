@@ -2,7 +2,7 @@
 //!
 //! Each command is a record of its own, and what becomes of it is a further record with the same id.
 //! So no tab overwrites the work of another, and the list of names shows every change.
-//! `docs/formats.md` describes the records.
+//! `docs/internals/formats.md` describes the records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

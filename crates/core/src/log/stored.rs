@@ -2,7 +2,7 @@
 //!
 //! The magic and the version are followed by the names of types and sources, the kinds of records, the epochs and
 //! the sequence numbers. Then come the blocks as a log has them in memory, each after the edges that it is the first
-//! to use. The last 16 bytes are the digest of everything before them. `docs/formats.md` has every field.
+//! to use. The last 16 bytes are the digest of everything before them. `docs/internals/formats.md` has every field.
 //!
 //! Each edge is parsed and each block is checked before anything is accepted: a checksum is no protection against
 //! an attacker. Versions 1 and 2 had packed values in place of blocks, and are [converted](legacy) when they are read.

@@ -1,4 +1,4 @@
-//! The entries of the shared log, and their bytes. `docs/formats.md` describes them.
+//! The entries of the shared log, and their bytes. `docs/internals/formats.md` describes them.
 
 use std::sync::Arc;
 

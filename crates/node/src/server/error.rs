@@ -74,7 +74,7 @@ pub enum ServeError {
     Certificate(#[from] CertificateError),
     /// Other machines could read and change everything.
     #[error(
-        "other machines can reach {address}: add --tls and --access (docs/security.md), or --unguarded \
+        "other machines can reach {address}: add --tls and --access (docs/operate/security.md), or --unguarded \
          if a proxy guards the node"
     )]
     Exposed {

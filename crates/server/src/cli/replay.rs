@@ -64,7 +64,7 @@ pub(crate) struct ReplayOptions {
 #[derive(Debug, clap::Args)]
 pub(crate) struct ReplaySources {
     /// Event files, in the order of their events: NDJSON, a JSON array or CSV, also with gzip; `-`
-    /// is standard input. docs/opening.md lists other formats. Or the folder of a log
+    /// is standard input. docs/explore/event-files.md lists other formats. Or the folder of a log
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 

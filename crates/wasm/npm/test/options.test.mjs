@@ -121,7 +121,7 @@ test("a wrong option is found in a command line, a sentence and a table", () => 
 
 test("each option in the docs is one of the command that it is given to", () => {
   const files = run("git", "ls-files", "*.md", "deploy", ":!tests/fixtures").trim().split("\n");
-  assert.ok(files.includes("docs/server.md") && files.includes("deploy/everview.service"));
+  assert.ok(files.includes("docs/operate/server.md") && files.includes("deploy/everview.service"));
 
   const found = files.flatMap((file) =>
     mistakes(readFileSync(join(ROOT, file), "utf8"), file.endsWith(".md")).map((mistake) => `${file}: ${mistake}`),

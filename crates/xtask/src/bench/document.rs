@@ -1,4 +1,4 @@
-//! Writes the figures between two markers in docs/measured.md. Sections that were measured again
+//! Writes the figures between two markers in docs/reference/benchmarks.md. Sections that were measured again
 //! are replaced, and the others stay.
 
 use std::fmt::Write as _;
@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{project, shell};
 
-const FILE: &str = "docs/measured.md";
+const FILE: &str = "docs/reference/benchmarks.md";
 const BEGIN: &str = "<!-- Written by `cargo xtask bench --document`. -->\n";
 const END: &str = "<!-- The end of what is written. -->\n";
 

@@ -23,14 +23,14 @@ struct CodePage {
 
 const CODE_PAGES: [CodePage; 2] = [
     CodePage {
-        page: "docs/errors.md",
+        page: "docs/reference/errors.md",
         sources: &[(
             "crates/node/src/http",
             &["StatusCode::", "new(status,", "bad_request(", "unavailable("],
         )],
     },
     CodePage {
-        page: "crates/wasm/npm/docs/errors.md",
+        page: "docs/reference/javascript-errors.md",
         sources: &[
             ("crates/wasm/npm/src", &["coded(", "code:", "code ??"]),
             ("crates/wasm/src/live.js", &["coded("]),
@@ -197,11 +197,15 @@ mod tests {
     fn a_new_code_and_one_that_is_gone_are_named() {
         let source = "new(StatusCode::GONE,\n \"known\", x); bad_request(\"new-one\", \"a text\")";
         let page = "| `known` | 410 |\n| `old-one` | 400 |";
-        let files = texts(&[("crates/node/src/http/a.rs", source), ("docs/errors.md", page)]);
+        let files =
+            texts(&[("crates/node/src/http/a.rs", source), ("docs/reference/errors.md", page)]);
 
         assert_eq!(
             CODE_PAGES[0].problems(&files),
-            ["docs/errors.md lacks `new-one`", "docs/errors.md: no error has `old-one`"]
+            [
+                "docs/reference/errors.md lacks `new-one`",
+                "docs/reference/errors.md: no error has `old-one`"
+            ]
         );
     }
 }

@@ -144,8 +144,9 @@ impl JetStream {
                 let text = denial.borrow_and_update().clone().unwrap_or_default();
                 let is_own = is_new && text.contains(&format!("\"{subject}\""));
                 if is_own || (!text.is_empty() && is_lasting(&text)) {
-                    let reason =
-                        format!("NATS answers: {text}. docs/stores.md lists the permissions");
+                    let reason = format!(
+                        "NATS answers: {text}. docs/operate/stores.md lists the permissions"
+                    );
                     let is_write = !is_lasting(&text) && !subject.starts_with("$JS.");
                     return Some(if is_write {
                         LogError::Refused(reason)

@@ -32,7 +32,7 @@ const FORMAT: i32 = 2;
 /// The table of an encrypted log by which its keys are recognised.
 const SEAL: &str = "CREATE TABLE seal (names BLOB NOT NULL)";
 
-/// The tables. `docs/formats.md` describes their columns.
+/// The tables. `docs/internals/formats.md` describes their columns.
 const TABLES: &str = "
     CREATE TABLE events (
         position INTEGER PRIMARY KEY,

@@ -45,9 +45,12 @@ fn every_metric_that_the_alerts_the_board_and_the_docs_name_exists() {
 
     let mut known = names(&metrics, "everview_");
     known.insert("everview_commit_seconds".into());
-    for file in
-        ["deploy/alerts.yml", "deploy/grafana.json", "docs/runbook.md", "docs/monitoring.md"]
-    {
+    for file in [
+        "deploy/alerts.yml",
+        "deploy/grafana.json",
+        "docs/operate/runbook.md",
+        "docs/operate/monitoring.md",
+    ] {
         let named = names(&read(file), "everview_");
         assert!(!named.is_empty() && named.is_subset(&known), "{file}: {:?}", &named - &known);
     }
@@ -63,7 +66,7 @@ fn every_alert_has_a_test_and_a_row_in_the_runbook() {
     let alerts = names(&read("deploy/alerts.yml"), "Everview");
     assert!(10 < alerts.len());
     assert_eq!(alerts, names(&read("deploy/alerts.test.yml"), "Everview"));
-    assert_eq!(alerts, names(&read("docs/runbook.md"), "Everview"));
+    assert_eq!(alerts, names(&read("docs/operate/runbook.md"), "Everview"));
     serde_json::from_str::<serde_json::Value>(&read("deploy/grafana.json")).unwrap();
 }
 

@@ -1,4 +1,4 @@
-// The key-value backend for one user's encrypted records. docs/formats.md describes the format.
+// The key-value backend for one user's encrypted records. docs/internals/formats.md describes the format.
 
 import { coded } from "../border.js";
 

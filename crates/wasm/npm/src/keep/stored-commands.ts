@@ -1,4 +1,4 @@
-// The records of commands, which a page and its engine both write. docs/formats.md describes them.
+// The records of commands, which a page and its engine both write. docs/internals/formats.md describes them.
 
 import { plainType } from "../app/versions.js";
 import { type EncryptedStore, nameOf } from "./encrypted-store.js";

@@ -1,4 +1,4 @@
-// Runs the package in each host of `docs/hosts.md`, as that page says. CONSUMER is a project that has installed it.
+// Runs the package in each host of `docs/build/hosts.md`, as that page says. CONSUMER is a project that has installed it.
 
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";

@@ -1,4 +1,4 @@
-// Runs the recipes of docs/services.md against receivers that refuse what those services document as invalid.
+// Runs the recipes of docs/build/services.md against receivers that refuse what those services document as invalid.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { EVERVIEW, Project } from "../project.mjs";
 import { event } from "../server.mjs";
 import { Site } from "./site.mjs";
 
-const PAGE = readFileSync(join(import.meta.dirname, "../../../../../docs/services.md"), "utf8");
+const PAGE = readFileSync(join(import.meta.dirname, "../../../../../docs/build/services.md"), "utf8");
 const [SECRETS, MESSAGES, PAYMENT] = Array.from(PAGE.matchAll(/```(?:toml|ts)\n(.*?)```/gs), ([, code]) => code);
 const TSC = "node_modules/typescript/bin/tsc --noEmit --strict --target es2022 --module preserve --skipLibCheck app.ts";
 const CHAT_PATH = "/services/T0/B0/MadeUpToken0123";

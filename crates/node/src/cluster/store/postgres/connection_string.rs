@@ -270,7 +270,9 @@ fn known(name: &str) -> Result<&'static str, LogError> {
         if !name.bytes().all(|byte| byte.is_ascii_alphabetic() || byte == b'_') {
             return no_pair();
         }
-        unsuitable(format!("a node does not have the parameter `{name}`: see docs/stores.md"))
+        unsuitable(format!(
+            "a node does not have the parameter `{name}`: see docs/operate/stores.md"
+        ))
     })
 }
 

@@ -132,7 +132,7 @@ impl StoreSchema {
             if !get::<bool>(&permissions, 3)? {
                 return Err(unsuitable(format!(
                     "there is no table {schema}.{name}, and {user} may not create it: name a schema \
-                     of its own with ?schema=NAME, or make the tables as in docs/stores.md"
+                     of its own with ?schema=NAME, or make the tables as in docs/operate/stores.md"
                 )));
             }
             if may_create {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{Issuer, Node, Signer, merged, now};
 
-const DOCS: &str = include_str!("../../../../../../docs/logins.md");
+const DOCS: &str = include_str!("../../../../../../docs/build/authentication.md");
 
 /// Checks the identities of tokens under the lines that the docs have for a provider. Only the hosts
 /// in them are replaced. Each case changes some of the `usual` claims.
