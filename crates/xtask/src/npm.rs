@@ -5,6 +5,7 @@
 //! folder of its own.
 
 mod border;
+mod manual;
 mod platform;
 mod seldom;
 
@@ -171,15 +172,11 @@ fn assemble_after(build: Build, compile: impl Fn(&PackageModule) -> Result<()>) 
     compile(engine)?;
     shell::both(|| engine.assemble(build, &package.join(engine.folder)), || compile(simulator))?;
     simulator.assemble(build, &package.join(simulator.folder))?;
-    for file in LICENCES
-        .into_iter()
-        .chain(["crates/wasm/npm/README.md", "crates/node/src/rules/host.bundle"])
-    {
+    for file in LICENCES.into_iter().chain(["crates/node/src/rules/host.bundle"]) {
         copy_into(&project::path(file), &package)?;
     }
-    for name in ["docs", "template"] {
-        folder::mirror(&project::path(SOURCES).join(name), &package.join(name))?;
-    }
+    folder::mirror(&project::path(SOURCES).join("template"), &package.join("template"))?;
+    manual::copy_into(&package)?;
     fs::write(package.join("package.json"), manifest()?)?;
     Ok(package)
 }

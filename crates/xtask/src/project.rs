@@ -70,3 +70,19 @@ pub(crate) fn empty_target(relative: &str) -> Result<PathBuf> {
     fs::create_dir_all(&folder)?;
     Ok(folder)
 }
+
+/// Returns the target of a link in a page as a path from the root of the project.
+pub(crate) fn linked_file(page: &str, path: &str) -> String {
+    let mut parts: Vec<&str> = page.split('/').collect();
+    if !path.is_empty() {
+        parts.pop();
+    }
+    for part in path.split('/') {
+        match part {
+            "" | "." => {}
+            ".." => drop(parts.pop()),
+            name => parts.push(name),
+        }
+    }
+    parts.join("/")
+}

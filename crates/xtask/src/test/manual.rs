@@ -11,9 +11,6 @@ use crate::project;
 
 const INDEX: &str = "docs/README.md";
 
-/// The folders whose pages the index has to link to.
-const INDEXED: [&str; 2] = ["docs", "crates/wasm/npm/docs"];
-
 /// A page of error codes, with the sources that make these errors.
 struct CodePage {
     page: &'static str,
@@ -83,8 +80,8 @@ fn link_problems(texts: &Texts) -> Vec<String> {
 fn index_problems(texts: &Texts) -> Vec<String> {
     let index = texts.get(INDEX).map_or("", |text| text);
     let linked: BTreeSet<String> = links(INDEX, index).map(|(file, _)| file).collect();
-    let is_indexed = |file: &str| file.rsplit_once('/').is_some_and(|it| INDEXED.contains(&it.0));
-    let pages = texts.keys().filter(|file| is_page(file) && is_indexed(file) && *file != INDEX);
+    let pages =
+        texts.keys().filter(|file| is_page(file) && file.starts_with("docs/") && *file != INDEX);
     let missing = pages.filter(|page| !linked.contains(*page));
     missing.map(|page| format!("{INDEX} has no link to {page}")).collect()
 }
@@ -105,24 +102,8 @@ fn links<'a>(page: &'a str, text: &'a str) -> impl Iterator<Item = (String, &'a 
     // A colon belongs to a URL, or to a path of rustdoc.
     targets.filter(|target| !target.contains(':')).map(move |target| {
         let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
-        (resolved(page, path), anchor)
+        (project::linked_file(page, path), anchor)
     })
-}
-
-/// Returns a path in a page as one from the root of the project.
-fn resolved(page: &str, path: &str) -> String {
-    let mut parts: Vec<&str> = page.split('/').collect();
-    if !path.is_empty() {
-        parts.pop();
-    }
-    for part in path.split('/') {
-        match part {
-            "" | "." => {}
-            ".." => drop(parts.pop()),
-            name => parts.push(name),
-        }
-    }
-    parts.join("/")
 }
 
 /// Returns the anchors that GitHub gives the headings of a page.
