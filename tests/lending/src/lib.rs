@@ -2,6 +2,8 @@
 //! other crates beside it, and the examples of both READMEs run here.
 #![cfg_attr(doctest, doc = include_str!("../../../README.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../crates/everview/README.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/start/tutorial-rust.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/rust/commands.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/projectors.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/testing.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/client.md"))]

@@ -10,12 +10,16 @@ use crate::cluster;
 /// The faults of each kind in a round. The worst of only a few would say little.
 pub(super) const FAULTS_A_ROUND: usize = 6;
 
-/// The figures: their names, units and goals, and what they are in words.
-pub(super) const FIGURES: [(&str, &str, &str, &str); 4] = [
-    ("kill-median", "ms", "500", "its leader was killed: median"),
-    ("kill-worst", "ms", "1,500", "the same, at worst"),
-    ("freeze-median", "ms", "500", "its leader was frozen: median"),
-    ("freeze-worst", "ms", "1,500", "the same, at worst"),
+/// The figures, each with its unit.
+const FIGURES: [(&str, &str); 4] = [
+    // Its leader was killed: median.
+    ("kill-median", "ms"),
+    // The same, at worst.
+    ("kill-worst", "ms"),
+    // Its leader was frozen: median.
+    ("freeze-median", "ms"),
+    // The same, at worst.
+    ("freeze-worst", "ms"),
 ];
 
 /// Builds the server and the package, and measures them.
@@ -25,7 +29,7 @@ pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
         "failover",
         script.arg("election.mjs").arg((FAULTS_A_ROUND * size.rounds).to_string()),
     )?;
-    for (name, unit, ..) in FIGURES {
+    for (name, unit) in FIGURES {
         report.add(name, "everview", found.figure(name), unit);
     }
     Ok(())

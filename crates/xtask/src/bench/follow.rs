@@ -7,19 +7,30 @@ use super::report::Report;
 use super::{Size, growth};
 use crate::{npm, project, shell};
 
-/// The figures: their names, units and goals, and what they are in words.
-pub(super) const FIGURES: [(&str, &str, &str, &str); 11] = [
-    ("snapshot-data 0", "KB", "532", "a slice of 20,000 rows: data until they are live"),
-    ("events-data 0", "KB", "–", "the same from its events"),
-    ("snapshot-data 5", "KB", "1.3 times the first", "after five updates of each row"),
-    ("events-data 5", "KB", "–", "the same from its events"),
-    ("snapshot-time 0", "s", "–", "a slice of 20,000 rows: time until they are live"),
-    ("events-time 0", "s", "–", "the same from its events"),
-    ("snapshot-time 5", "s", "–", "after five updates of each row"),
-    ("events-time 5", "s", "–", "the same from its events"),
-    ("plain 1", "s", "–", "all events, until `follow` has resolved"),
-    ("keep 1", "s", "1.3 times that", "the same with `keep` in a folder"),
-    ("slice 1", "s", "1.3 times that", "the same as a slice"),
+/// The figures, each with its unit.
+const FIGURES: [(&str, &str); 11] = [
+    // A slice of 20,000 rows: data until they are live.
+    ("snapshot-data 0", "KB"),
+    // The same from its events.
+    ("events-data 0", "KB"),
+    // After five updates of each row.
+    ("snapshot-data 5", "KB"),
+    // The same from its events.
+    ("events-data 5", "KB"),
+    // A slice of 20,000 rows: time until they are live.
+    ("snapshot-time 0", "s"),
+    // The same from its events.
+    ("events-time 0", "s"),
+    // After five updates of each row.
+    ("snapshot-time 5", "s"),
+    // The same from its events.
+    ("events-time 5", "s"),
+    // All events, until `follow` has resolved.
+    ("plain 1", "s"),
+    // The same with `keep` in a folder.
+    ("keep 1", "s"),
+    // The same as a slice.
+    ("slice 1", "s"),
 ];
 
 /// Builds the server and the package, and measures them.
@@ -29,7 +40,7 @@ pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
     script.args([project::target("release/everview"), npm::build()?]);
     let found =
         measured("follow", script.args([size.events.to_string(), size.rounds.to_string()]))?;
-    for (name, unit, ..) in FIGURES {
+    for (name, unit) in FIGURES {
         report.add(name, "everview", found.figure(&format!("{name} everview")), unit);
     }
     Ok(())

@@ -21,19 +21,19 @@ pub(super) const LENGTHS: [u64; 2] = [1, 10];
 /// The figures: their names, units and peers, and what they are in words.
 pub(super) const FIGURES: [(&str, &str, &str, &str); 15] = [
     ("memory-articles", "MB", "release", "memory with a view of 100 rows"),
-    ("memory-orders", "MB", "release", "memory with the four views of orders"),
-    ("memory-filled", "MB", "release", "the same, on the node that took all events"),
+    ("memory-orders", "MB", "release", "memory with the four order views"),
+    ("memory-filled", "MB", "release", "the same, after receiving all writes"),
     ("ready", "s", "release", "ready after `kill -9`"),
     ("restart", "s", "release", "ready after a stop"),
-    ("update", "s", "release", "ready after a stop and an update of the program"),
-    ("refold", "s", "release", "ready after a start with another view, which folds the whole log"),
-    ("first-past", "s", "release", "the first response with `at`, after that"),
+    ("update", "s", "release", "ready after an upgrade"),
+    ("refold", "s", "release", "ready after a view change (full replay)"),
+    ("first-past", "s", "release", "first read of the past after that"),
     ("memory-past", "MB", "release", "memory right after that response"),
     ("longest-read", "ms", "release", "the longest read by key beside a heavy query"),
     ("writes", "events/s", "postgres", "durable events in batches"),
-    ("written", "bytes", "release", "written to the disk for each of these events"),
-    ("catch-up", "s", "file", "`follow` until the rows are right"),
-    ("new-node", "s", "release", "a new node of a cluster on JetStream, until it is ready"),
+    ("written", "bytes", "release", "Everview's disk writes per event"),
+    ("catch-up", "s", "file", "a client's initial sync"),
+    ("new-node", "s", "release", "new JetStream node ready"),
     ("replay", "s", "duckdb", "`everview replay`"),
 ];
 

@@ -40,11 +40,6 @@ impl Report {
         self.rows.iter().find(|row| row.bench == bench && row.who == who)
     }
 
-    /// Returns the names of the figures, in the order of their measurement.
-    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
-        self.rows.iter().map(|row| &*row.bench)
-    }
-
     /// Returns a figure of all contenders that have it, the highest first.
     pub(super) fn ranked(&self, bench: &str) -> Vec<&Row> {
         let mut rows: Vec<_> = self.rows.iter().filter(|row| row.bench == bench).collect();

@@ -11,17 +11,16 @@ use crate::{node, project, shell};
 
 pub(super) const FOLDER: &str = "crates/xtask/bench/servers";
 
-/// The figures: their names, units and goals, and what they are in words.
-pub(super) const FIGURES: [(&str, &str, &str, &str); 4] = [
-    ("rules-rust", "commands/s", "–", "commands a second of 32 clients, with rules in Rust"),
-    ("rules-typescript", "commands/s", "–", "the same with rules in TypeScript"),
-    ("rules-ratio", "x Rust", "at least 0.5", "TypeScript against Rust"),
-    (
-        "rules-long-stream",
-        "x the time",
-        "at most 2",
-        "a command after 10,000 events against one after 10",
-    ),
+/// The figures, each with its unit.
+const FIGURES: [(&str, &str); 4] = [
+    // Commands a second of 32 clients, with rules in Rust.
+    ("rules-rust", "commands/s"),
+    // The same with rules in TypeScript.
+    ("rules-typescript", "commands/s"),
+    // TypeScript against Rust.
+    ("rules-ratio", "x Rust"),
+    // A command after 10,000 events against one after 10.
+    ("rules-long-stream", "x the time"),
 ];
 
 /// Builds the server, the module of the orders and a script. Returns the script with the first two as arguments.
@@ -41,7 +40,7 @@ pub(super) fn script_with_rules(name: &str) -> Result<Command> {
 /// Builds the server and measures it.
 pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
     let figures = measured("rules", script_with_rules("rules")?.arg(size.rounds.to_string()))?;
-    for (name, unit, ..) in FIGURES {
+    for (name, unit) in FIGURES {
         report.add(name, "everview-native", figures.figure(name), unit);
     }
     Ok(())

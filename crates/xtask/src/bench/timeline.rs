@@ -1,6 +1,5 @@
 //! Time travel, natively and in WebAssembly.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
@@ -81,22 +80,6 @@ fn command(who: &str, package: Option<&Path>, file: &Path) -> Result<Command> {
         node.arg(program).args([package, file]);
     }
     Ok(node)
-}
-
-/// Returns the names of the time travel figures in a report, each once and with its words.
-pub(super) fn figures(report: &Report) -> Vec<(&str, String)> {
-    let words = |bench: &str| {
-        let of_a_log = OF_A_LOG.iter().find_map(|(name, _, words)| {
-            let events = bench.strip_prefix(name)?.strip_prefix('-')?;
-            let events = events.replace('m', " million").replace('k', " thousand");
-            Some(format!("{events} events: {words}"))
-        });
-        let other = || FIGURES.iter().find(|(name, ..)| *name == bench);
-        of_a_log.or_else(|| other().map(|(.., words)| (*words).to_owned()))
-    };
-    let mut known = BTreeSet::new();
-    let names = report.names().filter(|name| known.insert(*name));
-    names.filter_map(|name| Some((name, words(name)?))).collect()
 }
 
 fn add(

@@ -20,20 +20,20 @@ pub(super) const PROGRAMS: [&str; 3] = ["everview", "tanstack", "dexie"];
 
 /// The scripts: their names, the most bytes that they may have with gzip, and what they are in words.
 pub(super) const SCRIPTS: [(&str, f64, &str); 3] = [
-    ("first-script", 20_000.0, "the script before the first rows, with React's hooks"),
-    ("rows-script", 10_000.0, "`everview/rows`, with React's hooks"),
-    ("engine-script", 850_000.0, "the engine, behind the first rows"),
+    ("first-script", 20_000.0, "initial script, with React hooks"),
+    ("rows-script", 10_000.0, "`everview/rows`, with React hooks"),
+    ("engine-script", 850_000.0, "engine, loaded after the first rows"),
 ];
 
-/// The figures of a visit: their names, units and goals, and what they are in words.
-pub(super) const FIGURES: [(&str, &str, &str, &str); 7] = [
-    ("rows-online", "ms", "100", "second visit: rows on the screen"),
-    ("rows-offline", "ms", "100", "the same, offline"),
-    ("data", "bytes", "5,000", "second visit: data if nothing is new"),
-    ("engine-online", "ms", "1,000", "second visit: the engine has taken over, and is live"),
-    ("engine-offline", "ms", "1,000", "offline: the engine has taken over"),
-    ("click", "ms", "–", "from a click to its predicted row, median"),
-    ("click-p99", "ms", "16.7", "the same, p99"),
+/// The figures, each with its unit and its row in the docs.
+pub(super) const FIGURES: [(&str, &str, &str); 7] = [
+    ("rows-online", "ms", "second visit: rows on the screen"),
+    ("rows-offline", "ms", "the same, offline"),
+    ("data", "bytes", "second visit: data if nothing is new"),
+    ("engine-online", "ms", "second visit: engine synced"),
+    ("engine-offline", "ms", "offline: engine ready"),
+    ("click", "ms", "click to optimistic update, median"),
+    ("click-p99", "ms", "the same, p99"),
 ];
 
 /// The figures of the dashboard, in the same form. Those of the log are missing if it is too large for a tab.
@@ -93,7 +93,7 @@ pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
     for (name, ..) in SCRIPTS {
         report.add(name, PROGRAMS[0], visits.figure(name), "bytes");
     }
-    for (name, unit, ..) in FIGURES {
+    for (name, unit, _) in FIGURES {
         for who in PROGRAMS {
             report.add(name, who, visits.figure(&format!("{name} {who}")), unit);
         }

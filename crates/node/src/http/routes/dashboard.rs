@@ -22,7 +22,7 @@ const CONNECTED: &str = "<head>\n    <meta name=\"everview-server\" content=\"./
 const MISSING: &str = "<!doctype html><title>No dashboard</title>\
     <p>The node is running, but this program was built without its dashboard. To install it with \
     one, have Node.js at hand, and give the address of Everview's git repository:</p>\
-    <pre>cargo install --locked --git ADDRESS everview-server --features dashboard</pre>\
+    <pre>cargo install --locked --git ADDRESS everview-server --features dashboard --profile local</pre>\
     <p>In a program of your own, turn on the feature <code>dashboard</code> of the crate.</p>";
 
 /// The content security policy. Scripts and styles come only from the dashboard's own files, so no
