@@ -51,7 +51,7 @@ fn the_data_is_that_of_the_pinned_release() {
     }
     let folder = env!("CARGO_MANIFEST_DIR");
     if std::env::var_os("UPDATE").is_some() {
-        std::fs::write(format!("{folder}/src/time/zone/zones.txt"), text).unwrap();
+        std::fs::write(format!("{folder}/src/value/time/zone/zones.txt"), text).unwrap();
     } else {
         assert!(text.as_bytes() == ZONES, "zones.txt differs: run this test with UPDATE=1");
     }
