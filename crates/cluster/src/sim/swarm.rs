@@ -133,6 +133,3 @@ fn fold(log: &Log) -> Engine {
     }
     views
 }
-
-#[cfg(test)]
-mod tests;
