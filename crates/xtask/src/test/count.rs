@@ -31,7 +31,9 @@ impl Count {
         match (runner, words.as_slice()) {
             (Runner::Cargo, ["test", "result:", rest @ ..])
             | (Runner::Nextest, ["Summary", rest @ ..]) => {
-                rest.windows(2).for_each(|pair| self.add(pair[0], pair[1]));
+                // The tests that a filter leaves out belong to another step.
+                let counts = rest.windows(2).filter(|pair| pair[1] != "skipped");
+                counts.for_each(|pair| self.add(pair[0], pair[1]));
             }
             (Runner::Node, ["#" | "ℹ", outcome, number])
             | (Runner::Playwright, [number, outcome @ ("failed" | "skipped")]) => {
@@ -48,7 +50,7 @@ impl Count {
         let sum = match outcome {
             "passed" | "pass" => &mut self.passed,
             "failed" | "fail" => &mut self.failed,
-            "skipped" | "ignored" | "filtered" => &mut self.skipped,
+            "skipped" | "ignored" => &mut self.skipped,
             _ => return,
         };
         *sum += number.parse().unwrap_or(0);
@@ -85,7 +87,7 @@ mod tests {
     fn nextests_summary_is_read() {
         let output = "  PASS [ 0.1s] a\n  Summary [  61.2s] 4 tests run: 3 passed (1 slow), 1 failed, 2 skipped";
 
-        assert_eq!(counted(Runner::Nextest, output), "3 passed, 1 failed, 2 skipped");
+        assert_eq!(counted(Runner::Nextest, output), "3 passed, 1 failed, 0 skipped");
     }
 
     #[test]

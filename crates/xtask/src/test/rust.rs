@@ -1,8 +1,9 @@
 //! The checks that cargo makes by itself.
 
 use std::path::PathBuf;
+use std::process::Command;
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 
 use super::count::Runner;
 use super::gate::Gate;
@@ -13,6 +14,21 @@ const NO_STD_TARGET: &str = "x86_64-unknown-none";
 
 /// The folder of the logs that the tests `real_logs` read. It is not part of the project.
 const REAL_LOGS: &str = "../shared/data";
+
+/// Parts of the names of the tests that search many states or move much data.
+const SLOW_TESTS: [&str; 11] = [
+    "a_gzip_bomb",
+    "boards::oracle::",
+    "controls::",
+    "durable::killed::",
+    "fuzz::",
+    "limited::leaks::",
+    "model_check::",
+    "operate::memory::",
+    "sim::idle_skip::",
+    "sim::resumes::",
+    "swarm::",
+];
 
 pub(super) fn fmt(_: &mut Gate) -> Result<()> {
     shell::run(&mut shell::cargo("fmt --all --check"))
@@ -53,14 +69,8 @@ pub(crate) fn server() -> Result<PathBuf> {
 }
 
 pub(super) fn test(gate: &mut Gate) -> Result<()> {
-    let (runner, mut test) = if shell::find("cargo-nextest").is_some() {
-        // It runs the tests of all programs side by side. Some of them wait, so there are more threads than cores.
-        let threads = std::thread::available_parallelism()?.get() + 1;
-        (Runner::Nextest, shell::cargo(&format!("nextest run --test-threads {threads}")))
-    } else {
-        (Runner::Cargo, shell::cargo("test --tests"))
-    };
-    test.args(["--no-fail-fast", "--"]);
+    let (runner, mut test) = test_runner()?;
+    test.args(SLOW_TESTS.into_iter().flat_map(|name| ["--skip", name]));
     // Without what they need these tests would say so, but be counted as passed.
     if let Some(redis) = gate.available("rate limits in Redis", programs::redis())? {
         test.env("REDIS", redis);
@@ -68,10 +78,26 @@ pub(super) fn test(gate: &mut Gate) -> Result<()> {
         test.args(["--skip", "together_in_redis"]);
     }
     if !project::path(REAL_LOGS).exists() {
-        println!("The tests `real_logs` are skipped: there is no {REAL_LOGS}.");
+        gate.skip("the tests `real_logs`", &anyhow!("there is no {REAL_LOGS}"));
         test.args(["--skip", "real_logs::"]);
     }
     gate.run(runner, &mut test)
+}
+
+pub(super) fn slow_tests(gate: &mut Gate) -> Result<()> {
+    let (runner, mut test) = test_runner()?;
+    gate.run(runner, test.args(SLOW_TESTS))
+}
+
+/// Returns the command for the Rust tests. Further arguments choose among them.
+fn test_runner() -> Result<(Runner, Command)> {
+    if shell::find("cargo-nextest").is_none() {
+        return Ok((Runner::Cargo, shell::cargo("test --tests --no-fail-fast --")));
+    }
+    // It runs the tests of all programs side by side. Some of them wait, so there are more threads than cores.
+    let threads = std::thread::available_parallelism()?.get() + 1;
+    let nextest = format!("nextest run --test-threads {threads} --no-fail-fast --");
+    Ok((Runner::Nextest, shell::cargo(&nextest)))
 }
 
 pub(super) fn doc_tests(gate: &mut Gate) -> Result<()> {

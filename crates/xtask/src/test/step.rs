@@ -74,6 +74,7 @@ pub(super) const TEST: &[Step] = &[
 /// The steps that `cargo xtask test --slow` adds.
 pub(super) const SLOW: &[Step] = &[
     step("api", "everything that a release offered still exists", |_| api::check()),
+    step("test-slow", "the Rust tests that search many states or move much data", rust::slow_tests),
     step("doc-tests", "the examples in Rust's docs and in the manual", rust::doc_tests),
     step("wasm-node", "the tests of WebAssembly modules, in Node.js", wasm::node).beside(),
     step("npm-slow", "the npm package in Chromium, on bad networks, and its tools", package::slow),
