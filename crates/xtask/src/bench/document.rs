@@ -65,7 +65,7 @@ fn folding(report: &Report) -> String {
     let mut out = String::from(
         "| program | events/s from a file | against JavaScript | \
          from stored events, against JavaScript | \
-         live top ten, µs: median, p99 | \
+         live top ten, µs: median / p99 | \
          bytes per event: views / total |\n\
          |---|---|---|---|---|---|\n",
     );
@@ -80,7 +80,7 @@ fn folding(report: &Report) -> String {
         let fewer = row.unit.strip_prefix("events/s").unwrap_or_default();
         let _ = writeln!(
             out,
-            "| {}{fewer} | {} | {} | {} | {}, {} | {} / {} |",
+            "| {}{fewer} | {} | {} | {} | {} / {} | {} / {} |",
             row.who,
             number(row),
             times("replay-ndjson-ratio"),
