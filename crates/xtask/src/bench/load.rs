@@ -15,14 +15,6 @@ const SHORT: u64 = 20_000;
 /// A short load varies more, so it has this many runs in a round.
 const SHORT_RUNS: usize = 3;
 
-/// The figures: their names, and what they are in words.
-pub(super) const FIGURES: [(&str, &str); 4] = [
-    ("load-short", "20,000 events, time of the main thread"),
-    ("load-short-init", "the same with importing the package and `init`"),
-    ("load-seek", "the file, until the past can be sought too"),
-    ("load-first-event", "the first event after `readStored`"),
-];
-
 /// Measures the packages and JavaScript in turns.
 pub(super) fn run(
     packages: &[Package],
