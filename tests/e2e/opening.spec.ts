@@ -103,6 +103,25 @@ test("a long table whose dates become clear late is not asked about", async ({ p
   await expect(page.locator(".tile").first()).toContainText(/Amount.*9,001/, { timeout: 30_000 });
 });
 
+test("a long table loses no row whose type or id is empty after the sample", async ({ page }) => {
+  const row = (_: unknown, index: number) => `${index + 2},Sold,2026-02-01,1,${"x".repeat(500)}\n`;
+  const late = ",Sold,2026-02-02,10,x\n,Sold,2026-02-02,10,x\n1,,2026-02-03,100,x\n";
+  const table = `id,type,time,amount,note\n${Array.from({ length: 9_000 }, row).join("")}${late}`;
+  await pick(page, "gaps.csv", Buffer.from(table));
+  await page.getByRole("button", { name: "Read the file like this" }).click();
+  await expect(page.locator(".tile").first()).toContainText(/Amount.*9,120/, { timeout: 30_000 });
+  await page.getByRole("button", { name: "1 notice" }).click();
+  await expect(page.getByRole("dialog", { name: "Notices" })).toContainText("line 9002: 3 events read with a default");
+});
+
+test("a file without a readable record opens the dialog with its lines", { tag: "@quick" }, async ({ page }) => {
+  await pick(page, "python.ndjson", Buffer.from("{'type': 'Sold'}\n{'type': '<b>Paid'}\n"));
+  const dialog = page.getByRole("dialog", { name: "Which field is which?" });
+  await expect(dialog).toContainText("python.ndjson has no record that can be read. Line 1:");
+  await expect(dialog.getByRole("row").last()).toContainText("2{'type': '<b>Paid'}");
+  await expect(dialog.getByRole("button", { name: "Read the file like this" })).toBeDisabled();
+});
+
 test("a long list within an object asks for its fields", async ({ page }) => {
   const rows = Array.from({ length: 9_000 }, (_, hour) => ({ at: 1_767_225_600 + hour * 3_600, amount: 2 }));
   await pick(page, "page.json", Buffer.from(JSON.stringify({ rows })));

@@ -427,7 +427,7 @@ impl Reader {
                 self.records = number;
                 match self.with_unpacked_json(json, &read) {
                     Some(opened) => self.unpacked_object(place, opened, sink),
-                    None => send(place, read, json, sink),
+                    None => self.send(place, read, json, sink),
                 }
             }
         }
@@ -449,7 +449,7 @@ impl Reader {
         loop {
             let read = self.mapping.read(&json, &self.source, self.records);
             let Some(opened) = self.with_unpacked_json(&json, &read) else {
-                return send(place, read, &json, sink);
+                return self.send(place, read, &json, sink);
             };
             json = opened;
         }
@@ -485,17 +485,21 @@ impl Reader {
             rest = after;
         }
     }
-}
 
-fn send(
-    place: InputPlace,
-    read: Result<ParsedRecord<'_>, RefuseReason>,
-    json: &str,
-    sink: &mut impl InputSink,
-) {
-    match read {
-        Ok(record) => sink.record(place, &record),
-        Err(reason) => sink.refuse(place, reason, json.as_bytes()),
+    fn send(
+        &self,
+        place: InputPlace,
+        read: Result<ParsedRecord<'_>, RefuseReason>,
+        json: &str,
+        sink: &mut impl InputSink,
+    ) {
+        match read {
+            Ok(record) => sink.record(place, &record),
+            Err(reason) => return sink.refuse(place, reason, json.as_bytes()),
+        }
+        if let Some(notice) = self.mapping.empty_field_notice() {
+            sink.remark(place, notice);
+        }
     }
 }
 

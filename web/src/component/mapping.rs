@@ -68,6 +68,8 @@ const PARTS: [MappingPart; 7] = [
     },
 ];
 
+const NO_FIELDS: &str = "There are no fields to choose from. Correct the file, or save it as NDJSON, a JSON array or CSV.";
+
 /// Shows the guessed mapping with the first records. The file is read only after it is confirmed.
 #[component]
 pub(crate) fn MappingDialog(
@@ -98,10 +100,17 @@ pub(crate) fn MappingDialog(
             times.set(question.unclear_time.map(|_| "day-first".into()));
         }
     });
+    let has_no_fields =
+        move || question.with(|it| it.as_ref().is_some_and(|it| it.fields.is_empty()));
     let asked = move || {
         question.get().map(|question| {
             let parts =
                 PARTS.iter().map(|part| field_choice(part, &question.fields, mapping)).collect_view();
+            let fields = if question.fields.is_empty() {
+                view! { <p>{NO_FIELDS}</p> }.into_any()
+            } else {
+                view! { <div class="mapping-parts">{parts}</div> }.into_any()
+            };
             let why = match &question.unclear_time {
                 Some(time) => format!(" has times that can be read in more than one way, such as {time}."),
                 None => format!(
@@ -116,7 +125,7 @@ pub(crate) fn MappingDialog(
             view! {
                 {lead}
                 {question.unclear_time.is_some().then(|| order_choice(times))}
-                <div class="mapping-parts">{parts}</div>
+                {fields}
                 <h3>"The first records"</h3>
                 {samples(&question)}
             }
@@ -137,6 +146,7 @@ pub(crate) fn MappingDialog(
                     <button
                         type="button"
                         class="button button-strong"
+                        disabled=Signal::derive(has_no_fields)
                         on:click=confirm
                     >
                         "Read the file like this"
@@ -198,7 +208,12 @@ fn order_choice(times: RwSignal<Option<String>>) -> impl IntoView {
 }
 
 fn samples(question: &MappingQuestion) -> impl IntoView + use<> {
-    let head = question.fields.iter().cloned().map(|field| view! { <th scope="col">{field}</th> });
+    let names = if question.fields.is_empty() {
+        ["Line", "Text", "Problem"].map(String::from).into()
+    } else {
+        question.fields.clone()
+    };
+    let head = names.into_iter().map(|field| view! { <th scope="col">{field}</th> });
     let rows = question.samples.iter().map(|sample| {
         let cells = sample.values.iter().cloned().map(|value| view! { <td>{value}</td> });
         view! { <tr>{cells.collect_view()}</tr> }

@@ -15,7 +15,7 @@ use everview_protocol::session::{MappingQuestion, OpeningState, Source};
 
 use super::proposal::proposal_for;
 use super::unpack::{UnpackError, Unpacker};
-use question::{is_cloud_events, question, unclear_time};
+use question::{is_cloud_events, question, refused_samples, unclear_time};
 
 /// The bytes by which CloudEvents are recognised.
 const SAMPLE_BYTES: usize = 1 << 16;
@@ -319,8 +319,7 @@ impl FileOpener {
             return self.read_as(&mapping, times);
         }
         let records = sample(Format::detect(&self.start), &self.start, 20);
-        // If no record can be read, there is nothing to ask. The reasons are listed for each
-        // record.
+        // If no record can be parsed, the attempt to read them gives the reasons.
         if records.is_empty() || records.iter().any(|record| is_cloud_events(record)) {
             return self.read_as(&Mapping::cloud_events(), None);
         }
@@ -364,7 +363,8 @@ impl FileOpener {
         let format = Format::detect(&self.start);
         let source = format!("/{}", self.name);
         let reader = || {
-            let reader = Reader::new(format, mapping, source.clone(), LIMITS)?;
+            let reader =
+                Reader::new(format, mapping, source.clone(), LIMITS)?.with_empty_fields_allowed();
             Ok::<_, MappingError>(match times {
                 Some(times) => reader.with_time_format(times),
                 None => reader,
@@ -390,13 +390,18 @@ impl FileOpener {
         if let Some(first) = glance.intake().refusals.first()
             && glance.intake().accepted == 0
             && (self.is_whole || self.failed.as_ref() != Some(mapping))
-            && let Some(asked) = Some(asked(None)).filter(|asked| !asked.fields.is_empty())
+            && let mut asked = asked(None)
+            && (self.is_whole || !asked.fields.is_empty())
         {
             self.failed = Some(mapping.clone());
-            let problem = format!(
-                "{} cannot be read like this. Line {}: {}.",
-                self.name, first.line, first.reason
-            );
+            let verdict = if asked.fields.is_empty() {
+                asked.samples = refused_samples(&glance);
+                "has no record that can be read"
+            } else {
+                "cannot be read like this"
+            };
+            let problem =
+                format!("{} {verdict}. Line {}: {}.", self.name, first.line, first.reason);
             return Ok(OpeningStep::Unreadable(asked, problem));
         }
         let longer = self.total.unwrap_or(0) / self.unpacker.packed_bytes().max(1);

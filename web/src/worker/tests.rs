@@ -323,12 +323,10 @@ fn records_that_are_no_events_are_refused_and_the_rest_is_read() {
 }
 
 #[test]
-fn a_file_without_an_event_is_not_opened() {
+fn an_empty_file_is_not_opened() {
     let reason = |bytes: &[u8]| opened("bad", bytes).err().map(|error| error.to_string());
     assert_eq!(reason(b"").as_deref(), Some("it is empty"));
     assert_eq!(reason(b" \n\n").as_deref(), Some("it is empty"));
-    let nothing = reason(b"{\"half\":").unwrap_or_default();
-    assert!(nothing.starts_with("none of its 1 records is an event"), "{nothing}");
 }
 
 #[test]

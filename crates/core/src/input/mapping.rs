@@ -7,8 +7,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::RefuseReason;
 use super::times::{self, TimeDetector};
+use super::{NoticeKind, Reader, RefuseReason};
 use crate::NewEvent;
 use crate::encoding::json::{Json, JsonError, JsonScanner, ScannedValue};
 use crate::log::event::DEFAULT_TYPE;
@@ -76,6 +76,30 @@ impl Mapping {
                 path(&self.data)?,
             ])
         })
+    }
+}
+
+impl Reader {
+    /// Gives a record the default id, source or type if its own is empty, with a notice, instead of
+    /// refusing the record. This suits a mapping that was guessed from the first records, since
+    /// later ones may have gaps. CloudEvents are still refused without these attributes.
+    ///
+    /// ```
+    /// use everview_core::{Engine, Format, Mapping, Position, Reader};
+    ///
+    /// let mapping = Mapping { event_type: Some("kind".into()), ..Mapping::default() };
+    /// let mut engine = Engine::default();
+    /// let reader = Reader::new(Format::Csv, &mapping, "/in", engine.limits())?;
+    /// engine.read(&mut reader.with_empty_fields_allowed(), b"kind,n\nSold,1\n,2\n");
+    /// assert_eq!(engine.log().get(Position::new(2)).unwrap().event_type, "record");
+    /// # Ok::<(), everview_core::MappingError>(())
+    /// ```
+    #[must_use]
+    pub fn with_empty_fields_allowed(mut self) -> Self {
+        let mut paths = self.mapping.paths.iter().zip(CLOUD_EVENT_FIELDS);
+        self.mapping.allows_empty =
+            !paths.all(|(path, name)| path.as_ref().is_some_and(|path| *path == [name]));
+        self
     }
 }
 
@@ -204,6 +228,10 @@ pub(super) struct CompiledMapping {
     /// The first record, in which similar names are looked for if a field is missing.
     example: Option<String>,
     ignores_times: bool,
+    /// See [`Reader::with_empty_fields_allowed`].
+    allows_empty: bool,
+    /// A role that got its default in the last record, since its field was empty.
+    empty_role: Option<EnvelopeRole>,
     pub(super) times: TimeDetector,
 }
 
@@ -233,6 +261,8 @@ impl CompiledMapping {
             found: 0,
             example: None,
             ignores_times: false,
+            allows_empty: false,
+            empty_role: None,
             times,
         }
     }
@@ -294,6 +324,12 @@ impl CompiledMapping {
         self.record(raw, &found, input, number)
     }
 
+    /// Returns the notice for the last record, if one of its fields was empty.
+    pub(super) fn empty_field_notice(&self) -> Option<NoticeKind> {
+        let role = self.empty_role?;
+        Some(NoticeKind::EmptyField { field: self.field(role), role: role.name() })
+    }
+
     /// Returns the field that the mapping names for the stream, if some record had it and it is not
     /// `subject`.
     pub(super) fn chosen_subject(&self) -> Option<String> {
@@ -345,7 +381,7 @@ impl CompiledMapping {
 
     #[inline(never)]
     fn record<'a>(
-        &self,
+        &mut self,
         raw: &'a str,
         found: &[Option<ScannedValue<'a>>; 7],
         input: &'a str,
@@ -353,12 +389,17 @@ impl CompiledMapping {
     ) -> Result<ParsedRecord<'a>, RefuseReason> {
         let field = |role: EnvelopeRole| found[role as usize];
         let text_of = |role: EnvelopeRole| self.text(role, field(role));
-        let required = |role: EnvelopeRole| match text_of(role)? {
+        let mut empty_role = None;
+        let mut required = |role: EnvelopeRole| match text_of(role)? {
+            None if self.may_be_empty(role, field(role)) => {
+                empty_role = Some(role);
+                Ok(None)
+            }
             None if self.paths[role as usize].is_some() => Err(self.missing(role)),
             text => Ok(text),
         };
         let source = required(EnvelopeRole::Source)?.unwrap_or(Cow::Borrowed(input));
-        let id = required(EnvelopeRole::Id)?.unwrap_or_else(|| Cow::Owned(number.to_string()));
+        let id = required(EnvelopeRole::Id)?.unwrap_or_else(|| self.default_id(number).into());
         let event_type = required(EnvelopeRole::Type)?.unwrap_or(Cow::Borrowed(DEFAULT_TYPE));
         let subject = text_of(EnvelopeRole::Subject)?.unwrap_or_else(|| source.clone());
         let time = field(EnvelopeRole::Time)
@@ -373,7 +414,22 @@ impl CompiledMapping {
             (Some(_), None) => 0..0,
             (Some(_), Some(data)) => range(raw, data.json.text()),
         };
+        self.empty_role = empty_role;
         Ok(ParsedRecord { id, source, event_type, subject, time, sequence, raw, data })
+    }
+
+    /// Returns true if a role whose field is null or absent gets its default. A field that no record
+    /// had is a mistake in the mapping, and a line without a type field is no event.
+    const fn may_be_empty(&self, role: EnvelopeRole, value: Option<ScannedValue<'_>>) -> bool {
+        self.allows_empty
+            && self.found & 1 << role as usize != 0
+            && (value.is_some() || !matches!(role, EnvelopeRole::Type))
+    }
+
+    /// Returns the id of a record without one. A `~` keeps it apart from the ids that other records have.
+    fn default_id(&self, number: u64) -> String {
+        let prefix = if self.paths[EnvelopeRole::Id as usize].is_some() { "~" } else { "" };
+        format!("{prefix}{number}")
     }
 
     /// Returns the record without the space around it and the value of each role, and checks the

@@ -101,6 +101,13 @@ pub enum NoticeKind {
         /// The column that it is in.
         column: String,
     },
+    /// Records with an empty id, source or type. They were read with the default in its place.
+    EmptyField {
+        /// The field that is empty in the first of them.
+        field: String,
+        /// The part of the event that the field holds, such as `type`.
+        role: &'static str,
+    },
 }
 
 impl Notice {
@@ -170,6 +177,10 @@ impl fmt::Display for Notice {
                 "the dates are read with the year first; if it is last, set the time format `day-first` or \
                  `month-first`",
             ),
+            NoticeKind::EmptyField { field, role } => write!(
+                f,
+                "{count} {events} read with a default for an empty field, such as the {role} in `{field}`"
+            ),
             NoticeKind::Title => f.write_str("the header is here; what stands above it is a title"),
             NoticeKind::NoRows => f.write_str("there is a header and no row below it"),
             NoticeKind::NoField { field, role, closest } => {
@@ -180,7 +191,8 @@ impl fmt::Display for Notice {
                 }
             }
             NoticeKind::NoSubject { field, stream } => {
-                write!(f, "{count} {events} without `{field}` are in the stream `{stream}`")
+                let are = if *count == 1 { "is" } else { "are" };
+                write!(f, "{count} {events} without `{field}` {are} in the stream `{stream}`")
             }
         }
     }

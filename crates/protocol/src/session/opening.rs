@@ -61,7 +61,8 @@ pub struct MappingQuestion {
     pub fields: Vec<String>,
     /// A suggested answer.
     pub guess: Mapping,
-    /// The first records.
+    /// The first records. If there are no fields, these are refused records, each with its line
+    /// number, its beginning and the reason.
     pub samples: Vec<SampleRecord>,
     /// The first time that can be read in more than one way, where that is the question.
     pub unclear_time: Option<String>,

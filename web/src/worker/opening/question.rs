@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use everview_core::json::Json;
-use everview_core::{Engine, Format, Mapping, RefuseReason, TimeProblem};
+use everview_core::{Engine, Format, Mapping, RefuseReason, Refused, TimeProblem};
 use everview_protocol::session::{InputFormat, MappingQuestion, SampleRecord};
 
 /// The maximum number of fields from which the user can choose.
@@ -42,6 +42,18 @@ pub(super) fn question(name: &str, format: Format, records: &[String]) -> Mappin
         fields: fields.into_iter().map(|(_, field)| field).collect(),
         guess,
     }
+}
+
+/// Returns the first refused records, each as its line number, its beginning and the reason.
+pub(super) fn refused_samples(read: &Engine) -> Vec<SampleRecord> {
+    let sample = |refused: &Refused| SampleRecord {
+        values: vec![
+            refused.line.to_string(),
+            shortened(&refused.excerpt),
+            refused.reason.to_string(),
+        ],
+    };
+    read.intake().refusals.iter().take(SHOWN).map(sample).collect()
 }
 
 /// Returns the first time that can be read in more than one way.
@@ -87,9 +99,12 @@ fn value(record: &str, path: &[String]) -> String {
     let Ok(json) = Json::parse(record) else { return String::new() };
     let found = path.iter().try_fold(json, |json, name| json.get(name));
     let text = found.map(|json| json.as_str().map_or_else(|| json.text().into(), Cow::into_owned));
-    let text: String = text.unwrap_or_default();
+    shortened(&text.unwrap_or_default())
+}
+
+fn shortened(text: &str) -> String {
     match text.char_indices().nth(MAX_TEXT_LENGTH) {
         Some((end, _)) => format!("{}…", &text[..end]),
-        None => text,
+        None => text.into(),
     }
 }

@@ -27,6 +27,39 @@ fn ids(engine: &Engine) -> Vec<String> {
 }
 
 #[test]
+fn empty_fields_get_their_defaults_where_that_is_allowed() {
+    let read = |mapping: &Mapping, lines: &[&str]| {
+        let mut engine = Engine::default();
+        let reader = Reader::new(Format::Ndjson, mapping, "in", Limits::default()).unwrap();
+        engine.read(&mut reader.with_empty_fields_allowed(), (lines.join("\n") + "\n").as_bytes());
+        engine
+    };
+    let mapping =
+        Mapping { id: Some("id".into()), event_type: Some("type".into()), ..Mapping::default() };
+    let lines = [
+        r#"{"id":2,"source":"s","type":"A"}"#,
+        r#"{"id":null,"source":"s","type":"A"}"#,
+        r#"{"source":"s","type":"A"}"#,
+        r#"{"id":3,"source":"s","type":null}"#,
+        r#"{"id":4,"source":"s"}"#,
+    ];
+    let engine = read(&mapping, &lines);
+    let mut reopened = Engine::default();
+    reopened.read_stored(&engine.log().store(Position::START)).unwrap();
+
+    let events = reopened.log().after(Position::START);
+    let events: Vec<_> = events.map(|it| format!("{} {}", it.id, it.event_type)).collect();
+    assert_eq!(events, ["2 A", "~2 A", "~3 A", "3 record"]);
+    assert_eq!(
+        engine.notices()[0].to_string(),
+        "in, line 2: 3 events read with a default for an empty field, such as the id in `id`"
+    );
+    assert_eq!(ids(&read(&Mapping::cloud_events(), &lines)), ["2"]);
+    let misspelt = Mapping { id: Some("idd".into()), ..mapping };
+    assert_eq!(read(&misspelt, &lines).intake().refused, 5);
+}
+
+#[test]
 fn records_without_ids_are_the_same_only_in_the_same_input() {
     let mapping = Mapping { source: Some("source".into()), ..Mapping::default() };
     let monday = "{\"source\":\"web\",\"at\":1}\n{\"source\":\"web\",\"at\":2}\n";
