@@ -19,7 +19,7 @@ mod write_failure;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
-use std::{fs, thread};
+use std::{fs, io, thread};
 
 use bytes::Bytes;
 use everview_core::Epoch;
@@ -382,7 +382,15 @@ fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, Log
             let old_copy = folder.join(format!("unreadable-{}", clock::now().millis()));
             fs::rename(&copy, &old_copy)?;
             // No erasure would reach them there. A log that is not encrypted has none.
-            let _ = fs::remove_file(old_copy.join(SECRETS));
+            let secrets = old_copy.join(SECRETS);
+            if let Err(error) = fs::remove_file(&secrets)
+                && error.kind() != io::ErrorKind::NotFound
+            {
+                let file = secrets.display();
+                logging::error!(
+                    "cannot delete {file}: {error}; delete it, since erasures do not reach it"
+                );
+            }
             logging::error!("the log is copied anew; the old copy is in {}", old_copy.display());
             SqliteLog::open_copy(&copy, keys)
         }

@@ -123,12 +123,11 @@ impl EncodedReceipt {
         Ok((Self { key: row.get(0)?, position, content: row.get(3)? }, row.get(2)?))
     }
 
-    fn checked((receipt, checksum): (Self, Fingerprint)) -> Result<Self, LogError> {
-        if receipt.checksum() == checksum {
-            return Ok(receipt);
+    fn checked(self, checksum: Fingerprint) -> Result<Self, LogError> {
+        if self.checksum() == checksum {
+            return Ok(self);
         }
-        let detail =
-            format!("a receipt that was given after event {} is damaged", receipt.position);
+        let detail = format!("a receipt that was given after event {} is damaged", self.position);
         Err(LogError::Corrupt { detail })
     }
 }
@@ -170,7 +169,7 @@ pub(super) fn find_row(
     ] {
         let mut statement = connection.prepare_cached(select)?;
         let found = statement.query_row([name], EncodedReceipt::from_row).optional()?;
-        if let Some(receipt) = found.map(EncodedReceipt::checked).transpose()?
+        if let Some(receipt) = found.map(|(row, checksum)| row.checked(checksum)).transpose()?
             && receipt.key == name
         {
             return Ok(Some(receipt));
@@ -198,8 +197,8 @@ pub(super) fn for_each(
         )?;
         let page: Vec<_> = page.collect::<rusqlite::Result<_>>()?;
         let is_last = page.len() < PAGE;
-        for receipt in page {
-            let receipt = EncodedReceipt::checked(receipt)?;
+        for (row, checksum) in page {
+            let receipt = row.checked(checksum)?;
             take(&receipt)?;
             last = receipt.key;
         }
