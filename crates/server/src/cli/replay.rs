@@ -11,7 +11,7 @@ use everview_core::{
     Limits, MappingError, Position, ReadError as QueryError, Reader, RefuseReason, SqlProblem,
     TimeFormat,
 };
-use everview_node::log::{CHOSEN, SqliteLog};
+use everview_node::log::{CHOSEN, SourceLog, SqliteLog};
 use everview_node::views::{LogEngine, NotInLog, PointInTime};
 use everview_protocol::definitions::{self, DefinitionsError};
 
@@ -220,6 +220,14 @@ impl ReplaySources {
 
     /// Returns the definitions, as text and parsed.
     pub(crate) fn definitions(&self) -> Result<(String, Definitions), ReplayError> {
+        // The definitions of such a log are encrypted too, and would look damaged.
+        if let Some(folder) = self.log()
+            && SourceLog::open(folder).is_ok_and(|log| log.is_encrypted)
+        {
+            let problem = "the log is encrypted, and only its server can read it: save the response \
+                           of `GET /events` to a file, and pass that file instead";
+            return Err(ReplayError::Log { folder: folder.clone(), problem: problem.into() });
+        }
         let path = self.views()?;
         if self.files.iter().chain([&path]).filter(|file| **file == Path::new("-")).count() > 1 {
             return Err(ReplayError::StandardInputTwice);

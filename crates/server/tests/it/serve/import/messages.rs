@@ -85,3 +85,11 @@ fn an_error_names_its_option() {
     assert_named(&site, "replay events --views views --at 9", "--at");
     assert_named(&site, "restore backup --data plain", "--replace");
 }
+
+#[test]
+fn a_replay_of_an_encrypted_log_says_what_to_do_instead() {
+    let site = site();
+    site.run("import events --data sealed --log-keys keys");
+
+    assert_named(&site, "replay sealed", "sealed: the log is encrypted");
+}
