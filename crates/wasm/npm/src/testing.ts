@@ -81,6 +81,7 @@ export class TestApp<Module = Unknown> {
   #app: App = {};
   #users: NonNullable<TestOptions["users"]>;
   #time = new Date(0);
+  readonly #warnings = new Set<string>();
 
   private constructor({ users = {} }: TestOptions) {
     this.#users = users;
@@ -137,6 +138,11 @@ export class TestApp<Module = Unknown> {
     });
     if (all.length > 0) await this.#node.request("/events", { method: "POST", body: JSON.stringify(all) });
     await this.work();
+    // These are no errors, since a test may be about stale rows.
+    for (const warning of await this.#node.quarantined()) {
+      if (!this.#warnings.has(warning)) console.warn(`everview: ${warning}`);
+      this.#warnings.add(warning);
+    }
   }
 
   /** Returns the user with a name. */

@@ -119,3 +119,18 @@ test("tables have typed rows, and a test fills them without a database", async (
   );
   assert.deepEqual(await app.as("bob").rows("issues"), [{ id: 1, owner: "bob" }]);
 });
+
+test("a given event that a view cannot apply causes one warning with the reason", async (context) => {
+  const project = new Project(context);
+  const views = { sums: { key: "subject", on: { Paid: { add: { cents: "data.cents" } } } } };
+  project.write("app.ts", `export default ${JSON.stringify({ views })};`);
+  const { TestApp } = await import(pathToFileURL(join(project.folder, "node_modules/everview/testing.js")));
+  const app = await TestApp.open(join(project.folder, "app.ts"));
+  context.after(() => app.close());
+  const warn = context.mock.method(console, "warn", () => {});
+
+  for (const cents of [1, "2 EUR", 3]) await app.given({ type: "Paid", stream: `for ${cents}`, data: { cents } });
+
+  assert.equal(warn.mock.callCount(), 1);
+  assert.match(warn.mock.calls[0].arguments[0], /`sums` cannot apply event \d+: on.Paid.add.cents: .* found text/);
+});

@@ -23,6 +23,8 @@ export function planOf({ app, worker = true, ...given }: OpenOptions): EnginePla
       "expected either the result of `defineApp` for `app`, or `views`, `upcasters` and `deciders`",
     );
   }
+  if (app && "default" in app && !app.views)
+    console.warn("everview: `app` is a module, so its views and deciders are ignored: pass its `default` export");
   const deciders = app ? decidersOf(app) : (given.deciders ?? []);
   const definitions = app
     ? definitionsOf(app.views, upcastersOf(app), app.tables)

@@ -30,6 +30,8 @@ export class TestNode {
   readonly #folder = mkdtempSync(join(tmpdir(), "everview-test-"));
   readonly issuer = new TokenIssuer(this.#folder);
   #process: ChildProcessWithoutNullStreams | undefined;
+  /** The text of the module that the node runs. */
+  #module = "";
   readonly #lines = new EventEmitter();
   /** The lines about commands whose rules have failed, until they are asked for. */
   readonly #failures: LogLine[] = [];
@@ -79,7 +81,18 @@ export class TestNode {
       Object.entries(${app}.reactions).map(([name, it]) =>
         [name, it.post ? { ...it, post: "http://${this.#receiverHost}/" + encodeURIComponent(name),
           body: it.body && { data: "{{row}}", body: it.body }, method: null, headers: null, signing_key: null, rate: null } : it])) };`;
-    await this.request("/app", { method: "PUT", body: withLastStatement(text, redirected) });
+    const body = withLastStatement(text, redirected);
+    await this.request("/app", { method: "PUT", body });
+    this.#module = body;
+  }
+
+  /** Returns sentences about the first events that views could not apply. Only a dry run has the reasons. */
+  async quarantined(): Promise<string[]> {
+    if (JSON.parse(await this.request("/status")).refused === 0) return [];
+    const { refused } = JSON.parse(await this.request("/app/dry-run", { method: "POST", body: this.#module }));
+    return (refused as { position: number; view: string; before: string }[]).map(
+      ({ position, view, before }) => `the view \`${view}\` cannot apply event ${position}: ${before}`,
+    );
   }
 
   /** Returns the message and place of an exception in the rules, which the response to a user lacks. */
