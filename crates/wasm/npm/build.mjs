@@ -29,6 +29,8 @@ for (const [first, last, lanes] of [[0x20, 0x22, [1]], [0x0c, 0x0d, [2]], [0x41,
 }
 // The numbers of called functions stay with their calls, but must not be taken for instructions.
 operands.fill([0], 0x10, 0x12);
+// Nearly all vector instructions load or store, so their number is followed by an alignment and an offset.
+operands[0xfd] = [0, 0, 5];
 
 split(readFileSync(join(folder, "everview_bg.wasm")));
 writeFileSync(join(folder, "exports.d.ts"), declared(readFileSync(join(folder, "exports.d.ts"), "utf8")));
