@@ -15,19 +15,32 @@ const NO_STD_TARGET: &str = "x86_64-unknown-none";
 /// The folder of the logs that the tests `real_logs` read. It is not part of the project.
 const REAL_LOGS: &str = "../shared/data";
 
-/// Parts of the names of the tests that search many states or move much data.
-const SLOW_TESTS: [&str; 11] = [
+/// Parts of the names of the tests that search many states, move much data or wait for a timeout.
+const SLOW_TESTS: &[&str] = &[
     "a_gzip_bomb",
+    "a_study_is_run",
     "boards::oracle::",
     "controls::",
+    "deferred_past::tests::",
     "durable::killed::",
+    "engine::tests::round_trip::",
     "fuzz::",
+    "import::moment::",
+    "import::repair::",
+    "import::secrets::",
+    "index::tests::forgetting::",
     "limited::leaks::",
+    "limited::memory::",
     "model_check::",
     "operate::memory::",
+    "oracle::joins::",
+    "oracle::windows::",
+    "query::tests::laws::",
+    "serve::slow::",
     "sim::idle_skip::",
     "sim::resumes::",
     "swarm::",
+    "untidy::",
 ];
 
 pub(super) fn fmt(_: &mut Gate) -> Result<()> {
@@ -70,7 +83,7 @@ pub(crate) fn server() -> Result<PathBuf> {
 
 pub(super) fn test(gate: &mut Gate) -> Result<()> {
     let (runner, mut test) = test_runner()?;
-    test.args(SLOW_TESTS.into_iter().flat_map(|name| ["--skip", name]));
+    test.args(SLOW_TESTS.iter().flat_map(|name| ["--skip", name]));
     // Without what they need these tests would say so, but be counted as passed.
     if let Some(redis) = gate.available("rate limits in Redis", programs::redis())? {
         test.env("REDIS", redis);
