@@ -25,7 +25,7 @@ export default defineApp({
       },
     },
     counts: { sql: "SELECT project, status, COUNT(*) AS n FROM issues GROUP BY 1, 2" },
-    // GROUP BY gives the key, so another time or assignee makes another row, which is new work.
+    // The grouped columns are the key. A changed time or assignee makes a new row, so the reaction runs again.
     reminders: { sql: "SELECT subject, remind_at FROM issues WHERE remind_at IS NOT NULL GROUP BY 1, 2" },
     assigned: { sql: "SELECT subject, title, assignee FROM issues WHERE assignee IS NOT NULL GROUP BY 1, 2, 3" },
   },
@@ -56,7 +56,7 @@ export default defineApp({
   // Version 1 called the status `to`: in the stored events, and in the commands of its pages.
   upcasters: { "IssueMoved.v1": { to: "IssueMoved", rename: { to: "status" } } },
   conversions: { "Move.v1": ({ to }) => ({ status: to }) },
-  // The node refuses commands for streams outside the sender's slice. These rules guard the others, and new ones.
+  // The node refuses commands for streams outside the sender's slice. Deciders check all other commands.
   deciders: [
     {
       source: "/tracker",
