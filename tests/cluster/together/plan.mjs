@@ -10,6 +10,7 @@ import assert from "node:assert/strict";
 
 import { Disk, JetStream, Postgres } from "../stores.mjs";
 import { Dice } from "./dice.mjs";
+import * as alerts from "./steps/alerts.mjs";
 import * as backups from "./steps/backups.mjs";
 import * as batches from "./steps/batches.mjs";
 import * as damage from "./steps/damage.mjs";
@@ -36,6 +37,7 @@ const STEPS = {
   ...sharing,
   ...batches,
   ...reactions,
+  ...alerts,
 };
 
 const STORES = [

@@ -11,6 +11,8 @@ export class Receiver {
   posts = [];
   /** The rows of transfers that did not sum to zero. */
   halves = [];
+  /** The posts of alerts, each with its `id` and its `row`. */
+  alerts = [];
   /** The streams of the letters that it has accepted. */
   letters = new Set();
   /** The status for letters. */
@@ -25,6 +27,10 @@ export class Receiver {
       if (body && request.url === "/letters") {
         if (this.letterStatus === 204) this.letters.add(body.data.subject);
         return response.writeHead(this.letterStatus, { "retry-after": 3_600 }).end();
+      }
+      if (body && request.url === "/alerts") {
+        this.alerts.push({ id, row: body.data });
+        return response.writeHead(204).end();
       }
       const isAccepted = !this.isDown && (request.url === "/halves" || authorization === SECRET);
       if (body && request.url === "/halves") this.halves.push(body.data);
