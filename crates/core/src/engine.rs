@@ -72,7 +72,7 @@ use fold::retention::RetentionSweep;
 pub use fold::trial::{Breakage, Trial};
 pub use ingest::counters::Intake;
 pub use ingest::late_events::{InsertError, Inserted};
-pub use ingest::stages::{FoldStage, IngestStage, LogEnd};
+pub use ingest::stages::{FoldStage, IngestStage, InputChunk, LogEnd};
 pub use memory::swap_diff::SwapDiff;
 pub use memory::{Checkpointed, Memory};
 pub use query::lookup::RangeScan;

@@ -32,6 +32,7 @@ mod embedded_json;
 mod encoding;
 mod event_stream;
 mod framing;
+mod lines;
 mod lookahead;
 mod mapping;
 mod notice;

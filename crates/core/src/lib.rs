@@ -50,7 +50,7 @@ pub use engine::RangeScan;
 pub use engine::{
     Breakage, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Contribution, Dependencies,
     Diff, Divergence, Edit, Engine, FoldStage, Fork, ForkError, ForkPlan, Forks, IngestStage,
-    InsertError, Inserted, Intake, ListEdit, ListUpdate, LiveList, LogEnd, Memory, Progress,
+    InputChunk, InsertError, Inserted, Intake, ListEdit, ListUpdate, LiveList, LogEnd, Memory, Progress,
     Quarantined, Rehearsal, RestoreError, RowHistory, Scan, ScanStep, SourceRow, StreamReader,
     SwapDiff, TableDumpReader, TableDumpWriter, Trial, Unmatched, View, Warning, WarningKind, Why,
     WhyError, Written,
@@ -61,7 +61,7 @@ pub use input::{
 };
 pub use limits::{DUPLICATE_WINDOW, Limits};
 pub use log::event::{Event, NewEvent, USER_ATTRIBUTE};
-pub use log::{AppendError, AtTime, Disorder, Gap, Log, OutOfOrder, StoredError, Stretch};
+pub use log::{AppendError, AtTime, Disorder, Gap, LineMatcher, Log, OutOfOrder, StoredError, Stretch};
 pub use position::{Epoch, Position};
 pub use projection::{BatchProjector, ProjectError, Projector, RowChange, Rows};
 pub use query::{

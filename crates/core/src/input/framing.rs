@@ -130,6 +130,23 @@ impl Framer {
         self.next
     }
 
+    /// Returns true if each line is a record.
+    pub(super) fn cuts_lines(&self) -> bool {
+        self.state == FramerState::Line
+    }
+
+    pub(super) const fn is_between_records(&self) -> bool {
+        self.carry.is_empty() && !self.skipping
+    }
+
+    /// Passes over whole lines that were taken without a search for their ends.
+    #[inline]
+    pub(super) const fn skip_lines(&mut self, lines: u64, bytes: usize) {
+        self.next.offset += bytes as u64;
+        self.next.line += lines;
+        self.start = self.next;
+    }
+
     /// Returns true if a record ends within the next bytes.
     pub(super) fn ends_record_in(&self, next: &[u8]) -> bool {
         if self.state == FramerState::Line {
@@ -146,15 +163,12 @@ impl Framer {
         while at < chunk.len() {
             if self.state == FramerState::Line {
                 while from == at
-                    && self.carry.is_empty()
-                    && !self.skipping
+                    && self.is_between_records()
                     && let Some((lines, taken)) = sink.known_lines(&chunk[at..])
                 {
                     at += taken;
                     from = at;
-                    self.next.offset += taken as u64;
-                    self.next.line += lines;
-                    self.start = self.next;
+                    self.skip_lines(lines, taken);
                 }
                 if at == chunk.len() {
                     break;

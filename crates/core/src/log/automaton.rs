@@ -436,6 +436,11 @@ impl FieldAutomaton {
             .map(|edge| edge.to)
     }
 
+    /// Returns a number that grows whenever an object becomes opaque.
+    pub(super) const fn opaque_objects(&self) -> usize {
+        self.opaque_objects
+    }
+
     pub(super) const fn text_bytes(&self) -> usize {
         self.text_bytes
     }

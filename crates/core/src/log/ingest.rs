@@ -10,7 +10,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::hint::black_box;
 
-use super::block::{BlockEvent, EnvelopeValues, EventBlock, FieldValue, RecordInput};
+use super::block::{BlockEvent, BlockWriter, EnvelopeValues, EventBlock, FieldValue, RecordInput};
 use super::deduplication::id_hash;
 use super::event::DEFAULT_TYPE;
 use super::segment::OpenSegment;
@@ -50,13 +50,19 @@ pub(super) struct StagingBuffer {
     accepted_in_last: usize,
 }
 
+/// A record that the matcher has written into a block.
 #[derive(Debug, Clone, Copy)]
-struct StagedRecord {
+pub(super) struct MatchedRecord {
     /// Its bytes, with the end of its line.
-    len: usize,
+    pub(super) len: usize,
+    envelope: EnvelopeValues,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct StagedRecord {
+    matched: MatchedRecord,
     hash: u64,
     source: u32,
-    envelope: EnvelopeValues,
 }
 
 impl Log {
@@ -79,10 +85,6 @@ impl Log {
             let mark = segment.block.mark();
             let is_clean = log.stage(segment.block, origin, input, bytes);
             let mut staged = core::mem::take(&mut log.staging.records);
-            // None of these lookups waits for another one.
-            black_box(
-                staged.iter().fold(0, |touched, record| touched ^ log.dedup.touch(record.hash)),
-            );
             log.accept_staged(segment, origin.epoch, &staged, &mut ingested);
             if is_clean && ingested.repeated.is_none() {
                 log.staging.accepted_in_last = staged.len().max(log.staging.accepted_in_last);
@@ -111,37 +113,47 @@ impl Log {
             .min(MAX_EVENTS - self.len);
         let parsed_roles = self.kinds.get(origin.kind).parsed_roles;
         while self.staging.records.len() < count && !bytes.is_empty() && 0 < block.room() {
-            let Some(len) = self.writer.push_record(block, &self.automaton, &input, bytes) else {
-                return false;
-            };
-            let event = block.event(block.len() - 1);
-            let (true, Some(len), Some(envelope)) = (
-                parsed_roles >> event.layout.envelope.roles & 1 == 1,
-                with_line_end(event, &bytes[len..], len, origin.max_line),
-                event.usual_envelope().or_else(|| checked_envelope(event, &self.automaton)),
+            let automaton = &self.automaton;
+            let Some(matched) = self.writer.match_record(
+                block,
+                automaton,
+                &input,
+                parsed_roles,
+                origin.max_line,
+                bytes,
             ) else {
                 return false;
             };
-            let source = self.source_code(block, envelope.source);
-            let hash = id_hash(self.seeds[source as usize], block.read(envelope.id));
-            self.staging.records.push(StagedRecord { len, hash, source, envelope });
-            bytes = &bytes[len..];
+            let staged = self.staged(block, matched);
+            self.staging.records.push(staged);
+            bytes = &bytes[matched.len..];
             input.id.number = input.id.number.map(|number| number + 1);
         }
         true
     }
 
+    /// Adds what the index of duplicates needs to a record of the writer's block.
+    #[expect(clippy::inline_always, reason = "it is part of the hot loop")]
+    #[inline(always)]
+    pub(super) fn staged(&mut self, block: &EventBlock, matched: MatchedRecord) -> StagedRecord {
+        let source = self.source_code(block, matched.envelope.source);
+        let hash = id_hash(self.seeds[source as usize], block.read(matched.envelope.id));
+        StagedRecord { matched, hash, source }
+    }
+
     /// Accepts staged records, up to one that is probably repeated.
     #[inline(never)]
-    fn accept_staged(
+    pub(super) fn accept_staged(
         &mut self,
         segment: &mut OpenSegment<'_>,
         epoch: Epoch,
         staged: &[StagedRecord],
         ingested: &mut IngestOutcome,
     ) {
+        // None of these lookups waits for another one.
+        black_box(staged.iter().fold(0, |touched, record| touched ^ self.dedup.touch(record.hash)));
         let has_earlier_keys = self.has_earlier_keys();
-        for StagedRecord { len, hash, source, envelope } in staged {
+        for StagedRecord { matched: MatchedRecord { len, envelope }, hash, source } in staged {
             let block = &*segment.block;
             let was_before_base = has_earlier_keys
                 && self.was_before_base(self.seeds[*source as usize], block.read(envelope.id));
@@ -161,6 +173,29 @@ impl Log {
             ingested.records += 1;
             ingested.bytes += len;
         }
+    }
+}
+
+impl BlockWriter {
+    /// Adds the record at the start of `bytes`, if the parser would neither refuse nor note it. Otherwise the caller has
+    /// to roll the block back. `parsed_roles` and `max_line` are as in a kind of records and a [`RecordOrigin`].
+    #[expect(clippy::inline_always, reason = "it is part of the hot loop")]
+    #[inline(always)]
+    pub(super) fn match_record(
+        &mut self,
+        block: &mut EventBlock,
+        automaton: &FieldAutomaton,
+        input: &RecordInput<'_>,
+        parsed_roles: u128,
+        max_line: Option<usize>,
+        bytes: &[u8],
+    ) -> Option<MatchedRecord> {
+        let len = self.push_record(block, automaton, input, bytes)?;
+        let event = block.event(block.len() - 1);
+        let len = with_line_end(event, &bytes[len..], len, max_line)?;
+        let envelope = event.usual_envelope().or_else(|| checked_envelope(event, automaton))?;
+        (parsed_roles >> event.layout.envelope.roles & 1 == 1)
+            .then_some(MatchedRecord { len, envelope })
     }
 }
 

@@ -63,11 +63,16 @@ impl From<OwnedSegment> for Segment {
 impl Segment {
     /// Creates an empty segment after a full one, whose spare memory is freed.
     pub(super) fn after(last: &mut Rc<Self>) -> Self {
-        if let Some(block) = Rc::get_mut(last).and_then(|last| Rc::get_mut(&mut last.block)) {
-            block.shrink();
-        }
+        Self::shrink(last);
         let entries = Vec::with_capacity(last.len());
         OwnedSegment { block: last.block.successor(), entries, types: Vec::new() }.into()
+    }
+
+    /// Frees the spare memory of a segment that gets no more events, unless it is shared.
+    pub(super) fn shrink(segment: &mut Rc<Self>) {
+        if let Some(block) = Rc::get_mut(segment).and_then(|it| Rc::get_mut(&mut it.block)) {
+            block.shrink();
+        }
     }
 
     pub(crate) const fn len(&self) -> usize {

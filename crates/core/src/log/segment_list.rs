@@ -202,7 +202,11 @@ impl Log {
         self.change_last_segment(add);
     }
 
-    fn change_last_segment(&mut self, change: &mut dyn FnMut(&mut Self, &mut OpenSegment<'_>)) {
+    /// Lets a function change the last segment, which is removed if it has no events afterwards.
+    pub(super) fn change_last_segment(
+        &mut self,
+        change: &mut dyn FnMut(&mut Self, &mut OpenSegment<'_>),
+    ) {
         let Some(mut part) = self.parts.pop() else { return };
         if let SegmentLocation::InMemory(last) = &mut part.place {
             change(self, &mut Rc::make_mut(last).open());

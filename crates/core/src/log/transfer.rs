@@ -11,12 +11,8 @@ use alloc::vec::Vec;
 
 use super::segment::{OwnedSegment, Segment};
 use super::segment_list::SegmentLocation;
-use super::{EventLayout, FieldAutomaton, Log, NameTable, RecordKinds, TimeOrderCheck};
+use super::{FieldAutomaton, Log, NameTable, RecordKinds, TimeOrderCheck};
 use crate::collections::hash_index::HashIndex;
-
-/// The number of first segments that are never dropped. Most inputs show by then whether they repeat
-/// events or go back in time.
-const RETAINED_SEGMENTS: usize = 16;
 
 /// Consecutive events on their way from an [`IngestStage`](crate::IngestStage) to its
 /// [`FoldStage`](crate::FoldStage).
@@ -38,9 +34,6 @@ struct NewNames(String, Vec<usize>);
 pub(crate) struct TransferProgress {
     segments: usize,
     names: [usize; 3],
-    edges: usize,
-    /// True if only the other thread had some segment.
-    pub(crate) has_dropped: bool,
 }
 
 /// The parts of a log that the other thread does not build itself.
@@ -91,31 +84,15 @@ impl LogRemains {
 }
 
 impl Log {
-    /// Returns the next segment, if it is full. With `drops`, this log does not keep it, unless something
-    /// may still read it.
-    pub(crate) fn next_stretch(
-        &mut self,
-        sent: &mut TransferProgress,
-        drops: bool,
-    ) -> Option<Stretch> {
-        if sent.segments + 1 < self.parts.len() { self.stretch(sent, drops) } else { None }
+    /// Returns the next segment, unless it is the last, which may still grow.
+    pub(crate) fn next_stretch(&self, sent: &mut TransferProgress) -> Option<Stretch> {
+        if sent.segments + 1 < self.parts.len() { self.stretch(sent) } else { None }
     }
 
-    fn stretch(&mut self, sent: &mut TransferProgress, drops: bool) -> Option<Stretch> {
-        let part = self.parts.get_mut(sent.segments)?;
+    fn stretch(&self, sent: &mut TransferProgress) -> Option<Stretch> {
+        let part = self.parts.get(sent.segments)?;
         let segment = part.place.read()?;
         sent.segments += 1;
-        // The search for misspelt fields reads whole records, and an example of each layout.
-        let is_known =
-            |layout: &EventLayout| !layout.is_whole() && sent.edges == self.automaton.edge_count();
-        let may_drop = drops
-            && RETAINED_SEGMENTS < sent.segments
-            && segment.block.layouts().iter().all(is_known);
-        sent.edges = self.automaton.edge_count();
-        if may_drop {
-            part.place = SegmentLocation::InMemory(Rc::default());
-            sent.has_dropped = true;
-        }
         let tables = [&self.types, &self.sources, &self.subjects];
         Some(Stretch {
             first: part.first,
@@ -125,8 +102,8 @@ impl Log {
         })
     }
 
-    pub(crate) fn into_remains(mut self, mut sent: TransferProgress) -> LogRemains {
-        let stretches = core::iter::from_fn(|| self.stretch(&mut sent, false)).collect();
+    pub(crate) fn into_remains(self, mut sent: TransferProgress) -> LogRemains {
+        let stretches = core::iter::from_fn(|| self.stretch(&mut sent)).collect();
         let segments = self.parts.into_iter().filter_map(|part| part.place.read());
         LogRemains {
             stretches,

@@ -23,7 +23,7 @@ pub(crate) struct InputError {
 /// An event file that is being read.
 pub(crate) struct InputFile {
     name: String,
-    bytes: Box<dyn Read>,
+    bytes: Box<dyn Read + Send>,
     chunk: Vec<u8>,
 }
 
@@ -36,7 +36,7 @@ impl InputFile {
     /// Opens a file like [`InputFile::open`], and reads its packed bytes through what `wrap` returns.
     pub(crate) fn open_with(
         path: &Path,
-        wrap: impl FnOnce(Box<dyn Read>) -> Box<dyn Read>,
+        wrap: impl FnOnce(Box<dyn Read + Send>) -> Box<dyn Read + Send>,
     ) -> Result<Self, InputError> {
         if path == Path::new("-") {
             return Self::unpack("standard input".to_owned(), wrap(Box::new(io::stdin())));
@@ -48,14 +48,14 @@ impl InputFile {
         }
     }
 
-    fn unpack(name: String, mut packed: Box<dyn Read>) -> Result<Self, InputError> {
+    fn unpack(name: String, mut packed: Box<dyn Read + Send>) -> Result<Self, InputError> {
         let mut start = Vec::new();
         if let Err(error) = packed.by_ref().take(GZIP.len() as u64).read_to_end(&mut start) {
             return Err(InputError { name, error });
         }
         let is_gzip = start == GZIP;
         let whole = Cursor::new(start).chain(packed);
-        let bytes: Box<dyn Read> =
+        let bytes: Box<dyn Read + Send> =
             if is_gzip { Box::new(MultiGzDecoder::new(whole)) } else { Box::new(whole) };
         Ok(Self { name, bytes, chunk: vec![0; CHUNK] })
     }
@@ -70,6 +70,13 @@ impl InputFile {
         let more = (3 * start.len()).max(CHUNK) as u64;
         let read = self.bytes.by_ref().take(more).read_to_end(start);
         read.map(|count| 0 < count).map_err(|error| InputError { name: self.name.clone(), error })
+    }
+
+    /// Returns so many of the next bytes, or fewer at the end.
+    pub(crate) fn read_up_to(&mut self, count: usize) -> Result<Vec<u8>, InputError> {
+        let mut bytes = Vec::with_capacity(count);
+        let read = self.bytes.by_ref().take(count as u64).read_to_end(&mut bytes);
+        read.map(|_| bytes).map_err(|error| InputError { name: self.name.clone(), error })
     }
 
     /// Returns the next bytes, or none at the end.

@@ -95,7 +95,7 @@ impl TaskBar {
     }
 
     /// Returns a reader whose bytes count as done. [`TaskBar::tick`] has to follow.
-    pub(crate) fn counting(&self, bytes: Box<dyn Read>) -> Box<dyn Read> {
+    pub(crate) fn counting(&self, bytes: Box<dyn Read + Send>) -> Box<dyn Read + Send> {
         Box::new(self.bar.wrap_read(bytes))
     }
 

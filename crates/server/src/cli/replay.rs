@@ -1,7 +1,10 @@
 //! `everview replay`: reads event files and writes their views.
 
+mod parser_pool;
+
 use std::collections::BTreeSet;
 use std::io::{self, BufWriter};
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::sync_channel;
 use std::{panic, thread};
@@ -21,6 +24,7 @@ use super::mapping::{self, FieldAssignment, MappingNeeded};
 use super::output::{self, RowListing};
 use super::report::ReplayReport;
 use super::selection::{QueryOptions, query_problem};
+use parser_pool::ParserPool;
 
 const MAP_HELP: &str = "\
 For files that are not CloudEvents: the field of a record that is the event's id, source, type, \
@@ -77,6 +81,10 @@ pub(crate) struct ReplaySources {
 
     #[command(flatten)]
     budget: BudgetOption,
+
+    /// The number of threads that parse NDJSON; by default, one for each core. The output is the same
+    #[arg(long, value_name = "COUNT")]
+    threads: Option<NonZeroUsize>,
 
     /// Report only problems, without progress and totals
     #[arg(long, short)]
@@ -265,17 +273,9 @@ impl ReplaySources {
             }
         }
         let doubted = (!is_early).then_some(definitions);
-        // Only a file can be read again, and several files often overlap.
-        let is_file = |file: &PathBuf| file != "-" && !file.starts_with("/dev") && file.is_file();
-        let drops = is_early && !goes_back && matches!(&self.files[..], [file] if is_file(file));
         let mut engine = match self.log() {
             Some(folder) => read_log(folder, engine)?,
-            None => match self.read_files(engine.clone(), doubted, drops, &mut report) {
-                Err(ReplayError::Dropped) => {
-                    self.read_files(engine, doubted, false, &mut report)?
-                }
-                result => result?,
-            },
+            None => self.read_files(engine, doubted, &mut report)?,
         };
         if self.reading.by_time {
             engine.order_by_time().map_err(ReplayError::Order)?;
@@ -292,27 +292,19 @@ impl ReplaySources {
         ReplayError::Define { file, error: Box::new(error) }
     }
 
-    /// Reads the files on a second thread, and folds their events on this one. `doubted` definitions
-    /// are tried on the first events, so that a misspelling is reported at once. With `drops`,
-    /// events are not kept once they are folded.
+    /// Reads the files on other threads, and folds their events on this one. `doubted` definitions
+    /// are tried on the first events, so that a misspelling is reported at once.
     fn read_files(
         &self,
         engine: Engine,
         mut doubted: Option<&Definitions>,
-        drops: bool,
         report: &mut ReplayReport,
     ) -> Result<Engine, ReplayError> {
         let limits = engine.limits();
         let (sender, stretches) = sync_channel(STRETCHES);
         let read = move || {
             let mut log = IngestStage::new(limits);
-            if drops {
-                log.drop_events();
-            }
             let mut hand_on = |name: &str, log: &mut IngestStage| {
-                if log.misses_events() {
-                    return Err(ReplayError::Dropped);
-                }
                 if let Some(definitions) =
                     doubted.take_if(|_| Position::START < log.engine().head())
                 {
@@ -392,18 +384,25 @@ fn read_events(
     let mut input = InputFile::open(path)?;
     let name = input.name().to_owned();
     let (mut reader, start) = options.reading.begin(&mut input, log.engine().limits())?;
-    let mut chunk = &start[..];
     let before = log.engine().head().get();
     let mut size = path.metadata().ok().map(|file| file.len());
-    while !chunk.is_empty() {
-        log.receive(&mut reader, chunk);
-        // The first records tell about how many the file has.
-        if let Some(size) = size.take_if(|_| SAMPLE_BYTES <= reader.bytes()) {
-            log.expect(before + (log.engine().head().get() - before) * (size / reader.bytes()));
+    let cores = || thread::available_parallelism().ok();
+    let threads = options.threads.or_else(cores).map_or(1, NonZeroUsize::get);
+    thread::scope(|scope| {
+        let pool = ParserPool::start(scope, threads, start, input);
+        while let Some(chunk) = pool.next_chunk()? {
+            log.receive_chunk(&mut reader, chunk);
+            // With one thread, this one parses.
+            pool.set_matcher(log.line_matcher(&reader).filter(|_| 1 < threads));
+            // The first records tell about how many the file has.
+            if let Some(size) = size.take_if(|_| SAMPLE_BYTES <= reader.bytes()) {
+                let events = log.engine().head().get() - before;
+                log.expect(before + events * (size / reader.bytes()));
+            }
+            hand_on(&name, log)?;
         }
-        hand_on(&name, log)?;
-        chunk = input.next_chunk()?;
-    }
+        Ok::<_, ReplayError>(())
+    })?;
     log.finish(&mut reader);
     hand_on(&name, log)
 }

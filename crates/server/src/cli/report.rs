@@ -26,7 +26,7 @@ impl ReplayReport {
         Self { progress: ProgressDisplay::start(), is_quiet, refusals: 0, gaps: 0 }
     }
 
-    /// Reports new problems. They are all in `file`, which may be read for a second time.
+    /// Reports new problems. They are all in `file`.
     pub(crate) fn note(&mut self, file: &str, engine: &Engine) {
         let intake = engine.intake();
         for refused in intake.refusals.iter().take(MAX_LISTED).skip(self.refusals) {
@@ -39,7 +39,7 @@ impl ReplayReport {
             };
             self.print(&format!("{file}, line {line}, byte {offset}: {reason}{hint}"));
         }
-        self.refusals = self.refusals.max(intake.refusals.len());
+        self.refusals = intake.refusals.len();
         for gap in intake.gaps.iter().take(MAX_LISTED).skip(self.gaps) {
             let source = &gap.source;
             let position = gap.position;
@@ -50,7 +50,7 @@ impl ReplayReport {
                  expected sequence {expected} from `{source}`, found {found}"
             ));
         }
-        self.gaps = self.gaps.max(intake.gaps.len());
+        self.gaps = intake.gaps.len();
         if self.is_quiet {
             return;
         }

@@ -12,7 +12,8 @@ use crate::encoding::json::Json;
 use crate::engine::{Engine, Intake};
 use crate::input::{InputPlace, InputSink, Reader, Refused, excerpt, note};
 use crate::log::{
-    EnvelopeRole, Gap, GeneratedId, IngestOutcome, KindCode, ParsedRecord, RecordOrigin,
+    EnvelopeRole, Gap, GeneratedId, IngestOutcome, KindCode, LineMatcher, MatchedLines,
+    ParsedRecord, RecordOrigin,
 };
 use crate::{AppendError, Epoch, Event, Log, Notice, NoticeKind, Position, RefuseReason};
 
@@ -49,6 +50,23 @@ impl Engine {
         reader.prepare(chunk, false);
         let intake = RecordSink { epoch, ..self.intake_of(reader) };
         reader.feed(chunk, &mut { intake });
+    }
+
+    /// Returns a matcher for the later lines of an input, if the log can take them without the parser.
+    pub(super) fn line_matcher(&mut self, reader: &Reader) -> Option<LineMatcher> {
+        let next = reader.next_line()?;
+        let kind = self.intake_of(reader).kind;
+        self.log.line_matcher(kind, next)
+    }
+
+    /// Appends lines that were matched ahead, in place of reading them. Returns the bytes of those that it has taken.
+    pub(super) fn receive_matched(&mut self, reader: &mut Reader, lines: MatchedLines) -> usize {
+        let Some(next) = reader.next_line().filter(|_| reader.is_at_line_start()) else { return 0 };
+        let mut sink = self.intake_of(reader);
+        let mut ingested = sink.log.ingest_matched(sink.kind, next.record, lines);
+        sink.count(&mut ingested);
+        reader.skip_lines(ingested.records, ingested.bytes);
+        ingested.bytes
     }
 
     /// Ends an input. The rest of its bytes is its last record, or is refused.
@@ -166,11 +184,16 @@ impl RecordSink<'_> {
         let mut ingested = self
             .log
             .ingest(&RecordOrigin { kind: self.kind, epoch: self.epoch, id, max_line }, bytes);
+        self.count(&mut ingested);
+        ingested
+    }
+
+    #[inline]
+    fn count(&mut self, ingested: &mut IngestOutcome) {
         self.intake.accepted += ingested.records - ingested.gaps.len() as u64;
         for gap in ingested.gaps.drain(..) {
             self.intake.accept(Some(gap), self.kept);
         }
-        ingested
     }
 }
 

@@ -1,22 +1,50 @@
 //! An engine in two stages, so that one thread reads inputs while another folds their events.
-//! A third thread for the file itself gains nothing on two cores.
+//!
+//! Further threads can take most of the first stage's work: they match the lines of later chunks ahead, each chunk
+//! into blocks of its own.
+//!
+//! ```text
+//!  InputChunk ─► match_lines ─┐
+//!  InputChunk ─► match_lines ─┼─ in order ─► IngestStage ─ stretches ─► FoldStage
+//!                    ▲        ┘                   │
+//!                    └─────── LineMatcher ────────┘
+//! ```
+//!
+//! Matching ahead is only a shortcut. The stage reads a chunk itself from the first line that is unknown, repeated
+//! or unusual, so events, refusals and notices are those of an engine on one thread.
 
 use alloc::vec::Vec;
 
 use crate::engine::{Engine, Intake};
-use crate::log::{LogRemains, Stretch, TransferProgress};
+use crate::log::{LineMatcher, LogRemains, MatchedLines, Stretch, TransferProgress};
 use crate::{Limits, Notice, Position, Reader};
 
 /// The number of events after which derived views are updated. Until then, a row that changes
 /// again costs them nothing.
 const SETTLE_INTERVAL: u64 = if cfg!(test) { 40 } else { 1 << 18 };
 
+/// For each byte that was matched ahead in vain, the stage reads so many itself. An input with many repeated events
+/// then wastes little work.
+const BACKOFF_FACTOR: usize = 4;
+
 /// The stage of an engine that reads inputs. [`FoldStage`] has an example.
 #[derive(Debug)]
 pub struct IngestStage {
     engine: Engine,
     sent: TransferProgress,
-    drops: bool,
+    /// The bytes that the stage has to read itself before lines are matched ahead again.
+    backoff_bytes: usize,
+}
+
+/// A part of an input whose lines may be matched on any thread.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct InputChunk {
+    bytes: Vec<u8>,
+    /// The number of the line in which it begins.
+    line: u64,
+    /// The offset of its first line start, and the lines from there on.
+    matched: Option<(usize, MatchedLines)>,
 }
 
 /// The complete log of an [`IngestStage`], on its way to [`FoldStage::join`].
@@ -53,28 +81,38 @@ pub struct FoldStage {
     settled: Position,
 }
 
+impl InputChunk {
+    /// Creates a chunk that begins in a line, counted from 1, and moves `line` on to where the next one begins.
+    pub fn new(bytes: Vec<u8>, line: &mut u64) -> Self {
+        let first = *line;
+        *line += memchr::memchr_iter(b'\n', &bytes).count() as u64;
+        Self { bytes, line: first, matched: None }
+    }
+
+    /// Matches the lines after the one in which it begins.
+    pub fn match_lines(&mut self, matcher: &LineMatcher) {
+        let start = memchr::memchr(b'\n', &self.bytes).map(|end| end + 1);
+        self.matched =
+            start.map(|start| (start, matcher.match_lines(&self.bytes[start..], self.line + 1)));
+    }
+}
+
 impl IngestStage {
     /// Creates the stage for an engine with these limits.
     pub fn new(limits: Limits) -> Self {
-        Self { engine: Engine::new(limits), sent: TransferProgress::default(), drops: false }
+        Self { engine: Engine::new(limits), sent: TransferProgress::default(), backoff_bytes: 0 }
     }
 
-    /// Drops events once they are handed on, for a program that reads only the last rows of views. It
-    /// must begin anew without this if [`IngestStage::misses_events`].
+    /// Does nothing. The stage keeps all events, which take little memory.
     #[doc(hidden)]
-    pub const fn drop_events(&mut self) {
-        self.drops = true;
-    }
+    #[deprecated = "the stage keeps all events"]
+    pub const fn drop_events(&mut self) {}
 
-    /// Returns true if dropped events are needed: to compare a repeated one, or to find those that are
-    /// out of order.
+    /// Returns false, since no events are dropped.
     #[doc(hidden)]
+    #[deprecated = "the stage keeps all events"]
     pub const fn misses_events(&self) -> bool {
-        self.sent.has_dropped && self.needs_events()
-    }
-
-    const fn needs_events(&self) -> bool {
-        0 < self.engine.intake.duplicates || !self.engine.log.is_in_order()
+        false
     }
 
     /// Makes room for about so many events in all, which is quicker than growing step by step.
@@ -92,6 +130,25 @@ impl IngestStage {
         self.engine.receive(reader, chunk);
     }
 
+    /// Returns the matcher for later chunks of an input, unless matching them ahead would be in vain.
+    #[doc(hidden)]
+    pub fn line_matcher(&mut self, reader: &Reader) -> Option<LineMatcher> {
+        (self.backoff_bytes == 0).then(|| self.engine.line_matcher(reader))?
+    }
+
+    /// Reads a chunk like [`IngestStage::receive`], and takes over the lines that were matched ahead.
+    #[doc(hidden)]
+    pub fn receive_chunk(&mut self, reader: &mut Reader, chunk: InputChunk) {
+        let InputChunk { bytes, matched, .. } = chunk;
+        self.backoff_bytes = self.backoff_bytes.saturating_sub(bytes.len());
+        let Some((start, lines)) = matched else { return self.receive(reader, &bytes) };
+        self.receive(reader, &bytes[..start]);
+        let offered = lines.bytes();
+        let taken = self.engine.receive_matched(reader, lines);
+        self.backoff_bytes += BACKOFF_FACTOR * (offered - taken);
+        self.receive(reader, &bytes[start + taken..]);
+    }
+
     /// Reads the end of an input, like [`Engine::finish`].
     pub fn finish(&mut self, reader: &mut Reader) {
         self.engine.finish(reader);
@@ -99,8 +156,7 @@ impl IngestStage {
 
     /// Returns the next stretches that are ready to be folded.
     pub fn stretches(&mut self) -> impl Iterator<Item = Stretch> {
-        let drops = self.drops && !self.needs_events();
-        core::iter::from_fn(move || self.engine.log.next_stretch(&mut self.sent, drops))
+        core::iter::from_fn(|| self.engine.log.next_stretch(&mut self.sent))
     }
 
     /// Ends the reading.
@@ -129,11 +185,14 @@ impl FoldStage {
     pub fn fold(&mut self, stretch: Stretch) {
         self.engine.log.take_stretch(stretch);
         let head = self.engine.head();
-        self.engine.seek_unsettled(head);
-        if self.settled.get() + SETTLE_INTERVAL <= head.get() {
+        // These positions do not depend on the lengths of stretches, which vary with the timing of threads.
+        let due = Position::new(self.settled.get() + SETTLE_INTERVAL);
+        if due <= head {
+            self.engine.seek_unsettled(due);
             self.engine.settle();
-            self.settled = head;
+            self.settled = due;
         }
+        self.engine.seek_unsettled(head);
     }
 
     /// Returns the same engine as if it had read the inputs itself.
@@ -152,83 +211,4 @@ impl FoldStage {
 }
 
 #[cfg(test)]
-mod tests {
-    use alloc::format;
-    use alloc::string::String;
-
-    use super::*;
-    use crate::{Clause, Definitions, Format, Mapping, Rng, TableDefinition, ViewDefinition};
-
-    /// Returns records with repeated ids, gaps, many shapes, unordered times and some garbage.
-    fn input(rng: &mut Rng) -> String {
-        let count = rng.below(400);
-        let line = |number| {
-            let [id, source, kind, stream, second, field] =
-                [900, 3, 4, 60, 60, 9].map(|most| rng.below(most));
-            let cents = ["1", "2.5", "7", "null", "\"x\"", "{"]
-                [usize::try_from(id % 50).unwrap().saturating_sub(44)];
-            format!(
-                "{{\"id\":\"{id}\",\"source\":\"/{source}\",\"type\":\"T{kind}\",\"subject\":\"s{stream}\",\
-                 \"sequence\":{number},\"time\":\"2026-01-01T10:00:{second:02}.000Z\",\
-                 \"data\":{{\"f{field}\":1,\"cents\":{cents}}}}}\n"
-            )
-        };
-        (0..count).map(line).fold(String::new(), |all, line| all + &line)
-    }
-
-    fn defined(limits: Limits) -> Engine {
-        let pairs = |all: &[(&str, &str)]| {
-            all.iter().map(|&(name, value)| (name.into(), value.into())).collect()
-        };
-        let set = pairs(&[("last", "id")]);
-        let add = pairs(&[("cents", "data.cents * stream_version")]);
-        let on = [("*".into(), Clause { set, add, ..Clause::default() })].into();
-        let table =
-            TableDefinition { key: ["subject".into()].into(), on, ..TableDefinition::default() };
-        let sum = ViewDefinition::Query("SELECT SUM(cents) AS cents FROM streams".into());
-        let views =
-            [("streams".into(), ViewDefinition::Table(table)), ("total".into(), sum)].into();
-        let mut engine = Engine::new(limits);
-        engine.define(&Definitions { views, ..Definitions::default() }).unwrap();
-        engine
-    }
-
-    #[test]
-    fn joined_halves_are_an_engine_that_read_the_input_itself() {
-        let limits = Limits { checkpoint_events: 50, ..Limits::default() };
-        let reader =
-            || Reader::new(Format::Ndjson, &Mapping::cloud_events(), "in", limits).unwrap();
-        for seed in 0..60 {
-            let mut rng = Rng::new(seed);
-            let first = input(&mut rng);
-            let second = input(&mut rng);
-            let mut whole = defined(limits);
-            let mut views = FoldStage::new(defined(limits));
-            let mut log = IngestStage::new(limits);
-            let mut readers = [reader(), reader()];
-            for chunk in first.as_bytes().chunks(3_001) {
-                whole.read(&mut readers[0], chunk);
-                log.receive(&mut readers[1], chunk);
-                log.expect(rng.below(1_000));
-                log.stretches().for_each(|stretch| views.fold(stretch));
-            }
-            let told = [whole, views.join(log.end())].map(|mut engine| {
-                let joined = (
-                    engine.digest(),
-                    engine.log().store(Position::START),
-                    engine.log().out_of_order(),
-                );
-                engine.read(&mut reader(), second.as_bytes());
-                let later = (engine.intake().clone(), engine.notices().to_vec(), engine.snapshot());
-                engine.rewind(Position::new(seed));
-                (
-                    joined,
-                    later,
-                    engine.digest(),
-                    format!("{:?}", engine.log().types().collect::<Vec<_>>()),
-                )
-            });
-            assert!(told[0] == told[1], "seed {seed}");
-        }
-    }
-}
+mod tests;

@@ -150,3 +150,37 @@ fn a_long_file_gives_the_same_answer_whether_or_not_its_events_are_kept() {
         assert!(dropped.err.contains(notice), "{}", dropped.err);
     }
 }
+
+#[test]
+fn the_output_is_the_same_for_any_number_of_threads() {
+    let event = |number: u64| {
+        let [order, price] = [number / 4, number % 977];
+        let envelope = format!(r#""specversion":"1.0","id":"{number}","source":"/shop""#);
+        let data = format!(r#"{{"quantity":2,"price_cents":{price}}}"#);
+        format!(
+            r#"{{{envelope},"type":"ItemAdded","subject":"o-{order}","time":"2026-01-01T10:00:00.000Z","data":{data}}}"#
+        )
+    };
+    let mut lines: Vec<_> = (0..80_000).map(event).collect();
+    lines[50_000] = "{broken".into();
+    lines[60_000] = event(3);
+    lines.push(event(70));
+    let file = written("long.ndjson", lines.join("\n").as_bytes());
+
+    let [one, others @ ..] = ["1", "2", "7"].map(|threads| {
+        let run = replay(&file, &fixture("shop.toml"), &["--threads", threads]);
+        // The summary has the speed.
+        let (problems, summary) = run.err.trim_end().rsplit_once('\n').unwrap();
+        assert!(summary.ends_with("2 duplicates dropped, 1 record refused"), "{summary}");
+        (run.code, run.json(), problems.to_owned())
+    });
+
+    let cents = (0..80_000_u64).filter(|it| ![50_000, 60_000].contains(it)).map(|it| it % 977 * 2);
+    let rows = one.1["views"]["orders"]["rows"].as_array().unwrap();
+    assert_eq!(
+        rows.iter().map(|row| row["total_cents"].as_u64().unwrap()).sum::<u64>(),
+        cents.sum::<u64>()
+    );
+    assert!(one.2.contains("line 50001"), "{}", one.2);
+    assert!(others.iter().all(|other| *other == one));
+}
