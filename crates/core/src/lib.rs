@@ -50,10 +50,10 @@ pub use engine::RangeScan;
 pub use engine::{
     Breakage, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Contribution, Dependencies,
     Diff, Divergence, Edit, Engine, FoldStage, Fork, ForkError, ForkPlan, Forks, IngestStage,
-    InputChunk, InsertError, Inserted, Intake, ListEdit, ListUpdate, LiveList, LogEnd, Memory, Progress,
-    Quarantined, Rehearsal, RestoreError, RowHistory, Scan, ScanStep, SourceRow, StreamReader,
-    SwapDiff, TableDumpReader, TableDumpWriter, Trial, Unmatched, View, Warning, WarningKind, Why,
-    WhyError, Written,
+    InputChunk, InsertError, Inserted, Intake, ListEdit, ListUpdate, LiveList, LogEnd, Memory,
+    Progress, Quarantined, Rehearsal, RestoreError, RowHistory, Scan, ScanStep, SourceRow,
+    StreamReader, SwapDiff, TableDumpReader, TableDumpWriter, Trial, Unmatched, View, Warning,
+    WarningKind, Why, WhyError, Written,
 };
 pub use input::{
     EventParser, Format, Mapping, MappingError, Notice, NoticeKind, Reader, RefuseReason, Refused,
@@ -61,7 +61,10 @@ pub use input::{
 };
 pub use limits::{DUPLICATE_WINDOW, Limits};
 pub use log::event::{Event, NewEvent, USER_ATTRIBUTE};
-pub use log::{AppendError, AtTime, Disorder, Gap, LineMatcher, Log, OutOfOrder, StoredError, Stretch};
+pub use log::{
+    AppendError, AtTime, Disorder, Gap, LineMatcher, Log, OutOfOrder, StoredBlock, StoredError,
+    Stretch,
+};
 pub use position::{Epoch, Position};
 pub use projection::{BatchProjector, ProjectError, Projector, RowChange, Rows};
 pub use query::{

@@ -88,7 +88,7 @@ pub(crate) use reorder::EventRun;
 pub(crate) use segment::Segment;
 use segment::StreamEntry;
 use segment_list::LogPart;
-pub use stored::StoredError;
+pub use stored::{StoredBlock, StoredError};
 use time_search::TimeBlocks;
 pub use time_search::{AtTime, Disorder};
 pub use transfer::Stretch;

@@ -8,7 +8,8 @@
 //! A `Commit` is encoded once, as server-sent events that all followers share. A follower that is
 //! behind may get chunks of its own. `CommitFeed` retains up to 16 MiB of commits. Followers have
 //! no queues: each pulls the events after its position when its connection can send more, so a slow
-//! one delays nobody. Older and very large events are read from the log.
+//! one delays nobody. Older and very large events are read from the log. A follower that is far
+//! behind gets them in binary [`blocks`].
 //!
 //! # Invariants
 //!
@@ -19,6 +20,7 @@
 //! - A commit enters the feed and the queue of the views in one step. So a client that has seen an
 //!   event in one finds it in the other.
 
+mod blocks;
 mod publisher;
 pub(crate) mod uniform;
 
@@ -36,6 +38,8 @@ use tokio::sync::{Notify, watch};
 
 use crate::log::{Draft, FollowerHistories, Record};
 use crate::platform::traces::Spans;
+use blocks::BlockCache;
+pub(crate) use blocks::EncodedBlock;
 pub(crate) use publisher::{CommitPublisher, LogChange, TransactionHold};
 pub(crate) use uniform::{for_followers, uniform};
 
@@ -222,6 +226,7 @@ pub(crate) enum NextEvents {
 #[derive(Debug)]
 pub(crate) struct CommitFeed {
     recent: RwLock<RecentCommits>,
+    pub(crate) blocks: BlockCache,
     head: watch::Sender<Position>,
     /// The number of times that events of the past have changed.
     rewrites: AtomicU64,
@@ -238,11 +243,12 @@ struct RecentCommits {
 }
 
 impl CommitFeed {
-    /// Creates a feed for a log that ends at `head`.
-    pub(crate) fn new(histories: FollowerHistories, head: Position) -> Self {
+    /// Creates a feed for a log that ends at `head`, with so many bytes for cached blocks.
+    pub(crate) fn new(histories: FollowerHistories, head: Position, block_bytes: usize) -> Self {
         let (head, _) = watch::channel(head);
         Self {
             recent: RwLock::default(),
+            blocks: BlockCache::new(block_bytes, &histories.of_log),
             head,
             rewrites: AtomicU64::new(0),
             histories: watch::Sender::new(histories),
@@ -291,6 +297,7 @@ impl CommitFeed {
 
     /// Replaces the histories. The connections of followers end with the one that they were sent.
     pub(crate) fn begin(&self, histories: FollowerHistories) {
+        self.blocks.begin(&histories.of_log);
         self.histories.send_replace(histories);
     }
 
@@ -484,7 +491,7 @@ mod tests {
 
     #[test]
     fn streams_without_followers_are_dropped() {
-        let feed = CommitFeed::new(FollowerHistories::default(), Position::START);
+        let feed = CommitFeed::new(FollowerHistories::default(), Position::START, 0);
         let followed = feed.follow("order-0");
 
         for number in 1..1_000 {

@@ -153,10 +153,10 @@ impl Node {
         folder.as_deref().into_iter().for_each(crate::log::close_to_others);
         let hold = TransactionHold::of(log);
         let head = hold.head(log);
-        let feed = Arc::new(CommitFeed::new(FollowerHistories::of(log), head));
+        let budget = MemoryBudget::new(setup.memory);
+        let feed = Arc::new(CommitFeed::new(FollowerHistories::of(log), head, budget.blocks()));
         let readers = ReaderPool::new([log.reader()?, log.reader()?]);
         let NodeSetup { register_commands, definitions, keys, is_audited, region, .. } = setup;
-        let budget = MemoryBudget::new(setup.memory);
         let mut archive = ViewArchive::new(
             log.reader()?,
             log.history(),

@@ -242,6 +242,12 @@ impl Client {
         self.mirror.as_ref().is_some_and(Mirror::has_news) || self.snapshot.has_arrived()
     }
 
+    /// Returns true if these changes only append to the log, so that the views need not be settled for them.
+    #[doc(hidden)]
+    pub fn only_appends(&self) -> bool {
+        self.mirror.as_ref().is_some_and(Mirror::has_only_blocks) && !self.snapshot.has_arrived()
+    }
+
     /// Applies them, as [`Mirror::apply`] does.
     ///
     /// # Errors

@@ -5,7 +5,8 @@
 //! [`Frame::Heartbeat`] from time to time. The id of each event is its
 //! [`Cursor`](everview_cluster::Cursor), so a browser's `EventSource` resumes by itself. A follower
 //! that sends [`ACCEPT_PIECES`] gets chunks of many events while it is behind. On the wire, a chunk
-//! is called a `piece`.
+//! is called a `piece`. The [`Client`](crate::client::Client) also asks for binary [`block`]s, which
+//! take their place while it is far behind.
 //!
 //! ```text
 //! bytes ─► Decoder ─► Link ─► Mirror ─► Merger ─► engine
@@ -23,12 +24,14 @@
 //!
 //! - **A chunk is only a faster way to the same state.** If its digest fits, the follower sees only
 //!   its first and last event, and the engine reads the lines like those of a file. Any other chunk
-//!   goes through the follower event by event.
+//!   goes through the follower event by event. So does a block whose events are not the next ones.
 //! - **Events reach the engine only once their [`transaction`] has ended**, so no view shows half
 //!   of a command.
 //! - **Unknown messages are ignored**, so that later nodes can add some.
 
 mod application;
+#[doc(hidden)]
+pub mod block;
 mod chunk;
 mod cluster;
 mod conflict;

@@ -107,7 +107,7 @@ impl Engine {
     #[wasm_bindgen(js_name = readChunk)]
     pub fn read_chunk(&mut self, reader: &mut Reader, bytes: &[u8]) -> Result<(), JsValue> {
         if let Some(reader) = reader.begin(bytes)? {
-            self.load(reader, bytes)?;
+            self.load(bytes.len(), |engine| engine.receive(reader, bytes))?;
         }
         self.check()
     }
@@ -383,9 +383,14 @@ impl Engine {
         (&mut self.inner, &mut self.commands)
     }
 
-    /// Reads a chunk of an input. In a long load, only the tables take in its events.
-    fn load(&mut self, reader: &mut core::Reader, chunk: &[u8]) -> Result<(), JsValue> {
-        self.append(chunk.len(), |engine| engine.receive(reader, chunk))?;
+    /// Calls `append`, which only adds events of this many bytes to the log. In a long load, only the tables take
+    /// them in.
+    pub(crate) fn load<T>(
+        &mut self,
+        bytes: usize,
+        append: impl FnOnce(&mut core::Engine) -> T,
+    ) -> Result<T, JsValue> {
+        let appended = self.append(bytes, append)?;
         let from = self.inner.position();
         // Within a budget, the history is spilled as it grows. Built at once, it could exceed the budget.
         self.is_loading |= self.is_behind && !self.budget.is_set() && self.inner.fold_ahead();
@@ -393,7 +398,7 @@ impl Engine {
         if !self.is_loading {
             self.fold_to_checkpoint();
         }
-        Ok(())
+        Ok(appended)
     }
 
     /// Settles the views if a long load is under way.
@@ -410,6 +415,7 @@ impl Engine {
         bytes: usize,
         receive: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
+        self.end_load();
         let received = self.append(bytes, receive)?;
         self.fold_to_checkpoint();
         Ok(received)

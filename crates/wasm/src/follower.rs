@@ -59,11 +59,13 @@ impl Follower {
 
     /// Lets a client that has just begun keep, and go on from a kept head and its events if there
     /// are some. Returns false if they cannot be used: it has to begin again then.
-    pub fn keep(&mut self, engine: &mut Engine, head: Option<String>, events: Vec<String>) -> bool {
+    pub fn keep(&mut self, engine: &mut Engine, head: Option<String>, blocks: &Array) -> bool {
         self.client.keep();
         let Some(head) = head else { return true };
-        let is_read = self.client.resume(&head, &events);
-        let bytes = events.into_iter().map(|text| text.len()).sum();
+        let mut bytes = 0;
+        // One at a time, so that the module never holds all their bytes.
+        let blocks = blocks.iter().map(|block| Uint8Array::to_vec(block.unchecked_ref()));
+        let is_read = self.client.resume_from_blocks(&head, blocks.inspect(|it| bytes += it.len()));
         // The only output has the definitions.
         let is_resumed = is_read
             && self.client.next_output().is_some_and(|it| self.carry_out(engine, it).is_ok())
@@ -89,10 +91,10 @@ impl Follower {
         })
     }
 
-    /// Returns [`Client::kept_events`].
-    #[wasm_bindgen(js_name = keptEvents)]
-    pub fn kept_events(&self, engine: &Engine, from: u32, to: u32) -> Option<String> {
-        self.client.kept_events(&engine.inner, from.into()..to.into())
+    /// Returns [`Client::kept_block`].
+    #[wasm_bindgen(js_name = keptBlock)]
+    pub fn kept_block(&self, engine: &Engine, from: u32, to: u32) -> Option<Vec<u8>> {
+        self.client.kept_block(&engine.inner, from.into()..to.into())
     }
 
     /// Handles an input: its kind, the number of its request or ticket, a text and another value.
@@ -202,7 +204,6 @@ impl Follower {
 
     /// Brings the engine up to date.
     fn receive(&mut self, engine: &mut Engine, read: usize) -> Result<(), JsValue> {
-        engine.end_load();
         self.unread = self.unread.saturating_add(read);
         if self.identity != *self.client.identity() {
             self.identity = self.client.identity().clone();
@@ -216,10 +217,18 @@ impl Follower {
             engine.follow();
         }
         while self.client.has_news() {
+            let bytes = take(&mut self.unread);
+            // Blocks are folded as a long load, whose past is built afterwards.
+            let is_load = self.client.only_appends();
+            let apply: &mut dyn FnMut(&mut everview_core::Engine) -> _ =
+                &mut |engine| self.client.apply(engine);
             let mirrored =
-                engine.receive(take(&mut self.unread), |engine| self.client.apply(engine))?;
+                if is_load { engine.load(bytes, apply) } else { engine.receive(bytes, apply) }?;
             let mirrored = mirrored.map_err(with_code(Code::FollowFailed))?;
             self.rewinds += u32::from(mirrored.rewound.is_some());
+        }
+        if self.client.progress().is_none() {
+            engine.end_load();
         }
         if self.is_building {
             engine.redefine(|engine| engine.build_step(BUILD_STEP_EVENTS))?;

@@ -209,8 +209,8 @@ class Connection {
     return this.#follower?.kept();
   }
 
-  keptEvents(from, to) {
-    return this.#follower?.keptEvents(this.#engine, from, to);
+  keptBlock(from, to) {
+    return this.#follower?.keptBlock(this.#engine, from, to);
   }
 
   begin() {

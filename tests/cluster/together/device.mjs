@@ -11,14 +11,15 @@ export class Device {
   #commands = [];
   #opened;
 
-  /** `user` has the `name` and the claims of the tokens. `keep` is the option of a page. */
-  constructor(ledger, { user, Client, keep }) {
-    Object.assign(this, { ledger, user, Client, keep });
+  /** `user` has the `name` and the claims of the tokens. `keep` is the option of a page. `accept` replaces that header. */
+  constructor(ledger, { user, Client, keep, accept }) {
+    Object.assign(this, { ledger, user, Client, keep, accept });
   }
 
   async start(nodes) {
     this.networks = await Promise.all(nodes.map(({ url }) => new Network().open(url)));
-    for (const network of this.networks) network.headers = { "accept-encoding": "gzip" };
+    const headers = { "accept-encoding": "gzip", ...(this.accept && { accept: this.accept }) };
+    for (const network of this.networks) network.headers = headers;
     await this.#open();
     await this.following;
   }

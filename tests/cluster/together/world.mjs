@@ -34,8 +34,8 @@ export class World {
 
   constructor(setup) {
     this.setup = setup;
-    const device = (name, Client, { keep, ...claims } = {}) =>
-      new Device(this.ledger, { user: { name, ...claims }, Client, keep });
+    const device = (name, Client, { keep, accept, ...claims } = {}) =>
+      new Device(this.ledger, { user: { name, ...claims }, Client, keep, accept });
     this.keepingPage = device("bob", PageClient, {
       seconds: 4,
       keep: { user: "bob", folder: this.bank.newPath("kept") },
@@ -50,6 +50,8 @@ export class World {
     ];
     /** The device that follows the whole log. */
     this.auditor = device("eve", EngineClient, { role: "viewer" });
+    /** Its twin, which asks for JSON in place of blocks, as released clients do. */
+    this.jsonAuditor = device("fay", EngineClient, { role: "viewer", accept: "text/event-stream; pieces=1" });
     this.wiretaps = new Map(this.devices.map(({ user }) => [user, new Wiretap(user.name, this.ledger)]));
   }
 
@@ -64,7 +66,7 @@ export class World {
     for (const group of [...this.groups, ...this.groups]) this.accounts.push(await this.openAccount(group));
     await this.#fillArchive(dice);
     await this.bank.settle();
-    await Promise.all([...this.devices, this.auditor].map((device) => device.start(this.bank.nodes)));
+    await Promise.all([...this.devices, this.auditor, this.jsonAuditor].map((device) => device.start(this.bank.nodes)));
     const { client } = this.auditor;
     client.live.watch(() => this.halves.push(...client.rows("halves")));
     for (const { user } of this.setup.hasRust ? [this.devices[0], this.auditor] : []) {
@@ -117,7 +119,7 @@ export class World {
   }
 
   async close() {
-    for (const device of [...this.devices, this.auditor]) device.close();
+    for (const device of [...this.devices, this.auditor, this.jsonAuditor]) device.close();
     for (const { program } of this.rustFollowers) await program.kill();
     this.receiver.close();
     await this.bank.end();

@@ -6,16 +6,20 @@
 //!
 //! Each edge is parsed and each block is checked before anything is accepted: a checksum is no protection against
 //! an attacker. Versions 1 and 2 had packed values in place of blocks, and are [converted](legacy) when they are read.
+//!
+//! A [`StoredBlock`] is one such block by itself, for followers.
 
 mod blob;
 mod legacy;
 mod merge;
 mod read;
+mod single_block;
 mod write;
 
 use crate::AppendError;
 use crate::encoding::format_version::unread;
 use crate::spill::ColdError;
+pub use single_block::StoredBlock;
 
 /// The first bytes of all stored events.
 const MAGIC: &[u8; 8] = b"evstored";

@@ -7,6 +7,7 @@ use axum::http::{HeaderMap, HeaderName, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use everview_protocol::wire::ACCEPT_PIECES;
+use everview_protocol::wire::block::ACCEPT_BLOCKS;
 
 use super::Problem;
 use super::middleware::authorization::IsLimited;
@@ -27,10 +28,32 @@ pub(super) fn is_accepted(headers: &HeaderMap) -> bool {
     accept.is_some_and(|accept| accept.contains("text/event-stream"))
 }
 
-/// Returns true if a follower reads chunks. A proxy may have changed the spaces in the header.
-pub(super) fn takes_chunks(headers: &HeaderMap) -> bool {
-    let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
-    accept.is_some_and(|accept| accept.replace(' ', "") == ACCEPT_PIECES.replace(' ', ""))
+/// The most compact form of events that a follower reads. It reads the earlier ones too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum EventFormat {
+    Single,
+    Chunks,
+    Blocks,
+}
+
+impl EventFormat {
+    /// Returns the form that a request asks for. A proxy may have changed the spaces in the header.
+    pub(super) fn of(headers: &HeaderMap) -> Self {
+        let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
+        let is =
+            |known: &str| accept.is_some_and(|it| it.replace(' ', "") == known.replace(' ', ""));
+        if is(ACCEPT_BLOCKS) {
+            Self::Blocks
+        } else if is(ACCEPT_PIECES) {
+            Self::Chunks
+        } else {
+            Self::Single
+        }
+    }
+
+    pub(super) fn has_chunks(self) -> bool {
+        Self::Chunks <= self
+    }
 }
 
 /// Returns a response with server-sent events.

@@ -7,6 +7,9 @@ use std::path::Path;
 /// The maximum size of the latest events, with their streams and their undo history.
 const WINDOW_BYTES: u64 = 16 << 20;
 
+/// The maximum size of the blocks that are cached for followers, which is that of about four million events.
+const BLOCK_CACHE_BYTES: u64 = 256 << 20;
+
 /// The bytes that are left for the log, the feed and requests, within an eighth and a half of all.
 const OWN_BYTES: u64 = 128 << 20;
 
@@ -45,6 +48,11 @@ impl MemoryBudget {
     /// Returns the bytes that no engine gets, from which requests take theirs.
     pub(crate) fn requests(self) -> u64 {
         OWN_BYTES.clamp(self.bytes / 8, self.bytes / 2)
+    }
+
+    /// Returns the bytes of the blocks that are cached for followers.
+    pub(crate) fn blocks(self) -> usize {
+        usize::try_from(BLOCK_CACHE_BYTES.min(self.bytes / 32)).unwrap_or(usize::MAX)
     }
 
     /// Returns the maximum number of bytes that one request may need beside views of so many bytes. A

@@ -7,6 +7,7 @@ use everview_core::Timestamp;
 
 use super::pending_request::{PendingRequest, RESPONSE_TIMEOUT_MS, RequestFailure, RequestPurpose};
 use super::{Client, ClientOutput, Phase, STALE_MS, Signal};
+use crate::wire::block::ACCEPT_BLOCKS;
 use crate::wire::{ACCEPT_PIECES, Link, LinkInput, Mirror, Request, SliceProof};
 
 /// The followers of a lost node spread their next requests over a time that grows with their number.
@@ -100,10 +101,11 @@ impl Client {
         let Some(link) = self.link() else { return };
         let node = link.asked;
         let reached = link.reached();
+        let accept = if link.wants_blocks { ACCEPT_BLOCKS } else { ACCEPT_PIECES };
         let is_followed = self.is_followed();
         let head = link.pulse().map(|heartbeat| heartbeat.head);
         if let Some((Request { number, address }, _)) = next {
-            let mut headers = vec![("accept", ACCEPT_PIECES.into())];
+            let mut headers = vec![("accept", accept.into())];
             let body = self.mirror.as_mut().and_then(|mirror| mirror.link_mut().body.take());
             headers.extend(body.as_ref().map(|_| ("content-type", "application/json".into())));
             self.fetch(RequestPurpose::Events(number), node, address, headers, body);

@@ -3,6 +3,7 @@
 //! The stored events and commands belong to one user. So the client ends when a node names another
 //! one, and a command leaves only with a token that a node has confirmed.
 
+use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
@@ -57,10 +58,23 @@ impl Client {
     /// Lets a new client go on from [`Kept::head`] and the texts of [`Client::kept_events`]. It becomes
     /// ready without a network. Returns false if they do not fit together: use a new client then.
     pub fn resume(&mut self, head: &str, events: &[String]) -> bool {
-        self.read_stored(head, events).is_some()
+        self.read_stored(head, &mut events.iter().map(|text| text.as_bytes().into())).is_some()
     }
 
-    fn read_stored(&mut self, head: &str, events: &[String]) -> Option<()> {
+    /// Does the same with the results of [`Client::kept_block`], among which may be such texts.
+    pub fn resume_from_blocks(
+        &mut self,
+        head: &str,
+        blocks: impl Iterator<Item = Vec<u8>>,
+    ) -> bool {
+        self.read_stored(head, &mut blocks.map(Cow::Owned)).is_some()
+    }
+
+    fn read_stored(
+        &mut self,
+        head: &str,
+        events: &mut dyn Iterator<Item = Cow<'_, [u8]>>,
+    ) -> Option<()> {
         let head = Json::parse(head).ok().filter(|_| self.phase != Phase::Closed)?;
         for node in head.get("nodes")?.elements() {
             add(&mut self.nodes, &node.as_str()?);
@@ -145,17 +159,35 @@ impl Client {
     /// log. Each is a line with its position there, a space and its JSON. Returns none if the engine
     /// lacks one.
     pub fn kept_events(&self, engine: &Engine, range: Range<u64>) -> Option<String> {
-        let mirror = self.mirror.as_ref()?;
         let mut text = String::new();
-        for (arrival, place) in (range.start + 1..).zip(mirror.places(range)) {
-            let position = mirror.link().server_position(Position::new(arrival))?;
-            let event = engine.log().get(Position::new(place))?;
+        for (place, position) in self.kept_positions(range)? {
+            let event = engine.log().get(place)?;
             // Writing to a String cannot fail.
             let _ = write!(text, "{} ", position.get());
             // JSON that the engine has unpacked from a string may have line ends.
             write_line(&event.raw, &mut text);
         }
         Some(text)
+    }
+
+    /// Returns the same events in a binary form, which has a third of the bytes and is read much faster. Events
+    /// of two regions, and more than 4,096 or very large ones, are returned as that text.
+    pub fn kept_block(&self, engine: &Engine, range: Range<u64>) -> Option<Vec<u8>> {
+        let is_plain = !self.mirror.as_ref()?.has_stamps();
+        let positions = self.kept_positions(range.clone()).filter(|_| is_plain);
+        let block = positions.and_then(|positions| engine.log().store_block(&positions));
+        block.or_else(|| self.kept_events(engine, range).map(String::into_bytes))
+    }
+
+    /// Returns the positions of some kept events, each in the engine and in the node's log.
+    fn kept_positions(&self, range: Range<u64>) -> Option<Vec<(Position, Position)>> {
+        let mirror = self.mirror.as_ref()?;
+        let mut positions = Vec::new();
+        for (arrival, place) in (range.start + 1..).zip(mirror.places(range)) {
+            let in_log = mirror.link().server_position(Position::new(arrival))?;
+            positions.push((Position::new(place), in_log));
+        }
+        Some(positions)
     }
 
     /// Shows the stored events when their time has come, and asks once which nodes there are now.

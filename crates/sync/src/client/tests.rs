@@ -1,6 +1,7 @@
 //! A client on a made-up clock, whose requests the tests answer.
 
 mod backoff;
+mod blocks;
 mod chunks;
 mod commands;
 mod persistence;

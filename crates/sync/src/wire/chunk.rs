@@ -17,7 +17,7 @@ use core::fmt::Write as _;
 use core::mem::take;
 
 use everview_cluster::Lineage;
-use everview_core::{Digest, Position};
+use everview_core::{Digest, Position, StoredBlock};
 
 use super::decode::{bits, cursor};
 use super::write_line;
@@ -53,6 +53,12 @@ impl EventChunk {
         let digest = Digest::from_u128(bits(digest)?);
         let lines = String::with_capacity(USUAL_BYTES);
         Some(Self { lineage, head, positions: Vec::new(), lines, digest })
+    }
+
+    /// Returns the events of a block, as a chunk that is not whole.
+    pub(super) fn of_block(lineage: Lineage, head: Position, block: &StoredBlock) -> Self {
+        let lines = super::block::json_lines(block) + "\n";
+        Self { lineage, head, positions: block.positions().into(), lines, ..Self::default() }
     }
 
     /// Reads a further line.

@@ -1,11 +1,12 @@
 //! Reads frames from the bytes that a server sends.
 
+use alloc::boxed::Box;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use everview_cluster::{History, Lineage, Role, Term};
 use everview_core::json::Json;
-use everview_core::{Digest, Epoch, Position};
+use everview_core::{Digest, Epoch, Position, StoredBlock};
 
 use super::chunk::EventChunk;
 use super::digests::ViewDigests;
@@ -42,6 +43,12 @@ pub(super) enum NodeMessage {
     Frame(Frame, PulseNotes),
     /// Events of a chunk: all of them, or those that have arrived.
     Chunk(EventChunk),
+    /// Events of a lineage, from a log that ends at `head`.
+    Block {
+        lineage: Lineage,
+        head: Position,
+        block: Box<StoredBlock>,
+    },
     /// These streams have left the slice.
     Left(Vec<String>),
     /// The follower of a slice has to list its streams.
@@ -76,6 +83,7 @@ pub struct Decoder {
     last: Option<(Lineage, Position)>,
     /// The chunk whose end has not come yet.
     chunk: Option<EventChunk>,
+    has_read_block: bool,
     /// The notes of the latest heartbeat.
     pub(crate) notes: PulseNotes,
     /// Its digests of single views, which only a node with views in Rust sends.
@@ -95,16 +103,27 @@ impl Decoder {
     ///
     /// Returns [`FrameError`] if a server does not send such bytes.
     pub fn feed(&mut self, bytes: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
-        self.decode(bytes, &mut |message| match message {
-            NodeMessage::Frame(frame, _) => take(frame),
-            NodeMessage::Chunk(chunk) => {
-                for (position, json) in chunk.events() {
-                    take(Frame::Event { lineage: chunk.lineage, position, json: json.into() });
+        self.decode(bytes, &mut |message| {
+            let chunk = match message {
+                NodeMessage::Frame(frame, _) => return take(frame),
+                NodeMessage::Chunk(chunk) => chunk,
+                NodeMessage::Block { lineage, head, block } => {
+                    EventChunk::of_block(lineage, head, &block)
                 }
-            }
-            NodeMessage::Left(_) | NodeMessage::Compare | NodeMessage::Begin | NodeMessage::End => {
+                NodeMessage::Left(_)
+                | NodeMessage::Compare
+                | NodeMessage::Begin
+                | NodeMessage::End => return,
+            };
+            for (position, json) in chunk.events() {
+                take(Frame::Event { lineage: chunk.lineage, position, json: json.into() });
             }
         })
+    }
+
+    /// Returns true if the first block has begun, and has not ended or was damaged.
+    pub(super) fn is_in_first_block(&self) -> bool {
+        self.event == "block" && !self.has_read_block
     }
 
     /// Returns true if events wait for the end of their chunk.
@@ -150,8 +169,14 @@ impl Decoder {
         line: &[u8],
         take: &mut dyn FnMut(NodeMessage),
     ) -> Result<(), FrameError> {
+        let line = line.strip_suffix(b"\r").unwrap_or(line);
+        // A block has a checksum. Checking its UTF-8 too would take as long as reading it.
+        if let Some(data) = line.strip_prefix(b"data: ").filter(|_| self.event == "block") {
+            take(block_message(data)?);
+            self.has_read_block = true;
+            return Ok(());
+        }
         let line = core::str::from_utf8(line).map_err(|_| FrameError::Utf8)?;
-        let line = line.strip_suffix('\r').unwrap_or(line);
         if let Some(chunk) = &mut self.chunk
             && let Some(event) = line.strip_prefix("data: ")
         {
@@ -268,6 +293,15 @@ impl Decoder {
 
 fn wrong(event: &str, expected: &'static str, found: &str) -> FrameError {
     FrameError::Content { event: event.into(), expected, found: found.chars().take(80).collect() }
+}
+
+fn block_message(data: &[u8]) -> Result<NodeMessage, FrameError> {
+    let (place, text) = data.split_at(memchr::memchr(b' ', data).unwrap_or(0));
+    let place = String::from_utf8_lossy(place);
+    let (lineage, head) = cursor(&place).ok_or_else(|| wrong("block", "a cursor", &place))?;
+    let block = StoredBlock::read_text(&text[1..]);
+    let block = block.map_err(|error| wrong("block", "intact events", &error.to_string()))?;
+    Ok(NodeMessage::Block { lineage, head, block })
 }
 
 fn names(list: &str) -> Option<Vec<String>> {

@@ -7,6 +7,7 @@
 //! these positions to the node's. `OpenTransaction` holds changes back until their transaction
 //! ends.
 
+mod blocks;
 mod chunks;
 mod filtered_log;
 mod open_transaction;
@@ -14,6 +15,7 @@ mod persistence;
 mod receive;
 mod snapshot;
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -24,8 +26,9 @@ use everview_cluster::{
     History, NodeId, Phi, Session, Timing,
 };
 use everview_core::json::Json;
-use everview_core::{Epoch, NewEvent, Position, Timestamp};
+use everview_core::{Epoch, NewEvent, Position, StoredBlock, Timestamp};
 
+use super::block::json_lines;
 use super::{Decoder, NodeHeartbeat, Resume, transaction};
 pub(crate) use filtered_log::SliceProof;
 use filtered_log::{FilteredLog, SliceStreams};
@@ -128,6 +131,8 @@ pub struct Link {
     held: Option<OpenTransaction>,
     /// True if it has begun after a snapshot that no node has gone on from.
     pub(crate) is_unconfirmed: bool,
+    /// False if the connection before the latest request has failed within its first block.
+    pub(crate) wants_blocks: bool,
 }
 
 /// An output of a link, with those that only a mirror takes.
@@ -139,6 +144,12 @@ pub(super) enum LinkAction {
         epoch: Epoch,
         last: Position,
         lines: String,
+    },
+    /// Append the events of a block.
+    Block {
+        epoch: Epoch,
+        last: Position,
+        block: Box<StoredBlock>,
     },
     Splice(LogSplice),
 }
@@ -181,6 +192,7 @@ impl Link {
             chunk_since: None,
             held: None,
             is_unconfirmed: false,
+            wants_blocks: true,
         }
     }
 
@@ -282,17 +294,19 @@ impl Link {
     /// Handles an input at the time `now`, and adds the resulting actions to `out`.
     pub fn step(&mut self, now: Timestamp, input: LinkInput<'_>, out: &mut Vec<LinkOutput>) {
         for action in self.act(now, input) {
-            match action {
-                LinkAction::Link(output) => out.push(output),
-                LinkAction::Lines { epoch, last, lines } => {
-                    let first = last.get() - lines.matches('\n').count() as u64;
-                    for (position, json) in (first..).zip(lines.split('\n')) {
-                        let position = Position::new(position);
-                        let json = json.into();
-                        out.push(LinkOutput::Apply { epoch, position, json });
-                    }
+            let (epoch, last, lines) = match action {
+                LinkAction::Link(output) => {
+                    out.push(output);
+                    continue;
                 }
-                LinkAction::Splice(_) => {}
+                LinkAction::Lines { epoch, last, lines } => (epoch, last, lines),
+                LinkAction::Block { epoch, last, block } => (epoch, last, json_lines(&block)),
+                LinkAction::Splice(_) => continue,
+            };
+            let first = last.get() - lines.matches('\n').count() as u64;
+            for (position, json) in (first..).zip(lines.split('\n')) {
+                let position = Position::new(position);
+                out.push(LinkOutput::Apply { epoch, position, json: json.into() });
             }
         }
     }
@@ -335,6 +349,7 @@ impl Link {
             let output = match output {
                 FollowerOutput::Connect { node, session, after, .. } => {
                     self.request = session.0;
+                    self.wants_blocks = !self.decoder.is_in_first_block();
                     self.decoder = Decoder::default();
                     self.chunk_since = None;
                     self.asked = usize::from(node.get());

@@ -1,5 +1,6 @@
 //! Copies the log of a server into an engine.
 
+use alloc::borrow::Cow;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -7,6 +8,7 @@ use core::ops::Range;
 use everview_core::json::Json;
 use everview_core::{Engine, Epoch, Position, Timestamp};
 
+use super::block::json_lines;
 use super::link::{LinkAction, LogSplice, SplicedEvent};
 use super::{Link, LinkInput, LinkOutput, Merger};
 
@@ -111,8 +113,12 @@ impl Mirror {
     }
 
     /// Gives a new mirror a stored cursor and its events. Returns none if they do not fit.
-    pub(crate) fn resume(&mut self, head: Json<'_>, events: &[String]) -> Option<()> {
-        self.changes = self.link.resume(head, events)?;
+    pub(crate) fn resume(
+        &mut self,
+        head: Json<'_>,
+        parts: &mut dyn Iterator<Item = Cow<'_, [u8]>>,
+    ) -> Option<()> {
+        self.changes = self.link.resume(head, parts)?;
         Some(())
     }
 
@@ -125,6 +131,11 @@ impl Mirror {
     /// Returns true if the engine has an event of one of two regions.
     pub(crate) fn has_stamps(&self) -> bool {
         self.merger.as_ref().is_some_and(Merger::has_stamps)
+    }
+
+    /// Returns true if the next changes are blocks, which go to the end of the log and move no playhead.
+    pub(crate) fn has_only_blocks(&self) -> bool {
+        !self.has_stamps() && self.changes.iter().all(|it| matches!(it, LinkAction::Block { .. }))
     }
 
     /// Returns true if a stream enters or leaves a slice with events up to a position of the engine.
@@ -173,6 +184,19 @@ impl Mirror {
                 LinkAction::Link(change) => change,
                 LinkAction::Lines { epoch, last, lines } => {
                     LinkOutput::Apply { epoch, position: last, json: lines }
+                }
+                LinkAction::Block { epoch, last, block } => {
+                    mirrored.note_rewind(lines.take(engine, merger)?);
+                    let is_next =
+                        engine.head().get() + block.positions().len() as u64 == last.get();
+                    let appended = if is_next && !merger.has_stamps() {
+                        engine.receive_block(epoch, block)
+                    } else {
+                        Err(block)
+                    };
+                    mirrored.has_events = true;
+                    let Err(block) = appended else { continue };
+                    LinkOutput::Apply { epoch, position: last, json: json_lines(&block) }
                 }
                 LinkAction::Splice(splice) => {
                     note(splice.kept);

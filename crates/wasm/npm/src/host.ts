@@ -85,6 +85,9 @@ const [REST_MS, REST_TIMES] = [50, 8];
 /** The events in one step of building the past. With tables and sums, they take a few milliseconds. */
 const PAST_STEP_EVENTS = 8_192;
 
+/** The delay before a follower builds the past of what it has loaded. Drawing and keeping its rows comes first. */
+const PAST_DELAY_MS = 1_000;
+
 /** An engine with all that an `Everview` asks of it. */
 export class Host {
   /** The application that the worker's own file has imported. */
@@ -284,8 +287,12 @@ export class Host {
   /** Builds the past of a long load for so many events now, and for the others in steps between other tasks. */
   #buildPast(events: number): void {
     clearTimeout(this.#pastTimer);
-    if (this.#isClosed || this.#engine.buildPast(events)) return;
-    this.#pastTimer = setTimeout(() => this.#buildPast(PAST_STEP_EVENTS));
+    if (!this.#isClosed && !this.#findPanic() && !this.#engine.buildPast(events)) this.#schedulePast();
+  }
+
+  #schedulePast(delayMs?: number): void {
+    clearTimeout(this.#pastTimer);
+    this.#pastTimer = setTimeout(() => this.#buildPast(PAST_STEP_EVENTS), delayMs);
     (this.#pastTimer as { unref?(): void }).unref?.();
   }
 
@@ -316,11 +323,13 @@ export class Host {
       this.#engine.free();
       this.#engine = engine;
       this.#keeper.keepEvents(engine.__connection);
+      this.#schedulePast(PAST_DELAY_MS);
       this.#keeper.follow(engine.__connection);
     };
     const watch = () => {
       this.#headStart?.check();
       this.#keeper.changed();
+      if (engine.state.progress) this.#schedulePast(PAST_DELAY_MS);
       clearTimeout(this.#rest);
       // Answering large queries after each piece would take longer than the events do.
       const pause = engine.state.progress ? this.#restsUntil - performance.now() : 0;

@@ -1,6 +1,9 @@
 // Tests clients that are far behind a node. EVERVIEW is the command of the server.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -53,6 +56,7 @@ describe("a client that is behind", { concurrency: true, timeout: 120_000 }, () 
   for (const place of ["memory", "the log"]) {
     test(`gets pieces from ${place} over a line that cuts them, and tells its progress`, async (context) => {
       const { server, network, own, add } = await started(context);
+      network.headers = { accept: "text/event-stream; pieces=1" };
       if (place === "the log") await server.kill().then(() => server.start());
       await add(100);
       const [texts, seen] = [cutAndRead(network), []];
@@ -67,6 +71,48 @@ describe("a client that is behind", { concurrency: true, timeout: 120_000 }, () 
     });
   }
 
+  test("gets blocks, fetches a damaged one again, and can go back afterwards", async (context) => {
+    const { server, network, own, add } = await started(context);
+    for (let batch = 0; batch < 10; batch += 1) await add(1_500);
+    let blocks = 0;
+    network.change = (bytes) => {
+      const at = bytes.indexOf("event: block\n");
+      if (at < 0 || at + 200 >= bytes.length) return bytes;
+      blocks += 1;
+      if (blocks === 2) bytes[at + 200] ^= 1;
+      return bytes;
+    };
+
+    const live = await own(connect(network.url));
+
+    assert.deepEqual([live.head, live.digest, live.state.reloads], [19_500, (await server.views()).digest, 0]);
+    assert.ok(blocks > 2 && network.asked.filter((line) => line.includes("after=")).length > 1, `${network.asked}`);
+    live.seek(100);
+    const { rows } = await (await fetch(`${server.url}/views/sums?at=100`)).json();
+    assert.deepEqual(live.rows("sums").rows, rows.map(Object.values));
+  });
+
+  test("gets no cached block with an erased event", async (context) => {
+    const keys = join(mkdtempSync(join(tmpdir(), "everview-")), "log.keys");
+    context.after(() => rmSync(join(keys, ".."), { recursive: true }));
+    execFileSync(process.env.EVERVIEW, ["log-key", keys], { stdio: "pipe" });
+    const shop = await Shop.open(context, "--log-keys", keys);
+    await shop.place("north", 1, 4_200);
+    const visit = async () => {
+      const { network, own } = await behind(context, shop);
+      const texts = cutAndRead(network);
+      network.cuts = () => false;
+      (await own(connect(network.url, { token: token("root", "admin") }))).close();
+      return texts.join("");
+    };
+    assert.match(await visit(), /^event: block\ndata: [^\n]*customer of south-0/m);
+
+    await shop.ask("/streams/south-0", { method: "DELETE" });
+
+    const text = await visit();
+    assert.deepEqual([text.includes("event: block"), text.includes("south-0")], [true, false]);
+  });
+
   test("gets no piece unless it asks, and follows a node that has none", async (context) => {
     const { network, own, equals } = await started(context);
     network.headers = { accept: "text/event-stream" };
@@ -74,24 +120,30 @@ describe("a client that is behind", { concurrency: true, timeout: 120_000 }, () 
 
     await equals(await own(connect(network.url)));
 
-    assert.doesNotMatch(texts.join(""), /event: piece/);
+    assert.doesNotMatch(texts.join(""), /event: (piece|block)/);
   });
 
-  test("gets a large slice in pieces", async (context) => {
-    const shop = await Shop.open(context);
-    await shop.place("north", 1, 2_200);
-    await shop.kill().then(() => shop.start());
-    await shop.place("south", 1, 10);
-    await shop.place("north", 2_200, 2_300);
-    const { network, own } = await behind(context, shop);
-    const texts = cutAndRead(network);
+  for (const [form, headers] of [
+    ["piece", { accept: "text/event-stream; pieces=1" }],
+    ["block", {}],
+  ]) {
+    test(`gets a large slice in ${form}s, with no byte of other streams`, async (context) => {
+      const shop = await Shop.open(context);
+      await shop.place("north", 1, 2_200);
+      await shop.kill().then(() => shop.start());
+      await shop.place("south", 1, 10);
+      await shop.place("north", 2_200, 2_300);
+      const { network, own } = await behind(context, shop);
+      network.headers = headers;
+      const texts = cutAndRead(network);
 
-    const live = await own(connect(network.url, { token: token("ann") }));
+      const live = await own(connect(network.url, { token: token("ann") }));
 
-    assert.deepEqual([live.rows("orders", 0, 0).total, live.state.reloads], [2_300, 0]);
-    assert.match(texts.join(""), /^event: piece$/m);
-    assert.doesNotMatch(texts.join(""), /south/);
-  });
+      assert.deepEqual([live.rows("orders", 0, 0).total, live.state.reloads], [2_300, 0]);
+      assert.match(texts.join(""), new RegExp(`^event: ${form}$`, "m"));
+      assert.doesNotMatch(texts.join(""), /south/);
+    });
+  }
 
   test("shows a pending command once, also when its event comes within a piece", async (context) => {
     const shop = await Shop.open(context);

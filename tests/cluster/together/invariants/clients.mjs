@@ -56,17 +56,19 @@ export async function eachLiveListEqualsTheModel({ devices, ledger: { version } 
   }
 }
 
-/** The digest of the nodes includes their view in Rust, which this client lacks. */
-export async function theAuditorEqualsTheNodes({ bank, auditor: { client }, setup }) {
-  if (!setup.hasRust) return await bank.agree([client.live], PATIENCE);
-  await eventually("the auditor has the rows of the nodes", async () => {
-    assert.equal(client.live.position, (await bank.demand("/views")).position);
-    assert.deepEqual(client.rows("accounts"), (await bank.demand("/views/accounts")).rows);
+/** The digest of the nodes includes their view in Rust, which these clients lack. */
+export async function theAuditorsEqualTheNodes({ bank, auditor, jsonAuditor, setup }) {
+  const [ofBlocks, ofJson] = [auditor.client, jsonAuditor.client];
+  if (!setup.hasRust) return await bank.agree([ofBlocks.live, ofJson.live], PATIENCE);
+  await eventually("the auditors have the rows of the nodes", async () => {
+    assert.equal(ofBlocks.live.position, (await bank.demand("/views")).position);
+    assert.deepEqual(ofBlocks.rows("accounts"), (await bank.demand("/views/accounts")).rows);
+    assert.equal(ofJson.live.digest, ofBlocks.live.digest);
   });
 }
 
 /** A client reloads if its sum differs from the node's, which would hide another fault. */
-export function noClientHasReloaded({ devices, auditor }) {
-  for (const { user, client } of [...devices, auditor])
+export function noClientHasReloaded({ devices, auditor, jsonAuditor }) {
+  for (const { user, client } of [...devices, auditor, jsonAuditor])
     assert.equal(client.state.reloads, 0, `${user.name} has reloaded`);
 }

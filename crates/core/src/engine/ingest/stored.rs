@@ -1,10 +1,11 @@
 //! Storing events in Everview's own format, and reading them back.
 
 use alloc::borrow::Cow;
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use crate::engine::Engine;
-use crate::{Position, StoredError};
+use crate::{Epoch, Position, StoredBlock, StoredError};
 
 impl Engine {
     /// Returns the events after a position in Everview's own format. It is a fraction of the size
@@ -67,6 +68,23 @@ impl Engine {
             self.intake.accept(Some(gap), self.limits.kept);
         }
         self.follow(follows);
+        Ok(())
+    }
+
+    /// Appends events that another log accepted in an epoch, like [`Engine::receive_in`]. The playhead stays.
+    ///
+    /// # Errors
+    ///
+    /// Returns the block if the log cannot take it as it is. Its events have to be read as JSON then.
+    #[doc(hidden)]
+    pub fn receive_block(
+        &mut self,
+        epoch: Epoch,
+        block: Box<StoredBlock>,
+    ) -> Result<(), Box<StoredBlock>> {
+        let count = block.positions().len() as u64;
+        self.log.append_block(epoch, block)?;
+        self.intake.accepted += count;
         Ok(())
     }
 }

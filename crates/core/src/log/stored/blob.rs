@@ -22,7 +22,11 @@ impl<'a> StoredReader<'a> {
         if bytes.len() as u64 > limit {
             return Err(StoredError::TooLarge { limit, found: bytes.len() as u64 });
         }
-        let rest = bytes.strip_prefix(MAGIC).ok_or(StoredError::Foreign)?;
+        Self::open_with_magic(bytes, *MAGIC)
+    }
+
+    pub(super) fn open_with_magic(bytes: &'a [u8], magic: [u8; 8]) -> Result<Self, StoredError> {
+        let rest = bytes.strip_prefix(&magic).ok_or(StoredError::Foreign)?;
         let cut = StoredError::Damaged { offset: bytes.len(), detail: "the end" };
         let version = u64::from_le_bytes(*rest.first_chunk().ok_or(cut.clone())?);
         if !(FIRST_VERSION..=VERSION).contains(&version) {

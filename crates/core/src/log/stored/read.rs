@@ -11,7 +11,9 @@ use crate::log::automaton::EdgeId;
 use crate::log::deduplication::id_hash;
 use crate::log::kinds::split_input;
 use crate::log::segment_list::SegmentLocation;
-use crate::log::{EnvelopeRole, EventBlock, KindCode, Log, Segment, sequence_after};
+use crate::log::{
+    EnvelopeRole, EventBlock, FieldAutomaton, KindCode, Log, Segment, sequence_after,
+};
 
 /// The epochs and sequence numbers of stored events, by the indexes of the events.
 pub(super) struct StoredCounters {
@@ -42,8 +44,10 @@ impl Log {
         } else {
             let counters = StoredCounters::read(&mut blob, log.sources.len())?;
             while 0 < blob.left() {
-                log.read_edges(&mut blob)?;
-                log.read_block(&mut blob)?;
+                let block = blob.block(Arc::make_mut(&mut log.automaton))?;
+                let has_room = log.check_room(block.len()).is_ok();
+                blob.require(has_room, "more events than a log may have")?;
+                log.push_block(block);
             }
             counters
         };
@@ -77,37 +81,12 @@ impl Log {
         Ok(kinds)
     }
 
-    /// Reads the edges before a block. They get the next numbers in the automaton.
-    fn read_edges(&mut self, blob: &mut StoredReader<'_>) -> Result<(), StoredError> {
-        for _ in 0..blob.count()? {
-            let automaton = Arc::make_mut(&mut self.automaton);
-            let state = if let Some(before) = blob.index()?.checked_sub(1) {
-                EdgeId::try_from(before).ok().and_then(|before| automaton.state_after(before))
-            } else {
-                let (paths, input) = blob.kind()?;
-                let format = automaton.add_format(&paths, split_input(input).1);
-                format.and_then(|format| Some(automaton.format(format)?.start))
-            };
-            let state = state.ok_or_else(|| blob.damaged("an edge after nothing"))?;
-            let next = automaton.edge_count();
-            let edge = automaton.add_edge(state, blob.text()?);
-            blob.require(edge.map(usize::from) == Some(next), "a text that is no new edge")?;
-        }
-        Ok(())
-    }
-
-    /// Like [`EventBlock::read_checked`], it must not be inlined.
+    /// Appends the events of a checked block without looking for repeated ones. Like [`EventBlock::read_checked`],
+    /// it must not be inlined.
     #[inline(never)]
-    fn read_block(&mut self, blob: &mut StoredReader<'_>) -> Result<(), StoredError> {
-        let (mut bytes, offset) = blob.bytes()?;
-        let len = bytes.len();
-        let block = EventBlock::read_checked(&mut bytes, &self.automaton);
-        let block = block.map_err(|detail| StoredError::Damaged {
-            offset: offset + len - bytes.len(),
-            detail,
-        })?;
-        blob.require(bytes.is_empty(), "bytes after a block")?;
-        blob.require(self.check_room(block.len()).is_ok(), "more events than a log may have")?;
+    pub(super) fn push_block(&mut self, block: EventBlock) {
+        // Its caches are those of the last segment.
+        self.writer.reset();
         let first = self.len;
         let entries = Vec::with_capacity(block.len());
         let mut whole = Segment { block: block.into(), entries, ..Segment::default() };
@@ -121,6 +100,41 @@ impl Log {
         }
         self.writer.note_use();
         self.push_part(first, SegmentLocation::InMemory(Rc::new(whole)));
+    }
+}
+
+impl StoredReader<'_> {
+    /// Reads a block with the edges before it, which get the next numbers in the automaton.
+    pub(super) fn block(
+        &mut self,
+        automaton: &mut FieldAutomaton,
+    ) -> Result<EventBlock, StoredError> {
+        self.edges(automaton)?;
+        let (mut bytes, offset) = self.bytes()?;
+        let len = bytes.len();
+        let block = EventBlock::read_checked(&mut bytes, automaton);
+        let block = block.map_err(|detail| StoredError::Damaged {
+            offset: offset + len - bytes.len(),
+            detail,
+        })?;
+        self.require(bytes.is_empty(), "bytes after a block")?;
+        Ok(block)
+    }
+
+    fn edges(&mut self, automaton: &mut FieldAutomaton) -> Result<(), StoredError> {
+        for _ in 0..self.count()? {
+            let state = if let Some(before) = self.index()?.checked_sub(1) {
+                EdgeId::try_from(before).ok().and_then(|before| automaton.state_after(before))
+            } else {
+                let (paths, input) = self.kind()?;
+                let format = automaton.add_format(&paths, split_input(input).1);
+                format.and_then(|format| Some(automaton.format(format)?.start))
+            };
+            let state = state.ok_or_else(|| self.damaged("an edge after nothing"))?;
+            let next = automaton.edge_count();
+            let edge = automaton.add_edge(state, self.text()?);
+            self.require(edge.map(usize::from) == Some(next), "a text that is no new edge")?;
+        }
         Ok(())
     }
 }

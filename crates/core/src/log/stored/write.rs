@@ -81,11 +81,7 @@ impl Log {
                 writer.copy(&mut block, event, edges.renumbered(event.edges()));
                 next += 1;
                 if block.room() == 0 || next == self.len {
-                    edges.put_new(out);
-                    let mut bytes = Vec::with_capacity(block.written_bytes());
-                    block.write(&mut bytes);
-                    put(out, bytes.len() as u64);
-                    out.extend_from_slice(&bytes);
+                    edges.put_block(out, &block);
                     block = block.successor();
                     writer = BlockWriter::default();
                 }
@@ -117,7 +113,7 @@ impl Log {
 }
 
 /// Numbers the edges in the order in which the stored events use them.
-struct StoredEdges<'a> {
+pub(super) struct StoredEdges<'a> {
     automaton: &'a FieldAutomaton,
     numbers: Vec<Option<EdgeId>>,
     count: EdgeId,
@@ -128,13 +124,13 @@ struct StoredEdges<'a> {
 }
 
 impl<'a> StoredEdges<'a> {
-    fn new(automaton: &'a FieldAutomaton) -> Self {
+    pub(super) fn new(automaton: &'a FieldAutomaton) -> Self {
         let numbers = vec![None; automaton.edge_count()];
         Self { automaton, numbers, count: 0, written: 0, unwritten: Vec::new(), walk: Vec::new() }
     }
 
     /// Returns the stored numbers of an event's edges.
-    fn renumbered(&mut self, edges: &[EdgeId]) -> &[EdgeId] {
+    pub(super) fn renumbered(&mut self, edges: &[EdgeId]) -> &[EdgeId] {
         self.walk.clear();
         for edge in edges {
             let number = self.numbers[usize::from(*edge)].unwrap_or_else(|| self.add(*edge));
@@ -153,11 +149,15 @@ impl<'a> StoredEdges<'a> {
         *self.numbers[usize::from(edge)].insert(self.count - 1)
     }
 
-    /// Writes the list of the edges that are new since the last call.
-    fn put_new(&mut self, out: &mut Vec<u8>) {
+    /// Writes the list of the edges that are new since the last call, and then the block that has them.
+    pub(super) fn put_block(&mut self, out: &mut Vec<u8>, block: &EventBlock) {
         put(out, (self.count - self.written).into());
         out.append(&mut self.unwritten);
         self.written = self.count;
+        let mut bytes = Vec::with_capacity(block.written_bytes());
+        block.write(&mut bytes);
+        put(out, bytes.len() as u64);
+        out.extend_from_slice(&bytes);
     }
 }
 

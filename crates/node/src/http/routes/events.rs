@@ -167,7 +167,7 @@ async fn respond(
     let start = FollowStart { history, position: shared, wanted };
     let mut events =
         FollowerStream::new(node, start, fields, heartbeat_period, new_follower, limited, slice);
-    events.takes_chunks = event_stream::takes_chunks(headers);
+    events.format = event_stream::EventFormat::of(headers);
     Ok((cursor, event_stream::response(events.body())).into_response())
 }
 

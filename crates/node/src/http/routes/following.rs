@@ -19,8 +19,8 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::slice;
-use crate::feed::{EventFilter, FollowerKind, NextEvents, chunk_frames, frames};
-use crate::http::event_stream;
+use crate::feed::{EncodedBlock, EventFilter, FollowerKind, NextEvents, chunk_frames, frames};
+use crate::http::event_stream::{self, EventFormat};
 use crate::http::middleware::authorization::IsLimited;
 use crate::http::routes::status::NewFollower;
 use crate::log::LogError;
@@ -28,6 +28,9 @@ use crate::node::{Node, Pager};
 use crate::platform::metrics::FollowerGuard;
 use crate::services::status::FollowerRegistration;
 use crate::slices::Slice;
+
+/// The fewest events that a follower has to lack to get blocks.
+const MIN_BLOCK_LAG: u64 = 4_096;
 
 /// The place in the log where a follower begins, and the events that it wants.
 pub(crate) struct FollowStart {
@@ -43,8 +46,7 @@ pub(super) struct FollowerStream {
     history: History,
     wanted: EventFilter,
     pager: Pager,
-    /// True if the follower reads chunks.
-    pub(crate) takes_chunks: bool,
+    pub(crate) format: EventFormat,
     limited: IsLimited,
     /// The slice of an end user. The stream that is followed may leave it at any time.
     slice: Option<Slice>,
@@ -96,7 +98,7 @@ impl FollowerStream {
             node,
             history,
             wanted,
-            takes_chunks: false,
+            format: EventFormat::Single,
             limited,
             slice,
             position,
@@ -155,9 +157,17 @@ impl FollowerStream {
             // Subscribed before the feed is read, so no event in between is missed.
             news.as_mut().enable();
             let feed = &self.node.feed;
-            let takes_all = self.takes_chunks && self.wanted.is_all();
-            let chunk = takes_all.then(|| feed.chunk_after(self.position)).flatten();
-            match chunk.unwrap_or_else(|| feed.after(self.position, &self.wanted)) {
+            let takes_all = self.format.has_chunks() && self.wanted.is_all();
+            let next = if self.wants_block() {
+                let cached = feed.blocks.get(&self.history, self.position);
+                cached.map_or(NextEvents::Older, |block| {
+                    NextEvents::Frames(block.message(feed.head()).into(), block.last)
+                })
+            } else {
+                let chunk = takes_all.then(|| feed.chunk_after(self.position)).flatten();
+                chunk.unwrap_or_else(|| feed.after(self.position, &self.wanted))
+            };
+            match next {
                 NextEvents::Frames(bytes, last) => {
                     self.position = last;
                     // With a filter, these are whole commits.
@@ -194,9 +204,17 @@ impl FollowerStream {
         }
     }
 
+    /// Returns true if the next events go out as a block, which is made from the log even if the feed has them.
+    fn wants_block(&self) -> bool {
+        self.format == EventFormat::Blocks
+            && self.wanted.is_all()
+            && self.position.get() + MIN_BLOCK_LAG <= self.node.feed.head().get()
+            && self.node.writer.failure().is_none()
+    }
+
     /// Returns the next events, and announces to a follower with a filter if a transaction ends after them.
     fn announce_end(&mut self, events: Bytes, is_end: bool) -> Bytes {
-        if !self.takes_chunks || self.wanted.is_all() {
+        if !self.format.has_chunks() || self.wanted.is_all() {
             return events;
         }
         self.lacks_end |= !events.is_empty();
@@ -206,11 +224,14 @@ impl FollowerStream {
         events
     }
 
-    /// Reads the next events from the log, because the feed no longer has them.
+    /// Reads the next events from the log.
     async fn read(&mut self) -> Result<Bytes, LogError> {
         let head = self.node.feed.head();
+        let after = self.position;
+        let wants_block = self.wants_block();
+        let boundary = wants_block.then(|| self.node.feed.blocks.boundary_after(after)).flatten();
         let Some((mut records, mut last)) =
-            self.pager.page(&self.wanted, self.position, head).await?
+            self.pager.page(&self.wanted, after, boundary.unwrap_or(head)).await?
         else {
             return Ok(Bytes::new());
         };
@@ -230,7 +251,14 @@ impl FollowerStream {
         } else {
             return Ok(Bytes::new());
         }
-        Ok(if self.takes_chunks {
+        if let Some(block) =
+            wants_block.then(|| EncodedBlock::of(&records, &self.history)).flatten()
+        {
+            self.node.feed.blocks.insert(&self.history, after, &block);
+            self.position = block.last;
+            return Ok(block.message(head).into());
+        }
+        Ok(if self.format.has_chunks() {
             self.announce_end(chunk_frames(&records, &self.history, head, &self.wanted), is_end)
         } else {
             frames(&records, &self.history, &self.wanted)

@@ -125,7 +125,7 @@ async fn respond(
     let start = SliceStart { history, position: shared, claim };
     let mut sending =
         SliceStream::new(node, start, following, change, heartbeat_period, new_follower);
-    sending.takes_chunks = event_stream::takes_chunks(headers);
+    sending.format = event_stream::EventFormat::of(headers);
     let is_large = sending.is_large();
     let mut response = event_stream::response(sending.body(first));
     if !is_large {

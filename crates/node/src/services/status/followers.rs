@@ -265,7 +265,7 @@ mod tests {
         all[2].wait();
 
         let listed = followers.list(
-            &CommitFeed::new(crate::log::FollowerHistories::default(), Position::new(100)),
+            &CommitFeed::new(crate::log::FollowerHistories::default(), Position::new(100), 0),
             2,
             now,
         );

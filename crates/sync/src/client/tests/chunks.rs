@@ -3,13 +3,12 @@
 use everview_core::Rng;
 
 use super::*;
-use crate::wire::{
-    ACCEPT_PIECES, Decoder, EventStamp, LinkInput, LinkOutput, PieceWriter, Resume, SliceSum,
-};
+use crate::wire::block::ACCEPT_BLOCKS;
+use crate::wire::{Decoder, EventStamp, LinkInput, LinkOutput, PieceWriter, Resume, SliceSum};
 
 /// The number of events in the log, and the first one of its second term.
-const EVENTS: u64 = 300;
-const SECOND: u64 = 120;
+pub(super) const EVENTS: u64 = 300;
+pub(super) const SECOND: u64 = 120;
 
 fn two_terms() -> History {
     let lineage = Lineage::new(8);
@@ -17,12 +16,12 @@ fn two_terms() -> History {
     history().followed_by(Term { lineage, epoch, first: Position::new(SECOND) })
 }
 
-fn json(position: u64) -> String {
+pub(super) fn json(position: u64) -> String {
     let subject = position % 7;
     format!(r#"{{"id":"{position}","source":"/s","type":"T","subject":"ä-{subject}"}}"#)
 }
 
-fn piece(positions: &[u64], head: u64, json: &dyn Fn(u64) -> String) -> String {
+pub(super) fn piece(positions: &[u64], head: u64, json: &dyn Fn(u64) -> String) -> String {
     let mut writer = PieceWriter::new(Position::new(head));
     for &position in positions {
         let lineage = Lineage::new(if position < SECOND { 7 } else { 8 });
@@ -32,13 +31,13 @@ fn piece(positions: &[u64], head: u64, json: &dyn Fn(u64) -> String) -> String {
 }
 
 /// Returns the beginning of a node's answer to a client that is at a position.
-fn going_on(after: u64) -> String {
+pub(super) fn going_on(after: u64) -> String {
     let event_id = (after > 0).then(|| after.to_string());
     written(&Frame::Continue { epoch: Epoch::new(2), history: two_terms(), event_id })
 }
 
 impl Driver {
-    fn ids(&self) -> Vec<u64> {
+    pub(super) fn ids(&self) -> Vec<u64> {
         self.engine.log().after(Position::START).map(|event| event.id.parse().unwrap()).collect()
     }
 
@@ -57,7 +56,7 @@ impl Driver {
     ) {
         let request = self.begin("/events", 200, STREAM);
         let fetch = self.open.iter().find(|it| it.request == request).unwrap();
-        assert_eq!(fetch.headers, [("accept", ACCEPT_PIECES.to_owned())]);
+        assert_eq!(fetch.headers, [("accept", ACCEPT_BLOCKS.to_owned())]);
         let after: Resume = fetch.address.split_once("after=").unwrap().1.parse().unwrap();
         let mut text = going_on(after.position().get());
         let mut rest = &all[all.partition_point(|it| *it <= after.position().get())..];
@@ -77,7 +76,7 @@ impl Driver {
     }
 }
 
-fn below(rng: &mut Rng, end: usize) -> usize {
+pub(super) fn below(rng: &mut Rng, end: usize) -> usize {
     rng.below(end as u64).try_into().unwrap()
 }
 

@@ -42,12 +42,7 @@ impl Link {
     /// Returns none unless a chunk is whole and has the next events, in order. Then it returns
     /// their streams, if a slice is followed.
     fn streams_of_run<'p>(&self, chunk: &'p EventChunk) -> Option<Vec<Cow<'p, str>>> {
-        let mut before = self.follower.position();
-        let is_next = |position: &Position| {
-            let before = core::mem::replace(&mut before, *position);
-            before < *position && (self.filtered.is_some() || before == position.previous())
-        };
-        if chunk.positions.len() < 3 || !chunk.positions.iter().all(is_next) || !chunk.is_whole() {
+        if chunk.positions.len() < 3 || !self.are_next(&chunk.positions) || !chunk.is_whole() {
             return None;
         }
         let Some(slice) = self.slice() else { return Some(Vec::new()) };

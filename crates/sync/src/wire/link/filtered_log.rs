@@ -43,7 +43,7 @@ pub(super) struct SliceStreams {
     /// together, so that it never has a part of a stream.
     waiting: Vec<Entry>,
     /// The sum of the JSON that has come on this connection.
-    received: SliceSum,
+    pub(super) received: SliceSum,
     pub(super) proof: SliceProof,
     /// True if the next request has to list the streams.
     pub(super) must_list: bool,

@@ -1,14 +1,17 @@
-//! The cursor and the events of a link, as texts that outlive a program.
+//! The cursor and the events of a link, in forms that outlive a program.
 
+use alloc::borrow::Cow;
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
-use everview_cluster::Cursor;
-use everview_core::Position;
+use everview_cluster::{Cursor, Lineage};
 use everview_core::json::{Json, quote};
+use everview_core::{Epoch, Position, StoredBlock, StoredError};
 
 use super::{Link, LinkAction, LinkOutput, event_from};
+use crate::wire::chunk::EventChunk;
 use crate::wire::decode::{history, number};
 use crate::wire::write_history;
 
@@ -42,36 +45,75 @@ impl Link {
         cursor.map(|cursor| self.follower.resume_from(cursor)).is_some()
     }
 
-    /// Gives a new link a cursor and its events. Returns their changes, or none if they do not fit.
+    /// Gives a new link a cursor and its events, in parts that are blocks or lines of text. Returns their changes, or
+    /// none if they do not fit.
     pub(in crate::wire) fn resume(
         &mut self,
         head: Json<'_>,
-        texts: &[String],
+        parts: &mut dyn Iterator<Item = Cow<'_, [u8]>>,
     ) -> Option<Vec<LinkAction>> {
         let cursor = cursor_in(head)?;
         let mut changes = Vec::new();
-        let mut last = Position::START;
-        for text in texts {
-            for line in text.lines() {
-                let (position, json) = line.split_once(' ')?;
-                let mut position = Position::new(position.parse().ok()?);
-                let mut json = json.into();
-                if position <= last || cursor.position < position {
-                    return None;
+        for part in parts {
+            match StoredBlock::read(&part) {
+                Ok(block) => self.resume_block(&cursor, block, &mut changes)?,
+                Err(StoredError::Foreign) => {
+                    for line in str::from_utf8(&part).ok()?.lines() {
+                        let (position, json) = line.split_once(' ')?;
+                        let position = Position::new(position.parse().ok()?);
+                        changes.push(self.resume_event(&cursor, position, json)?);
+                    }
                 }
-                last = position;
-                let epoch = cursor.history.terms().iter().rfind(|term| term.first <= last)?.epoch;
-                if let Some(filtered) = &mut self.filtered {
-                    let event = event_from(json, filtered.slice.is_some())?;
-                    position = filtered.push(position, &event.subject);
-                    json = event.data;
-                }
-                changes.push(LinkAction::Link(LinkOutput::Apply { epoch, position, json }));
+                Err(_) => return None,
             }
         }
+        let last = self.follower.position();
+        let is_whole = last == cursor.position || self.filtered.is_some() && last < cursor.position;
         self.follower.resume_from(cursor);
-        (self.count() == changes.len() as u64).then_some(changes)
+        is_whole.then_some(changes)
     }
+
+    fn resume_block(
+        &mut self,
+        cursor: &Cursor,
+        block: Box<StoredBlock>,
+        changes: &mut Vec<LinkAction>,
+    ) -> Option<()> {
+        let positions = Some(block.positions()).filter(|positions| self.are_next(positions))?;
+        let last = *positions.last()?;
+        let epoch = epoch_at(cursor, last)?;
+        if epoch_at(cursor, positions[0])? == epoch {
+            self.resume_at(last);
+            changes.push(self.append_block(epoch, block));
+            return Some(());
+        }
+        for (position, json) in EventChunk::of_block(Lineage::default(), last, &block).events() {
+            changes.push(self.resume_event(cursor, position, json)?);
+        }
+        Some(())
+    }
+
+    fn resume_event(&mut self, cursor: &Cursor, in_log: Position, json: &str) -> Option<LinkAction> {
+        let epoch = epoch_at(cursor, in_log).filter(|_| self.are_next(&[in_log]))?;
+        self.resume_at(in_log);
+        let mut position = in_log;
+        let mut json = json.into();
+        if let Some(filtered) = &mut self.filtered {
+            let event = event_from(json, filtered.slice.is_some())?;
+            position = filtered.push(in_log, &event.subject);
+            json = event.data;
+        }
+        Some(LinkAction::Link(LinkOutput::Apply { epoch, position, json }))
+    }
+
+    /// Notes how far the kept events have been read, so that the next ones are checked as those of a node are.
+    fn resume_at(&mut self, position: Position) {
+        self.follower.resume_from(Cursor { position, ..Cursor::default() });
+    }
+}
+
+fn epoch_at(cursor: &Cursor, position: Position) -> Option<Epoch> {
+    Some(cursor.history.terms().iter().rfind(|term| term.first <= position)?.epoch)
 }
 
 fn cursor_in(head: Json<'_>) -> Option<Cursor> {

@@ -83,6 +83,10 @@ impl Link {
                 return self.receive_event(now, lineage, position, json, out);
             }
             NodeMessage::Chunk(chunk) => return self.receive_chunk(now, &chunk, out),
+            NodeMessage::Block { lineage, head, block } => {
+                self.head = head;
+                return self.receive_block(now, lineage, block, out);
+            }
             NodeMessage::Frame(Frame::Heartbeat(pulse), notes) => {
                 // With a filter, a node that is written to may never have sent all up to its latest head.
                 let heads = [self.head, pulse.head];
@@ -146,7 +150,7 @@ impl Link {
         Ok(())
     }
 
-    fn followed_slice(&mut self) -> Option<&mut SliceStreams> {
+    pub(super) fn followed_slice(&mut self) -> Option<&mut SliceStreams> {
         self.follower.node()?;
         self.filtered.as_mut()?.slice.as_mut()
     }

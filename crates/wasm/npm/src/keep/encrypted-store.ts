@@ -11,11 +11,11 @@ export const ROWS = "rows";
 
 const NONCE_BYTES = 12;
 
-const encode = (text: string) => new TextEncoder().encode(text);
+const encode = (content: string | Bytes) => (typeof content === "string" ? new TextEncoder().encode(content) : content);
 
-/** Returns the name of a record or a part for any text: 32 hexadecimal digits. */
-export async function nameOf(text: string): Promise<string> {
-  const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", encode(text)), 0, 16);
+/** Returns the name of a record or a part for any content: 32 hexadecimal digits. */
+export async function nameOf(content: string | Bytes): Promise<string> {
+  const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", encode(content)), 0, 16);
   return Array.from(digest, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
@@ -59,6 +59,13 @@ export class EncryptedStore {
 
   /** Returns the texts of a part by their names, or only one. A damaged text is undefined. */
   async read(part: string, name = ""): Promise<Map<string, string | undefined>> {
+    const decoder = new TextDecoder();
+    const records = await this.readBytes(part, name);
+    return new Map(Array.from(records, ([name, bytes]) => [name, bytes && decoder.decode(bytes)]));
+  }
+
+  /** Does the same for binary records. */
+  async readBytes(part: string, name = ""): Promise<Map<string, Bytes | undefined>> {
     const records = await this.#records.read(`${part}.${name}`);
     const opened = records.map(
       async ([whole, bytes]) => [whole.slice(part.length + 1), await this.#decrypt(whole, bytes)] as const,
@@ -85,7 +92,7 @@ export class EncryptedStore {
    * Makes these the only texts of a part. Those that are undefined stay as they are. If some of them are missing,
    * nothing is written, and their names are returned.
    */
-  async replace(part: string, texts: Map<string, string | undefined>): Promise<string[]> {
+  async replace(part: string, texts: Map<string, string | Bytes | undefined>): Promise<string[]> {
     const sealed = new Map<string, Bytes | undefined>();
     // One by one, since each takes several times its size meanwhile.
     for (const [name, text] of texts) {
@@ -100,12 +107,12 @@ export class EncryptedStore {
     this.#records.close();
   }
 
-  async #encrypt(name: string, text: string): Promise<Bytes> {
+  async #encrypt(name: string, content: string | Bytes): Promise<Bytes> {
     const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
     const sealed = await crypto.subtle.encrypt(
       { ...CIPHER, iv, additionalData: encode(name) },
       this.#records.key,
-      encode(text),
+      encode(content),
     );
     const bytes = new Uint8Array(NONCE_BYTES + sealed.byteLength);
     bytes.set(iv);
@@ -113,12 +120,10 @@ export class EncryptedStore {
     return bytes;
   }
 
-  async #decrypt(name: string, bytes: Bytes): Promise<string | undefined> {
+  async #decrypt(name: string, bytes: Bytes): Promise<Bytes | undefined> {
     try {
       const cipher = { ...CIPHER, iv: bytes.subarray(0, NONCE_BYTES), additionalData: encode(name) };
-      return new TextDecoder().decode(
-        await crypto.subtle.decrypt(cipher, this.#records.key, bytes.subarray(NONCE_BYTES)),
-      );
+      return new Uint8Array(await crypto.subtle.decrypt(cipher, this.#records.key, bytes.subarray(NONCE_BYTES)));
     } catch {
       return undefined;
     }

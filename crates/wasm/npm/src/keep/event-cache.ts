@@ -3,11 +3,11 @@
 // others.
 
 import { type EncryptedStore, nameOf } from "./encrypted-store.js";
-import { isFull } from "./record-store.js";
+import { type Bytes, isFull } from "./record-store.js";
 import { EVENTS, type StorageQueue } from "./storage-queue.js";
 
 /** The number of events in each block but the last. */
-const BLOCK_EVENTS = 512;
+const BLOCK_EVENTS = 4_096;
 
 /** The delay for which new events are collected before a write. Removals do not wait. */
 const WRITE_INTERVAL_MS = 1_000;
@@ -20,13 +20,15 @@ const DAMAGED = "the kept events were damaged, so they are loaded from the serve
 export interface EventProvider {
   state: { status: string; rewinds: number };
   kept(): [head: string, count: number, unchanged: number | undefined] | undefined;
-  keptEvents(from: number, to: number): string | undefined;
+  keptBlock(from: number, to: number): Bytes | undefined;
 }
 
 interface BlockManifest {
   client: string;
   count: number;
   blocks: string[];
+  /** `BLOCK_EVENTS`. Earlier releases, whose blocks are 512 lines of JSON, leave it out. */
+  blockEvents?: number;
 }
 
 export class EventCache {
@@ -34,7 +36,7 @@ export class EventCache {
   #storage: StorageQueue;
   #urls: string;
   #part = "";
-  #loaded: [string, string[]] | undefined;
+  #loaded: [string, Bytes[]] | undefined;
   /** The last head that was read or written. Its count ends before the first event that has changed since. */
   #head: BlockManifest = { client: "", count: 0, blocks: [] };
   /** True if the storage may have something that the engine no longer has. */
@@ -54,14 +56,14 @@ export class EventCache {
     await this.#storage.run(undefined, async (store) => {
       this.#part = `${EVENTS}.${await nameOf(this.#urls)}`;
       // In a folder, another process may be in the middle of a write.
-      if (this.#read(await store.read(this.#part)) || this.#read(await store.read(this.#part))) return;
+      if (this.#read(await store.readBytes(this.#part)) || this.#read(await store.readBytes(this.#part))) return;
       this.#storage.note(DAMAGED);
       await this.#remove(store);
     });
   }
 
   /** Hands over the head of the client and the blocks, if there are any. */
-  take(): [string, string[]] | undefined {
+  take(): [string, Bytes[]] | undefined {
     const loaded = this.#loaded;
     this.#loaded = undefined;
     this.#isResumed = loaded !== undefined;
@@ -111,14 +113,17 @@ export class EventCache {
     if (write) void this.#storage.run(undefined, write);
   }
 
-  #read(texts: Map<string, string | undefined>): boolean {
-    if (texts.size === 0) return true;
-    const head: BlockManifest | null = JSON.parse(texts.get(HEAD) ?? "null");
-    const blocks = head?.blocks.map((name) => texts.get(name));
+  #read(records: Map<string, Bytes | undefined>): boolean {
+    if (records.size === 0) return true;
+    const headBytes = records.get(HEAD);
+    const head: BlockManifest | undefined = headBytes && JSON.parse(new TextDecoder().decode(headBytes));
+    const blocks = head?.blocks.map((name) => records.get(name));
     if (!head || !blocks?.every((block) => block !== undefined)) return false;
-    [this.#head, this.#loaded, this.#hasRemoved] = [head, [head.client, blocks], false];
+    // Blocks of an earlier release are read, and all written anew with the next save.
+    this.#head = head.blockEvents === BLOCK_EVENTS ? head : { ...head, count: 0 };
+    this.#loaded = [head.client, blocks];
     // A process that was killed in the middle of a write has left blocks behind.
-    if (texts.size > blocks.length + 1) this.#hasRemoved = true;
+    this.#hasRemoved = records.size > blocks.length + 1;
     return true;
   }
 
@@ -140,19 +145,19 @@ export class EventCache {
     this.#hasRemoved = false;
     if (this.#isGivenUp) return hasRemoved ? (store) => this.#remove(store) : undefined;
     const blocks = known.blocks.slice(0, Math.floor(known.count / BLOCK_EVENTS));
-    const texts: (string | undefined)[] = [];
+    const changed: (Bytes | undefined)[] = [];
     for (let from = blocks.length * BLOCK_EVENTS; from < count; from += BLOCK_EVENTS)
-      texts.push(source.keptEvents(from, Math.min(from + BLOCK_EVENTS, count)));
+      changed.push(source.keptBlock(from, Math.min(from + BLOCK_EVENTS, count)));
 
     return async (store) => {
       try {
         if (hasRemoved) await this.#storage.removeRows(store);
-        const records = new Map<string, string | undefined>(blocks.map((name) => [name, undefined]));
-        for (const text of texts) {
-          if (text === undefined) throw new Error("the engine cannot read its events");
-          records.set(await nameOf(text), text);
+        const records = new Map<string, string | Bytes | undefined>(blocks.map((name) => [name, undefined]));
+        for (const block of changed) {
+          if (block === undefined) throw new Error("the engine cannot read its events");
+          records.set(await nameOf(block), block);
         }
-        const head = { client, count, blocks: [...records.keys()] };
+        const head = { client, count, blocks: [...records.keys()], blockEvents: BLOCK_EVENTS };
         const [missing] = await store.replace(this.#part, records.set(HEAD, JSON.stringify(head)));
         if (missing === undefined) {
           this.#head = head;

@@ -101,10 +101,41 @@ describe("keep over a folder", { concurrency: 3, timeout: 300_000 }, () => {
         [third.connection.status, third.pending, third.storage],
         ["reconnecting", [], { status: "kept", problem: undefined, held: 0 }],
       );
-      assert.equal((await files("events")).length, 4);
+      assert.equal((await files("events")).length, 2);
       for (const file of await files()) assert.ok(!readFileSync(file).includes("north"));
     });
   }
+
+  test("lines of JSON that an earlier release kept become blocks, of which later events rewrite only the last", async (context) => {
+    const shop = await Shop.open(context);
+    const { visit, files, folder } = device(context, shop);
+    const again = () => visit("ann", token("ann", "admin"));
+    await shop.place("north", 1, 9_000);
+    (await again()).close();
+    const store = await EncryptedStore.open({ user: "ann", folder });
+    const part = `events.${await nameOf(shop.url)}`;
+    const { client, count } = JSON.parse((await store.read(part, "head")).get("head"));
+    const lines = (await shop.ask("/events")).split("\n", count).map((json, at) => `${at + 1} ${json}\n`);
+    const records = new Map();
+    while (lines.length > 0) {
+      const text = lines.splice(0, 512).join("");
+      records.set(await nameOf(text), text);
+    }
+    await store.replace(part, records.set("head", JSON.stringify({ client, count, blocks: [...records.keys()] })));
+
+    received.delete(shop.url);
+    const second = await again();
+    await second.send(...order("new-1"));
+    const converted = await files("events");
+    await second.send(...order("new-2"));
+
+    assert.ok(received.get(shop.url) < 50_000, `${received.get(shop.url)} bytes`);
+    const unchanged = (await files("events")).filter((file) => converted.includes(file));
+    assert.deepEqual([converted.length, unchanged.length], [4, 3]);
+    const expected = await streams(second);
+    await shop.kill();
+    assert.deepEqual(await streams(await again()), expected);
+  });
 
   test("commands outlive their program, go out in order, and a rejection is told until it is dismissed", async (context) => {
     const shop = await Shop.open(context);

@@ -13,8 +13,8 @@ use everview_protocol::wire::{
 use futures_util::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::feed::{FollowerKind, for_followers, lineage_at};
-use crate::http::event_stream;
+use crate::feed::{EncodedBlock, FollowerKind, for_followers, lineage_at};
+use crate::http::event_stream::{self, EventFormat};
 use crate::http::middleware::authorization::IsLimited;
 use crate::http::routes::following::{heartbeat, spread, until_next_history};
 use crate::http::routes::status::NewFollower;
@@ -44,8 +44,7 @@ pub(super) struct SliceStream {
     history: History,
     following: SliceSubscription,
     pager: Pager,
-    /// True if the follower reads chunks.
-    pub(super) takes_chunks: bool,
+    pub(super) format: EventFormat,
     /// The first change, until it is begun, with the sum that the follower claims to have.
     first: Option<(SliceChange, Option<SliceSum>)>,
     /// The position that the follower is at after the present change, and the sum that it has then.
@@ -83,7 +82,7 @@ impl SliceStream {
             node,
             history,
             following,
-            takes_chunks: false,
+            format: EventFormat::Single,
             first: Some((change, claim)),
             position,
             sum: SliceSum::default(),
@@ -153,7 +152,7 @@ impl SliceStream {
             }
             // The past of a stream must not show before the transaction that lets it enter.
             self.lacks_end = may_enter && 1 < self.unsent.len();
-            if self.lacks_end && self.takes_chunks {
+            if self.lacks_end && self.format.has_chunks() {
                 text.push_str(transaction::BEGIN);
             }
         }
@@ -177,7 +176,7 @@ impl SliceStream {
             notes.sum = Some(self.sum.with(self.sent));
             let beat = heartbeat(&self.node, FollowerKind::Slice, IsLimited(true), notes);
             text.push_str(&String::from_utf8_lossy(&beat));
-        } else if self.unsent.is_empty() && self.lacks_end && self.takes_chunks {
+        } else if self.unsent.is_empty() && self.lacks_end && self.format.has_chunks() {
             text.push_str(transaction::END);
         }
         Ok(())
@@ -242,15 +241,19 @@ impl SliceStream {
         Ok(claim.is_none_or(|claim| claim == before))
     }
 
-    /// Writes the next events: from memory as long as it has them, or else from the log.
+    /// Writes the next events: from memory as long as it has them, or else from the log. A block is always made from
+    /// the log, and for this follower alone.
     async fn write_events(&mut self, text: &mut String) -> Result<(), LogError> {
         let node = Arc::clone(&self.node);
         let mut bytes = 0;
         let mut last = None;
         // A few events take fewer bytes with their distances.
-        let is_behind = self.takes_chunks && self.unsent.len() > CHUNK_EVENTS;
+        let is_behind = self.format.has_chunks() && self.unsent.len() > CHUNK_EVENTS;
         let mut chunk = is_behind.then(|| PieceWriter::new(node.feed.head()));
-        while bytes < PAGE_BYTES
+        let wants_block =
+            is_behind && self.format == EventFormat::Blocks && node.writer.failure().is_none();
+        while !wants_block
+            && bytes < PAGE_BYTES
             && let Some((position, stream)) = self.unsent.last()
             && let Some(json) = node.feed.json_at(*position, stream)
         {
@@ -259,7 +262,15 @@ impl SliceStream {
         }
         if bytes == 0 {
             let wanted: Vec<_> = self.unsent.iter().rev().take(CHUNK_EVENTS).cloned().collect();
-            for record in self.pager.at(&wanted).await? {
+            let records = self.pager.at(&wanted).await?;
+            let block = wants_block.then(|| EncodedBlock::of(&records, &self.history)).flatten();
+            if let Some(block) = block {
+                // More events follow, so no end of a transaction is due. The sum of the JSON leaves blocks out.
+                self.unsent.truncate(self.unsent.len() - block.count);
+                text.push_str(&block.message(node.feed.head()));
+                return Ok(());
+            }
+            for record in records {
                 let json = for_followers(record.position, &record.json);
                 self.write(&json, &mut chunk, &mut last, text);
             }
