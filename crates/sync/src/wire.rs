@@ -71,8 +71,8 @@ pub use merge::{EventStamp, Merger};
 pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
 pub use resume::{Resume, ResumeError};
 pub use slice::{
-    COMPARE, EXPIRY_HEADER, NO_TAG, RIGHTS_HEADER, ROLE_HEADER, SLICE_HEADER, SliceSum,
-    StreamFinder, USER_HEADER, own_key, write_later, write_left,
+    ACCEPT_PADDED_SNAPSHOT, COMPARE, EXPIRY_HEADER, NO_TAG, RIGHTS_HEADER, ROLE_HEADER,
+    SLICE_HEADER, SliceSum, StreamFinder, USER_HEADER, own_key, write_later, write_left,
 };
 pub use status::{
     FollowerStatus, FollowersReport, HistoryReport, Lag, Liveness, NodeStatus, Period,

@@ -3,23 +3,23 @@
 //! The events always give the same rows. So whenever a snapshot cannot be used, the client loads
 //! them instead, and a notice says why.
 
-use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use everview_cluster::Lineage;
 use everview_core::{Digest, Engine, Position, RestoreError};
 
 use super::pending_request::RequestPurpose;
 use super::{AnswerHead, Client, ClientError, Phase};
-use crate::wire::{Link, Mirror, bits, cursor};
+use crate::wire::{ACCEPT_PADDED_SNAPSHOT, Link, Mirror, bits, cursor};
 
 /// The number of reloads after which a slice is loaded by its events. Then a stream that enters or
 /// leaves costs only its own.
 const MAX_RELOADS: u32 = 3;
 
-/// The maximum number of events in the snapshot of a slice. Each takes memory, and no node sends as many.
-const MAX_EVENTS: u64 = 1 << 22;
+/// The characters that are shown of the reason why a node has no snapshot.
+const MAX_REASON_LENGTH: usize = 200;
 
 /// The reason why an engine cannot take a snapshot.
 #[derive(Debug, thiserror::Error)]
@@ -59,6 +59,18 @@ impl SnapshotState {
     pub(super) fn receive_head(&mut self, head: AnswerHead<'_>) {
         let digest = head.get("everview-digest").and_then(bits).map(Digest::from_u128);
         self.label = head.get("everview-cursor").and_then(cursor).zip(digest);
+    }
+
+    /// Reads a response as [`ACCEPT_PADDED_SNAPSHOT`] describes it.
+    fn receive_padded(&mut self, bytes: &[u8]) {
+        let mut parts = bytes.trim_ascii_start().splitn(2, |byte| *byte == b'\n');
+        let line = String::from_utf8_lossy(parts.next().unwrap_or_default());
+        let (place, digest) = line.split_once(' ').unwrap_or_default();
+        self.label = cursor(place).zip(bits(digest).map(Digest::from_u128));
+        match (self.label, parts.next()) {
+            (Some(_), Some(snapshot)) => self.stage = SnapshotStage::Arrived(snapshot.into()),
+            _ => self.refuse(line.chars().take(MAX_REASON_LENGTH).collect()),
+        }
     }
 
     pub(super) fn notice(&self) -> Option<String> {
@@ -110,7 +122,10 @@ impl Client {
             let definitions = Digest::of(self.agreement.text.as_bytes());
             let of_slice = format!("/slice/snapshot?definitions={definitions}");
             let path = if self.follows_slice() { &of_slice } else { "/snapshot" };
-            self.get(RequestPurpose::Snapshot, self.subscription.node, path);
+            let node = self.subscription.node;
+            let url = [&self.nodes[node], path].concat();
+            let headers = vec![("accept", ACCEPT_PADDED_SNAPSHOT.into())];
+            self.fetch(RequestPurpose::Snapshot, node, url, headers, None);
         }
         self.snapshot.stage == SnapshotStage::Asked || self.snapshot.has_arrived()
     }
@@ -119,6 +134,7 @@ impl Client {
     pub(super) fn receive_snapshot(&mut self, response: Result<Vec<u8>, ClientError>) {
         self.handshake.note_progress(self.now);
         match response {
+            Ok(bytes) if bytes.starts_with(b"\n") => self.snapshot.receive_padded(&bytes),
             Ok(bytes) => self.snapshot.stage = SnapshotStage::Arrived(bytes),
             Err(error) => self.snapshot.refuse(error.message),
         }
@@ -169,9 +185,6 @@ impl Client {
                 engine.define(&theirs.tables())?;
                 // The sum of the slice will show whether it has the events up to that position.
                 engine.resume(bytes)?;
-                if MAX_EVENTS < engine.head().get() {
-                    return Err(RestoreError::Foreign);
-                }
             } else {
                 engine.define(theirs)?;
                 engine.resume_at(bytes, position, digest)?;

@@ -219,9 +219,20 @@ impl Link {
         let Some(positions) = self.positions() else {
             return Some(position).filter(|it| (Position::new(1)..=self.position()).contains(it));
         };
-        let at = usize::try_from(position.get().checked_sub(1)?).ok()?;
-        // Of the events in a snapshot, only the last has its own position.
-        positions.get(at).filter(|it| positions.get(at + 1) != Some(it)).copied()
+        let (snapshot_events, snapshot_end) = self.snapshot();
+        match position.get().checked_sub(snapshot_events)?.checked_sub(1) {
+            Some(at) => positions.get(usize::try_from(at).ok()?).copied(),
+            // Of the events in a snapshot, only the last has a known position.
+            None => (0 < snapshot_events).then_some(snapshot_end),
+        }
+    }
+
+    /// Returns the number of events in the snapshot of a slice, and the position of their last one in the node's log.
+    const fn snapshot(&self) -> (u64, Position) {
+        match &self.filtered {
+            Some(filtered) => (filtered.snapshot_events, filtered.snapshot_end),
+            None => (0, Position::START),
+        }
     }
 
     /// Returns the position in the node's log up to which all wanted events were passed on.
@@ -231,7 +242,8 @@ impl Link {
 
     /// Returns the position of the last event that has arrived, also within a transaction.
     pub(crate) fn last_received(&self) -> Position {
-        let last = |filtered: &FilteredLog| filtered.positions.last().copied().unwrap_or_default();
+        let last =
+            |filtered: &FilteredLog| *filtered.positions.last().unwrap_or(&filtered.snapshot_end);
         self.filtered.as_ref().map_or(self.follower.position(), last)
     }
 
@@ -259,7 +271,7 @@ impl Link {
     pub const fn position(&self) -> Position {
         match (self.positions(), &self.held) {
             (Some([.., last]), _) => *last,
-            (Some([]), _) => Position::START,
+            (Some([]), _) => self.snapshot().1,
             (None, Some(held)) => held.after,
             (None, None) => self.follower.position(),
         }

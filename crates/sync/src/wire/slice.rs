@@ -42,6 +42,12 @@ pub const EXPIRY_HEADER: &str = "everview-expires-in";
 /// The last message of a connection whose follower has to list its streams.
 pub const COMPARE: &str = "event: compare\ndata: {}\n\n";
 
+/// The `Accept` header of a follower that waits for a snapshot while line feeds arrive. If a node needs long, it
+/// sends these in place of the headers with the cursor and the digest. Then comes the line `CURSOR DIGEST` and the
+/// snapshot, or a line with the reason why there is none.
+#[doc(hidden)]
+pub const ACCEPT_PADDED_SNAPSHOT: &str = "application/octet-stream; padded=1";
+
 /// The bytes of names after which a message ends, since lines are limited.
 const LEFT_BYTES: usize = 1 << 20;
 

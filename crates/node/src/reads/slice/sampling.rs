@@ -82,14 +82,18 @@ pub(super) async fn events_of(
     whole: &SliceChange,
     readers: &ReaderPool,
 ) -> Result<Vec<(Position, Arc<str>)>, LogError> {
-    let mut events = Vec::new();
-    let streams = whole.missing.iter().map(|it| Arc::clone(&it.stream)).collect();
-    let found = readers.positions(streams, (Position::START, whole.position)).await?;
-    for (missing, positions) in whole.missing.iter().zip(found) {
-        events.extend(positions.into_iter().map(|it| (it, Arc::clone(&missing.stream))));
-    }
-    events.sort_unstable();
-    Ok(events)
+    let streams: Vec<_> = whole.missing.iter().map(|it| Arc::clone(&it.stream)).collect();
+    let found = readers.positions(streams.clone(), (Position::START, whole.position)).await?;
+    // With millions of events, this would hold up other requests on this thread.
+    let sort = move || {
+        let mut events = Vec::with_capacity(found.iter().map(Vec::len).sum());
+        for (stream, positions) in streams.iter().zip(found) {
+            events.extend(positions.into_iter().map(|it| (it, Arc::clone(stream))));
+        }
+        events.sort_unstable_by_key(|(position, _)| *position);
+        events
+    };
+    tokio::task::spawn_blocking(sort).await.map_err(|error| LogError::Other(error.into()))
 }
 
 /// Returns the events of a whole slice in the order of the log, unless they are too large or cannot be read.

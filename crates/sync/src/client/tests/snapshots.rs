@@ -166,3 +166,25 @@ fn an_event_of_one_of_two_regions_ends_the_use_of_snapshots() {
     driver.request("/events?after=0");
     assert_eq!((driver.engine.head().get(), driver.times("/snapshot").len()), (0, 1));
 }
+
+#[test]
+fn a_client_waits_for_a_snapshot_as_long_as_line_feeds_arrive() {
+    let mut node = node(COUNTS, 3);
+    let label = format!("{}.3 {}\n", Lineage::new(7), node.digest());
+    let snapshot = [label.as_bytes(), &node.snapshot_of_views()].concat();
+    for (end, base) in [(&snapshot[..], 3), (b"the slice has changed meanwhile\n", 0)] {
+        let mut driver = asking(None);
+        let request = driver.begin("/snapshot", 200, "");
+
+        for _ in 0..100 {
+            driver.step(ClientInput::Bytes { request, bytes: b"\n" });
+            driver.wait(1_000);
+        }
+        driver.step(ClientInput::Bytes { request, bytes: end });
+        driver.step(ClientInput::End { request, error: None });
+
+        assert_eq!(driver.engine.log().base().get(), base);
+        let notices = driver.client.notices(&driver.engine).concat();
+        assert_eq!(notices.ends_with(": the slice has changed meanwhile"), base == 0, "{notices}");
+    }
+}

@@ -8,7 +8,7 @@ use core::fmt::Write as _;
 
 use everview_cluster::Entry;
 use everview_core::json::quote;
-use everview_core::{Epoch, Position};
+use everview_core::{Epoch, Log, Position};
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
@@ -22,7 +22,11 @@ type StreamCounts = HashMap<Arc<str>, u64, FixedState>;
 pub(super) struct FilteredLog {
     /// The route of the events, up to the cursor.
     pub(super) path: String,
-    /// The position of each event in the node's log.
+    /// The number of events in the snapshot that a slice has started from, and the position of their last one in
+    /// the node's log. Of these events, only the number in each stream is known.
+    pub(super) snapshot_events: u64,
+    pub(super) snapshot_end: Position,
+    /// The position of each later event in the node's log.
     pub(super) positions: Vec<Position>,
     /// The head of the last heartbeat, if no event came after it.
     pub(super) quiet: Option<Position>,
@@ -35,7 +39,7 @@ pub(super) struct FilteredLog {
 /// The streams of a slice.
 #[derive(Debug, Default)]
 pub(super) struct SliceStreams {
-    /// The stream of each event in the engine, the number of events of each stream, and their sum.
+    /// The stream of each event after the snapshot, the number of all events of each stream, and their sum.
     streams: Vec<Arc<str>>,
     counts: StreamCounts,
     sum: SliceSum,
@@ -137,7 +141,30 @@ impl SliceStreams {
     }
 }
 
+impl LogSplice {
+    /// Returns a change that reaches into a snapshot. No engine can apply it, so its client begins anew.
+    const fn within_snapshot() -> Self {
+        Self { kept: Position::START, events: Vec::new() }
+    }
+}
+
 impl FilteredLog {
+    /// Begins after a snapshot that ends at a position of the node's log, and from which an engine has this log.
+    pub(super) fn start_after(&mut self, position: Position, log: &Log) {
+        self.snapshot_events = log.head().get();
+        self.snapshot_end = position;
+        let Some(slice) = &mut self.slice else { return };
+        for (stream, events) in log.streams().filter(|(_, events)| 0 < *events) {
+            slice.sum.add(stream, events);
+            slice.counts.insert(stream.into(), events);
+        }
+    }
+
+    /// Returns the position in the engine after so many events behind the snapshot.
+    const fn in_engine(&self, count: usize) -> Position {
+        Position::new(self.snapshot_events + count as u64)
+    }
+
     /// Notes the next event, and returns its position in the engine.
     pub(super) fn push(&mut self, position: Position, stream: &str) -> Position {
         if let Some(slice) = &mut self.slice {
@@ -145,7 +172,7 @@ impl FilteredLog {
             slice.streams.push(count(&mut slice.counts, stream));
         }
         self.positions.push(position);
-        in_engine(self.positions.len())
+        self.in_engine(self.positions.len())
     }
 
     /// Removes the events after a position of the node's log. If there were any, returns the last
@@ -158,7 +185,7 @@ impl FilteredLog {
         }
         let has_lost = kept < self.positions.len();
         self.positions.truncate(kept);
-        has_lost.then(|| in_engine(kept))
+        has_lost.then(|| self.in_engine(kept))
     }
 
     /// Removes the events of streams that have left the slice.
@@ -169,15 +196,23 @@ impl FilteredLog {
             count(&mut left, stream);
         }
         slice.waiting.retain(|entry| !left.contains_key(entry.event.subject.as_str()));
-        let kept = slice.streams.iter().position(|stream| left.contains_key(stream))?;
-        let mut events = Vec::new();
-        for (known, position, stream) in self.take_from(kept) {
-            if !left.contains_key(&stream) {
+        let first = slice.streams.iter().position(|stream| left.contains_key(stream));
+        let mut change =
+            first.map(|kept| LogSplice { kept: self.in_engine(kept), events: Vec::new() });
+        for (known, position, stream) in self.take_from(first.unwrap_or(self.positions.len())) {
+            if let Some(change) = change.as_mut().filter(|_| !left.contains_key(&stream)) {
                 self.push(position, &stream);
-                events.push(SplicedEvent::Known(known));
+                change.events.push(SplicedEvent::Known(known));
             }
         }
-        Some(LogSplice { kept: in_engine(kept), events })
+        let slice = self.slice.as_mut()?;
+        for stream in streams {
+            if let Some(events) = slice.counts.remove(stream.as_str()) {
+                slice.sum.remove(stream, events);
+                change = Some(LogSplice::within_snapshot());
+            }
+        }
+        change
     }
 
     /// Compares the slice with the node's sum. If they are equal, returns the change for the waiting
@@ -200,6 +235,9 @@ impl FilteredLog {
 
     fn insert(&mut self, past: Vec<Entry>) -> Option<LogSplice> {
         let first = past.first()?.position;
+        if first <= self.snapshot_end {
+            return Some(LogSplice::within_snapshot());
+        }
         let kept = self.positions.partition_point(|one| *one < first);
         let mut known = self.take_from(kept).into_iter().peekable();
         let mut events = Vec::new();
@@ -216,17 +254,17 @@ impl FilteredLog {
                 events.push(SplicedEvent::New(epoch, Arc::unwrap_or_clone(event).data));
             }
         }
-        Some(LogSplice { kept: in_engine(kept), events })
+        Some(LogSplice { kept: self.in_engine(kept), events })
     }
 
     /// Takes out the events from an index on. Returns the positions of each in the engine and in the
     /// node's log, and its stream.
     fn take_from(&mut self, kept: usize) -> Vec<(Position, Position, Arc<str>)> {
-        let Some(slice) = &mut self.slice else { return Vec::new() };
+        let Some(slice) = &self.slice else { return Vec::new() };
         let events = (kept..self.positions.len())
-            .map(|at| (in_engine(at + 1), self.positions[at], Arc::clone(&slice.streams[at])))
+            .map(|at| (self.in_engine(at + 1), self.positions[at], Arc::clone(&slice.streams[at])))
             .collect();
-        slice.truncate(kept);
+        self.slice.iter_mut().for_each(|slice| slice.truncate(kept));
         self.positions.truncate(kept);
         events
     }
@@ -241,8 +279,4 @@ fn count(counts: &mut StreamCounts, stream: &str) -> Arc<str> {
     let stream = Arc::from(stream);
     counts.insert(Arc::clone(&stream), 1);
     stream
-}
-
-const fn in_engine(count: usize) -> Position {
-    Position::new(count as u64)
 }

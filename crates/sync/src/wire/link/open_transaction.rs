@@ -98,7 +98,7 @@ impl Link {
         }
     }
 
-    /// Returns the positions in the node's log of the engine's events, if only a part is followed.
+    /// Returns the positions in the node's log of the engine's events after its snapshot, if only a part is followed.
     pub(super) const fn positions(&self) -> Option<&[Position]> {
         let Some(filtered) = &self.filtered else { return None };
         Some(match &self.held {

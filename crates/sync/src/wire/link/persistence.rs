@@ -18,7 +18,8 @@ use crate::wire::write_history;
 impl Link {
     /// Returns the number of events that were passed on.
     pub(crate) fn count(&self) -> u64 {
-        self.positions().map_or(self.position().get(), |positions| positions.len() as u64)
+        let later = self.positions().map(|positions| positions.len() as u64);
+        later.map_or(self.position().get(), |later| self.snapshot().0 + later)
     }
 
     /// Appends the cursor as members of a JSON object. The epoch is left out: a server that is
@@ -93,7 +94,12 @@ impl Link {
         Some(())
     }
 
-    fn resume_event(&mut self, cursor: &Cursor, in_log: Position, json: &str) -> Option<LinkAction> {
+    fn resume_event(
+        &mut self,
+        cursor: &Cursor,
+        in_log: Position,
+        json: &str,
+    ) -> Option<LinkAction> {
         let epoch = epoch_at(cursor, in_log).filter(|_| self.are_next(&[in_log]))?;
         self.resume_at(in_log);
         let mut position = in_log;

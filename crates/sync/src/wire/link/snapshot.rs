@@ -9,12 +9,7 @@ impl Link {
     /// Lets a new link begin after a snapshot, from which an engine has this log.
     pub(crate) fn start_after(&mut self, lineage: Lineage, position: Position, log: &Log) {
         if let Some(filtered) = &mut self.filtered {
-            // The proof of a slice counts these events too. They all get the position of the last.
-            for (stream, events) in log.streams() {
-                for _ in 0..events {
-                    filtered.push(position, stream);
-                }
-            }
+            filtered.start_after(position, log);
         }
         // This term only gives the first request its cursor. No node has it, so the follower forgets
         // the snapshot unless it is confirmed.

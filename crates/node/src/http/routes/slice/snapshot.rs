@@ -2,17 +2,20 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Extension;
 use axum::body::Body;
 use axum::extract::{Query, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use everview_core::Digest;
 use everview_protocol::definitions;
-use futures_util::stream;
+use everview_protocol::wire::ACCEPT_PADDED_SNAPSHOT;
+use futures_util::{Stream, StreamExt as _, stream};
 use serde::Deserialize;
+use tokio::time::timeout;
 use utoipa::IntoParams;
 
 use crate::feed::{FollowerKind, cursor_at};
@@ -21,10 +24,13 @@ use crate::http::middleware::authorization::{IsLimited, WithinScope};
 use crate::http::middleware::gzip::HighCompression;
 use crate::http::routes::state::snapshot_headers;
 use crate::node::Node;
-use crate::reads::slice::snapshot::NoSnapshot;
+use crate::reads::slice::snapshot::{NoSnapshot, SliceSnapshot};
 
 /// The bytes that are compressed at a time, so that other connections get their turn.
 const CHUNK_BYTES: usize = 256 << 10;
+
+/// The time after which a client that waits gets the next sign of life.
+const PADDING_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -49,6 +55,7 @@ pub(in crate::http) async fn slice_snapshot(
     Query(query): Query<SnapshotQuery>,
     IsLimited(is_limited): IsLimited,
     WithinScope(scope): WithinScope,
+    headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let slice = super::of(&node, scope.unwrap_or_else(super::all_streams))?;
     // Read first: after a failover in between, the cursor is outdated instead of the rows.
@@ -63,15 +70,56 @@ pub(in crate::http) async fn slice_snapshot(
         return Err(NoSnapshot::OtherDefinitions.into());
     }
     let definitions = definitions::parse(&text).map_err(|_| NoSnapshot::Unfolded)?;
-    let snapshot =
-        slice.snapshot(&definitions, &node.views, &node.readers, &node.snapshot_permits).await?;
-
-    let headers = snapshot_headers(cursor_at(&history, snapshot.position), snapshot.digest);
-    let bytes = Bytes::from(snapshot.bytes);
-    let chunks: Vec<Result<Bytes, Infallible>> =
-        bytes.chunks(CHUNK_BYTES).map(|chunk| Ok(bytes.slice_ref(chunk))).collect();
-    Ok((headers, Extension(HighCompression), Body::from_stream(stream::iter(chunks)))
+    let mut folding = Box::pin(async move {
+        let Node { views, readers, snapshot_permits, .. } = &*node;
+        let snapshot = slice.snapshot(&definitions, views, readers, snapshot_permits).await?;
+        Ok::<_, NoSnapshot>((cursor_at(&history, snapshot.position), snapshot))
+    });
+    let takes_padding = headers.get(header::ACCEPT).is_some_and(|it| it == ACCEPT_PADDED_SNAPSHOT);
+    let (cursor, snapshot) = match timeout(PADDING_INTERVAL, &mut folding).await {
+        Ok(result) => result?,
+        Err(_) if takes_padding => return Ok(padded(folding, IsLimited(is_limited))),
+        Err(_) => folding.await?,
+    };
+    let body = Body::from_stream(chunks(snapshot.bytes).map(Ok::<_, Infallible>));
+    Ok((snapshot_headers(cursor, snapshot.digest), Extension(HighCompression), body)
         .into_response())
+}
+
+fn chunks(bytes: Vec<u8>) -> impl Stream<Item = Bytes> {
+    let bytes = Bytes::from(bytes);
+    stream::iter(bytes.chunks(CHUNK_BYTES).map(|chunk| bytes.slice_ref(chunk)).collect::<Vec<_>>())
+}
+
+/// Returns a response as [`ACCEPT_PADDED_SNAPSHOT`] describes it. `folding` results in a cursor and its snapshot.
+fn padded(
+    folding: impl Future<Output = Result<(String, SliceSnapshot), NoSnapshot>> + Send + Unpin + 'static,
+    IsLimited(is_limited): IsLimited,
+) -> Response {
+    let line = |text: String| stream::iter([Bytes::from(text + "\n")]);
+    let parts = stream::unfold(Some(folding), move |folding| async move {
+        let mut folding = folding?;
+        let (text, bytes, rest) = match timeout(PADDING_INTERVAL, &mut folding).await {
+            Err(_) => (String::new(), Vec::new(), Some(folding)),
+            Ok(Ok((cursor, snapshot))) => {
+                (format!("{cursor} {}", snapshot.digest), snapshot.bytes, None)
+            }
+            Ok(Err(reason)) => {
+                let problem = Problem::from(reason);
+                let reported = problem.discreet().filter(|_| is_limited).unwrap_or(problem);
+                (reported.body()["detail"].as_str().unwrap_or_default().into(), Vec::new(), None)
+            }
+        };
+        Some((line(text).chain(chunks(bytes)), rest))
+    });
+    let body = line(String::new()).chain(parts.flatten()).map(Ok::<_, Infallible>);
+    let headers = [
+        ("content-type", "application/octet-stream"),
+        ("cache-control", "no-store"),
+        // Otherwise proxies may hold the line feeds back.
+        ("x-accel-buffering", "no"),
+    ];
+    (headers, Extension(HighCompression), Body::from_stream(body)).into_response()
 }
 
 impl From<NoSnapshot> for Problem {
