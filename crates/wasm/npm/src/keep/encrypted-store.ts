@@ -13,6 +13,11 @@ const NONCE_BYTES = 12;
 
 const encode = (content: string | Bytes) => (typeof content === "string" ? new TextEncoder().encode(content) : content);
 
+const isSame = (one: Bytes, other: Bytes) => one.length === other.length && one.every((byte, at) => byte === other[at]);
+
+/** The records of a read, by their whole names. */
+export type DecryptionCache = Map<string, { sealed: Bytes; plain: Bytes | undefined }>;
+
 /** Returns the name of a record or a part for any content: 32 hexadecimal digits. */
 export async function nameOf(content: string | Bytes): Promise<string> {
   const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", encode(content)), 0, 16);
@@ -57,19 +62,27 @@ export class EncryptedStore {
     await (folder ? deleteFolder(`${folder}/${name}`) : deleteDatabase(name));
   }
 
-  /** Returns the texts of a part by their names, or only one. A damaged text is undefined. */
-  async read(part: string, name = ""): Promise<Map<string, string | undefined>> {
+  /**
+   * Returns the texts of a part by their names, or only one. A damaged text is undefined. With a cache, it decrypts only
+   * the records that have changed since the last read with that cache.
+   */
+  async read(part: string, name = "", cache?: DecryptionCache): Promise<Map<string, string | undefined>> {
     const decoder = new TextDecoder();
-    const records = await this.readBytes(part, name);
+    const records = await this.readBytes(part, name, cache);
     return new Map(Array.from(records, ([name, bytes]) => [name, bytes && decoder.decode(bytes)]));
   }
 
   /** Does the same for binary records. */
-  async readBytes(part: string, name = ""): Promise<Map<string, Bytes | undefined>> {
+  async readBytes(part: string, name = "", cache?: DecryptionCache): Promise<Map<string, Bytes | undefined>> {
     const records = await this.#records.read(`${part}.${name}`);
-    const opened = records.map(
-      async ([whole, bytes]) => [whole.slice(part.length + 1), await this.#decrypt(whole, bytes)] as const,
-    );
+    const known = new Map(cache);
+    cache?.clear();
+    const opened = records.map(async ([whole, sealed]) => {
+      const before = known.get(whole);
+      const plain = before && isSame(before.sealed, sealed) ? before.plain : await this.#decrypt(whole, sealed);
+      cache?.set(whole, { sealed, plain });
+      return [whole.slice(part.length + 1), plain] as const;
+    });
     return new Map(await Promise.all(opened));
   }
 

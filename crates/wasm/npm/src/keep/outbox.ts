@@ -3,7 +3,7 @@
 
 import { coded } from "../border.js";
 import type { Command, Outcome } from "../exports.js";
-import { type EncryptedStore, nameOf } from "./encrypted-store.js";
+import { type DecryptionCache, type EncryptedStore, nameOf } from "./encrypted-store.js";
 import { isFull } from "./record-store.js";
 import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
 import { EVENTS, type StorageQueue } from "./storage-queue.js";
@@ -112,6 +112,8 @@ export class Outbox {
   /** The commands and withdrawals in the storage when it was last read. */
   #found: StoredCommands = new Map();
   #withdrawals: Withdrawal[] = [];
+  /** The storage is read at each wake and each message of another tab, and few commands have changed by then. */
+  #decrypted: DecryptionCache = new Map();
   /** The keys of commands that are being withdrawn, or belong to another login. */
   #skipped = new Set<string>();
   /** The keys of commands that are sent or settled here. */
@@ -465,7 +467,10 @@ export class Outbox {
   }
 
   async #read(store: EncryptedStore): Promise<void> {
-    [this.#found, this.#withdrawals] = await Promise.all([readCommands(store), readWithdrawals(store)]);
+    [this.#found, this.#withdrawals] = await Promise.all([
+      readCommands(store, undefined, this.#decrypted),
+      readWithdrawals(store),
+    ]);
     for (const sent of this.#found.values()) this.#order = Math.max(this.#order, sent?.order ?? 0);
     for (const entry of this.#queued) if (this.#isWithdrawn(entry)) entry.stop.abort();
     this.#adopt();

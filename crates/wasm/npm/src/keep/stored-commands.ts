@@ -1,7 +1,7 @@
 // The records of commands, which a page and its engine both write. docs/internals/formats.md describes them.
 
 import { plainType } from "../app/versions.js";
-import { type EncryptedStore, nameOf } from "./encrypted-store.js";
+import { type DecryptionCache, type EncryptedStore, nameOf } from "./encrypted-store.js";
 import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
 
 export const COMMANDS = "commands";
@@ -61,8 +61,12 @@ export async function channelOf(user: string): Promise<BroadcastChannel> {
 }
 
 /** Returns all commands, or only the one with a name. */
-export async function readCommands(store: EncryptedStore, only?: string): Promise<StoredCommands> {
-  const texts = await store.read(COMMANDS, only);
+export async function readCommands(
+  store: EncryptedStore,
+  only?: string,
+  cache?: DecryptionCache,
+): Promise<StoredCommands> {
+  const texts = await store.read(COMMANDS, only, cache);
   const found: StoredCommands = new Map();
   for (const [whole, text] of texts) {
     const [name, kind] = whole.split(".");

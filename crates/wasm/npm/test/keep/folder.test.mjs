@@ -366,6 +366,20 @@ describe("keep over a folder", { concurrency: 3, timeout: 300_000 }, () => {
   }
 });
 
+test("a read with a cache decrypts only the records that have changed", async (context) => {
+  const store = await EncryptedStore.open({ user: "ann", folder: device(context).folder });
+  const cache = new Map();
+  for (const name of ["a", "b", "c"]) await store.put("commands", name, name);
+  await store.read("commands", "", cache);
+  await store.put("commands", "b", "changed");
+  await store.remove("commands", "c");
+  const decrypt = context.mock.method(crypto.subtle, "decrypt");
+
+  const texts = await store.read("commands", "", cache);
+
+  assert.deepEqual([[...texts.values()], decrypt.mock.callCount(), cache.size], [["a", "changed"], 1, 2]);
+});
+
 test("without `keep`, pending commands are listed too", async (context) => {
   const shop = await Shop.open(context);
   const db = await Everview.open();
