@@ -11,7 +11,7 @@ const CHUNK = 1 << 20;
 const [packageFolder, events] = process.argv.slice(2);
 const memory = rememberMemory();
 const beforeInit = mainThreadMs();
-const { Engine, Reader, init } = await import(join(packageFolder, "index.js"));
+const { Engine, Reader, init } = await import(join(packageFolder, "everview.node.js"));
 await init();
 const initMs = mainThreadMs() - beforeInit;
 const isStored = events.endsWith(".batches");

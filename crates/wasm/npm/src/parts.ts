@@ -9,7 +9,8 @@
 const asset = ({ href }: URL) => import(/* @vite-ignore */ /* webpackIgnore: true */ href);
 
 export const parts: {
-  wasm(): Promise<typeof import("./wasm.js")>;
+  /** With the plugin of `vite.ts`, it is the URL of the module's file. */
+  wasm(): Promise<typeof import("./wasm.js")> | URL;
   script(): Promise<typeof import("./script.js")>;
   beside(): Promise<typeof import("./beside.js")>;
 } =

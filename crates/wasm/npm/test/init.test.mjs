@@ -16,6 +16,8 @@ test("the template has no type errors, passes its test, and warns of trial users
   project.run(["node_modules/typescript/bin/tsc"]);
   assert.match(project.run(["node_modules/vitest/vitest.mjs", "run"]), /2 passed/);
   assert.match(project.run([VITE, "build"]), /uses everview\/trial, which throws in production/);
+  const modules = readdirSync(join(project.folder, "dist/assets")).filter((name) => /wasm|seldom/.test(name));
+  assert.match(modules.join(), /^everview_bg-[\w-]+\.wasm$/);
   assert.ok(!readdirSync(project.folder).includes(".everview"));
 });
 
