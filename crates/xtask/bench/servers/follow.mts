@@ -5,8 +5,9 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, createReadStream, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { pathToFileURL } from "node:url";
 
 import { Line } from "../visit/line.js";
@@ -17,6 +18,8 @@ const [EVENTS, ROUNDS] = process.argv.slice(4).map(Number);
 const { Everview } = await import(pathToFileURL(join(packageFolder, "everview.js")).href);
 
 const ROWS = 20_000;
+/** The rows among which all events are shared in `measureBusyRows`. */
+const BUSY_ROWS = 1_000;
 const WORDS = "login page export fails slow crash search empty menu after update wrong total mail sync dark".split(" ");
 const ISSUES = join(folder, "issues.toml");
 writeFileSync(
@@ -60,57 +63,86 @@ function issueEvent(number: number, update: number): string {
   return `${JSON.stringify({ specversion: "1.0", id: randomUUID(), source: "/tracker", type, subject: `issue-${number}`, time, data })}\n`;
 }
 
+type Node = Awaited<ReturnType<typeof start>>;
+
+/** Opens some issues, or updates each of them once. */
+async function writeIssues(node: Node, count: number, update: number) {
+  for (let first = 0; first < count; first += 500)
+    await node.ask("/events", Array.from({ length: 500 }, (_, at) => issueEvent(first + at, update)).join(""));
+}
+
+/** Returns the seconds and kilobytes of a first visit. Without a live query, a client gets no snapshot. */
+async function firstVisit(node: Node, count: number, hasLiveQuery: boolean) {
+  const { rows } = await node.ask("/views/issues?limit=50");
+  // Each visit has a line of its own, since `fetch` would use the connections of the last one.
+  const line = new Line();
+  const url = `${await line.open(new Map(), node.address)}/node`;
+  const db = await Everview.open();
+  const query = { view: "issues", limit: 50 };
+  const list = hasLiveQuery ? db.live(query) : undefined;
+  const current = new Promise<void>((resolve) => list?.subscribe(() => list.isCurrent && resolve()));
+  const time = await seconds(() => Promise.race([db.follow(url, { token: SLICE_KEY }), current]));
+  const kilobytes = line.received / 1_000;
+  assert.deepEqual(await db.page(query), { rows, count });
+  db.close();
+  return { time, kilobytes };
+}
+
 async function measureVisits() {
   const node = await start("issues", ISSUES);
   for (let update = 0; update <= 5; update += 1) {
-    for (let first = 0; first < ROWS; first += 500)
-      await node.ask("/events", Array.from({ length: 500 }, (_, at) => issueEvent(first + at, update)).join(""));
+    await writeIssues(node, ROWS, update);
     if (update % 5 > 0) continue;
-    const { rows } = await node.ask("/views/issues?limit=50");
-    // Without a live query, a client only loads the events, as those of earlier releases do.
     for (const way of ["snapshot", "events"]) {
-      // Each visit has a line of its own, since `fetch` would use the connections of the last one.
-      const line = new Line();
-      const url = `${await line.open(new Map(), node.address)}/node`;
-      const db = await Everview.open();
-      const query = { view: "issues", limit: 50 };
-      const list = way === "snapshot" ? db.live(query) : undefined;
-      const current = new Promise<void>((resolve) => list?.subscribe(() => list.isCurrent && resolve()));
-      note(
-        `${way}-time`,
-        update,
-        "everview",
-        await seconds(() => Promise.race([db.follow(url, { token: SLICE_KEY }), current])),
-      );
-      note(`${way}-data`, update, "everview", line.received / 1_000);
-      assert.deepEqual(await db.page(query), { rows, count: ROWS });
-      db.close();
+      const { time, kilobytes } = await firstVisit(node, ROWS, way === "snapshot");
+      note(`${way}-time`, update, "everview", time);
+      note(`${way}-data`, update, "everview", kilobytes);
     }
+  }
+  await node.end("SIGTERM");
+}
+
+async function measureBusyRows() {
+  const node = await start("busy", ISSUES);
+  const updates = Math.ceil(EVENTS / BUSY_ROWS);
+  for (let update = 0; update <= updates; update += 1) {
+    await writeIssues(node, BUSY_ROWS, update);
+    if (update % updates > 0) continue;
+    const { kilobytes } = await firstVisit(node, BUSY_ROWS, true);
+    note(update === 0 ? "quiet-data" : "busy-data", 1, "everview", kilobytes);
   }
   await node.end("SIGTERM");
 }
 
 async function measureLongLog() {
   const node = await start("orders", ORDERS);
-  for (const body of batches(0, EVENTS)) await node.ask("/events", body);
+  const file = join(folder, "orders.ndjson");
+  for (const body of batches(0, EVENTS)) {
+    await node.ask("/events", body);
+    appendFileSync(file, body);
+  }
   const { rows } = await node.ask("/views/top_customers");
-  const kept = join(folder, "kept");
+  const keep = { user: "root", folder: join(folder, "kept") };
+  const ways = { plain: {}, file: { views: readFileSync(ORDERS, "utf8") }, keep: { keep }, kept: { keep }, slice: {} };
   for (let round = 0; round < ROUNDS; round += 1) {
-    for (const way of ["plain", "keep", "slice"]) {
-      const db = await Everview.open(way === "keep" ? { keep: { user: "root", folder: kept } } : {});
+    for (const [way, options] of Object.entries(ways)) {
+      const db = await Everview.open(options);
       const load = async () => {
-        await db.follow(node.address, { token: way === "slice" ? SLICE_KEY : ADMIN_KEY });
+        if (way === "file") await db.add(Readable.toWeb(createReadStream(file, { highWaterMark: 1 << 20 })));
+        else await db.follow(node.address, { token: way === "slice" ? SLICE_KEY : ADMIN_KEY });
         assert.deepEqual(await db.query({ view: "top_customers" }), rows);
       };
       note(way, 1, "everview", await seconds(load));
       assert.equal(db.storage?.problem, undefined);
       db.close();
     }
-    rmSync(kept, { recursive: true });
+    rmSync(keep.folder, { recursive: true });
   }
+  await node.end("SIGTERM");
 }
 
 await measureLongLog();
 await measureVisits();
+await measureBusyRows();
 printFigures();
 process.exit();

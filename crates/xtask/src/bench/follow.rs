@@ -8,7 +8,7 @@ use super::{Size, growth};
 use crate::{npm, project, shell};
 
 /// The figures, each with its unit.
-const FIGURES: [(&str, &str); 11] = [
+const FIGURES: [(&str, &str); 15] = [
     // A slice of 20,000 rows: data until they are live.
     ("snapshot-data 0", "KB"),
     // The same from its events.
@@ -25,11 +25,19 @@ const FIGURES: [(&str, &str); 11] = [
     ("snapshot-time 5", "s"),
     // The same from its events.
     ("events-time 5", "s"),
+    // A slice of 1,000 rows: data until they are live.
+    ("quiet-data 1", "KB"),
+    // The same after all events have updated them.
+    ("busy-data 1", "KB"),
     // All events, until `follow` has resolved.
     ("plain 1", "s"),
-    // The same with `keep` in a folder.
+    // The same events from a file.
+    ("file 1", "s"),
+    // `follow` with `keep` in a folder.
     ("keep 1", "s"),
-    // The same as a slice.
+    // A second visit with that folder.
+    ("kept 1", "s"),
+    // `follow` as a slice.
     ("slice 1", "s"),
 ];
 
