@@ -113,7 +113,7 @@ describe("keep over a folder", { concurrency: 3, timeout: 300_000 }, () => {
     await shop.place("north", 1, 9_000);
     (await again()).close();
     const store = await EncryptedStore.open({ user: "ann", folder });
-    const part = `events.${await nameOf(shop.url)}`;
+    const part = `events.${await nameOf(new URL(shop.url).href)}`;
     const { client, count } = JSON.parse((await store.read(part, "head")).get("head"));
     const lines = (await shop.ask("/events")).split("\n", count).map((json, at) => `${at + 1} ${json}\n`);
     const records = new Map();
@@ -340,6 +340,15 @@ describe("keep over a folder", { concurrency: 3, timeout: 300_000 }, () => {
       execFileSync(process.execPath, ["--input-type=module", "--eval", script], { encoding: "utf8", timeout: 60_000 }),
       "1\n",
     );
+  });
+
+  test("the first blocks that were kept open", async (context) => {
+    const { visit, folder } = device(context);
+    const own = join(folder, await nameOf("ann"));
+    mkdirSync(own);
+    for (const [name, bytes] of fixture("1-blocks.json")) writeFileSync(join(own, name), bytes);
+
+    assert.deepEqual(await streams(await visit("ann", token("ann"), OFFLINE)), ["north-0", "north-1"]);
   });
 
   for (const format of [1, 2]) {

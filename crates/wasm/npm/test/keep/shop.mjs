@@ -26,9 +26,9 @@ streams = "SELECT subject, team FROM orders"
 members = "SELECT user, subject FROM members"
 `;
 
-/** The records that the first release with `keep` wrote for the user `ann`, by their names. */
-export function fixture() {
-  const records = JSON.parse(readFileSync(join(import.meta.dirname, "../../../../../tests/fixtures/kept/1.json")));
+/** The records that a release wrote for the user `ann`, by their names. The default is the first release with `keep`. */
+export function fixture(file = "1.json") {
+  const records = JSON.parse(readFileSync(join(import.meta.dirname, "../../../../../tests/fixtures/kept", file)));
   return Object.entries(records).map(([name, text]) => [name, Buffer.from(text, "base64")]);
 }
 
