@@ -377,7 +377,9 @@ export class Host {
 
   /** Resolves when the events that have arrived are kept. */
   save(): Promise<void> {
-    return this.#keeper.save();
+    // Each step of the past would delay a step of the write.
+    clearTimeout(this.#pastTimer);
+    return this.#keeper.save().finally(() => this.#schedulePast(PAST_DELAY_MS));
   }
 
   /** Answers a request for a token, with one or with the reason why there is none. */

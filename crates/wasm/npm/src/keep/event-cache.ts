@@ -145,17 +145,20 @@ export class EventCache {
     this.#hasRemoved = false;
     if (this.#isGivenUp) return hasRemoved ? (store) => this.#remove(store) : undefined;
     const blocks = known.blocks.slice(0, Math.floor(known.count / BLOCK_EVENTS));
-    const changed: (Bytes | undefined)[] = [];
-    for (let from = blocks.length * BLOCK_EVENTS; from < count; from += BLOCK_EVENTS)
-      changed.push(source.keptBlock(from, Math.min(from + BLOCK_EVENTS, count)));
+    const changed: { block: Bytes | undefined; name: Promise<string> | undefined }[] = [];
+    for (let from = blocks.length * BLOCK_EVENTS; from < count; from += BLOCK_EVENTS) {
+      const block = source.keptBlock(from, Math.min(from + BLOCK_EVENTS, count));
+      // Another thread hashes it while the engine writes the next one.
+      changed.push({ block, name: block && nameOf(block) });
+    }
 
     return async (store) => {
       try {
         if (hasRemoved) await this.#storage.removeRows(store);
         const records = new Map<string, string | Bytes | undefined>(blocks.map((name) => [name, undefined]));
-        for (const block of changed) {
-          if (block === undefined) throw new Error("the engine cannot read its events");
-          records.set(await nameOf(block), block);
+        for (const { block, name } of changed) {
+          if (name === undefined) throw new Error("the engine cannot read its events");
+          records.set(await name, block);
         }
         const head = { client, count, blocks: [...records.keys()], blockEvents: BLOCK_EVENTS };
         const [missing] = await store.replace(this.#part, records.set(HEAD, JSON.stringify(head)));
