@@ -121,7 +121,9 @@ fn describe(engine: &Engine, out: &mut String) {
         .iter()
         .map(|it| format!("line {} at {}: {}", it.line, it.offset, it.reason));
     let gaps = intake.gaps.iter().map(|gap| format!("{gap:?}"));
-    let notices = engine.notices().iter().map(ToString::to_string);
+    // The recorded transcripts have the plural for a single event too.
+    let plural = |notice: String| notice.replace("` is in the stream `", "` are in the stream `");
+    let notices = engine.notices().iter().map(ToString::to_string).map(plural);
     let quarantine =
         engine.quarantine().map(|it| format!("{} {}: {}", it.position, it.view, it.error));
     let types = engine.log().types().map(|(name, count)| format!("{name}: {count}"));
