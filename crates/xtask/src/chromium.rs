@@ -25,6 +25,16 @@ pub(crate) fn browser() -> Result<PathBuf> {
     find().context("Chromium was installed but is not on the PATH")
 }
 
+/// Returns [`browser`], and makes sure that a headless shell has the whole browser beside it. Some tests of pages
+/// start that, since the shell hides no tabs and has no back/forward cache.
+pub(crate) fn for_pages() -> Result<PathBuf> {
+    let found = browser()?;
+    if found.ends_with(NAMES[0]) {
+        packages::require("chromium", "chromium")?;
+    }
+    Ok(found)
+}
+
 /// Returns the path of its driver. Debian's package brings the whole browser, which the driver needs.
 pub(crate) fn driver() -> Result<PathBuf> {
     packages::require("chromedriver", "chromium-driver")

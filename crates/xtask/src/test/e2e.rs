@@ -29,7 +29,7 @@ fn run_some(gate: &mut Gate, options: &[&str]) -> Result<()> {
     playwright
         .args(["--no-install", "playwright", "test"])
         .args(options)
-        .env("CHROMIUM", chromium::browser()?)
+        .env("CHROMIUM", chromium::for_pages()?)
         .env("NATS", programs::nats()?)
         .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
@@ -101,7 +101,7 @@ fn of_example(spec: &str) -> Result<Command> {
     let mut playwright = node::command(FOLDER, "npx")?;
     playwright
         .args(["--no-install", "playwright", "test", "--config", "example", spec])
-        .env("CHROMIUM", chromium::browser()?)
+        .env("CHROMIUM", chromium::for_pages()?)
         .env("EVERVIEW", rust::server()?);
     Ok(playwright)
 }

@@ -100,7 +100,12 @@ impl Gate {
     pub(super) fn build(&mut self) -> Result<()> {
         let download = || {
             // A step that needs one of these tries again, and reports the error.
-            drop([chromium::browser(), programs::redis(), programs::postgres(), programs::nats()]);
+            drop([
+                chromium::for_pages(),
+                programs::redis(),
+                programs::postgres(),
+                programs::nats(),
+            ]);
             node::install(e2e::FOLDER)
         };
         let compile = || {
