@@ -82,7 +82,7 @@ pub(crate) struct ReplaySources {
     #[command(flatten)]
     budget: BudgetOption,
 
-    /// The number of threads that parse NDJSON; by default, one for each core. The output is the same
+    /// The number of threads that parse NDJSON; by default, one less than the cores. The output is the same
     #[arg(long, value_name = "COUNT")]
     threads: Option<NonZeroUsize>,
 
@@ -386,8 +386,9 @@ fn read_events(
     let (mut reader, start) = options.reading.begin(&mut input, log.engine().limits())?;
     let before = log.engine().head().get();
     let mut size = path.metadata().ok().map(|file| file.len());
-    let cores = || thread::available_parallelism().ok();
-    let threads = options.threads.or_else(cores).map_or(1, NonZeroUsize::get);
+    // Folding keeps one core busy.
+    let free_cores = || NonZeroUsize::new(thread::available_parallelism().ok()?.get() - 1);
+    let threads = options.threads.or_else(free_cores).map_or(1, NonZeroUsize::get);
     thread::scope(|scope| {
         let pool = ParserPool::start(scope, threads, start, input);
         while let Some(chunk) = pool.next_chunk()? {
