@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { test } from "node:test";
@@ -84,6 +85,10 @@ test("with --watch, each good change is written, and a bad one leaves the file",
   assert.match(read("app.js"), /first: "SELECT/);
   await change('export default { views: { second: "SELECT 2 AS n FROM events" } };', /is in app\.js/);
   assert.match(read("app.js"), /second: "SELECT/);
+
+  // The output closes only when the process of esbuild has ended too.
+  child.kill();
+  assert.deepEqual(await once(child, "close"), [0, null]);
 });
 
 test("other commands go to the program, although npm puts the package's command first", async () => {

@@ -80,5 +80,7 @@ class Command {
 
   async end(signal) {
     if (this.#child.kill(signal)) await once(this.#child, "exit");
+    // The bundler of a killed command may outlive it, and its pipe would keep this process alive.
+    this.#child.stderr.unref();
   }
 }

@@ -5,12 +5,15 @@ import { isBuiltin } from "node:module";
 import { dirname, resolve } from "node:path";
 import process from "node:process";
 
-import { type BuildResult, context, type Message, type Plugin } from "esbuild";
+import { type BuildResult, context, type Message, type Plugin, stop } from "esbuild";
 
 import { retryWhileBusy } from "../keep/file-retry.js";
 import { lintApp } from "./check/lint.js";
 
-/** Builds an application, and prints the result. Returns false after an error. With `watch`, it builds at each change. */
+/**
+ * Builds an application, and prints the result. Returns false after an error. With `watch`, it builds at each change
+ * until the process gets a signal.
+ */
 export async function buildApp(source: string, given: string | undefined, watch: boolean): Promise<boolean> {
   const out = given ?? `${source.replace(/\.[cm]?[jt]sx?$/, "")}.js`;
   if (!fileIdentity(source)) throw new Error(`expected the file of an application, found nothing at ${source}`);
@@ -27,7 +30,13 @@ export async function buildApp(source: string, given: string | undefined, watch:
     if (isBuilt) console.log(`The application is in ${out}`);
     else if (watch) console.error(`${out} stays as it was`);
   });
-  if (watch) return builder.watch().then(() => new Promise(() => {}));
+  if (watch) {
+    // If a signal simply ended this process, that of esbuild could go on watching for ever, and keep our output open.
+    const stopped = new Promise((end) => process.once("SIGINT", end).once("SIGTERM", end).once("SIGHUP", end));
+    await Promise.all([stopped, builder.watch()]);
+    await stop();
+    return true;
+  }
   await builder.rebuild().catch((error) => {
     // The errors of the sources are printed.
     if (!error.errors) throw error;
