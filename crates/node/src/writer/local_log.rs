@@ -14,7 +14,7 @@ use super::{
 use crate::feed::CommitPublisher;
 use crate::log::EventLog;
 
-/// How often a log that refused events is tried again while no request comes.
+/// How often a log that refused events is tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct OwnLog {
@@ -31,11 +31,12 @@ impl AsMut<dyn EventLog> for OwnLog {
 impl WriterThread<OwnLog> {
     pub(super) fn run(mut self, jobs: &Receiver<WriterRequest>) {
         let mut queue = VecDeque::new();
-        while let Some(first) = queue.pop_front().or_else(|| self.next(jobs)) {
+        let mut retry_at = None;
+        while let Some(first) = queue.pop_front().or_else(|| self.next(jobs, &mut retry_at)) {
             let mut group = self.new_group();
             queue.push_front(first);
             while !group.is_full() && !self.rules.is_batch_over() {
-                if queue.is_empty() {
+                if queue.is_empty() && retry_at.is_none_or(|time| Instant::now() < time) {
                     queue.extend(jobs.try_iter());
                     self.sort_for_trial(queue.make_contiguous(), |(_, job, _)| job);
                 }
@@ -48,21 +49,27 @@ impl WriterThread<OwnLog> {
 
     /// Waits for the next request. Returns None when the last `Writer` is dropped. If the log
     /// refused events, this tries it again meanwhile, because clients may wait for `/readyz` before
-    /// they send more.
-    fn next(&mut self, jobs: &Receiver<WriterRequest>) -> Option<WriterRequest> {
+    /// they send more. Requests do not put `retry_at` off, since those that only read never cease.
+    fn next(
+        &mut self,
+        jobs: &Receiver<WriterRequest>,
+        retry_at: &mut Option<Instant>,
+    ) -> Option<WriterRequest> {
         loop {
             if self.failure.borrow().is_none() && !self.rules.has_failure() {
+                *retry_at = None;
                 return jobs.recv().ok();
             }
-            match jobs.recv_timeout(RETRY_INTERVAL) {
-                Ok(job) => return Some(job),
-                Err(RecvTimeoutError::Disconnected) => return None,
-                Err(RecvTimeoutError::Timeout) => {
-                    let failure =
-                        self.log.as_mut().can_append().err().map(|error| error.to_string());
-                    self.failure.send_replace(failure);
-                    self.advance_rules();
-                }
+            let now = Instant::now();
+            if retry_at.take_if(|time| *time <= now).is_some() {
+                let failure = self.log.as_mut().can_append().err().map(|error| error.to_string());
+                self.failure.send_replace(failure);
+                self.advance_rules();
+                continue;
+            }
+            match jobs.recv_timeout(*retry_at.get_or_insert(now + RETRY_INTERVAL) - now) {
+                Err(RecvTimeoutError::Timeout) => {}
+                received => return received.ok(),
             }
         }
     }

@@ -71,8 +71,11 @@ impl WriterThread<Replica> {
         self.log.write_failures.reason = self.failure.clone();
         let mut queue = VecDeque::new();
         let mut new = Vec::new();
+        let mut stepped = Instant::now();
         while !self.log.cluster.has_left.load(Ordering::Relaxed) {
-            match jobs.try_recv() {
+            // Jobs that only read may never cease, and must not keep the node from its store.
+            let is_overdue = TICK < stepped.elapsed();
+            match if is_overdue { Err(TryRecvError::Empty) } else { jobs.try_recv() } {
                 Ok((_, WriterJob::ReadOnly(task), _)) => self.run_read_only(task),
                 Ok((trace, job, sent)) => {
                     new.push(PendingJob { job, trace, deadline: sent + TIMEOUT });
@@ -82,14 +85,15 @@ impl WriterThread<Replica> {
                     self.sort_for_trial(&mut new, |pending| &pending.job);
                     queue.extend(new.drain(..));
                     match self.step(&mut queue).inspect(|_| self.log.write_failures.pass()) {
-                        Ok(true) => {}
-                        Ok(false) => thread::park_timeout(TICK),
+                        Ok(false) if !is_overdue => thread::park_timeout(TICK),
+                        Ok(_) => {}
                         Err(error) => {
                             self.log.write_failures.fail(&error);
                             refuse(&mut queue, error);
                             thread::sleep(2 * TICK);
                         }
                     }
+                    stepped = Instant::now();
                 }
             }
         }
@@ -100,9 +104,9 @@ impl WriterThread<Replica> {
         self.log.keep_up()?;
         self.log.erase_again()?;
         let is_destroying = self.log.destroy_secrets()?;
+        self.log.try_store();
         self.follow_log();
         if queue.is_empty() {
-            self.log.try_store();
             return Ok(is_destroying);
         }
         let reads = |pending: &PendingJob| {

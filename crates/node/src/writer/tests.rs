@@ -172,6 +172,22 @@ fn command(command_type: &str, stream: &str, data: &str, key: &str) -> Command {
 }
 
 #[tokio::test]
+async fn a_full_disk_is_tried_again_although_reads_never_cease() {
+    let folder = tempfile::tempdir().unwrap();
+    let TestWriter { writer, disk, .. } = start(folder.path());
+    *disk.lock().unwrap() = Disk::Full;
+    writer.append(events(0..1)).await.unwrap_err();
+
+    *disk.lock().unwrap() = Disk::Sound;
+
+    let start = Instant::now();
+    while let Some(failure) = writer.failure() {
+        assert!(start.elapsed() < Duration::from_secs(30), "{failure}");
+        writer.has_receipt("key".into()).await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn a_disk_error_is_reported_to_clients_until_the_disk_works_again() {
     let folder = tempfile::tempdir().unwrap();
     let TestWriter { writer, disk, published, .. } = start(folder.path());
