@@ -181,6 +181,8 @@ pub(super) struct JobLedger {
     pub(super) open: BTreeMap<HashedId, ReactionJob>,
     /// The open work of each row.
     pub(super) by_key: BTreeMap<HashedId, HashedId>,
+    /// The number of open jobs in each chain that another job has begun.
+    pub(super) by_chain: BTreeMap<u64, u32>,
     /// The number of open work in each of the [`STATES`].
     pub(super) states: [u64; 4],
     /// The number of each of the [`OUTCOMES`].
@@ -254,6 +256,9 @@ impl JobLedger {
     fn insert(&mut self, id: HashedId, work: ReactionJob) {
         self.states[work.state() as usize] += 1;
         self.by_key.extend(work.key.map(|key| (key, id)));
+        if let Some(chain) = work.chain.inherited_by(id) {
+            *self.by_chain.entry(chain).or_default() += 1;
+        }
         self.open.insert(id, work);
     }
 
@@ -262,6 +267,11 @@ impl JobLedger {
         self.states[work.state() as usize] -= 1;
         if let Some(key) = work.key {
             self.by_key.remove(&key);
+        }
+        if let Some(chain) = work.chain.inherited_by(id)
+            && let Some(count @ 2..) = self.by_chain.remove(&chain)
+        {
+            self.by_chain.insert(chain, count - 1);
         }
         Some(work)
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use everview_core::{Key, Row, Timestamp};
 
 use super::{Scheduler, SchedulerContext, SchedulerStage};
-use crate::services::reactions::chain::CausationChain;
+use crate::services::reactions::chain::{CausationChain, ChainLink, JobTiming};
 use crate::services::reactions::id::{HashedId, ShortIds};
 use crate::services::reactions::ledger::{
     JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState,
@@ -16,7 +16,7 @@ use crate::services::reactions::skipped_rows::{OperatorDecision, SkippedRows};
 use crate::services::reactions::transaction::RowChange;
 use crate::services::reactions::view_poll::{CausingEvent, key_id};
 
-/// Work that is due this long after its event begins a new chain, so that schedules may go on.
+/// Work that is due this long after its event begins a new chain, however much of it there is.
 const NEW_CHAIN_MILLIS: i64 = 60_000;
 
 impl Scheduler {
@@ -161,11 +161,15 @@ impl Scheduler {
         let id = self.id_of(ctx, identity.unwrap_or(name), &origin);
         let id = if self.work(ctx, id).is_some() { self.id_of(ctx, name, &origin) } else { id };
         let mut work = ReactionJob { identity, ..self.new_work(ctx, id, name, cause) };
-        let due = self.columns.due(row).ok().flatten();
-        let waits =
-            due.is_some_and(|due| NEW_CHAIN_MILLIS <= due.millis().saturating_sub(work.time));
-        if let Some((_, chain)) = cause.parent.filter(|_| self.columns.stream.is_some() && !waits) {
-            match ctx.chains.next(chain) {
+        let due = self.columns.due(row).ok().flatten().map(Timestamp::millis);
+        let timing = due.map(|due| JobTiming { due, wait: due.saturating_sub(work.time) });
+        let waits = timing.is_some_and(|it| NEW_CHAIN_MILLIS <= it.wait);
+        if let Some((parent, chain)) =
+            cause.parent.filter(|_| self.columns.stream.is_some() && !waits)
+        {
+            let open = &ctx.journal.ledger(&self.name).by_chain;
+            let link = ChainLink { parent, work: id, reaction: &self.name, timing, open };
+            match ctx.chains.follow(chain, &link) {
                 Ok(chain) => work.chain = chain,
                 Err(error) => {
                     work.trouble = Some(JobFailure::new(WorkState::Failed, &error.to_string()));
