@@ -30,6 +30,7 @@ mod console;
 mod decider;
 mod description;
 pub mod development;
+mod exact_numbers;
 mod host_messages;
 mod module;
 #[cfg(feature = "quickjs")]

@@ -192,7 +192,12 @@ fn host_call(
 }
 
 fn command_json(context: &Context<'_>, command_type: &str, data: Json<'_>) -> String {
-    let mut out = format!("{{\"time\":\"{}\",\"data\":{}", context.time, data.text());
+    let mut out = format!("{{\"time\":\"{}\",\"data\":", context.time);
+    if context.metadata("reaction").is_some() {
+        super::exact_numbers::write_data(data, &mut out);
+    } else {
+        out.push_str(data.text());
+    }
     for (name, text) in [
         ("type", Some(command_type)),
         ("stream", Some(context.stream)),

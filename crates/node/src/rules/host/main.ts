@@ -1,6 +1,6 @@
 // Runs the deciders of an application inside QuickJS. `../quickjs.rs` calls it, from the bundle `../host.bundle`.
 
-import { decidersOf } from "../../../../wasm/npm/src/app/deciders.js";
+import { commandChecker, decidersOf } from "../../../../wasm/npm/src/app/deciders.js";
 import { APP_PARTS, checkDeclarations } from "../../../../wasm/npm/src/app/declarations.js";
 import { ambiguitiesOf } from "../../../../wasm/npm/src/app/version-ambiguities.js";
 import { type Conversions, upcastersOf, versionedTypes } from "../../../../wasm/npm/src/app/versions.js";
@@ -9,6 +9,7 @@ import { Decider } from "../../../../wasm/src/decider.js";
 import { setClock } from "./clock.js";
 import { describe } from "./describe.js";
 import { type Natives, prepareGlobals } from "./globals.js";
+import { withBigInts } from "./response.js";
 import { Watch } from "./watch.js";
 
 /** The most rows that one command reads. All other writes wait for each. */
@@ -110,6 +111,9 @@ export function start(natives: Natives) {
     open(app: App) {
       check(app);
       const given = app.deciders ?? [];
+      const checkData = commandChecker(app);
+      const checkExact: typeof checkData = (type, data, version) =>
+        checkData(type, version === Infinity ? withBigInts(data) : data, version);
       deciders = decidersOf(app).map((rules, index) => {
         const functions = given[index];
         // The node's log is never rewound, so it keeps states by cheaper means than `Decider`.
@@ -118,7 +122,11 @@ export function start(natives: Natives) {
           setClock(event);
           return functions.evolve(state, event);
         };
-        return { initial: () => functions.initial(), evolve, decider: new Decider({ ...rules, initial }) };
+        return {
+          initial: () => functions.initial(),
+          evolve,
+          decider: new Decider({ ...rules, initial, "~check": checkExact }),
+        };
       });
       const described = given.map(({ source, evolve, decide }) => ({
         source,

@@ -8,7 +8,7 @@ use everview_core::command::{Command, DispatchError, Outcome, RejectionReason};
 use everview_core::json::Json;
 use everview_core::{Key, Row, Stale, Timestamp};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::columns::ReactionColumns;
 use super::function::{ReactionCall, ReactionFunction};
@@ -197,7 +197,7 @@ impl DueJob {
         if !response.status.is_success() {
             return self.after_failure(self.refusal(&webhook, &response), row, Some(response));
         }
-        let body = response.body.map_err(|it| failed(&it, !matches!(it, NoResponse::TooLong)));
+        let body = response.body.map_err(|it| failed(&it, matches!(it, NoResponse::Broken(_))));
         self.after_success(row, response.status.as_u16(), body)
     }
 
@@ -263,7 +263,7 @@ impl DueJob {
                 if (self.is_last || wait.is_none()) && !was_accepted =>
             {
                 let status = json!(response.as_ref().map(|it| it.status.as_u16()));
-                let body = response.and_then(|it| it.body.ok()).unwrap_or(Value::Null);
+                let body = response.and_then(|it| it.body.ok()).unwrap_or_else(|| "null".into());
                 let quoted_reason = quoted(&reason);
                 let data = format!(
                     r#"{{"row":{row},"status":{status},"body":{body},"reason":{quoted_reason}}}"#

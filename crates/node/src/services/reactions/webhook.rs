@@ -1,11 +1,12 @@
 //! The HTTP request of a reaction: its templates, the checks of a node, and the request for a row.
 //!
 //! `template` and `body` fill in values without letting them become syntax. `secrets` limits each
-//! secret to its hosts, `client` sends the request, and `response` redacts secrets that the
-//! receiver repeats. Retries are up to the scheduler.
+//! secret to its hosts, `client` sends the request, `decoding` reads the body that comes back, and
+//! `response` redacts secrets that the receiver repeats. Retries are up to the scheduler.
 
 mod body;
 mod client;
+mod decoding;
 mod response;
 mod secrets;
 mod template;

@@ -2,11 +2,11 @@
 
 use std::time::{Duration, SystemTime};
 
+use everview_core::json::Json;
 use reqwest::StatusCode;
 use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
-use serde_json::Value;
 
-use super::NamedSecrets;
+use super::{NamedSecrets, decoding};
 use crate::platform::http_client;
 use crate::services::reactions::ledger::shortened;
 
@@ -29,6 +29,8 @@ pub(in crate::services::reactions) enum NoResponse {
     TooLong,
     #[error("the response of the receiver has broken off: {0}")]
     Broken(String),
+    #[error("the response of the receiver cannot be read: {0}")]
+    Unreadable(String),
 }
 
 impl From<reqwest::Error> for NoResponse {
@@ -46,8 +48,8 @@ pub(in crate::services::reactions) struct WebhookResponse {
     pub(in crate::services::reactions) status: StatusCode,
     /// The milliseconds of `Retry-After`.
     pub(in crate::services::reactions) retry_after: Option<i64>,
-    /// Its JSON, or else its text; null if it is empty.
-    pub(in crate::services::reactions) body: Result<Value, NoResponse>,
+    /// Its JSON, or else its text as a JSON string; `null` if it is empty.
+    pub(in crate::services::reactions) body: Result<String, NoResponse>,
 }
 
 impl WebhookResponse {
@@ -65,25 +67,23 @@ impl WebhookResponse {
         Self {
             status: response.status(),
             retry_after: retry_after(response.headers()),
-            body: body.map(|body| secrets.redact(body)),
+            body: body.map(|body| secrets.redact(Json::parse(&body).unwrap_or(Json::NULL))),
         }
     }
 
     /// Returns the status and the body, for an operator.
     pub(in crate::services::reactions) fn reason(&self) -> String {
         let hint = if self.status.is_redirection() { ", and no redirect is followed" } else { "" };
-        let body = match &self.body {
-            Ok(Value::Null) | Err(_) => String::new(),
-            Ok(Value::String(text)) => {
-                format!(": {}", text.split_whitespace().collect::<Vec<_>>().join(" "))
-            }
-            Ok(json) => format!(": {json}"),
-        };
+        let json = self.body.as_ref().ok().and_then(|body| Json::parse(body).ok());
+        let body = json.filter(|json| !json.is_null()).map_or_else(String::new, |json| {
+            let text = json.as_str().unwrap_or(json.text().into());
+            format!(": {}", text.split_whitespace().collect::<Vec<_>>().join(" "))
+        });
         shortened(&format!("the receiver answered {}{hint}{body}", self.status))
     }
 }
 
-async fn read_body(response: &mut reqwest::Response) -> Result<Value, NoResponse> {
+async fn read_body(response: &mut reqwest::Response) -> Result<String, NoResponse> {
     let mut bytes = Vec::new();
     while let Some(chunk) =
         response.chunk().await.map_err(|it| NoResponse::Broken(http_client::reason(&it)))?
@@ -93,11 +93,7 @@ async fn read_body(response: &mut reqwest::Response) -> Result<Value, NoResponse
             return Err(NoResponse::TooLong);
         }
     }
-    // Latin-1 is the old default of HTTP, and loses no byte.
-    let text = String::from_utf8(bytes)
-        .unwrap_or_else(|it| it.into_bytes().into_iter().map(char::from).collect());
-    let text = text.trim_start_matches('\u{feff}');
-    Ok(serde_json::from_str(text).unwrap_or_else(|_| (!text.is_empty()).then_some(text).into()))
+    decoding::to_json(bytes, response.headers())
 }
 
 /// Reads seconds or a date. A date counts from that of the response, since the clocks may differ.

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+use everview_core::json::Json;
 use percent_encoding::utf8_percent_encode;
 use serde::Deserialize;
-use serde_json::Value;
 use url::{Host, Url};
 
 use super::RESERVED;
 use super::template::escape_markup;
+use crate::platform::quoting::quoted;
 use crate::services::reactions::settings::{InvalidReaction, address_of, is_at};
 
 /// A shorter value would be found, and replaced, in responses that do not repeat it.
@@ -148,23 +149,33 @@ impl NamedSecrets {
         Err(InvalidReaction::new(field, problem))
     }
 
-    /// Returns a value of a response without the secrets that it repeats.
-    pub(super) fn redact(&self, value: Value) -> Value {
+    /// Returns the JSON of a response without the secrets that it repeats.
+    pub(super) fn redact(&self, value: Json<'_>) -> String {
         let forms: Vec<String> = self.0.values().flat_map(NamedSecret::forms).collect();
         redact(value, &forms)
     }
 }
 
-fn redact(value: Value, forms: &[String]) -> Value {
-    let clean = |text: String| forms.iter().fold(text, |text, form| text.replace(form, REDACTED));
-    match value {
-        Value::String(text) => clean(text).into(),
-        Value::Number(number) if forms.contains(&number.to_string()) => REDACTED.into(),
-        Value::Array(values) => values.into_iter().map(|it| redact(it, forms)).collect(),
-        Value::Object(members) => {
-            members.into_iter().map(|(name, it)| (clean(name), redact(it, forms))).collect()
-        }
-        other => other,
+fn redact(value: Json<'_>, forms: &[String]) -> String {
+    let clean = |text: &str| {
+        quoted(&forms.iter().fold(text.to_owned(), |text, form| text.replace(form, REDACTED)))
+    };
+    if let Some(text) = value.as_str() {
+        clean(&text)
+    } else if value.text().starts_with('[') {
+        format!("[{}]", value.elements().map(|it| redact(it, forms)).collect::<Vec<_>>().join(","))
+    } else if value.text().starts_with('{') {
+        // Of two members with one name, readers of JSON take the last.
+        let last: BTreeMap<_, _> =
+            value.members().zip(0..).map(|((name, _), at)| (name, at)).collect();
+        let members = value.members().zip(0..).filter(|((name, _), at)| last[name] == *at);
+        let members =
+            members.map(|((name, it), _)| format!("{}:{}", clean(&name), redact(it, forms)));
+        format!("{{{}}}", members.collect::<Vec<_>>().join(","))
+    } else if forms.iter().any(|form| form == value.text()) {
+        quoted(REDACTED)
+    } else {
+        value.text().into()
     }
 }
 

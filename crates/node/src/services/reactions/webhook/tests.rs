@@ -99,7 +99,10 @@ fn templates_that_could_leak_or_mislead_are_refused() {
 fn neither_a_response_nor_a_wrong_file_shows_a_secret() {
     let echo = json!({ "made+up/key": ["?k=made%2Bup%2Fkey", "no MadeUpToken0123 at a.example"] });
     let expected = json!({ "[secret]": ["?k=[secret]", "no [secret] at a.example"] });
-    assert_eq!(secrets(SECRETS).unwrap().redact(echo), expected);
+    assert_eq!(
+        secrets(SECRETS).unwrap().redact(Json::parse(&echo.to_string()).unwrap()),
+        expected.to_string()
+    );
     for text in [
         "A = 'made-up-key'",
         "A = made-up-key",
