@@ -325,12 +325,13 @@ impl Running {
     }
 
     /// Reads the files of the node again, as the command does at SIGHUP: the definitions, the keys of
-    /// the log, the access file and the certificates. A file that cannot be used changes nothing. This
-    /// does not wait for the changes.
+    /// the log, the secrets of reactions, the access file and the certificates. A file that cannot be
+    /// used changes nothing. This does not wait for the changes.
     pub fn reload(&self) {
         if let Some(Err(error)) = self.everview.node().keys.as_ref().map(|keys| keys.read_added()) {
             logging::warn!("the keys of the log stay as they are: {error}");
         }
+        self.everview.services().reactions.settings.reload_secrets();
         self.reloads.send_replace(());
     }
 

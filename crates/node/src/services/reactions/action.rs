@@ -179,10 +179,10 @@ impl DueJob {
         let Some(webhook) = self.columns.webhook.clone() else {
             return Err(AttemptResult::Postponed);
         };
-        let secrets = &settings.named_secrets;
+        let secrets = &*settings.named_secrets();
         let request = Json::parse(row).map_err(|_| RowError::Depth).and_then(|row| {
             let timestamp = Timestamp::from_millis(self.work.time);
-            webhook.check(settings)?;
+            webhook.check(settings, secrets)?;
             webhook.request(&TemplateInputs { id: self.id, timestamp, row, secrets }, &sender.keys)
         });
         let request = match request {

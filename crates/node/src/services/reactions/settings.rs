@@ -8,10 +8,12 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use everview_protocol::definitions::reactions::Reaction;
+use tokio::sync::watch;
 use url::Url;
 
 use super::function::{ReactionFunction, ReactionFunctions};
 use super::webhook::{NamedSecrets, Webhook};
+use crate::platform::logging;
 
 /// The beginning of a secret in Standard Webhooks.
 const SECRET_PREFIX: &str = "whsec_";
@@ -52,9 +54,9 @@ pub(crate) struct ReactionSettings {
     pub(crate) hosts: Vec<String>,
     /// If there are none, posts are signed with the secret in the log.
     pub(crate) secrets: Vec<String>,
-    /// The file with the secrets that reactions name, and those once it is read.
+    /// The file with the secrets that reactions name, and those as it was last read.
     pub(crate) secrets_file: Option<PathBuf>,
-    pub(super) named_secrets: Arc<NamedSecrets>,
+    pub(super) named_secrets: watch::Sender<Arc<NamedSecrets>>,
     /// The running node owns them. A function may hold an `Everview`, whose log would otherwise never close.
     pub(crate) functions: Weak<ReactionFunctions>,
     pub(crate) timeout: Duration,
@@ -71,7 +73,7 @@ impl Default for ReactionSettings {
             hosts: Vec::new(),
             secrets: Vec::new(),
             secrets_file: None,
-            named_secrets: Arc::default(),
+            named_secrets: watch::Sender::default(),
             functions: Weak::new(),
             timeout,
             attempts: 20,
@@ -93,7 +95,8 @@ impl ReactionSettings {
     pub(crate) fn checked(mut self) -> Result<Self, InvalidSetting> {
         if let Some(file) = &self.secrets_file {
             let invalid = |error| InvalidSetting::File { file: file.display().to_string(), error };
-            self.named_secrets = NamedSecrets::read(file).map_err(invalid)?.into();
+            self.named_secrets =
+                watch::Sender::new(NamedSecrets::read(file).map_err(invalid)?.into());
         }
         if let Some(host) = self.hosts.iter().find(|host| address_of("http", host).is_none()) {
             return Err(InvalidSetting::Host(host.clone()));
@@ -104,6 +107,28 @@ impl ReactionSettings {
         Ok(self)
     }
 
+    /// Reads the file of secrets again. One that cannot be used changes nothing.
+    pub(crate) fn reload_secrets(&self) {
+        let Some(file) = &self.secrets_file else { return };
+        match NamedSecrets::read(file) {
+            Ok(secrets) => {
+                self.named_secrets.send_replace(secrets.into());
+                logging::info!("the secrets of reactions are reloaded");
+            }
+            Err(error) => {
+                logging::warn!(
+                    "the secrets of reactions stay as they are: {}: {error}",
+                    file.display()
+                );
+            }
+        }
+    }
+
+    /// Returns the present secrets. An attempt has to check, send and redact the same ones.
+    pub(super) fn named_secrets(&self) -> Arc<NamedSecrets> {
+        Arc::clone(&self.named_secrets.borrow())
+    }
+
     /// Returns an error if this node may not do the work of a reaction.
     pub(super) fn check(&self, reaction: &Reaction) -> Result<(), InvalidReaction> {
         if let Some((_, None)) = self.regions {
@@ -112,7 +137,7 @@ impl ReactionSettings {
             return Err(InvalidReaction::new("view", problem));
         }
         self.function(reaction)?;
-        Webhook::of(reaction)?.map_or(Ok(()), |webhook| webhook.check(self))
+        Webhook::of(reaction)?.map_or(Ok(()), |webhook| webhook.check(self, &self.named_secrets()))
     }
 
     pub(super) fn function(

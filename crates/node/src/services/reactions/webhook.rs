@@ -110,8 +110,11 @@ impl Webhook {
     }
 
     /// Returns an error unless a node may call its host, and send its secrets there.
-    pub(super) fn check(&self, settings: &ReactionSettings) -> Result<(), InvalidReaction> {
-        let secrets = &settings.named_secrets;
+    pub(super) fn check(
+        &self,
+        settings: &ReactionSettings,
+        secrets: &NamedSecrets,
+    ) -> Result<(), InvalidReaction> {
         let mut fixed = String::new();
         for part in &self.url.parts {
             fixed += match part {

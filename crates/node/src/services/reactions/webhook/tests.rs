@@ -20,18 +20,18 @@ fn secrets(text: &str) -> std::io::Result<NamedSecrets> {
 fn request(fields: &str, value: &str) -> Result<Request, String> {
     let settings = ReactionSettings {
         hosts: vec!["a.example".into(), "b.example".into()],
-        named_secrets: secrets(SECRETS).unwrap().into(),
         ..ReactionSettings::default()
     };
     let all = reactions::parse(&format!("[reactions.r]\nview = 'v'\n{fields}")).unwrap().unwrap();
     let webhook = Webhook::of(&all[0]).map_err(|it| it.problem)?.unwrap();
-    webhook.check(&settings).map_err(|it| it.problem)?;
+    let secrets = &secrets(SECRETS).unwrap();
+    webhook.check(&settings, secrets).map_err(|it| it.problem)?;
     let row = format!(r#"{{"v":{},"n":9007199254740993.10,"no":null}}"#, json!(value));
     let inputs = TemplateInputs {
         id: HashedId(1),
         timestamp: Timestamp::from_millis(0),
         row: Json::parse(&row).unwrap(),
-        secrets: &settings.named_secrets,
+        secrets,
     };
     webhook.request(&inputs, &[]).map_err(|it| it.to_string())
 }
