@@ -1,9 +1,14 @@
 //! Reads and adds [metadata records](crate::log::metadata) on the thread of the writer.
 
+use std::collections::BTreeSet;
+
 use super::commit_batch::CommitBatch;
 use super::{WriteError, Writer, WriterJob, WriterThread};
 use crate::log::metadata::{MetadataReader, MetadataSeries, metadata_key};
 use crate::log::{EventLog, LogError};
+
+/// The maximum number of streams that are looked up while writes wait.
+const MAX_LOOKUPS: usize = 256;
 
 /// Returns the text of a metadata record.
 pub(super) fn read(log: &mut dyn EventLog, name: &str) -> Result<Option<String>, LogError> {
@@ -42,6 +47,23 @@ impl Writer {
     /// Returns true if a command with this idempotency key has been decided.
     pub(crate) async fn has_receipt(&self, key: String) -> Result<bool, WriteError> {
         Ok(self.read_only(move |_, log| log.answer(&key)).await??.is_some())
+    }
+
+    /// Returns those of some names that are streams, or were until an erasure.
+    pub(crate) async fn existing_streams(
+        &self,
+        mut names: Vec<String>,
+    ) -> Result<BTreeSet<String>, WriteError> {
+        let mut streams = BTreeSet::new();
+        while !names.is_empty() {
+            let mut page = names.split_off(names.len().saturating_sub(MAX_LOOKUPS));
+            let found = self.read_only(move |_, log| {
+                page.retain(|name| !matches!(log.version(name), Ok(0)));
+                page
+            });
+            streams.extend(found.await?);
+        }
+        Ok(streams)
     }
 
     /// Runs a closure that reads metadata records by their names. The log does not change meanwhile.

@@ -1,5 +1,6 @@
 //! The columns that a reaction names, and what they say about the work of a row.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use everview_core::{Digest, Engine, Timestamp, Value, View};
@@ -33,6 +34,8 @@ pub(super) struct ReactionColumns {
     /// The receiver, if its webhooks are ordered, and the column with the stream that they are about.
     ordered_receiver: Option<HashedId>,
     ordered_by: Option<usize>,
+    /// Without such a column, the one called `subject`. It may as well have the subject of a mail.
+    subject: Option<usize>,
     /// True for a webhook and for a function.
     pub(super) has_receiver: bool,
     pub(super) webhook: Option<Arc<Webhook>>,
@@ -68,7 +71,8 @@ impl ReactionColumns {
             ReactionAction::Post(_) => reaction.webhook.stream.as_deref(),
         };
         let stream = find("stream", chosen.unwrap_or("subject"));
-        let stream = if sends_commands || chosen.is_some() { Some(stream?) } else { stream.ok() };
+        let is_named = sends_commands || chosen.is_some();
+        let stream = if is_named { Some(stream?) } else { stream.ok() };
         Ok(Self {
             all: view.into(),
             at: reaction.at.as_ref().map(|column| find("at", column)).transpose()?,
@@ -79,7 +83,8 @@ impl ReactionColumns {
                 .map(|it| find("identity", it))
                 .collect::<Result<_, _>>()?,
             ordered_receiver: receiver_of(reaction).filter(|_| !reaction.webhook.is_unordered),
-            ordered_by: stream,
+            ordered_by: stream.filter(|_| is_named),
+            subject: stream.filter(|_| !is_named),
             has_receiver: receiver_of(reaction).is_some(),
             webhook: webhook.map(Arc::new),
         })
@@ -122,9 +127,24 @@ impl ReactionColumns {
             && self.stream.is_some_and(|at| Some(stream_of(&row[at])) == cause.stream)
     }
 
-    /// Returns the name of an event's stream, if that may have to order a webhook.
-    pub(super) fn stream_to_note(&self, salt: &[u8; 32], cause: CausingEvent) -> Option<HashedId> {
-        self.ordered_receiver.and(cause.stream).map(|stream| stream_id(salt, stream))
+    /// Returns the `subject` of a row, if only the log can tell whether that is a stream.
+    pub(super) fn doubtful_subject(&self, row: &[Value], cause: CausingEvent) -> Option<String> {
+        let cell = row.get(self.ordered_receiver.and(self.subject)?)?;
+        (!cell.is_null() && Some(stream_of(cell)) != cause.stream).then(|| cell.to_string())
+    }
+
+    /// Returns the name of the stream that may have to order a webhook: the row's `subject` if that is
+    /// among the `streams`, or else the stream of its event.
+    pub(super) fn stream_to_note(
+        &self,
+        salt: &[u8; 32],
+        cause: CausingEvent,
+        row: &[Value],
+        streams: &BTreeSet<String>,
+    ) -> Option<HashedId> {
+        let subject = self.doubtful_subject(row, cause).filter(|it| streams.contains(it));
+        let stream = subject.map(|it| Digest::of(it.as_bytes())).or(cause.stream);
+        self.ordered_receiver.and(stream).map(|stream| stream_id(salt, stream))
     }
 
     /// Returns the lane of a webhook that has to keep its order.

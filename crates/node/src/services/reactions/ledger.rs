@@ -35,7 +35,7 @@ pub(super) struct ReactionJob {
     pub(super) chain: CausationChain,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) trouble: Option<JobFailure>,
-    /// Names the stream of that event, for an ordered webhook.
+    /// Names the stream of that event or of the row's `subject`, for an ordered webhook.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) stream: Option<HashedId>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -45,6 +45,8 @@ pub(super) struct SchedulerContext<'a> {
     pub(super) synced_until: i64,
     /// The attempts at the work of reactions that do not set their own number.
     pub(super) attempts: u32,
+    /// The doubtful subjects of this turn's rows that have turned out to be streams.
+    pub(super) streams: BTreeSet<String>,
 }
 
 impl SchedulerContext<'_> {

@@ -354,6 +354,15 @@ impl ViewPoll {
         Position::new(revisited.map_or(self.cursor, |position| position.min(self.cursor)))
     }
 
+    /// Returns the [doubtful subjects](ReactionColumns::doubtful_subject) of the rows that may become work.
+    pub(super) fn doubtful_subjects(&self) -> impl Iterator<Item = String> {
+        let PollResult { columns, changes, old, unknown, .. } = &self.poll_result;
+        let changed = changes.iter().filter_map(|it| Some((it.delta.after.as_ref()?, it.cause)));
+        let others = old.iter().filter(|_| self.start.is_none()).chain(unknown).flatten();
+        let rows = changed.chain(others.map(|(_, row)| (row, CausingEvent::default())));
+        rows.filter_map(|(row, cause)| columns.doubtful_subject(row, cause))
+    }
+
     /// A view that has failed has no rows, and yet they have not left.
     fn check_budget(&mut self, engine: &Engine) {
         if let Some(view) = engine.basis(&[&self.reaction.view]).failed() {

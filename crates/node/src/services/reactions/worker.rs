@@ -382,6 +382,7 @@ impl ReactionWorker {
             now: clock::now().millis(),
             synced_until: services.synced_until(),
             attempts: settings.attempts,
+            streams: BTreeSet::new(),
         };
         for (task, attempt_result) in &self.finished {
             if let Some(scheduler) = self.schedulers.get_mut(&task.reaction.name) {
@@ -483,6 +484,8 @@ impl ReactionWorker {
             && self.services.node.cluster.is_some()
             && ctx.journal.read_imports(&self.services.node.writer).await?
         {}
+        let subjects = polls.iter().flat_map(ViewPoll::doubtful_subjects).collect();
+        ctx.streams = self.services.node.writer.existing_streams(subjects).await?;
         let mut tasks = Vec::new();
         for view_poll in polls {
             if let Some(scheduler) = self.schedulers.get_mut(&view_poll.reaction.name) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use everview_core::{Key, Row, Timestamp};
+use everview_core::{Key, Row, Timestamp, Value};
 
 use super::{Scheduler, SchedulerContext, SchedulerStage};
 use crate::services::reactions::chain::{CausationChain, ChainLink, JobTiming};
@@ -160,7 +160,7 @@ impl Scheduler {
         // One event may bring several rows of one identity.
         let id = self.id_of(ctx, identity.unwrap_or(name), &origin);
         let id = if self.work(ctx, id).is_some() { self.id_of(ctx, name, &origin) } else { id };
-        let mut work = ReactionJob { identity, ..self.new_work(ctx, id, name, cause) };
+        let mut work = ReactionJob { identity, ..self.new_work(ctx, id, name, cause, row) };
         let due = self.columns.due(row).ok().flatten().map(Timestamp::millis);
         let timing = due.map(|due| JobTiming { due, wait: due.saturating_sub(work.time) });
         let waits = timing.is_some_and(|it| NEW_CHAIN_MILLIS <= it.wait);
@@ -191,6 +191,7 @@ impl Scheduler {
         id: HashedId,
         key: HashedId,
         cause: CausingEvent,
+        row: &[Value],
     ) -> ReactionJob {
         ReactionJob {
             key: Some(key),
@@ -199,7 +200,7 @@ impl Scheduler {
             view: self.view,
             chain: CausationChain::begun_by(id),
             trouble: None,
-            stream: self.columns.stream_to_note(&ctx.salt, cause),
+            stream: self.columns.stream_to_note(&ctx.salt, cause, row, &ctx.streams),
             delivery: None,
             identity: None,
             rank: cause.rank,
@@ -220,7 +221,7 @@ impl Scheduler {
                 let work = ReactionJob {
                     position: 0,
                     rank: Some(cause.position),
-                    ..self.new_work(ctx, id, key, cause)
+                    ..self.new_work(ctx, id, key, cause, &[])
                 };
                 self.record(ctx, LedgerChange::Note(id, work.clone()));
                 self.remember(ctx, [key]);
