@@ -22,6 +22,7 @@
 //!   not reach them. The duplicate is refused erasures instead, since an erasure that destroys no
 //!   secret must not be reported as done.
 
+mod erasable;
 mod folder_permissions;
 mod memory;
 #[doc(hidden)]
@@ -447,6 +448,25 @@ pub trait EventLog: Send + fmt::Debug {
     ///
     /// When the log cannot be read.
     fn answer(&mut self, key: &str) -> Result<Option<String>, LogError>;
+
+    /// Returns a metadata record with a text that goes with the erasure of any of these streams, or
+    /// of the stream of an event. Names that are no streams are ignored.
+    #[doc(hidden)]
+    fn seal_erasable(
+        &mut self,
+        text: &str,
+        _streams: &[String],
+        _cause: Position,
+    ) -> Result<String, LogError> {
+        erasable::seal(text, &[], &erasable::ErasableKey::Plain)
+    }
+
+    /// Returns the text of such a record, unless it is erased.
+    #[doc(hidden)]
+    fn open_erasable(&mut self, record: &str) -> Result<Option<String>, LogError> {
+        Ok(erasable::ErasableRecord::parse(record)
+            .and_then(|it| it.open(&erasable::ErasableKey::Plain)))
+    }
 
     /// Returns a reader for another thread.
     ///

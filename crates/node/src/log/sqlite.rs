@@ -20,6 +20,7 @@ pub(super) mod definitions;
 mod definitions_mismatch;
 mod disk_full;
 mod encryption;
+mod erasable_keys;
 mod erased;
 mod erasing;
 mod event;
@@ -501,6 +502,19 @@ impl EventLog for SqliteLog {
 
     fn answer(&mut self, key: &str) -> Result<Option<String>, LogError> {
         self.look_up(|log, connection| receipts::find(connection, key, log.shared.keys.as_deref()))
+    }
+
+    fn seal_erasable(
+        &mut self,
+        text: &str,
+        streams: &[String],
+        cause: Position,
+    ) -> Result<String, LogError> {
+        self.seal_for_streams(text, streams, cause)
+    }
+
+    fn open_erasable(&mut self, record: &str) -> Result<Option<String>, LogError> {
+        self.with_metadata(|_, source| source.open_erasable(record))
     }
 
     fn reader(&self) -> Result<Box<dyn LogReader>, LogError> {

@@ -272,7 +272,8 @@ fn copy(
     let transaction = to.unchecked_transaction()?;
     let insert = |receipt: &EncodedReceipt| {
         if !contents.rewind.later.contains(&receipt.key) {
-            let sealed = keys.map(|keys| receipt.sealed(keys)).transpose()?;
+            let sealed =
+                keys.map(|keys| encrypt_receipt(receipt, from, &transaction, keys)).transpose()?;
             sealed.as_ref().unwrap_or(receipt).insert(&transaction)?;
         }
         Ok(())
@@ -288,6 +289,18 @@ fn copy(
     }
     transaction.commit()?;
     Ok((history, end))
+}
+
+/// Encrypts a receipt or metadata record of a plain log, for a copy that has its events.
+fn encrypt_receipt(
+    receipt: &EncodedReceipt,
+    from: &SqliteReader,
+    to: &rusqlite::Connection,
+    keys: &LogKeys,
+) -> Result<EncodedReceipt, LogError> {
+    let from = MetadataSource { log: &from.connection, keys: None };
+    let text = MetadataSource { log: to, keys: Some(keys) }.reseal(receipt.text(None)?, from)?;
+    EncodedReceipt::hidden(keys.hide(receipt.key), receipt.position, &text, Some(keys))
 }
 
 /// Encrypts events. `previous` is the checksum of the event before them. `slots` has the slot of

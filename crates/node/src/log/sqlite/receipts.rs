@@ -84,12 +84,6 @@ impl EncodedReceipt {
         opened.ok_or_else(|| LogError::Corrupt { detail: detail() })
     }
 
-    /// Encrypts the row.
-    pub(super) fn sealed(&self, keys: &LogKeys) -> Result<Self, LogError> {
-        let content = SqlValue::Blob(keys.seal_whole(self.position.get(), self.bytes())?);
-        Ok(Self { key: keys.hide(self.key), position: self.position, content })
-    }
-
     fn bytes(&self) -> &[u8] {
         match &self.content {
             SqlValue::Text(text) => text.as_bytes(),

@@ -245,7 +245,10 @@ fn move_receipts(
     let mut bytes = 0;
     let mut seen = 0;
     let mut left_out = 0;
-    let mut flush = |batch: Vec<MovedReceipt>| {
+    let mut flush = |mut batch: Vec<MovedReceipt>| {
+        for moved in batch.iter_mut().filter(|_| parted.is_none()) {
+            moved.text = target.log().reseal(std::mem::take(&mut moved.text), source)?;
+        }
         seen += batch.len() as u64;
         let (mut lacking, others) = target.log().lacking(batch)?;
         let count = lacking.len();
