@@ -108,6 +108,7 @@ groups:
           or max by (job, reaction) (everview_reaction_stopped) > 0
           or max by (job, reaction) (everview_reaction_skipped_rows) > 0
           or max by (job, reaction) (min_over_time(everview_reaction_paused[1h])) > 0
+          or max by (job, reaction) (min_over_time(everview_reaction_work{state="retrying"}[1h])) > 0
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "The reaction {{ $labels.reaction }} waits for an operator" }

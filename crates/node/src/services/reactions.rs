@@ -22,6 +22,8 @@
 //!   accepts each number once, so a node that has missed a takeover cannot add one.
 //! - A job runs only after its record is written. A deposed node can therefore only repeat a job
 //!   under the same id. Delivery is at least once.
+//! - An id names one request (`request`). The journal has no data of streams: requests and quoted
+//!   reasons are records of their own, which go with an erasure (`job_data`).
 //! - Reactions rewind the views to their cursor and advance event by event (`RewoundViews`),
 //!   instead of watching commits as they are folded. So one mechanism serves both a running node
 //!   and one that takes over, and the other nodes can fold in batches.
@@ -34,6 +36,7 @@ mod forecast;
 mod function;
 mod id;
 mod imports;
+mod job_data;
 mod joins;
 mod journal;
 mod ledger;
@@ -41,6 +44,7 @@ mod listing;
 mod missing;
 mod ordering;
 mod receiver_backoff;
+mod request;
 mod scheduler;
 mod settings;
 mod skipped_rows;

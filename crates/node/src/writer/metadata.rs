@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use everview_core::Position;
+
 use super::commit_batch::CommitBatch;
 use super::{WriteError, Writer, WriterJob, WriterThread};
 use crate::log::metadata::{MetadataReader, MetadataSeries, metadata_key};
@@ -42,6 +44,24 @@ impl Writer {
         metadata_records: MetadataSeries,
     ) -> Result<Option<(u64, String)>, WriteError> {
         self.with_metadata_records(move |read_record| metadata_records.last(read_record)).await
+    }
+
+    /// Returns the text for a metadata record, as [`EventLog::seal_erasable`] does.
+    pub(crate) async fn seal_erasable(
+        &self,
+        text: String,
+        streams: Vec<String>,
+        cause: Position,
+    ) -> Result<String, WriteError> {
+        Ok(self.read_only(move |_, log| log.seal_erasable(&text, &streams, cause)).await??)
+    }
+
+    /// Returns the text in an erasable metadata record, or none if it is missing or erased.
+    pub(crate) async fn read_erasable(&self, name: String) -> Result<Option<String>, WriteError> {
+        let open = move |log: &mut dyn EventLog| {
+            read(log, &name)?.map_or(Ok(None), |record| log.open_erasable(&record))
+        };
+        Ok(self.read_only(move |_, log| open(log)).await??)
     }
 
     /// Returns true if a command with this idempotency key has been decided.

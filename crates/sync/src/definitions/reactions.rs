@@ -8,11 +8,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::DefinitionsError;
 use super::tree::{self, KnownFields, TreeNode, UnplacedError};
+use super::{DefinitionsError, span};
 
 /// The fields of a reaction. Those from [`WEBHOOK_FIELDS`] on belong to `post`.
-const FIELDS: [&str; 16] = [
+const FIELDS: [&str; 18] = [
     "view",
     "at",
     "post",
@@ -29,6 +29,8 @@ const FIELDS: [&str; 16] = [
     "ordered",
     "on_response",
     "on_failure",
+    "idempotency_window",
+    "url_rate",
 ];
 const WEBHOOK_FIELDS: usize = 8;
 
@@ -76,6 +78,10 @@ pub struct WebhookOptions {
     pub on_response: Option<String>,
     /// The type of the command that gets a final failure.
     pub on_failure: Option<String>,
+    /// How long the receiver recognises the id of a request, unless it does so for good.
+    pub idempotency_window: Option<Duration>,
+    /// The least time between two requests to one URL, where rows have URLs of their own.
+    pub url_gap: Option<Duration>,
 }
 
 /// The work of a [`Reaction`].
@@ -153,6 +159,7 @@ fn webhook(fields: KnownFields<'_, '_>) -> Result<WebhookOptions, UnplacedError>
             node.wrong(format!("expected requests a second, such as 2 or 0.5, found {rate}"))
         })
     };
+    let span = |node: &TreeNode<'_>| span::parse(&node.text()?).map_err(|it| node.wrong(it));
     Ok(WebhookOptions {
         method: fields.text("method")?,
         headers: fields.pairs("headers")?,
@@ -163,6 +170,8 @@ fn webhook(fields: KnownFields<'_, '_>) -> Result<WebhookOptions, UnplacedError>
         is_unordered: !fields.get("ordered").map_or(Ok(true), TreeNode::truth)?,
         on_response: fields.text("on_response")?,
         on_failure: fields.text("on_failure")?,
+        idempotency_window: fields.get("idempotency_window").map(span).transpose()?,
+        url_gap: fields.get("url_rate").map(gap).transpose()?,
     })
 }
 
@@ -197,6 +206,7 @@ mod tests {
             ("view = 'v'\ncommand = 'A'\nrate = 1", "`rate` belongs to `post`"),
             ("view = 'v'\npost = 'a'\nrate = 0", "requests a second"),
             ("view = 'v'\npost = 'a'\nattempts = 0", "from 1"),
+            ("view = 'v'\npost = 'a'\nidempotency_window = '24h'", "expected a span"),
             ("post = 'a'", "missing field `view`"),
             ("view = 'v'\nurl = 'a'", "line 4, column 1: unknown field `url`"),
             ("view = 'v'\npost = 'a'\nold = 1", "line 5"),

@@ -39,6 +39,10 @@ type Webhook<Column, Command> = {
   signing_key?: string | undefined;
   /** The most requests a second. */
   rate?: number | undefined;
+  /** The most requests a second to each URL, where `post` has values of the row. */
+  url_rate?: number | undefined;
+  /** How long the receiver recognises `{{id}}`, such as `24 hours`. A later repeat waits for an operator. */
+  idempotency_window?: string | undefined;
   /** False lets requests about one stream overtake each other. */
   ordered?: boolean | undefined;
   /** The command that gets `{ row, status, body }` after a success. */

@@ -101,6 +101,12 @@ async fn resolve(
         let detail = "expected `skipped` with the name of a `reaction`, and without `work`";
         return Err(Problem::bad_request("query-invalid", detail));
     }
+    let names_jobs =
+        !selection.skipped && (selection.reaction.is_some() || selection.work.is_some());
+    if selection.undelivered && !(names_jobs && decision == OperatorDecision::Retry) {
+        let detail = "expected `undelivered` in a retry with a `reaction` or a `work`, and without `skipped`";
+        return Err(Problem::bad_request("query-invalid", detail));
+    }
     let resolved = services.resolve_jobs(&selection, decision).await?;
     let reaction = selection.reaction;
     let work = resolved.ok_or_else(|| unknown(reaction.as_deref()))?;

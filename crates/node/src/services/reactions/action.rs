@@ -6,18 +6,21 @@ use std::time::Duration;
 
 use everview_core::command::{Command, DispatchError, Outcome, RejectionReason};
 use everview_core::json::Json;
-use everview_core::{Key, Row, Stale, Timestamp};
+use everview_core::{Key, Row, Stale, Timestamp, Value};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 use serde_json::json;
 
 use super::columns::ReactionColumns;
-use super::function::{ReactionCall, ReactionFunction};
+use super::function::{ReactionCall, ReactionError, ReactionFunction};
 use super::id::HashedId;
 use super::ledger::{DeliveryState, ReactionJob};
+use super::receiver_backoff::receiver_of;
+use super::request::{EXPIRED, RequestProgress, StoredRequest};
 use super::webhook::{
     NoResponse, RowError, TemplateInputs, Webhook, WebhookClient, WebhookResponse,
 };
 use crate::log::LogError;
+use crate::platform::clock;
 use crate::platform::quoting::quoted;
 use crate::services::Services;
 use crate::writer::{DispatchRequest, NeededRow, Precondition, WriteError};
@@ -45,6 +48,14 @@ pub(super) struct DueJob {
     pub(super) work: ReactionJob,
     pub(super) key: Key,
     pub(super) row: Row,
+    /// The JSON of that row, and later of the row that the request was made from.
+    pub(super) row_json: String,
+    /// The lineage of the first term from before the row was read.
+    pub(super) lineage: Option<HashedId>,
+    /// What the receiver has seen, as far as this attempt knows. Meanwhile the journal assumes the most.
+    pub(super) progress: RequestProgress,
+    /// The reason of the failure without what it quotes, if it quotes a receiver or the rules.
+    pub(super) summary: Option<String>,
     /// True if a failure of this attempt is final.
     pub(super) is_last: bool,
     /// The command for a response, once there is one.
@@ -105,26 +116,58 @@ pub(super) fn commands_of(reaction: &Reaction) -> Vec<&String> {
 
 impl DueJob {
     pub(super) async fn run(&mut self, sender: &JobSender) -> AttemptResult {
-        let services = &sender.services;
-        let mut row = String::new();
-        self.columns.all.write_object(&self.row, &mut row);
-        if let ReactionAction::Command { command_type, .. } = &self.reaction.action {
-            return self.send(services, command_type, row, Some(self.needed_row())).await;
+        let mut result = self.attempt(sender).await;
+        if let AttemptResult::Rejected(reason)
+        | AttemptResult::Gone(reason)
+        | AttemptResult::Throttled { reason, .. }
+        | AttemptResult::Failed { reason, .. } = &mut result
+            && let Some(summary) = self.summary.take().filter(|summary| summary != reason)
+        {
+            *reason = self.store_reason(&sender.services, reason, summary).await;
         }
+        result
+    }
+
+    async fn attempt(&mut self, sender: &JobSender) -> AttemptResult {
+        self.columns.all.write_object(&self.row, &mut self.row_json);
+        let ReactionAction::Command { command_type, .. } = self.reaction.action.clone() else {
+            return self.deliver(sender).await.unwrap_or_else(|ended| ended);
+        };
+        let row = Some(self.needed_row());
+        self.send(&sender.services, &command_type, self.stream(), self.row_json.clone(), row).await
+    }
+
+    /// Calls the receiver, and then sends the command with its response.
+    async fn deliver(&mut self, sender: &JobSender) -> Result<AttemptResult, AttemptResult> {
+        let services = &sender.services;
+        // A node may have failed between the command and its record in the journal.
+        if self.reply.is_none()
+            && !commands_of(&self.reaction).is_empty()
+            && services.node.writer.has_receipt(self.work.chain.key(self.id)).await?
+        {
+            return Ok(AttemptResult::Done);
+        }
+        let request = self.stored_request(services).await?;
+        self.row_json.clone_from(&request.row);
         let reply = match self.reply.take() {
             Some(reply) => reply,
-            None => match self.call(sender, &row).await {
-                Ok(reply) => reply,
-                Err(attempt_result) => return attempt_result,
-            },
+            None => self.call(sender, &request).await?,
         };
         // The receiver has acted, so the rules must learn of it even if the row has left.
-        let attempt_result =
-            self.send(services, &reply.command_type, reply.data.clone(), None).await;
-        match (attempt_result, &self.reply.insert(reply).failure) {
-            (AttemptResult::Done, Some(reason)) => AttemptResult::Rejected(reason.clone()),
-            (attempt_result, _) => attempt_result,
-        }
+        let stream = request.stream.or_else(|| self.stream());
+        let sent = self.send(services, &reply.command_type, stream, reply.data.clone(), None).await;
+        Ok(match (sent, &self.reply.insert(reply).failure) {
+            (AttemptResult::Done, Some(reason)) => {
+                self.summary = Some("the request has failed".into());
+                AttemptResult::Rejected(reason.clone())
+            }
+            (sent, _) => sent,
+        })
+    }
+
+    /// Returns the stream that the row at the head has for commands.
+    pub(super) fn stream(&self) -> Option<String> {
+        self.columns.stream.map(|at| self.row[at].to_string())
     }
 
     fn needed_row(&self) -> NeededRow {
@@ -135,15 +178,16 @@ impl DueJob {
 
     /// Sends a command. All commands of this work have one idempotency key, so only one happens.
     async fn send(
-        &self,
+        &mut self,
         services: &Services,
         command_type: &str,
+        stream: Option<String>,
         data: String,
         row: Option<NeededRow>,
     ) -> AttemptResult {
         let command = Command {
             command_type: command_type.into(),
-            stream: self.columns.stream.map(|at| self.row[at].to_string()).unwrap_or_default(),
+            stream: stream.unwrap_or_default(),
             data,
             idempotency_key: Some(self.work.chain.key(self.id)),
             expected_version: None,
@@ -152,6 +196,7 @@ impl DueJob {
             command.metadata("identity", IDENTITY).metadata("reaction", &self.reaction.name);
         let precondition = Precondition::default();
         let dispatch = DispatchRequest { precondition, row, ..DispatchRequest::new(envelope) };
+        self.summary = Some("the command was not accepted".into());
         match services.node.writer.decide(dispatch).await {
             Ok(Outcome::Accepted { .. }) => AttemptResult::Done,
             Ok(Outcome::Rejected(reason)) => {
@@ -162,39 +207,50 @@ impl DueJob {
     }
 
     /// Calls the receiver. Returns the command that follows, or else the end of the attempt.
-    async fn call(&mut self, sender: &JobSender, row: &str) -> Result<ReplyCommand, AttemptResult> {
-        let needs_body = !commands_of(&self.reaction).is_empty();
-        // A node may have failed between the command and its record in the journal.
-        if needs_body
-            && sender.services.node.writer.has_receipt(self.work.chain.key(self.id)).await?
-        {
-            return Err(AttemptResult::Done);
-        }
+    async fn call(
+        &mut self,
+        sender: &JobSender,
+        stored: &StoredRequest,
+    ) -> Result<ReplyCommand, AttemptResult> {
         let settings = &sender.services.reactions.settings;
-        if let Some(function) =
-            settings.function(&self.reaction).map_err(|_| AttemptResult::Postponed)?
-        {
-            return self.call_function(function, row, settings.timeout).await;
+        let reaction = stored.template.within(&self.reaction);
+        let now = clock::now().millis();
+        let window = reaction.webhook.idempotency_window;
+        if window.is_some_and(|it| self.progress.has_expired(it, settings.timeout, now)) {
+            return Err(failed(&EXPIRED, false));
         }
-        let Some(webhook) = self.columns.webhook.clone() else {
-            return Err(AttemptResult::Postponed);
-        };
+        // The request may be of earlier definitions, whose receiver the node no longer knows.
+        let unable = |invalid| failed(&format!("its request cannot be repeated: {invalid}"), true);
+        if let Some(function) = settings.function(&reaction).map_err(unable)? {
+            return self.call_function(function, stored, settings.timeout).await;
+        }
+        let webhook = Webhook::of(&reaction).map_err(unable)?.ok_or(AttemptResult::Postponed)?;
         let secrets = &*settings.named_secrets();
+        webhook.check(settings, secrets).map_err(unable)?;
+        let row = &stored.row;
         let request = Json::parse(row).map_err(|_| RowError::Depth).and_then(|row| {
             let timestamp = Timestamp::from_millis(self.work.time);
-            webhook.check(settings, secrets)?;
-            webhook.request(&TemplateInputs { id: self.id, timestamp, row, secrets }, &sender.keys)
+            webhook
+                .request(&TemplateInputs { id: stored.id, timestamp, row, secrets }, &sender.keys)
         });
         let request = match request {
             Ok(request) => request,
             Err(error) => return self.after_failure(failed(&error, false), row, None),
         };
         let client = sender.client.as_ref().map_err(|error| failed(error, true))?;
+        let needs_body = !commands_of(&reaction).is_empty();
         let response = match client.send(request).await {
             Ok(response) => WebhookResponse::read(response, secrets, needs_body).await,
-            Err(error) => return self.after_failure(failed(&error, true), row, None),
+            Err(error) => {
+                if !matches!(error, NoResponse::NotReached(_)) {
+                    self.progress.note_sent(now, false);
+                }
+                return self.after_failure(failed(&error, true), row, None);
+            }
         };
+        self.progress.note_sent(now, response.is_refusal());
         if !response.status.is_success() {
+            self.summary = Some(response.summary());
             return self.after_failure(self.refusal(&webhook, &response), row, Some(response));
         }
         let body = response.body.map_err(|it| failed(&it, matches!(it, NoResponse::Broken(_))));
@@ -204,16 +260,30 @@ impl DueJob {
     async fn call_function(
         &mut self,
         function: ReactionFunction,
-        row: &str,
+        stored: &StoredRequest,
         timeout: Duration,
     ) -> Result<ReplyCommand, AttemptResult> {
         let call = ReactionCall {
-            id: self.id.to_string(),
+            id: stored.id.to_string(),
             reaction: self.reaction.name.clone(),
             attempt: self.work.attempts() + 1,
             time: Timestamp::from_millis(self.work.time),
         };
-        match function.call(self.columns.all.clone(), self.row.clone(), call, timeout).await {
+        let row = &stored.row;
+        let json = Json::parse(row).map_err(|_| failed(&RowError::Depth, false))?;
+        let read = |name: &String| json.get(name).and_then(Value::from_json).unwrap_or_default();
+        let mut present = String::new();
+        self.columns.all.write_object(&self.row, &mut present);
+        let cells = if present == *row {
+            self.row.clone()
+        } else {
+            self.columns.all.names().iter().map(read).collect()
+        };
+        let now = clock::now().millis();
+        let result = function.call(self.columns.all.clone(), cells, call, timeout).await;
+        self.progress.note_sent(now, result.as_ref().is_err_and(ReactionError::is_refusal));
+        self.summary = Some("the function has failed".into());
+        match result {
             // With a status, the same rules serve a webhook and a function.
             Ok(body) => self.after_success(row, 200, body.map_err(|it| failed(&it, false))),
             Err(error) => self.after_failure(error.into(), row, None),
@@ -233,6 +303,11 @@ impl DueJob {
         Ok(ReplyCommand { command_type, data, failure: None })
     }
 
+    /// Names the URL of the request, unless all requests of the reaction have that.
+    pub(super) fn own_url(&self) -> Option<HashedId> {
+        Some(self.progress.url).filter(|url| Some(*url) != receiver_of(&self.reaction))
+    }
+
     fn refusal(&self, webhook: &Webhook, response: &WebhookResponse) -> AttemptResult {
         let reason = response.reason();
         let options = &self.reaction.webhook;
@@ -240,7 +315,9 @@ impl DueJob {
         let is_api = options.body.is_some() || options.on_failure.is_some();
         match (response.status.as_u16(), response.retry_after) {
             (429, wait) | (503, wait @ Some(_)) => AttemptResult::Throttled { reason, wait },
-            (410, _) if webhook.has_url_for_each_row() => failed(&reason, false),
+            (410, _) if webhook.has_url_for_each_row() || self.own_url().is_some() => {
+                failed(&reason, false)
+            }
             (410, _) => AttemptResult::Gone(reason),
             (status, None) if is_api && REFUSALS.contains(&status) => failed(&reason, false),
             (status, wait) => {
@@ -288,7 +365,9 @@ impl From<WriteError> for AttemptResult {
             | WriteError::Rules(_)
             | WriteError::Elsewhere(_)
             | WriteError::Stopped => Self::Postponed,
-            WriteError::Log(cause) if matches!(**cause, LogError::Unavailable(_)) => {
+            WriteError::Log(cause)
+                if matches!(**cause, LogError::Unavailable(_) | LogError::Full) =>
+            {
                 Self::Postponed
             }
             _ if error.is_erased() => failed(&error, false),

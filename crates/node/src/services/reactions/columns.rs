@@ -1,9 +1,8 @@
 //! The columns that a reaction names, and what they say about the work of a row.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use everview_core::{Digest, Engine, Timestamp, Value, View};
+use everview_core::{Digest, Engine, Timestamp, Value, View, ViewDefinition};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 
 use super::action::commands_of;
@@ -38,7 +37,10 @@ pub(super) struct ReactionColumns {
     subject: Option<usize>,
     /// True for a webhook and for a function.
     pub(super) has_receiver: bool,
-    pub(super) webhook: Option<Arc<Webhook>>,
+    /// The columns in the URL.
+    url: Vec<usize>,
+    /// True if each row has the data of only one stream, which is in its key.
+    pub(super) is_keyed_by_stream: bool,
 }
 
 impl ReactionColumns {
@@ -73,6 +75,8 @@ impl ReactionColumns {
         let stream = find("stream", chosen.unwrap_or("subject"));
         let is_named = sends_commands || chosen.is_some();
         let stream = if is_named { Some(stream?) } else { stream.ok() };
+        let url = webhook.iter().flat_map(Webhook::url_columns).map(|it| find("post", it));
+        let definition = engine.definitions().views.iter().find(|(known, _)| known == name);
         Ok(Self {
             all: view.into(),
             at: reaction.at.as_ref().map(|column| find("at", column)).transpose()?,
@@ -86,7 +90,9 @@ impl ReactionColumns {
             ordered_by: stream.filter(|_| is_named),
             subject: stream.filter(|_| !is_named),
             has_receiver: receiver_of(reaction).is_some(),
-            webhook: webhook.map(Arc::new),
+            url: url.collect::<Result<_, _>>()?,
+            is_keyed_by_stream: matches!(definition, Some((_, ViewDefinition::Table(table)))
+                if table.key.iter().any(|part| part == "subject")),
         })
     }
 
@@ -114,6 +120,12 @@ impl ReactionColumns {
         row: &[Value],
     ) -> impl Iterator<Item = HashedId> + use<> {
         [key_id(salt, key)].into_iter().chain(self.identity_id(salt, row))
+    }
+
+    /// Names the URL of a row. That is the name of its receiver, unless the URL has cells.
+    pub(super) fn url_id(&self, salt: &[u8; 32], receiver: HashedId, row: &[Value]) -> HashedId {
+        let cells: Vec<_> = self.url.iter().map(|at| row[*at].clone()).collect();
+        if cells.is_empty() { receiver } else { HashedId(receiver.0 ^ key_id(salt, &cells).0) }
     }
 
     /// Returns true if the work of two rows has another time or stream.
@@ -163,6 +175,11 @@ impl ReactionColumns {
     /// Returns true if the work of a row is due by a time. A row that lacks its time may still get one.
     pub(super) fn is_overdue(&self, row: &[Value], now: i64) -> bool {
         self.at.is_none_or(|at| time_of(&row[at]).is_some_and(|due| due.millis() <= now))
+    }
+
+    /// Returns the milliseconds since 1970 at which a row's work is due, or else 0.
+    pub(super) fn due_millis(&self, row: &[Value]) -> i64 {
+        self.at.and_then(|at| time_of(&row[at])).map_or(0, Timestamp::millis)
     }
 
     /// Returns the time of a row's work if it has one, or why the work cannot be done.

@@ -8,7 +8,9 @@ use utoipa::IntoParams;
 
 use super::imports::{ImportRecord, ImportStage, ImportStep};
 use super::journal::ReactionJournal;
-use super::ledger::{JobOutcome, LedgerChange, WorkState};
+use super::ledger::{DeliveryState, JobOutcome, LedgerChange, ReactionJob, WorkState};
+use super::receiver_backoff::receiver_of;
+use super::request::EXPIRED;
 use super::settings::secret_of;
 use super::skipped_rows::{OperatorDecision, SkippedRows};
 use crate::log::LogError;
@@ -34,6 +36,11 @@ pub(crate) struct WorkSelection {
     #[serde(default)]
     #[param(required = false)]
     pub(crate) skipped: bool,
+    /// For a retry: true if the receiver has not acted on the requests so far. They are made anew from
+    /// the present rows and definitions, also beyond the `idempotency_window`.
+    #[serde(default)]
+    #[param(required = false)]
+    pub(crate) undelivered: bool,
 }
 
 impl Services {
@@ -74,24 +81,28 @@ impl Services {
             work.state() <= last_state
                 && selection.work.as_ref().is_none_or(|it| *it == id.to_string())
         });
-        let ids: Vec<_> = open.map(|(id, _)| *id).collect();
-        for &id in &ids {
+        let jobs: Vec<_> = open.map(|(id, work)| (*id, work.clone())).collect();
+        let count = jobs.len() as u64;
+        let mut urls = Vec::new();
+        for (id, work) in jobs {
+            urls.extend(work.request.as_ref().map(|progress| progress.url));
             let change = match decision {
-                OperatorDecision::Retry => LedgerChange::Trouble(id, None),
+                OperatorDecision::Retry => LedgerChange::Note(id, retried(work, selection)),
                 OperatorDecision::Discard => LedgerChange::Finish(id, JobOutcome::Discarded),
             };
             journal.change(name, change);
         }
         match (decision, declared.get(name)) {
-            (OperatorDecision::Retry, Some(reaction)) if !ids.is_empty() => {
-                journal.end_backoff(reaction);
+            (OperatorDecision::Retry, Some(reaction)) if 0 < count => {
+                urls.extend(receiver_of(reaction));
+                journal.end_backoffs_of(&urls);
             }
             (OperatorDecision::Discard, _) if is_removed && selection.work.is_none() => {
                 journal.change(name, LedgerChange::Census(None));
             }
             _ => {}
         }
-        ids.len() as u64
+        count
     }
 
     /// Pauses one reaction or all. Returns the number of those that were not paused, or none if there
@@ -114,7 +125,7 @@ impl Services {
     ) -> Result<Option<u64>, WriteError> {
         let declared = self.reactions.declared();
         let resume = |journal: &mut ReactionJournal, name: &str| {
-            let had_backoff = declared.get(name).is_some_and(|it| journal.end_backoff(it));
+            let had_backoff = declared.get(name).is_some_and(|it| journal.end_backoffs(it));
             u64::from(set_paused(journal, name, false) || had_backoff)
         };
         let mut count = self.change_reactions(reaction, resume).await?;
@@ -235,6 +246,24 @@ impl Services {
         }
         Ok(secret_of(&self.reactions.journal.lock().await.webhook_key(&self.node.writer).await?))
     }
+}
+
+/// Returns a job as an operator's retry leaves it.
+fn retried(mut work: ReactionJob, selection: &WorkSelection) -> ReactionJob {
+    let mut progress = work.progress(0);
+    let has_expired = work.trouble.take().is_some_and(|failure| failure.reason == EXPIRED);
+    if progress.unconfirmed_since.is_none() {
+        return work;
+    }
+    if selection.undelivered && work.delivery != Some(DeliveryState::Accepted) {
+        progress.refused = Some(progress.number).filter(|number| 0 < *number);
+        progress.unconfirmed_since = None;
+        work.delivery = None;
+    } else if has_expired && selection.work.is_some() {
+        // Whoever retries all jobs after an outage has not looked for this one at the receiver.
+        progress.is_forced = true;
+    }
+    ReactionJob { request: Some(progress.into()), ..work }
 }
 
 fn resolve_skipped(journal: &mut ReactionJournal, name: &str, decision: OperatorDecision) -> u64 {

@@ -29,7 +29,8 @@ use super::webhook::{MAX_BODY_KIB, MAX_RETRY_AFTER};
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct ReactionCall {
-    /// The id of the work. It is the same in all attempts and on all nodes, so use it as an idempotency key.
+    /// The id of the work. All attempts on all nodes have it, and the same row, so use it as an
+    /// idempotency key.
     pub id: String,
     /// The name of the reaction.
     pub reaction: String,
@@ -64,6 +65,11 @@ impl ReactionError {
     /// Pauses all work of the function, for between a second and a day. It uses up no attempt.
     pub fn throttled(reason: impl fmt::Display, pause: Duration) -> Self {
         Self { reason: reason.to_string(), retry: RetryPolicy::AfterPause(pause) }
+    }
+
+    /// Returns true if the function has said that it has not acted.
+    pub(super) const fn is_refusal(&self) -> bool {
+        !matches!(self.retry, RetryPolicy::WithBackoff)
     }
 }
 

@@ -9,6 +9,7 @@ use utoipa::ToSchema;
 use super::chain::CausationChain;
 use super::id::{HashedId, ShortId, ShortIds};
 use super::receiver_backoff::ReceiverBackoff;
+use super::request::RequestProgress;
 use super::skipped_rows::{KnownRows, SkippedRows};
 use crate::views::JOB_BYTES;
 
@@ -46,6 +47,9 @@ pub(super) struct ReactionJob {
     /// Orders work without a position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) rank: Option<u64>,
+    /// None until a receiver is first called.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) request: Option<Box<RequestProgress>>,
 }
 
 /// How far a request has come whose response the rules have to get.
@@ -61,6 +65,16 @@ impl ReactionJob {
     /// Returns its place among the work of one time.
     pub(super) fn order(&self) -> u64 {
         self.rank.unwrap_or(self.position)
+    }
+
+    /// Returns what the receiver may have seen of a job that is due at a time.
+    pub(super) fn progress(&self, due: i64) -> RequestProgress {
+        self.request.as_deref().copied().unwrap_or_else(|| {
+            // Earlier releases noted no time, so the earliest possible one counts.
+            let was_sent = self.delivery.is_some() || 0 < self.attempts();
+            let unconfirmed_since = was_sent.then_some(self.time.max(due));
+            RequestProgress { unconfirmed_since, ..RequestProgress::default() }
+        })
     }
 
     /// Returns the number of attempts that have failed.
@@ -153,6 +167,7 @@ pub(super) enum LedgerChange {
     /// The number of each outcome so far.
     Totals([u64; 4]),
     Paused(bool),
+    /// The backoff of one URL, or the end of all.
     Backoff(Option<ReceiverBackoff>),
     /// Without a count of skipped rows, no row is known.
     Census(Option<SkippedRows>),
@@ -189,7 +204,8 @@ pub(super) struct JobLedger {
     pub(super) totals: [u64; 4],
     pub(super) rejection: Option<String>,
     pub(super) is_paused: bool,
-    pub(super) backoff: Option<ReceiverBackoff>,
+    /// By the name of a URL.
+    pub(super) backoffs: BTreeMap<HashedId, ReceiverBackoff>,
     /// None until the rows at the cursor are known.
     pub(super) skipped_count: Option<SkippedRows>,
     pub(super) known: KnownRows,
@@ -210,7 +226,7 @@ impl JobLedger {
 
     /// Returns about the number of changes that restate it.
     pub(super) fn length(&self) -> usize {
-        self.open.len() + self.known.len() / MAX_CHANGE_KEYS
+        self.open.len() + self.backoffs.len() + self.known.len() / MAX_CHANGE_KEYS
     }
 
     pub(super) fn apply(&mut self, change: LedgerChange) {
@@ -236,7 +252,11 @@ impl JobLedger {
             LedgerChange::Rejection(reason) => self.rejection = Some(reason),
             LedgerChange::Totals(totals) => self.totals = totals,
             LedgerChange::Paused(is_paused) => self.is_paused = is_paused,
-            LedgerChange::Backoff(backoff) => self.backoff = backoff,
+            LedgerChange::Backoff(None) => self.backoffs.clear(),
+            LedgerChange::Backoff(Some(it)) if it.is_ended() => {
+                self.backoffs.remove(&it.url());
+            }
+            LedgerChange::Backoff(Some(it)) => drop(self.backoffs.insert(it.url(), it)),
             LedgerChange::Census(skipped_count) => {
                 self.skipped_count = skipped_count;
                 self.is_of_earlier_release = false;
@@ -285,7 +305,7 @@ impl JobLedger {
         changes.extend(self.rejection.clone().map(LedgerChange::Rejection));
         changes.push(LedgerChange::Totals(self.totals));
         changes.extend(self.is_paused.then_some(LedgerChange::Paused(true)));
-        changes.push(LedgerChange::Backoff(self.backoff.clone()));
+        changes.extend(self.backoffs.values().cloned().map(Some).map(LedgerChange::Backoff));
         changes.extend(LedgerChange::remembering(&self.known.iter().copied().collect::<Vec<_>>()));
         changes.extend(
             self.skipped_count.map(|skipped_count| LedgerChange::Census(Some(skipped_count))),

@@ -13,6 +13,8 @@ use super::columns::ReactionColumns;
 use super::id::HashedId;
 use super::journal::{PauseReason, ReactionJournal};
 use super::ledger::{ReactionJob, WorkState};
+use super::receiver_backoff::{ReceiverBackoff, receiver_of};
+use super::request::{RequestProgress, StoredRequest};
 use super::skipped_rows::{KnownRows, unknown_rows};
 use super::summary::{ReactionCounts, ReactionProblem, ReactionsSummary};
 use super::view_poll::locate;
@@ -71,7 +73,7 @@ struct ListedWork {
     state: WorkState,
     /// The position of the event that made the row appear; 0 for an old row.
     position: u64,
-    /// The row, while the view has it.
+    /// The row of a request that may have been delivered, or else the row while the view has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     row: Option<Value>,
     /// The time in RFC 3339 at which that row is due, or null.
@@ -87,6 +89,18 @@ struct ListedWork {
     /// A time in RFC 3339.
     #[serde(skip_serializing_if = "Option::is_none")]
     next_attempt: Option<String>,
+    /// The time in RFC 3339 since which the receiver may have acted on its request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unconfirmed_since: Option<String>,
+    /// The id that the receiver has got, if that is not `id`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    request_id: Option<String>,
+    /// The job and the progress of a request that is stored.
+    #[serde(skip)]
+    request: Option<(HashedId, RequestProgress)>,
+    /// The exact JSON of the row in the view.
+    #[serde(skip)]
+    row_json: String,
     #[serde(skip)]
     lane: Option<HashedId>,
 }
@@ -98,8 +112,8 @@ struct LedgerExcerpt {
     open: Vec<(HashedId, ReactionJob)>,
     known: KnownRows,
     max_skipped: usize,
-    /// The end of its receiver's pause, as in a `ReceiverBackoff`.
-    resumes: Option<i64>,
+    /// The backoffs of its URLs that have not passed.
+    backoffs: BTreeMap<HashedId, ReceiverBackoff>,
 }
 
 impl Services {
@@ -118,7 +132,8 @@ impl Services {
             _ => None,
         };
         let mut reactions = Vec::new();
-        for (name, reaction_counts) in ReactionsSummary::new(self, &journal, false, known).reactions
+        for (name, mut reaction_counts) in
+            ReactionsSummary::new(self, &journal, false, known).reactions
         {
             let reaction = self.reactions.declared().get(&name).cloned();
             let has_rows = 0 < reaction_counts.skipped + reaction_counts.states.iter().sum::<u64>();
@@ -126,25 +141,64 @@ impl Services {
             let ledger = &journal.ledgers[&name];
             let mut open: Vec<_> = ledger.open.iter().collect();
             open.sort_by_key(|(_, work)| (work.state(), work.position));
+            let now = clock::now().millis();
+            let backoffs = reaction.iter().flat_map(|it| journal.backoffs(it));
+            let backoffs = backoffs.filter(|it| it.until.is_none_or(|until| now < until));
             let excerpt = LedgerExcerpt {
                 open: open.into_iter().take(limit).map(|(id, it)| (*id, it.clone())).collect(),
                 known: Arc::clone(&ledger.known),
                 max_skipped: limit.min(reaction_counts.skipped.try_into().unwrap_or(limit)),
-                resumes: reaction
-                    .as_ref()
-                    .and_then(|it| journal.backoff(it))
-                    .map_or(Some(0), |it| it.until),
-                reaction,
+                backoffs: backoffs.map(|it| (it.url(), it.clone())).collect(),
+                reaction: reaction.clone(),
                 salt,
             };
-            let listed =
-                ListedReaction::new(name, &reaction_counts, excerpt.reaction.as_deref(), &journal);
+            if let Some(ReactionProblem::Gone(reason)) = &mut reaction_counts.problem {
+                *reason = self.full_reason(reason).await?;
+            }
+            let mut listed =
+                ListedReaction::new(name, &reaction_counts, reaction.as_deref(), &journal);
+            if let Some(ReceiverBackoff { until: Some(until), reason, .. }) =
+                excerpt.shared_backoff()
+            {
+                let until = Timestamp::from_millis(*until);
+                let reason = self.full_reason(reason).await?;
+                listed.pause.get_or_insert(format!("until {until}, since {reason}"));
+            }
             let listed =
                 self.node.views.run_on_latest(move |engine| excerpt.add_rows(listed, engine));
             reactions.push(listed.await.map_err(|_| WriteError::Stopped)?);
         }
+        let worker = journal.worker.clone();
+        drop(journal);
+        for listed in &mut reactions {
+            self.add_stored_data(listed).await?;
+        }
         explain_waiting(&mut reactions);
-        Ok(ReactionList { worker: journal.worker.clone(), reactions })
+        Ok(ReactionList { worker, reactions })
+    }
+
+    /// Adds the reasons and the requests that the journal only names.
+    async fn add_stored_data(&self, listed: &mut ListedReaction) -> Result<(), WriteError> {
+        if let Some(reason) = &mut listed.rejection {
+            *reason = self.full_reason(reason).await?;
+        }
+        for work in &mut listed.work {
+            if let Some(reason) = &mut work.reason {
+                *reason = self.full_reason(reason).await?;
+            }
+            if let Some((id, progress)) = work.request
+                && let Some(request) =
+                    StoredRequest::read(self, id, progress.number, &work.row_json).await?
+            {
+                work.request_id = (request.id != id).then(|| request.id.to_string());
+                let is_repeated =
+                    work.state == WorkState::Retrying && progress.refused == Some(progress.number);
+                if is_repeated || work.unconfirmed_since.is_some() {
+                    work.row = serde_json::from_str(&request.row).ok();
+                }
+            }
+        }
+        Ok(())
     }
 }
 
@@ -162,14 +216,10 @@ impl ListedReaction {
             Some(ReactionAction::Command { command_type, .. }) => (None, Some(command_type)),
             None => (None, None),
         };
-        let backoff = reaction.and_then(|it| journal.backoff(it)).and_then(|backoff| {
-            let until = Timestamp::from_millis(backoff.until?);
-            (clock::now() < until).then(|| format!("until {until}, since {}", backoff.reason))
-        });
         Self {
             problem: reaction_counts.problem.as_ref().map(ReactionProblem::to_string),
             is_paused: reaction_counts.pause == Some(PauseReason::Operator),
-            pause: reaction_counts.pause.map(|pause| pause.reason().into()).or(backoff),
+            pause: reaction_counts.pause.map(|pause| pause.reason().into()),
             rejection: journal.ledgers[&name].rejection.clone(),
             name,
             failed,
@@ -191,6 +241,20 @@ impl ListedReaction {
 }
 
 impl LedgerExcerpt {
+    /// Returns the backoff that holds for all of its requests.
+    fn shared_backoff(&self) -> Option<&ReceiverBackoff> {
+        self.backoffs.get(&receiver_of(self.reaction.as_ref()?)?)
+    }
+
+    /// Explains due work that has not been tried, since its own URL has a backoff.
+    fn explain_backoff(&self, entry: &mut ListedWork, url: HashedId) {
+        let backoff = self.backoffs.get(&url).filter(|_| self.shared_backoff().is_none());
+        if let Some(until) = backoff.and_then(|it| it.until).filter(|_| entry.reason.is_none()) {
+            entry.reason = Some("its URL has asked for a pause".into());
+            entry.next_attempt = Some(time_text(until));
+        }
+    }
+
     fn add_rows(self, mut listed: ListedReaction, engine: &Engine) -> ListedReaction {
         listed.work = self.open.iter().map(|(id, work)| self.without_row(*id, work)).collect();
         let Some(reaction) = &self.reaction else { return listed };
@@ -210,9 +274,13 @@ impl LedgerExcerpt {
             if let Some((_, row)) = work.key.and_then(|key| rows.get(&key)) {
                 let due = columns.due(row);
                 entry.row = Some(json(row));
-                entry.lane = columns
-                    .lane(&self.salt, work, row)
-                    .filter(|_| columns.is_overdue(row, clock::now().millis()));
+                columns.all.write_object(row, &mut entry.row_json);
+                if let Some(receiver) = receiver_of(reaction)
+                    && columns.is_overdue(row, clock::now().millis())
+                {
+                    entry.lane = columns.lane(&self.salt, work, row);
+                    self.explain_backoff(entry, columns.url_id(&self.salt, receiver, row));
+                }
                 entry.due = Some(due.ok().flatten().map(|due| due.to_string()));
             } else if work.is_stale() && columns.at.is_none() {
                 entry.lane = columns.lane(&self.salt, work, &[]);
@@ -229,7 +297,10 @@ impl LedgerExcerpt {
     fn without_row(&self, id: HashedId, work: &ReactionJob) -> ListedWork {
         let failure = work.trouble.as_ref();
         let retried = failure.filter(|it| it.state == WorkState::Retrying);
-        let next = retried.zip(self.resumes).map(|(it, resumes)| it.next.max(resumes));
+        let progress = work.request.as_deref().copied();
+        let backoff = self.shared_backoff().or_else(|| self.backoffs.get(&progress?.url));
+        let resumes = backoff.map_or(Some(0), |it| it.until);
+        let next = retried.zip(resumes).map(|(it, resumes)| it.next.max(resumes));
         ListedWork {
             id: id.to_string(),
             state: work.state(),
@@ -238,10 +309,18 @@ impl LedgerExcerpt {
             due: None,
             reason: failure.map(|it| it.reason.clone()),
             attempts: failure.map(|it| it.attempts),
-            next_attempt: next.map(|next| Timestamp::from_millis(next).to_string()),
+            next_attempt: next.map(time_text),
+            unconfirmed_since: progress.and_then(|it| it.unconfirmed_since).map(time_text),
+            request_id: None,
+            request: progress.map(|progress| (id, progress)),
+            row_json: String::new(),
             lane: None,
         }
     }
+}
+
+fn time_text(millis: i64) -> String {
+    Timestamp::from_millis(millis).to_string()
 }
 
 /// Gives a reason to due work that waits behind a failing job.

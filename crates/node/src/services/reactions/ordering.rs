@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use everview_core::Key;
 
 use super::id::HashedId;
+use super::scheduler::UrlUsage;
 
 /// The place of work in its lane. The fields are in the order in which they count.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,6 +25,7 @@ pub(super) struct DeliveryLanes {
     busy: BTreeMap<HashedId, HashedId>,
     /// The lanes whose first work may have to be woken.
     moved: BTreeSet<HashedId>,
+    pub(super) urls: UrlUsage,
 }
 
 impl DeliveryLanes {

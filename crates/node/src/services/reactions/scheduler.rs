@@ -5,6 +5,7 @@
 mod enqueue;
 mod locating;
 mod retries;
+mod url_queues;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,6 +23,7 @@ use super::missing::MissingRow;
 use super::ordering::{DeliveryLanes, LanePlace};
 use super::transaction::OpenTransaction;
 use super::view_poll::{PollResult, ViewPoll};
+pub(super) use url_queues::UrlUsage;
 
 /// The delay before a stale row is polled again. New definitions end it at once.
 const STALE_MILLIS: i64 = 2_000;
@@ -76,8 +78,11 @@ pub(super) struct Scheduler {
     stage: SchedulerStage,
     /// The key of each job, and its place in the queue.
     rows: BTreeMap<HashedId, (Key, Option<ScheduleKey>)>,
-    /// Work that waits for its lane keeps its slot, but is not in here.
+    /// Work that waits for its lane or its URL keeps its slot, but is not in here.
     queue: BTreeSet<(ScheduleKey, HashedId)>,
+    /// The work that waits for each URL, and the time at which the first of them takes a request.
+    url_queues: BTreeMap<HashedId, BTreeSet<(ScheduleKey, HashedId)>>,
+    url_opens: Option<i64>,
     /// Work whose key the view no longer has, by the position of its event.
     lost: BTreeMap<u64, Vec<HashedId>>,
     /// The work that is under way, each with its key at the start.
@@ -131,7 +136,8 @@ impl Scheduler {
 
     /// Returns the time of its next work.
     pub(super) fn next_due(&self) -> Option<i64> {
-        self.queue.first().filter(|_| self.is_at_head).map(|((time, _), _)| *time)
+        let queued = self.queue.first().map(|((time, _), _)| *time);
+        queued.into_iter().chain(self.url_opens).min().filter(|_| self.is_at_head)
     }
 
     /// Returns true if a poll has something to do, even without further events or due work.
@@ -147,6 +153,9 @@ impl Scheduler {
         ctx: &mut SchedulerContext<'_>,
         limit: usize,
     ) -> ViewPoll {
+        if 0 < limit {
+            self.wake_urls(ctx);
+        }
         let due = self.due(ctx, if SchedulerStage::Located <= self.stage { limit } else { 0 });
         let ledger = ctx.journal.ledger(&self.name);
         let saved = ledger.cursor.unwrap_or_default();

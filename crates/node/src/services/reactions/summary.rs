@@ -48,6 +48,7 @@ pub(super) struct ReactionCounts {
     pub(super) skipped: u64,
     pub(super) problem: Option<ReactionProblem>,
     pub(super) pause: Option<PauseReason>,
+    is_throttled: bool,
     lacks_identity: bool,
 }
 
@@ -60,6 +61,7 @@ impl ReactionsSummary {
         problem: impl Fn(&str) -> Option<String>,
     ) -> Self {
         let declared = services.reactions.declared();
+        let now = clock::now().millis();
         let reaction_counts = |(name, ledger): (&String, &JobLedger)| {
             let problem = match declared.get(name) {
                 Some(reaction) => services
@@ -74,7 +76,8 @@ impl ReactionsSummary {
                 totals: ledger.totals,
                 skipped: ledger.skipped(),
                 problem,
-                pause: journal.pause(services, name, clock::now().millis()),
+                pause: journal.pause(services, name, now),
+                is_throttled: declared.get(name).is_some_and(|it| journal.is_throttled(it, now)),
                 lacks_identity: declared.without_identity.contains(name),
             };
             Some((name.clone(), reaction_counts))
@@ -168,7 +171,8 @@ impl ReactionsSummary {
             }
             let labels = vec![name];
             stopped.get_or_create(&labels).set(reaction_counts.problem.is_some().into());
-            paused.get_or_create(&labels).set(reaction_counts.pause.is_some().into());
+            let is_paused = reaction_counts.pause.is_some() || reaction_counts.is_throttled;
+            paused.get_or_create(&labels).set(is_paused.into());
             skipped.get_or_create(&labels).set(reaction_counts.skipped);
         }
         let working = Gauge::<u64, AtomicU64>::default();
@@ -178,7 +182,7 @@ impl ReactionsSummary {
         registry.register("reaction_stopped", "1 while a reaction cannot go on", stopped);
         registry.register(
             "reaction_paused",
-            "1 while an operator, an import or the source holds a reaction",
+            "1 while an operator, an import, the source or its receiver holds a reaction",
             paused,
         );
         registry.register("reaction_skipped_rows", "Rows that have got no work", skipped);

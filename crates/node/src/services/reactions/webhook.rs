@@ -109,6 +109,25 @@ impl Webhook {
         self.url.parts.iter().any(TemplatePart::is_data)
     }
 
+    /// Returns true if the template of a header has a secret.
+    pub(super) fn names_secret(header: &str) -> bool {
+        Template::parse("headers", header).is_ok_and(|it| it.secrets().next().is_some())
+    }
+
+    /// Returns the columns in its URL.
+    pub(super) fn url_columns(&self) -> impl Iterator<Item = &str> {
+        self.url.columns()
+    }
+
+    /// Returns the method, the URL and the body for a row.
+    pub(super) fn content(
+        &self,
+        inputs: &TemplateInputs<'_>,
+    ) -> Result<(Method, Url, Option<String>), RowError> {
+        let body = self.body.as_ref().map(|body| body.render(inputs)).transpose()?;
+        Ok((self.method.clone(), self.url_for(inputs)?, body))
+    }
+
     /// Returns an error unless a node may call its host, and send its secrets there.
     pub(super) fn check(
         &self,
@@ -159,7 +178,8 @@ impl Webhook {
         inputs: &TemplateInputs<'_>,
         shared_keys: &[Vec<u8>],
     ) -> Result<Request, RowError> {
-        let mut request = Request::new(self.method.clone(), self.url_for(inputs)?);
+        let (method, url, body) = self.content(inputs)?;
+        let mut request = Request::new(method, url);
         let mut add = |name: HeaderName, text: String| {
             let mut value =
                 HeaderValue::try_from(text).map_err(|_| RowError::Header(name.clone()))?;
@@ -167,7 +187,6 @@ impl Webhook {
             request.headers_mut().insert(name, value);
             Ok::<_, RowError>(())
         };
-        let body = self.body.as_ref().map(|body| body.render(inputs)).transpose()?;
         if body.is_some() {
             add(CONTENT_TYPE, "application/json".into())?;
         }

@@ -389,6 +389,7 @@ impl ReactionWorker {
                 scheduler.finish_attempt(&mut ctx, task, attempt_result);
             }
         }
+        ctx.journal.end_unused_backoffs(ctx.now);
         self.wake(ctx.lanes);
         let tasks = self.poll_views(&mut ctx, may_act).await;
         self.wake(ctx.lanes);

@@ -204,6 +204,7 @@ impl Scheduler {
             delivery: None,
             identity: None,
             rank: cause.rank,
+            request: None,
         }
     }
 

@@ -12,6 +12,8 @@ use crate::services::reactions::ledger::{
     DeliveryState, JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState, shortened,
 };
 use crate::services::reactions::ordering::DeliveryLanes;
+use crate::services::reactions::receiver_backoff::receiver_of;
+use crate::services::reactions::request::{RequestProgress, RequestTemplate};
 
 /// The backoff after the first failure, which doubles with each one, and the longest.
 const INITIAL_BACKOFF_MILLIS: i64 = 1_000;
@@ -44,17 +46,24 @@ impl Scheduler {
             return None;
         }
         let work = self.work(ctx, id)?;
-        self.enqueue(id, None);
-        self.in_flight.insert(id, work.key?);
-        ctx.lanes.start(id);
-        if reaction.webhook.on_response.is_some() {
-            self.note_delivery(ctx, id, work.delivery.or(Some(DeliveryState::Sent)));
+        let name = work.key?;
+        let mut progress = work.progress(self.columns.due_millis(&row));
+        // A response that waits for its command needs no further request.
+        if self.columns.has_receiver && !self.replies.contains_key(&id) {
+            progress = self.begin_request(ctx, reaction, id, &row, progress)?;
         }
+        self.enqueue(id, None);
+        self.in_flight.insert(id, name);
+        ctx.lanes.start(id);
         Some(DueJob {
             reaction: Arc::clone(reaction),
             columns: Arc::clone(&self.columns),
             is_last: reaction.attempts.unwrap_or(ctx.attempts) <= work.attempts() + 1,
             reply: self.replies.remove(&id),
+            row_json: String::new(),
+            lineage: ctx.lineage,
+            summary: None,
+            progress,
             id,
             work,
             key,
@@ -62,14 +71,51 @@ impl Scheduler {
         })
     }
 
-    fn note_delivery(
-        &self,
+    /// Chooses the request of an attempt, and records that the receiver may act on it. Returns the
+    /// progress without that assumption, or none if the job has to wait for its URL.
+    fn begin_request(
+        &mut self,
         ctx: &mut SchedulerContext<'_>,
+        reaction: &Reaction,
         id: HashedId,
-        delivery: Option<DeliveryState>,
-    ) {
-        if let Some(work) = self.work(ctx, id).filter(|work| work.delivery != delivery) {
-            self.record(ctx, LedgerChange::Note(id, ReactionJob { delivery, ..work }));
+        row: &Row,
+        mut progress: RequestProgress,
+    ) -> Option<RequestProgress> {
+        let mut work = self.work(ctx, id)?;
+        let template = RequestTemplate::of(reaction)?.id();
+        if !progress.must_repeat(template, work.trouble.is_none()) {
+            progress.number += 1;
+            progress.template = template;
+            progress.url = self.columns.url_id(&ctx.salt, receiver_of(reaction)?, row);
+        }
+        if self.wait_for_url(ctx, id, progress.url) {
+            return None;
+        }
+        ctx.lanes.urls.start(id, progress.url, reaction, ctx.now);
+        progress.starts += 1;
+        work.request.insert(progress.into()).note_sent(ctx.now, false);
+        if reaction.webhook.on_response.is_some() {
+            work.delivery.get_or_insert(DeliveryState::Sent);
+        }
+        self.record(ctx, LedgerChange::Note(id, work));
+        Some(progress)
+    }
+
+    /// Records what an attempt has found out about its request.
+    fn note_progress(&self, ctx: &mut SchedulerContext<'_>, task: &DueJob, work: &ReactionJob) {
+        let mut noted = work.clone();
+        // Another node may have made an attempt meanwhile, of which this one knows nothing.
+        if let Some(progress) =
+            noted.request.as_mut().filter(|it| it.starts == task.progress.starts)
+        {
+            **progress = task.progress;
+            noted.delivery = progress.unconfirmed_since.and(work.delivery);
+        }
+        if task.work.delivery == Some(DeliveryState::Accepted) {
+            noted.delivery = task.work.delivery;
+        }
+        if noted.request != work.request || noted.delivery != work.delivery {
+            self.record(ctx, LedgerChange::Note(task.id, noted));
         }
     }
 
@@ -81,6 +127,7 @@ impl Scheduler {
     ) {
         self.in_flight.remove(&id);
         lanes.finish_attempt(id);
+        lanes.urls.finish(id);
     }
 
     /// Records how an attempt has ended.
@@ -91,7 +138,7 @@ impl Scheduler {
         attempt_result: &AttemptResult,
     ) {
         let id = task.id;
-        ctx.journal.note_response(&task.reaction, attempt_result, ctx.now);
+        ctx.journal.note_response(task, attempt_result, ctx.now);
         let mut next = ctx.now;
         match (attempt_result, self.work(ctx, id)) {
             (_, None) => {}
@@ -101,13 +148,7 @@ impl Scheduler {
                 self.finish(ctx, id, JobOutcome::Rejected);
             }
             (_, Some(work)) => {
-                let is_turned_away = matches!(
-                    attempt_result,
-                    AttemptResult::Throttled { .. } | AttemptResult::Gone(_)
-                );
-                if is_turned_away || task.work.delivery == Some(DeliveryState::Accepted) {
-                    self.note_delivery(ctx, id, task.work.delivery);
-                }
+                self.note_progress(ctx, task, &work);
                 if work.key.is_none() {
                     self.end_without_row(ctx, id);
                 } else {

@@ -23,8 +23,11 @@ pub(in crate::services::reactions) const MAX_RETRY_AFTER: Duration = Duration::f
 pub(in crate::services::reactions) enum NoResponse {
     #[error("the receiver did not answer in time")]
     Timeout,
+    /// No connection was made, so nothing was sent.
     #[error("the receiver was not reached: {0}")]
     NotReached(String),
+    #[error("the connection to the receiver ended without a response: {0}")]
+    Lost(String),
     #[error("expected a response of at most {MAX_BODY_KIB} KiB, found a longer one")]
     TooLong,
     #[error("the response of the receiver has broken off: {0}")]
@@ -35,10 +38,12 @@ pub(in crate::services::reactions) enum NoResponse {
 
 impl From<reqwest::Error> for NoResponse {
     fn from(error: reqwest::Error) -> Self {
-        if error.is_timeout() {
+        if error.is_connect() || error.is_builder() {
+            Self::NotReached(http_client::reason(&error))
+        } else if error.is_timeout() {
             Self::Timeout
         } else {
-            Self::NotReached(http_client::reason(&error))
+            Self::Lost(http_client::reason(&error))
         }
     }
 }
@@ -71,15 +76,30 @@ impl WebhookResponse {
         }
     }
 
+    /// Returns true if the status says that the receiver has not acted. With 303 it points to its
+    /// result, as some do with 302, and with 409 it may be at work on an earlier attempt.
+    pub(in crate::services::reactions) const fn is_refusal(&self) -> bool {
+        match self.status.as_u16() {
+            302 | 303 | 408 | 409 | 499 => false,
+            503 => self.retry_after.is_some(),
+            status => matches!(status, 300..500),
+        }
+    }
+
+    /// Returns the status, for an operator.
+    pub(in crate::services::reactions) fn summary(&self) -> String {
+        let hint = if self.status.is_redirection() { ", and no redirect is followed" } else { "" };
+        format!("the receiver answered {}{hint}", self.status)
+    }
+
     /// Returns the status and the body, for an operator.
     pub(in crate::services::reactions) fn reason(&self) -> String {
-        let hint = if self.status.is_redirection() { ", and no redirect is followed" } else { "" };
         let json = self.body.as_ref().ok().and_then(|body| Json::parse(body).ok());
         let body = json.filter(|json| !json.is_null()).map_or_else(String::new, |json| {
             let text = json.as_str().unwrap_or(json.text().into());
             format!(": {}", text.split_whitespace().collect::<Vec<_>>().join(" "))
         });
-        shortened(&format!("the receiver answered {}{hint}{body}", self.status))
+        shortened(&(self.summary() + &body))
     }
 }
 
