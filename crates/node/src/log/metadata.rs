@@ -3,10 +3,13 @@
 //! They are stored as the receipts for commands are, so they are encrypted, shared and backed up with
 //! the log, and never change. Unlike events they have no position, and reach no view or follower.
 
+use everview_core::Position;
 use everview_protocol::definitions::{NO_APP, app_of};
 use everview_protocol::release::DefinitionsVersion;
+use serde::{Deserialize, Serialize};
 
 use super::LogError;
+use crate::platform::clock;
 
 /// Returns the text of the metadata record with a name.
 pub(crate) type MetadataReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
@@ -33,6 +36,9 @@ pub const JOURNAL: MetadataSeries = MetadataSeries("reactions");
 
 /// The steps of imports into a log with reactions.
 pub const IMPORTS: MetadataSeries = MetadataSeries("imports");
+
+/// The restores of a log with reactions.
+pub(crate) const RESTORES: MetadataSeries = MetadataSeries("restores");
 
 /// The beginnings and the ends of transactions that are written in parts.
 pub(crate) const PARTS: MetadataSeries = MetadataSeries("parts");
@@ -74,6 +80,35 @@ impl MetadataSeries {
             }
         }
         Ok(last)
+    }
+}
+
+/// Tells the reactions of a log that it has been restored, and may lack some of their work.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct RestoreRecord {
+    /// The head of the restored log.
+    pub(crate) position: u64,
+    /// In milliseconds since 1970.
+    pub(crate) time: i64,
+    /// True after a restore to a point in time.
+    pub(crate) pauses: bool,
+}
+
+impl RestoreRecord {
+    pub fn new(head: Position, pauses: bool) -> Self {
+        Self { position: head.get(), time: clock::now().millis(), pauses }
+    }
+
+    /// Returns its name and its text in a log, or none if that has never had reactions.
+    pub fn for_log(
+        self,
+        read_metadata: &mut MetadataReader<'_>,
+    ) -> Result<Option<(String, String)>, LogError> {
+        if read_metadata(&JOURNAL.name(1))?.is_none() {
+            return Ok(None);
+        }
+        let last = RESTORES.last(read_metadata)?.map_or(0, |(number, _)| number);
+        Ok(Some((RESTORES.name(last + 1), serde_json::json!(self).to_string())))
     }
 }
 

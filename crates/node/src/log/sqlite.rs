@@ -41,6 +41,7 @@ mod point_in_time;
 mod reader;
 mod receipts;
 mod recovery;
+mod restores;
 mod rows;
 mod salvage;
 #[doc(hidden)]
@@ -149,7 +150,9 @@ impl SqliteLog {
         if let Some(keys) = log.keys() {
             log.resume_erasures(&keys)?;
             log.with_connection(|_, log| {
-                point_in_time::complete_restore(MetadataSource { log, keys: Some(&keys) }, folder)
+                let source = MetadataSource { log, keys: Some(&keys) };
+                restores::complete(source)?;
+                point_in_time::complete_restore(source, folder)
             })?;
         }
         Ok(log)

@@ -45,6 +45,7 @@ mod missing;
 mod ordering;
 mod receiver_backoff;
 mod request;
+mod restores;
 mod scheduler;
 mod settings;
 mod skipped_rows;
@@ -74,6 +75,7 @@ pub use imports::{ImportReceipt, ImportRecord, ImportStage, ImportStep};
 use journal::ReactionJournal;
 use ledger::LedgerChange;
 pub(crate) use listing::ReactionList;
+pub use restores::RestoredLog;
 use settings::InvalidReaction;
 pub(crate) use settings::{InvalidSetting, ReactionSettings};
 pub(crate) use skipped_rows::OperatorDecision;
@@ -293,6 +295,7 @@ impl Services {
         let mut journal = self.reactions.journal.lock().await;
         loop {
             journal.read(self).await?;
+            journal.adopt_restores();
             let result = change(&mut journal);
             journal.has_news |= journal.has_unsaved();
             if journal.save(&self.node.writer).await? {

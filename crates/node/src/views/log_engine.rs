@@ -89,7 +89,7 @@ impl LogEngine {
     /// # Errors
     ///
     /// As those of [`LogEngine::read`].
-    pub(super) fn take_records(&mut self, records: &[Record]) -> Result<bool, FoldError> {
+    pub(crate) fn take_records(&mut self, records: &[Record]) -> Result<bool, FoldError> {
         let Some(last) = records.last().map(|record| record.position) else { return Ok(false) };
         for stretch in records.chunk_by(|a, b| a.epoch == b.epoch) {
             // A text that grows would take three times the size of a large event meanwhile.
@@ -102,7 +102,7 @@ impl LogEngine {
     }
 
     /// Returns true if the engine may have the events in another order than the log.
-    pub(super) const fn is_merged(&self) -> bool {
+    pub(crate) const fn is_merged(&self) -> bool {
         self.merger.has_stamps()
     }
 

@@ -1,11 +1,15 @@
 //! `everview backup` and `everview restore`: copies the log of a node to one file, and back.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use everview_node::cluster::check_not_in_cluster;
-use everview_node::log::{CHOSEN, LogError, LogKeys, REPLACED, RestorePoint, SqliteLog, restore};
+use everview_node::log::{
+    CHOSEN, LogError, LogKeys, REPLACED, RestorePoint, SourceLog, SqliteLog, StoredDefinitions,
+    restore,
+};
 use everview_node::platform::logging::eprint_line;
+use everview_node::services::reactions::RestoredLog;
 use everview_node::views::PointInTime;
 
 use super::serve::usual_folder;
@@ -69,7 +73,7 @@ pub(crate) struct RestoreOptions {
     log_subjects: Option<PathBuf>,
 
     /// Restore events, definitions, module and boards as they were at this position, or at a time
-    /// such as 2026-01-31T12:00:00Z
+    /// such as 2026-01-31T12:00:00Z; reactions begin paused
     #[arg(long, value_name = "POSITION")]
     until: Option<PointInTime>,
 }
@@ -86,7 +90,8 @@ impl RestoreOptions {
         if let Some(keys) = self.keys()?.filter(|_| backup.is_encrypted) {
             backup.unlock(keys)?;
         }
-        source::moment(&backup, until)
+        // A moment after the end restores all, and still pauses the reactions.
+        Ok(source::moment(&backup, until)?.or(Some(RestorePoint::of_event(backup.head.next()))))
     }
 
     /// Says which of the two logs an error is about.
@@ -142,7 +147,30 @@ impl RestoreOptions {
                 );
             }
         }
+        for line in self.report_reactions(&log, &folder) {
+            eprint_line(&format!("everview: {line}"));
+        }
         Ok(())
+    }
+
+    fn report_reactions(&self, log: &SourceLog, folder: &Path) -> Vec<String> {
+        if !log.is_readable() {
+            let unknown = "note: reactions may have sent requests since the backup. Only a restore with \
+                           --log-keys can list their work; GET /reactions has it too";
+            let paused =
+                self.until.map(|_| "any reactions begin paused: go on with POST /reactions/resume");
+            return [unknown].into_iter().chain(paused).map(Into::into).collect();
+        }
+        // Without definitions, the report names the jobs by their ids.
+        let stored = StoredDefinitions::in_folder(folder).ok().flatten();
+        let definitions = stored.and_then(|it| it.text(log.keys.as_ref()).ok());
+        RestoredLog {
+            head: log.head,
+            definitions: &definitions.unwrap_or_default(),
+            read_metadata: &mut |name| log.metadata_record(name),
+            read_events: &mut |after| log.records(after),
+        }
+        .report()
     }
 }
 

@@ -221,7 +221,13 @@ impl ImportOptions {
         target.lend_secrets(&source);
         source.check_secrets()?;
         let done = if keeps_names {
-            log::import(&source, &mut target, self.append, tally)
+            let pauses = self.until.is_some() || source.has_pending_pause()?;
+            log::import(
+                &source,
+                &mut target,
+                log::LogImport { may_append: self.append, pauses },
+                tally,
+            )
         } else {
             log::append_events(&source, &mut target, tally)
         };

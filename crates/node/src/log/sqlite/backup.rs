@@ -22,8 +22,10 @@ use super::locations::FileLocations;
 use super::point_in_time::{self, MetadataSource, RestorePoint, RestoreRewind};
 use super::reader::{PAGE, SqliteReader};
 use super::receipts::{self, EncodedReceipt};
+use super::restores;
 use super::terms::{self, LogTail};
 use super::tombstones::Tombstones;
+use crate::log::metadata::RestoreRecord;
 use crate::log::{LogError, epoch_of_clock, new_term};
 use crate::platform::os::{create_folder_for_owner, for_owner, naming};
 
@@ -33,7 +35,8 @@ pub struct RestoreOptions {
     /// Replace the log in the folder. The old one is kept in a folder beside it.
     pub replace: bool,
     /// The last event to restore; without it, all events. This saves the events before the first
-    /// damaged one. Definitions, module and boards are those from when that event was accepted.
+    /// damaged one. Definitions, module and boards are those from when that event was accepted,
+    /// and reactions begin paused.
     pub until: Option<Position>,
 }
 
@@ -158,6 +161,7 @@ pub fn restore(
     if let Some(keys) = own_keys {
         file::check_seal(backup, known_seal, Some(keys.seal_of_log()))?;
     }
+    let pauses = moment.is_some();
     let moment = moment.filter(|moment| moment.position <= from.shared.head());
     let mut contents = BackupContents::at(moment, &from, own_keys)?;
     if known_seal.is_some() && contents.tombstones.is_none() && contents.head < from.shared.head() {
@@ -179,7 +183,13 @@ pub fn restore(
     // epoch.
     let term = new_term(history.epoch().max(epoch_of_clock()), end.position)?;
     let seal = file::seal_of(&file::open_to_read(&new_file)?)?;
-    terms::begin(&file::open(&new_file, seal)?, &history, term, end)?;
+    let restored = file::open(&new_file, seal)?;
+    terms::begin(&restored, &history, term, end)?;
+    restores::defer(&restored, RestoreRecord::new(end.position, pauses), end.position)?;
+    if seal.is_none() || keys.is_some() {
+        restores::complete(MetadataSource { log: &restored, keys })?;
+    }
+    drop(restored);
     file::sync_folder_of(&new_file)?;
     // They move with the old log, from which an import may take what the backup lacks.
     if let Some(own) = StoredDefinitions::in_folder(folder)?.filter(|_| log.exists()) {
@@ -283,6 +293,9 @@ fn copy(
     if seal.is_some() {
         if contents.tombstones.is_some() {
             tombstones.insert(&transaction)?;
+        }
+        for record in restores::pending(&from.connection)? {
+            restores::defer(&transaction, record, head)?;
         }
         contents.pending.map(|moment| moment.defer(&transaction)).transpose()?;
         FileLocations::read(&from.connection).map(|paths| paths.write(&transaction)).transpose()?;

@@ -18,7 +18,7 @@ use super::receipts::{self, EncodedReceipt};
 use super::salvage::{self, SalvagedPart, unless_damaged};
 use super::terms::{self, LogTail};
 use super::{FileLocations, SqliteLog, Tombstones, file};
-use crate::log::LogError;
+use crate::log::{LogError, Record};
 
 /// The first bytes of every SQLite file.
 const SQLITE: &[u8; 16] = b"SQLite format 3\0";
@@ -174,6 +174,18 @@ impl SourceLog {
     /// Returns some events after a position, decrypted, and none at the head.
     pub fn events(&self, after: Position) -> Result<Vec<MovedEvent>, LogError> {
         self.read(after, PAGE)
+    }
+
+    /// Returns some events after a position as a node reads them, and none at the head.
+    pub fn records(&self, after: Position) -> Result<Vec<Record>, LogError> {
+        let stored =
+            event::read(&self.reader.connection, after, self.head, PAGE, self.keys.as_ref());
+        stored?.into_iter().map(StoredEvent::into_record).collect()
+    }
+
+    /// Returns true if a restore without the keys has yet to pause its reactions.
+    pub fn has_pending_pause(&self) -> Result<bool, LogError> {
+        Ok(super::restores::pending(&self.reader.connection)?.iter().any(|it| it.pauses))
     }
 
     fn read(&self, after: Position, most: usize) -> Result<Vec<MovedEvent>, LogError> {

@@ -31,6 +31,12 @@ const IDENTITY: &str = "$reaction";
 /// The statuses by which an API refuses this very request, so that repeating it is of no use.
 const REFUSALS: [u16; 5] = [400, 402, 413, 415, 422];
 
+/// The statuses by which an API refuses a known id with another request.
+const CONFLICTS: [u16; 3] = [400, 409, 422];
+
+const RESTORED: &str =
+    "the receiver may have acted on another request with this id before the restore";
+
 /// The things that all attempts need.
 pub(super) struct JobSender {
     pub(super) services: Arc<Services>,
@@ -251,6 +257,14 @@ impl DueJob {
         self.progress.note_sent(now, response.is_refusal());
         if !response.status.is_success() {
             self.summary = Some(response.summary());
+            // The rules would take this for a failure, although the first request may have succeeded.
+            if self.progress.is_missing && CONFLICTS.contains(&response.status.as_u16()) {
+                let is_final = matches!(
+                    self.refusal(&webhook, &response),
+                    AttemptResult::Failed { wait: None, .. }
+                );
+                return Err(failed(&format!("{RESTORED}: {}", response.reason()), !is_final));
+            }
             return self.after_failure(self.refusal(&webhook, &response), row, Some(response));
         }
         let body = response.body.map_err(|it| failed(&it, matches!(it, NoResponse::Broken(_))));

@@ -258,6 +258,7 @@ fn retried(mut work: ReactionJob, selection: &WorkSelection) -> ReactionJob {
     if selection.undelivered && work.delivery != Some(DeliveryState::Accepted) {
         progress.refused = Some(progress.number).filter(|number| 0 < *number);
         progress.unconfirmed_since = None;
+        progress.is_missing = false;
         work.delivery = None;
     } else if has_expired && selection.work.is_some() {
         // Whoever retries all jobs after an outage has not looked for this one at the receiver.

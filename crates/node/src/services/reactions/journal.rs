@@ -4,6 +4,7 @@
 //! node took over the work, cannot add its own.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -13,9 +14,11 @@ use serde::{Deserialize, Serialize};
 
 use super::imports::PendingImports;
 use super::ledger::{JobLedger, LedgerChange};
+use super::restores::RestoreGaps;
 use super::skipped_rows::SkippedRows;
 use crate::log::LogError;
-use crate::log::metadata::{IMPORTS, JOURNAL, MetadataSeries, SEED};
+use crate::log::metadata::{IMPORTS, JOURNAL, MetadataReader, MetadataSeries, RESTORES, SEED};
+use crate::platform::clock;
 use crate::services::Services;
 use crate::writer::{WriteError, Writer};
 
@@ -41,6 +44,12 @@ struct JournalRecord {
     /// The number of the metadata records of imports that no reader needs.
     #[serde(default)]
     imports: u64,
+    /// The time up to which the journal has all requests, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    time: Option<i64>,
+    /// The [starts](RestoreGaps::starts) of the gaps that restores have left.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    restores: Vec<i64>,
 }
 
 impl JournalRecord {
@@ -53,6 +62,8 @@ impl JournalRecord {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PauseReason {
     Operator,
+    /// The same pause, in a log whose last restore began one.
+    Restore,
     Import,
     Source,
 }
@@ -61,6 +72,7 @@ impl PauseReason {
     pub(super) const fn reason(self) -> &'static str {
         match self {
             Self::Operator => "an operator has paused it",
+            Self::Restore => "a restore or an operator has paused it",
             Self::Import => "a copy or an import is not complete",
             Self::Source => "the node lacks the latest changes of the source",
         }
@@ -73,6 +85,9 @@ pub(super) struct ReactionJournal {
     pub(super) worker: Option<String>,
     pub(super) ledgers: BTreeMap<String, JobLedger>,
     pub(super) imports: PendingImports,
+    pub(super) restores: RestoreGaps,
+    /// The latest time that a record has, or 0.
+    pub(super) time: i64,
     /// True if the ledgers have changed outside the worker, until the worker has seen that.
     pub(super) has_news: bool,
     /// The lineage of the log that it was read from.
@@ -86,48 +101,86 @@ pub(super) struct ReactionJournal {
     seed: Option<Vec<u8>>,
 }
 
-fn corrupt(name: &str, error: &dyn std::fmt::Display) -> WriteError {
+fn corrupt(name: &str, error: &dyn std::fmt::Display) -> LogError {
     LogError::Corrupt { detail: format!("the metadata record `{name}` cannot be read: {error}") }
-        .into()
 }
 
-/// Returns the records from a number on, up to the first that is missing.
-async fn records<T: DeserializeOwned>(
-    writer: &Writer,
-    metadata_records: MetadataSeries,
+/// Returns the texts of the records with some numbers, up to the first that is missing.
+fn texts(
+    read_record: &mut MetadataReader<'_>,
+    series: MetadataSeries,
+    numbers: Range<u64>,
+) -> Result<Vec<String>, LogError> {
+    numbers.map_while(|number| read_record(&series.name(number)).transpose()).collect()
+}
+
+fn parse<T: DeserializeOwned>(
+    series: MetadataSeries,
     first: u64,
-) -> Result<Vec<T>, WriteError> {
-    let page = (first..first + PAGE_RECORDS).map(move |number| metadata_records.name(number));
-    let texts: Vec<String> = writer
-        .with_metadata_records(|read_record| {
-            page.map_while(|name| read_record(&name).transpose()).collect()
-        })
-        .await?;
-    let read = |(number, text): (u64, String)| {
-        serde_json::from_str(&text).map_err(|error| corrupt(&metadata_records.name(number), &error))
+    texts: &[String],
+) -> Result<Vec<T>, LogError> {
+    let read = |(number, text): (u64, &String)| {
+        serde_json::from_str(text).map_err(|error| corrupt(&series.name(number), &error))
     };
     (first..).zip(texts).map(read).collect()
 }
 
+/// Returns some records from a number on.
+async fn records<T: DeserializeOwned>(
+    writer: &Writer,
+    series: MetadataSeries,
+    first: u64,
+) -> Result<Vec<T>, WriteError> {
+    let page = first..first + PAGE_RECORDS;
+    let texts = writer.with_metadata_records(move |read| texts(read, series, page)).await?;
+    Ok(parse(series, first, &texts)?)
+}
+
+fn salt_of(seed: &[u8]) -> [u8; 32] {
+    blake3::derive_key("everview reactions salt", seed)
+}
+
+/// Returns the [salt](ReactionJournal::salt) of a log, if it has one yet.
+pub(super) fn stored_salt(
+    read_record: &mut MetadataReader<'_>,
+) -> Result<Option<[u8; 32]>, LogError> {
+    let seed = read_record(SEED)?.map(|text| BASE64_STANDARD.decode(text)).transpose();
+    Ok(seed.map_err(|error| corrupt(SEED, &error))?.as_deref().map(salt_of))
+}
+
 impl ReactionJournal {
+    /// Returns the empty state before the latest checkpoint of a log.
+    fn before_checkpoint(read_record: &mut MetadataReader<'_>) -> Result<Self, LogError> {
+        let last: Option<JournalRecord> = match JOURNAL.last(read_record)? {
+            Some((number, text)) => parse(JOURNAL, number, &[text])?.pop(),
+            None => None,
+        };
+        let from = last.as_ref().map_or(1, |record| record.from);
+        let mut journal =
+            Self { last: from.saturating_sub(1), from, has_news: true, ..Self::default() };
+        journal.imports.last = last.map_or(0, |record| record.imports);
+        // Each restore begins a lineage, so no later turn has to look for more.
+        journal.restores.records = parse(RESTORES, 1, &texts(read_record, RESTORES, 1..u64::MAX)?)?;
+        Ok(journal)
+    }
+
+    /// Reads the journal of a log that no node runs.
+    pub(super) fn of_log(read_record: &mut MetadataReader<'_>) -> Result<Self, LogError> {
+        let mut journal = Self::before_checkpoint(read_record)?;
+        let first = journal.last + 1;
+        for record in parse(JOURNAL, first, &texts(read_record, JOURNAL, first..u64::MAX)?)? {
+            journal.apply(record);
+        }
+        Ok(journal)
+    }
+
     /// Reads the records that this node's log has, and drops changes that were not saved.
     pub(super) async fn read(&mut self, services: &Services) -> Result<(), WriteError> {
         // A store that has lost its last entries may have lost records too.
         let lineage = Some(services.node.feed.history().lineage());
         if self.lineage != lineage || self.has_unsaved() {
-            let last =
-                services.node.writer.last_metadata(JOURNAL).await?.map_or(1, |(number, _)| number);
-            let last: Option<JournalRecord> =
-                records(&services.node.writer, JOURNAL, last).await?.pop();
-            let from = last.as_ref().map_or(1, |record| record.from);
-            *self = Self {
-                lineage,
-                last: from.saturating_sub(1),
-                from,
-                has_news: true,
-                ..Self::default()
-            };
-            self.imports.last = last.map_or(0, |record| record.imports);
+            *self = services.node.writer.with_metadata_records(Self::before_checkpoint).await?;
+            self.lineage = lineage;
         }
         loop {
             let page = records(&services.node.writer, JOURNAL, self.last + 1).await?;
@@ -174,6 +227,10 @@ impl ReactionJournal {
     fn count(&mut self, record: &JournalRecord) {
         self.worker.clone_from(&record.worker);
         self.from = record.from;
+        self.time = record.time.unwrap_or(self.time);
+        if self.restores.starts.len() <= record.restores.len() {
+            self.restores.starts.clone_from(&record.restores);
+        }
         self.last += 1;
         self.length += record.length();
     }
@@ -190,8 +247,9 @@ impl ReactionJournal {
         now: i64,
     ) -> Option<PauseReason> {
         let ledger = self.ledgers.get(reaction)?;
-        if ledger.is_paused {
-            Some(PauseReason::Operator)
+        if ledger.is_paused || self.restores.will_pause() {
+            let is_restored = self.restores.records.last().is_some_and(|record| record.pauses);
+            Some(if is_restored { PauseReason::Restore } else { PauseReason::Operator })
         } else if self.imports.running(now).next().is_some() {
             Some(PauseReason::Import)
         } else if !ledger.open.is_empty() && services.node.is_source_current() == Some(false) {
@@ -287,6 +345,8 @@ impl ReactionJournal {
             changes,
             more: Some(more),
             imports: self.imports.passed(),
+            time: self.restores.are_adopted().then(|| clock::now().millis()),
+            restores: self.restores.starts.clone(),
         }
     }
 
@@ -302,7 +362,7 @@ impl ReactionJournal {
 
     /// Returns the key of the hashes in the journal. Work of another log has other names by it.
     pub(super) async fn salt(&mut self, writer: &Writer) -> Result<[u8; 32], WriteError> {
-        Ok(blake3::derive_key("everview reactions salt", self.seed(writer).await?))
+        Ok(salt_of(self.seed(writer).await?))
     }
 
     /// Returns the key that signs posts unless the node was given one.

@@ -15,6 +15,7 @@ use super::journal::{PauseReason, ReactionJournal};
 use super::ledger::{ReactionJob, WorkState};
 use super::receiver_backoff::{ReceiverBackoff, receiver_of};
 use super::request::{RequestProgress, StoredRequest};
+use super::restores::RestoreGaps;
 use super::skipped_rows::{KnownRows, unknown_rows};
 use super::summary::{ReactionCounts, ReactionProblem, ReactionsSummary};
 use super::view_poll::locate;
@@ -36,7 +37,7 @@ struct ListedReaction {
     name: String,
     /// The reason why none of its work is done.
     problem: Option<String>,
-    /// True if an operator has paused it.
+    /// True if an operator or a restore has paused it.
     is_paused: bool,
     /// The reason why it rests: an operator, an import or its receiver.
     pause: Option<String>,
@@ -112,6 +113,7 @@ struct LedgerExcerpt {
     open: Vec<(HashedId, ReactionJob)>,
     known: KnownRows,
     max_skipped: usize,
+    restores: RestoreGaps,
     /// The backoffs of its URLs that have not passed.
     backoffs: BTreeMap<HashedId, ReceiverBackoff>,
 }
@@ -146,6 +148,7 @@ impl Services {
             let backoffs = backoffs.filter(|it| it.until.is_none_or(|until| now < until));
             let excerpt = LedgerExcerpt {
                 open: open.into_iter().take(limit).map(|(id, it)| (*id, it.clone())).collect(),
+                restores: journal.restores.clone(),
                 known: Arc::clone(&ledger.known),
                 max_skipped: limit.min(reaction_counts.skipped.try_into().unwrap_or(limit)),
                 backoffs: backoffs.map(|it| (it.url(), it.clone())).collect(),
@@ -218,7 +221,10 @@ impl ListedReaction {
         };
         Self {
             problem: reaction_counts.problem.as_ref().map(ReactionProblem::to_string),
-            is_paused: reaction_counts.pause == Some(PauseReason::Operator),
+            is_paused: matches!(
+                reaction_counts.pause,
+                Some(PauseReason::Operator | PauseReason::Restore)
+            ),
             pause: reaction_counts.pause.map(|pause| pause.reason().into()),
             rejection: journal.ledgers[&name].rejection.clone(),
             name,
@@ -279,6 +285,8 @@ impl LedgerExcerpt {
                     && columns.is_overdue(row, clock::now().millis())
                 {
                     entry.lane = columns.lane(&self.salt, work, row);
+                    let progress = self.restores.progress(work, columns.due_millis(row));
+                    entry.unconfirmed_since = progress.unconfirmed_since.map(time_text);
                     self.explain_backoff(entry, columns.url_id(&self.salt, receiver, row));
                 }
                 entry.due = Some(due.ok().flatten().map(|due| due.to_string()));

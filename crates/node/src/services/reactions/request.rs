@@ -52,6 +52,11 @@ pub(super) struct RequestProgress {
     /// The time of the first attempt on which the receiver may have acted, in milliseconds since 1970.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) unconfirmed_since: Option<i64>,
+    /// The number of the log's restores that this takes into account.
+    pub(super) restores: usize,
+    /// True if a restore may have dropped a request that was sent under its id.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_missing: bool,
     /// True if an operator has allowed a repeat beyond the window, which then begins again.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_forced: bool,

@@ -370,6 +370,7 @@ impl ReactionWorker {
             // A node that started just as a reaction was defined may have ended it.
             declared.begin(journal, services.node.feed.head());
         }
+        journal.adopt_restores();
         let mut chains = std::mem::take(&mut self.chains);
         let mut lanes = std::mem::take(&mut self.lanes);
         let mut ctx = SchedulerContext {

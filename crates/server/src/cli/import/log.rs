@@ -6,12 +6,13 @@
 use std::collections::HashMap;
 
 use everview_core::Position;
-use everview_node::log::metadata::SEED;
+use everview_node::log::metadata::{RestoreRecord, SEED};
 use everview_node::log::transaction::MAX_BATCH_BYTES;
 use everview_node::log::{
     EventLog as _, ImportOutcome, LogError, MovedEvent, MovedReceipt, SalvageReport, SourceLog,
     Tombstones, epoch_of_clock,
 };
+use everview_node::services::reactions::RestoredLog;
 use everview_protocol::wire::transaction::is_end;
 use serde_json::{Value, json};
 
@@ -24,19 +25,26 @@ use crate::cli::progress::counted;
 /// The new position and version of each event that has left its own position.
 type NewPlaces = HashMap<u64, (Position, u64)>;
 
-/// Imports events, receipts, metadata records, erasures and definitions. Unless it `may_append`, a
-/// target with the events of another log is refused.
+#[derive(Clone, Copy)]
+pub(super) struct LogImport {
+    /// False if a target with the events of another log is refused.
+    pub(super) may_append: bool,
+    /// True if the reactions that come along begin paused.
+    pub(super) pauses: bool,
+}
+
+/// Imports events, receipts, metadata records, erasures and definitions.
 pub(super) fn import(
     source: &SourceLog,
     target: &mut LogTarget,
-    may_append: bool,
+    LogImport { may_append, pauses }: LogImport,
     tally: &mut ImportTally,
 ) -> Result<(), ImportError> {
     tally.bar.begin("events", Some(source.head.get()));
     let shared = compare(source, target, tally)?;
     let head = target.log().head();
     if shared == head {
-        return move_whole(source, target, tally);
+        return move_whole(source, target, pauses, tally);
     }
     if shared == Position::START && shared < source.head && !may_append {
         return Err(ImportError::Arguments(format!(
@@ -166,6 +174,7 @@ fn compare(
 fn move_whole(
     source: &SourceLog,
     target: &mut LogTarget,
+    pauses: bool,
     tally: &mut ImportTally,
 ) -> Result<(), ImportError> {
     let after = target.log().head();
@@ -207,6 +216,10 @@ fn move_whole(
         tally.say(&format!("the target keeps {others} of its own under the same names"));
     }
     let is_changed = after == Position::START || 0 < tally.new + tally.receipts;
+    // An interrupted import may have moved everything, and not yet begun its term.
+    let begins_term = 0 < tally.new || target.log().history().epoch() <= source.history.epoch();
+    let is_restore =
+        (is_changed || begins_term) && !has_own_reactions && note_restore(target, pauses)?;
     match (definitions, target.definitions()?) {
         (Some((text, _)), Some(own)) if text == own => {}
         (Some((text, are_chosen)), own) if own.is_none() || are_chosen && is_changed => {
@@ -220,10 +233,32 @@ fn move_whole(
         (None, Some(_)) => {}
     }
     // Later events must not pass for those of the source, and its clients follow only a higher epoch.
-    if 0 < tally.new || target.log().history().epoch() <= source.history.epoch() {
+    if begins_term || is_restore {
         target.begin_after(epoch_of_clock().max(source.history.epoch()))?;
     }
+    if is_restore {
+        report_reactions(target)?.iter().for_each(|line| tally.say(line));
+    }
     Ok(())
+}
+
+/// Tells the reactions that the source may have gone on since. Returns false if there are none.
+fn note_restore(target: &mut LogTarget, pauses: bool) -> Result<bool, LogError> {
+    let head = target.log().head();
+    let record = RestoreRecord::new(head, pauses).for_log(&mut |name| target.metadata_record(name));
+    let Some((name, text)) = record? else { return Ok(false) };
+    target.write_receipts(&[MovedReceipt::metadata_record(&name, text, head)]).map(|()| true)
+}
+
+fn report_reactions(target: &mut LogTarget) -> Result<Vec<String>, LogError> {
+    let mut reader = target.log().reader()?;
+    let restored = RestoredLog {
+        head: target.log().head(),
+        definitions: &target.definitions()?.unwrap_or_default(),
+        read_metadata: &mut |name| target.metadata_record(name),
+        read_events: &mut |after| reader.read(after, 1_000),
+    };
+    Ok(restored.report())
 }
 
 /// Returns the text of the definitions of a log, and true if somebody has chosen them.
