@@ -41,7 +41,7 @@ export type TestEvent<Module> = EventOf<
 
 interface ListedReaction {
   name: string;
-  work: OpenWork[];
+  work: (OpenWork & { next_attempt?: string })[];
   problem: string | null;
   pause: string | null;
 }
@@ -81,6 +81,8 @@ export class TestApp<Module = Unknown> {
   #app: App = {};
   #users: NonNullable<TestOptions["users"]>;
   #time = new Date(0);
+  /** The times at which open work is due or retried. */
+  #deadlines: number[] = [];
   readonly #warnings = new Set<string>();
 
   private constructor({ users = {} }: TestOptions) {
@@ -163,16 +165,16 @@ export class TestApp<Module = Unknown> {
     return this.#rows(view, this.#node.issuer.token("developer", "admin")) as never;
   }
 
-  /** Sets the clock. It stops at each deadline on the way, so that work is done at its own time. */
+  /** Sets the clock. It stops at each deadline and retry on the way, so that work is done at its own time. */
   async setTime(time: Date | string): Promise<void> {
     const target = new Date(time).getTime();
     if (Number.isNaN(target)) throw coded("argument-invalid", `expected a time, found ${time}`);
-    let open = await this.work();
+    await this.work();
     do {
-      const deadlines = open.map(({ due }) => Date.parse(`${due}`)).filter((due) => due > this.#time.getTime());
+      const deadlines = this.#deadlines.filter((due) => due > this.#time.getTime());
       this.#time = new Date(Math.min(target, ...deadlines));
       await this.#node.setClock(this.#time);
-      open = await this.work();
+      await this.work();
     } while (this.#time.getTime() < target);
   }
 
@@ -186,17 +188,17 @@ export class TestApp<Module = Unknown> {
     const timeout = AbortSignal.timeout(TIMEOUT_MS);
     for (let before: string | undefined; this.#app.reactions; await pause(1)) {
       const text = await this.#node.request(`/reactions?limit=${MAX_WORK}`);
-      const open = (JSON.parse(text).reactions as ListedReaction[]).flatMap(({ name, work, ...state }) =>
-        work.map(({ row, due = null, reason = state.problem ?? state.pause }) => ({
-          reaction: name,
-          row,
-          due,
-          ...(reason && { reason }),
+      const jobs = (JSON.parse(text).reactions as ListedReaction[]).flatMap(({ name, work, problem, pause }) =>
+        work.map(({ row, due = null, reason = problem ?? pause, next_attempt }) => ({
+          open: { reaction: name, row, due, ...(reason && { reason }) },
+          time: Math.max(...[due, next_attempt].map((time) => (time ? Date.parse(time) : -Infinity))),
+          willRun: !reason || (next_attempt && !problem && !pause),
         })),
       );
-      const busy = open.find(({ due, reason }) => !reason && (!due || new Date(due) <= this.#time));
+      this.#deadlines = jobs.map(({ time }) => time);
+      const busy = jobs.find(({ time, willRun }) => willRun && time <= this.#time.getTime())?.open;
       // The events of work that has just ended may make more.
-      if (!busy && text === before) return open;
+      if (!busy && text === before) return jobs.map(({ open }) => open);
       if (timeout.aborted) throw coded("aborted", `the reactions have not come to rest: ${JSON.stringify(busy)}`);
       before = text;
     }

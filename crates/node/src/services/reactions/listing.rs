@@ -333,6 +333,14 @@ fn time_text(millis: i64) -> String {
 
 /// Gives a reason to due work that waits behind a failing job.
 fn explain_waiting(reactions: &mut [ListedReaction]) {
+    // A job with an earlier time may get ahead of one that is retried, which then has to wait for it.
+    let mut tried: Vec<_> = reactions.iter_mut().flat_map(|it| &mut it.work).collect();
+    tried.retain(|work| work.lane.is_some() && work.reason.is_some());
+    tried.sort_by_cached_key(|work| (work.due.clone(), work.position));
+    let mut lanes = BTreeSet::new();
+    for work in tried.into_iter().filter(|work| !lanes.insert(work.lane)) {
+        work.next_attempt = None;
+    }
     let failing = reactions.iter().flat_map(|it| &it.work).filter(|work| work.reason.is_some());
     let blocked: BTreeMap<_, _> =
         failing.filter_map(|it| Some((it.lane?, it.id.clone()))).collect();

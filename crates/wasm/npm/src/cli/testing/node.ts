@@ -19,6 +19,9 @@ import { findProgram } from "../server-binary.js";
 /** The timeout of each wait for the node. */
 export const TIMEOUT_MS = 30_000;
 
+/** The cells in a URL. A test keeps them, since each URL has its own pauses. */
+const CELLS = /\{\{\s*row\..*?\}\}/g;
+
 /** Returns the response of a receiver to a row. The status is 200 by default. */
 export type Responder = (row: AnyRow) => { status?: number; body?: unknown };
 
@@ -39,7 +42,7 @@ export class TestNode {
     // A node that is ended breaks its request off.
     const body = (await json(request).catch(() => undefined)) as { data: AnyRow } | undefined;
     if (!body) return void response.end();
-    const reaction = decodeURIComponent(`${request.url}`.slice(1));
+    const reaction = decodeURIComponent(`${request.url}`.split("?")[0].slice(1));
     this.posts.push({ reaction, row: body.data });
     const reply = this.responders.get(reaction)?.(body.data);
     response.writeHead(reply?.status ?? 200).end(JSON.stringify(reply?.body));
@@ -79,8 +82,10 @@ export class TestNode {
   async release(text: string): Promise<void> {
     const redirected = (app: string) => `export default { ...${app}, reactions: ${app}.reactions && Object.fromEntries(
       Object.entries(${app}.reactions).map(([name, it]) =>
-        [name, it.post ? { ...it, post: "http://${this.#receiverHost}/" + encodeURIComponent(name),
-          body: it.body && { data: "{{row}}", body: it.body }, method: null, headers: null, signing_key: null, rate: null } : it])) };`;
+        [name, it.post ? { ...it, post: "http://${this.#receiverHost}/" + encodeURIComponent(name)
+            + (it.post.match(${CELLS}) ?? []).map((cell) => "?" + cell).join(""),
+          body: it.body && { data: "{{row}}", body: it.body }, method: null, headers: null, signing_key: null,
+          rate: null, url_rate: null } : it])) };`;
     const body = withLastStatement(text, redirected);
     await this.request("/app", { method: "PUT", body });
     this.#module = body;
