@@ -234,6 +234,16 @@ tests:
             exp_annotations: { summary: "The reaction mail waits for an operator" }
   - interval: 1m
     input_series:
+      - { series: 'everview_reaction_work{job="everview-well",instance="a",reaction="mail",state="retrying"}', values: 0x40 1x40 }
+      - { series: 'everview_reaction_work{job="everview-ill",instance="a",reaction="mail",state="retrying"}', values: 0x5 1x75 }
+    alert_rule_test:
+      - eval_time: 75m
+        alertname: EverviewReactionStuck
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, reaction: mail }
+            exp_annotations: { summary: "The reaction mail waits for an operator" }
+  - interval: 1m
+    input_series:
       - { series: 'everview_region_apart{job="everview-well",instance="a"}', values: 0x40 }
       - { series: 'everview_region_apart{job="everview-ill",instance="a"}', values: 1x40 }
     alert_rule_test:

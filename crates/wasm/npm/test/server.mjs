@@ -52,6 +52,11 @@ export class Server {
     await ended;
   }
 
+  /** Lets it read its files again. */
+  reload() {
+    this.#process.kill("SIGHUP");
+  }
+
   /** Deletes the log, so that the next start begins a new one. */
   forget() {
     rmSync(this.#folder, { recursive: true });

@@ -60,6 +60,7 @@ const SLOW_FILES: &[&str] = &[
     "keep/chromium",
     "reactions/history",
     "reactions/receivers",
+    "reactions/requests",
     "reactions/services",
 ];
 

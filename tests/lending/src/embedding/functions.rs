@@ -72,6 +72,28 @@ fn a_panic_costs_one_attempt_and_the_result_of_the_next_reaches_the_rules() {
 }
 
 #[test]
+fn a_repeated_call_has_the_row_of_the_first() {
+    let folder = TempDir::new().unwrap();
+    let (sender, calls) = channel();
+    let is_changed = Arc::new(OnceLock::new());
+    let changed = Arc::clone(&is_changed);
+    let ship = move |parcel: Parcel, _: ReactionCall| {
+        sender.send(parcel).unwrap();
+        changed.wait();
+        async { Err::<(), _>("the line is down".into()) }
+    };
+    let node = server(&folder, "").reaction_function("ship", ship).start().unwrap();
+    let parcel = pack(&node, "a");
+    calls.recv_timeout(TIMEOUT).unwrap();
+
+    let emptied = NewEvent::new("/tests", "a", "a", &Parcel::default());
+    node.everview().append([NewEvent { id: "again".into(), ..emptied }]).unwrap();
+    is_changed.set(()).unwrap();
+
+    assert_eq!(calls.recv_timeout(TIMEOUT).unwrap(), parcel);
+}
+
+#[test]
 fn each_kind_of_final_failure_reaches_the_rules_with_its_reason() {
     async fn ship(parcel: Parcel, call: ReactionCall) -> Result<(), ReactionError> {
         let reason = format!("attempt {}", call.attempt);

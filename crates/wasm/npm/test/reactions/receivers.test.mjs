@@ -5,18 +5,10 @@ import { createHmac } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync } from "node:zlib";
 
 import { until } from "../network.mjs";
-import { closed, opened, Site } from "./site.mjs";
-
-/** Releases rules that store what `on_response` and `on_failure` get. */
-function release(site, options, decide = "(_, data) => [{ type: 'Told', data }]") {
-  const parts = site.definitions({ r: { on_response: "Tell", on_failure: "Tell", ...options } });
-  const decider = `{ source: "/", initial() {}, evolve() {}, decide: { Tell: ${decide} } }`;
-  return site.ask("PUT", "/app", `export default { ...${parts}, deciders: [${decider}] }`);
-}
-
-const told = async (site) => (await site.events()).filter(({ type }) => type === "Told").map(({ data }) => data);
+import { closed, opened, release, Site, told } from "./site.mjs";
 
 test("a failed request holds the later ones of its stream in all reactions, unless they are unordered", async (context) => {
   const site = await Site.open(context);
@@ -140,4 +132,114 @@ test("a response waits for rules that can decide it, and is never followed by a 
 
   assert.match((await site.has("r", { failed: 1 })).work[0].reason, /400/);
   assert.deepEqual([site.requests.length, (await told(site)).map(({ status }) => status)], [3, [200]]);
+});
+
+test("a URL keeps its pause and its rate to itself, and the pause shows in the metrics", async (context) => {
+  const site = await Site.open(context);
+  await site.define({
+    r: { post: `${site.url}/{{row.due}}` },
+    slow: { post: `${site.url}/slow/{{row.due}}`, url_rate: 0.001 },
+  });
+  site.respond = ({ url }) => (url === "/busy" ? { status: 429, headers: { "retry-after": 3_600 } } : {});
+  const hasPaused = async (value) =>
+    (await (await fetch(`${site.server.url}/metrics`)).text()).includes(`reaction_paused{reaction="r"} ${value}`);
+  await site.server.post(opened("a", "busy"));
+  await site.has("r", { retrying: 1 });
+  await site.server.post(opened("b", "busy"), opened("c", "calm"));
+  await site.has("slow", { done: 2, waiting: 1 });
+  await site.restart();
+
+  await site.server.post(opened("d", "calm"));
+
+  const { work } = await site.has("r", { done: 2, retrying: 1, waiting: 1, pause: null });
+  assert.deepEqual([work[1].reason, work[1].next_attempt], ["its URL has asked for a pause", work[0].next_attempt]);
+  assert.equal(site.requests.filter(({ url }) => url === "/busy").length, 1);
+  await until(() => hasPaused(1));
+  site.respond = () => ({});
+  await site.ask("POST", "/reactions/resume");
+  await site.has("r", { done: 4 });
+  await until(() => hasPaused(0));
+});
+
+test("a column `subject` orders requests only if it names a stream", async (context) => {
+  const site = await Site.open(context);
+  await site.define({ r: { attempts: 1 } }, { tasks: { key: "id", on: { Opened: { set: { subject: "data.due" } } } } });
+  site.respond = () => ({ status: 500 });
+
+  await site.server.post(opened("a", "Welcome"), opened("b", "Welcome"), opened("c", "c"), opened("d", "c"));
+
+  await site.has("r", { failed: 3, waiting: 1 });
+  assert.deepEqual(site.subjects.sort(), ["Welcome", "Welcome", "c"]);
+});
+
+test("SIGHUP gives a repeat the new secret, and a broken file changes nothing", async (context) => {
+  const secrets = ({ host }, value) => `KEY = { hosts = ["${host}"], value = "${value}" }`;
+  const site = await Site.open(context, (site) => ({ secrets: secrets(site, "the-old-key") }));
+  await site.define({ r: { attempts: 1, headers: { authorization: "{{secrets.KEY}}" } } });
+  site.respond = ({ headers }) => ({ status: headers.authorization === "the-new-key" ? 200 : 500 });
+  await site.server.post(opened("a"));
+  await site.has("r", { failed: 1 });
+
+  for (const [value, line] of [
+    ["the-new-key", "are reloaded"],
+    ["short", "stay as they are"],
+  ]) {
+    site.file("secrets", secrets(site, value));
+    site.server.reload();
+    await until(() => site.server.log.includes(`the secrets of reactions ${line}`));
+  }
+
+  await site.ask("POST", "/reactions/retry");
+  await site.has("r", { done: 1 });
+});
+
+test("the rules get a response in any compression and charset, with all digits", async (context) => {
+  const site = await Site.open(context);
+  await release(
+    site,
+    {},
+    "(_, { row, body }) => [{ type: 'Told', data: { at: row.due, seen: typeof body + ' ' + body } }]",
+  );
+  const text = Buffer.from('"Köln €"');
+  const packed = (coding, bytes) => [bytes, "string Köln €", { "content-encoding": coding }];
+  const typed = (charset, bytes) => [
+    bytes,
+    "string Köln €",
+    { "content-type": `application/json; Charset="${charset}"` },
+  ];
+  const responses = [
+    packed("GZIP", gzipSync(text)),
+    packed("deflate", deflateSync(text)),
+    packed("deflate", deflateRawSync(text)),
+    packed("gzip, br", brotliCompressSync(gzipSync(text))),
+    packed("zstd", Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0x20, text.length, 8 * text.length + 1, 0, 0, ...text])),
+    typed("iso-8859-15", Buffer.from('"K\xf6ln \xa4"', "latin1")),
+    typed("iso-8859-1", text),
+    typed("utf-16le", Buffer.from(`${text}`, "utf16le")),
+    [Buffer.from(`\ufeff${text}`, "utf16le").swap16(), "string Köln €"],
+    ["", "object null", { "content-encoding": "gzip" }],
+    [String.raw`"\ud83d\ude00 \ud83d \\ud83d"`, "string 😀 \ufffd \\ud83d"],
+    ["9007199254740991", "number 9007199254740991"],
+    ["-9007199254740993", "bigint -9007199254740993"],
+    [`[\n${"9".repeat(50)}, 1.50]`, `object ${"9".repeat(50)},1.5`],
+    ["0.10000000000000001", "number 0.1"],
+    ["1.000000000000000001", "string 1.000000000000000001"],
+    [JSON.stringify({ all: Array(30_000).fill(0.5), id: 2 ** 60 }), "object [object Object]"],
+    ["1e400", "string 1e400"],
+    [gzipSync(Buffer.alloc(1 << 20)), undefined, { "content-encoding": "gzip" }],
+    [text, undefined, { "content-encoding": "gzip" }],
+    ["[".repeat(500) + "]".repeat(500)],
+  ];
+  site.respond = ({ body }) => {
+    const [bytes, , headers] = responses[JSON.parse(body).data.due];
+    return { bytes, headers };
+  };
+
+  await site.server.post(...responses.map((_, at) => opened(`${at}`, at)));
+
+  await site.has("r", { done: responses.length - 3, failed: 3 });
+  assert.deepEqual(
+    (await told(site)).sort((one, other) => one.at - other.at).map(({ seen }) => seen),
+    responses.flatMap(([, seen]) => seen ?? []),
+  );
 });

@@ -111,14 +111,10 @@ test("a card is charged under one key although the node is killed, and each orde
 });
 
 test("a test of the application answers for the service, without secrets", async (context) => {
-  const project = new Project(context);
-  project.write(
-    "app.ts",
+  const app = await openTest(
+    context,
     PAYMENT.replace("views: {", 'views: { released: { key: "subject", on: { StockReleased: {} } },'),
   );
-  const { TestApp } = await import(pathToFileURL(join(project.folder, "node_modules/everview/testing.js")));
-  const app = await TestApp.open(join(project.folder, "app.ts"));
-  context.after(() => app.close());
   app.respond("charge", () => ({ status: 402 }));
 
   await app.given({ type: "Placed", stream: "o-1", data: { cents: 5 } });
@@ -127,5 +123,37 @@ test("a test of the application answers for the service, without secrets", async
   await assert.rejects(
     app.as("ann").send("Settle", "o-1", { body: { status: "succeeded" } }),
     /only the payment service/,
+  );
+});
+
+async function openTest(context, recipe) {
+  const project = new Project(context);
+  project.write("app.ts", recipe);
+  const { TestApp } = await import(pathToFileURL(join(project.folder, "node_modules/everview/testing.js")));
+  const app = await TestApp.open(join(project.folder, "app.ts"));
+  context.after(() => app.close());
+  return app;
+}
+
+test("the clock of a test stops at retries, so that a short failure does not outlast the window", async (context) => {
+  const app = await openTest(context, PAYMENT);
+  app.respond("charge", () => (app.posts.length < 4 ? { status: 500 } : { body: { status: "succeeded" } }));
+  await app.given({ type: "Placed", stream: "o-1", data: { cents: 5 } });
+
+  await app.advance({ days: 2 });
+
+  assert.deepEqual([app.posts.length, await app.work()], [4, []]);
+});
+
+test("the recurring job of the manual makes up for an outage, and goes on", async (context) => {
+  const page = readFileSync(join(import.meta.dirname, "../../../../../docs/build/reactions.md"), "utf8");
+  const app = await openTest(context, /## Recurring jobs.*?```ts\n(.*?)```/s.exec(page)[1]);
+
+  await app.given({ type: "Planned", stream: "sweep", data: { due: "2025-12-31T22:15:00Z" } });
+  await app.advance({ minutes: 2 });
+
+  assert.deepEqual(
+    (await app.work()).map(({ due, reason }) => reason ?? due),
+    ["2026-01-01T00:03:00.000Z"],
   );
 });

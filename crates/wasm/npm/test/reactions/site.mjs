@@ -14,6 +14,9 @@ import { event, Server } from "../server.mjs";
 export const PAST = "2020-01-01T00:00:00Z";
 export const FUTURE = "2999-01-01T00:00:00Z";
 
+/** In place of a response, the connection breaks. */
+export const LOST = Symbol("lost");
+
 export const TASKS = { key: "subject", on: { Opened: { set: { due: "data.due" } }, Closed: { delete: true } } };
 
 export const opened = (subject, due) => event(randomUUID(), "Opened", subject, { due });
@@ -22,7 +25,7 @@ export const closed = (subject) => event(randomUUID(), "Closed", subject, {});
 export class Site {
   folder = mkdtempSync(join(tmpdir(), "everview-"));
   requests = [];
-  /** Returns the `status`, `headers` and `body` for a request. */
+  /** Returns the `status`, `headers` and `body` or `bytes` for a request, or `LOST`. */
   respond = () => ({});
 
   /** `settings` gets the site, and returns the `secrets`, `env` and `options` of its node. */
@@ -33,7 +36,8 @@ export class Site {
       const request = { method, url, headers, body: await text(incoming), time: performance.now() };
       site.requests.push(request);
       const answer = await site.respond(request);
-      response.writeHead(answer.status ?? 200, answer.headers).end(JSON.stringify(answer.body));
+      if (answer === LOST) return incoming.socket.destroy();
+      response.writeHead(answer.status ?? 200, answer.headers).end(answer.bytes ?? JSON.stringify(answer.body));
     });
     site.url = url;
     site.host = new URL(url).host;
@@ -109,3 +113,12 @@ export class Site {
     return until(async () => pattern.test((await this.ask("GET", "/views")).notices.join()));
   }
 }
+
+/** Releases rules that store what `on_response` and `on_failure` get. */
+export function release(site, options, decide = "(_, data) => [{ type: 'Told', data }]") {
+  const parts = site.definitions({ r: { on_response: "Tell", on_failure: "Tell", ...options } });
+  const decider = `{ source: "/", initial() {}, evolve() {}, decide: { Tell: ${decide} } }`;
+  return site.ask("PUT", "/app", `export default { ...${parts}, deciders: [${decider}] }`);
+}
+
+export const told = async (site) => (await site.events()).filter(({ type }) => type === "Told").map(({ data }) => data);

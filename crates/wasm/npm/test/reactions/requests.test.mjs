@@ -1,0 +1,210 @@
+// An id names one request, whatever happens between the attempts: changes, releases, erasures and restores.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { listen, until } from "../network.mjs";
+import { event } from "../server.mjs";
+import { FUTURE, LOST, opened, PAST, release, Site, TASKS, told } from "./site.mjs";
+
+const ONCE = { attempts: 1, on_failure: undefined };
+
+const sent = (site) =>
+  site.requests.map(({ method, url, headers, body }) => [headers["webhook-id"], method, url, body]);
+
+/** Runs the program, and returns what it says. */
+function everview(...words) {
+  const { status, stderr } = spawnSync(process.env.EVERVIEW, words, { encoding: "utf8" });
+  assert.equal(status, 0, stderr);
+  return stderr;
+}
+
+function withKeys(site) {
+  site.keys = ["--log-keys", join(site.folder, "keys")];
+  everview("log-key", site.keys[1]);
+  return { options: site.keys };
+}
+
+function backUp(site) {
+  const file = join(site.folder, "backup");
+  site.server.run("backup", file);
+  return file;
+}
+
+/** Replaces the log by `restore` or `import`. */
+async function replaceLog({ server }, ...words) {
+  await server.kill();
+  server.forget();
+  const said = everview(...words, "--data", server.dataFolder);
+  await server.start();
+  return said;
+}
+
+test("a repeat is the first request, and the rules get its row, after a change, a release and a kill", async (context) => {
+  const site = await Site.open(context);
+  await release(site, { ...ONCE, post: `${site.url}/{{row.due}}`, stream: "due" });
+  site.respond = () => LOST;
+  await site.server.post(opened("a", "first"));
+  await site.has("r", { failed: 1 });
+
+  await site.server.post(opened("a", "second"));
+  await release(site, { ...ONCE, method: "PUT", body: { other: true } });
+  await site.restart();
+  assert.equal((await site.has("r", { failed: 1 })).work[0].row.due, "first");
+  site.respond = () => ({});
+  await site.ask("POST", "/reactions/retry");
+
+  await site.has("r", { done: 1 });
+  assert.deepEqual(sent(site), [sent(site)[0], sent(site)[0]]);
+  const { subject, data } = (await site.events()).find(({ type }) => type === "Told");
+  assert.deepEqual([subject, data.row], ["first", { subject: "a", due: "first" }]);
+});
+
+test("a request on which nobody has acted can be corrected, under a new id if the receiver knows the old", async (context) => {
+  const [closedUrl, close] = await listen(() => {});
+  const site = await Site.open(context, () => ({ options: ["--allow-webhook", new URL(closedUrl).host] }));
+  close();
+  await site.define({ r: { ...ONCE, post: closedUrl } });
+  await site.server.post(opened("a", 0));
+  const [{ id }] = (await site.has("r", { failed: 1 })).work;
+  await site.define({ r: ONCE });
+
+  for (const [due, status, query = ""] of [
+    [1, 422],
+    [1, 422],
+    [2, 500],
+    [3, 422],
+    [4, 500, "&undelivered=true"],
+  ]) {
+    site.respond = () => ({ status });
+    await site.server.post(opened("a", due));
+    await until(async () => (await site.ask("GET", "/views/tasks")).rows[0].due === due);
+    await site.ask("POST", `/reactions/retry?reaction=r${query}`);
+    await site.has("r", { failed: 1 });
+  }
+
+  const ids = [...new Set(sent(site).map(([id]) => id))];
+  const seen = sent(site).map(([id, , , body]) => `${"abcde"[ids.indexOf(id)]}${JSON.parse(body).data.due}`);
+  assert.deepEqual(seen, ["a1", "a1", "b2", "b2", "c4"]);
+  assert.deepEqual([ids[0], ids[2]], [id, (await site.has("r", {})).work[0].request_id]);
+});
+
+test("beyond the window, an unknown outcome waits for a retry by its id, and a refusal does not", async (context) => {
+  const site = await Site.open(context);
+  await release(site, { idempotency_window: "1 second", post: `${site.url}/{{row.subject}}` });
+  const first = { "/lost": [LOST], "/refused": [{ status: 429 }] };
+  site.respond = ({ url }) => first[url].pop() ?? {};
+
+  await site.server.post(opened("lost"), opened("refused"));
+
+  await site.has("r", { done: 1, failed: 1 });
+  await site.ask("POST", "/reactions/retry");
+  const [{ id, reason }] = (await site.has("r", { failed: 1 })).work;
+  assert.match(reason, /may have forgotten the id/);
+  assert.deepEqual([site.requests.length, (await told(site)).length], [3, 1]);
+  await site.ask("POST", `/reactions/retry?work=${id}`);
+  await site.has("r", { done: 2 });
+});
+
+for (const move of ["restore", "import"]) {
+  test(`requests and refusals go with an erasure, also if \`${move}\` has encrypted them`, async (context) => {
+    const plain = await Site.open(context);
+    const site = await Site.open(context, (site) => ({
+      options: [...withKeys(site).options, "--allow-webhook", plain.host],
+    }));
+    await plain.define({ r: ONCE });
+    plain.respond = ({ body }) => ({ status: 500, body: `no mailbox of ${JSON.parse(body).data.due}@mail` });
+    await plain.server.post(event("1", "Joined", "ann", {}), opened("a", "ann"), opened("b", "bob"));
+    await plain.has("r", { failed: 2 });
+    await replaceLog(site, move, backUp(plain), ...site.keys);
+    await site.server.post(opened("a", "other"), opened("b", "other"));
+    assert.match(JSON.stringify(await site.has("r", {})), /ann@mail/);
+
+    await site.ask("DELETE", "/streams/ann");
+
+    const [erased, kept] = (await site.has("r", {})).work;
+    assert.match(erased.reason, /500 Internal Server Error; the details went with an erasure$/);
+    assert.match(kept.reason, /bob@mail/);
+    plain.requests = [];
+    plain.respond = () => ({});
+    await site.ask("POST", "/reactions/retry");
+    assert.match((await site.has("r", { done: 1, failed: 1 })).work[0].reason, /request went with an erasure/);
+    assert.deepEqual(
+      plain.requests.map(({ body }) => JSON.parse(body).data.due),
+      ["bob"],
+    );
+  });
+}
+
+test("data of an erased stream is neither shown nor sent, also if the row does not name that stream", async (context) => {
+  const site = await Site.open(context, withKeys);
+  const people = { key: "data.number", on: { Joined: { set: { mail: "data.mail" } } } };
+  const mails = {
+    sql: "SELECT t.subject, MAX(p.mail) AS mail FROM tasks t LEFT JOIN people p ON p.number = t.due GROUP BY t.subject",
+  };
+  await site.define({ r: { view: "mails", ...ONCE } }, { tasks: TASKS, people, mails });
+  site.respond = ({ body }) => ({ status: 500, body });
+  await site.server.post(event("1", "Joined", "person-7", { number: 7, mail: "ann@mail" }), opened("a", 7));
+  assert.match((await site.has("r", { failed: 1 })).work[0].reason, /ann@mail/);
+
+  await site.ask("DELETE", "/streams/person-7");
+
+  assert.doesNotMatch(JSON.stringify(await site.has("r", {})), /ann@mail/);
+  await site.ask("POST", "/reactions/retry");
+  assert.match((await site.has("r", { failed: 1 })).work[0].reason, /request went with an erasure/);
+});
+
+for (const [move, hasKeys] of [
+  ["restore", true],
+  ["restore", false],
+  ["import", true],
+]) {
+  test(`\`${move} --until\` ${hasKeys ? "with" : "without"} the keys pauses the reactions, once`, async (context) => {
+    const site = await Site.open(context, withKeys);
+    await site.define({ r: { at: "due" } });
+    const { positions } = await site.server.post(opened("ahead", FUTURE), opened("late", PAST), opened("later", PAST));
+    await site.has("r", { done: 2 });
+
+    const said = await replaceLog(site, move, backUp(site), "--until", positions[1], ...(hasKeys ? site.keys : []));
+
+    assert.match(said, /begin paused.*POST \/reactions\/resume/);
+    assert.match(
+      said,
+      hasKeys ? /`r` has overdue work: 1.*may have been sent.*\n.* late, due 2020/ : /--log-keys can list/,
+    );
+    const { work } = await site.has("r", { is_paused: true, waiting: 2 });
+    assert.deepEqual([work.map((it) => "unconfirmed_since" in it), site.requests.length], [[false, true], 2]);
+    await site.ask("POST", "/reactions/resume");
+    await site.restart();
+    await site.has("r", { is_paused: false, done: 1 });
+  });
+}
+
+for (const [idempotency_window, expected] of [
+  ["1 second", /may have forgotten/],
+  ["1 day", /before the restore/],
+]) {
+  test(`with a window of ${idempotency_window}, an operator learns of a request that a restore has dropped`, async (context) => {
+    const site = await Site.open(context);
+    await release(site, { idempotency_window });
+    site.respond = ({ body }) => ({ status: body === site.requests[0].body ? 200 : 400 });
+    await site.ask("POST", "/reactions/pause");
+    await site.server.post(opened("a", 1_000));
+    const [{ id }] = (await site.has("r", { waiting: 1 })).work;
+    const backup = backUp(site);
+    const end = Date.now() + 1_000;
+    await site.server.post(opened("a", 1_500));
+    await until(async () => (await site.has("r", {})).work[0].row.due === 1_500);
+    await site.ask("POST", "/reactions/resume");
+    await site.has("r", { done: 1 });
+
+    assert.match(await replaceLog(site, "restore", backup), new RegExp(`may have been sent.*\n.* a, id ${id}`));
+    await until(() => end < Date.now());
+    await site.ask("POST", "/reactions/resume");
+
+    assert.match((await site.has("r", { failed: 1 })).work[0].reason, expected);
+    assert.deepEqual(await told(site), []);
+  });
+}
