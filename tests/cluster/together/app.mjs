@@ -14,6 +14,19 @@ export function application({ version, receiver }) {
     { type: "Sent", data: { cents, transfer, mark, version } },
     { type: "Received", stream: to, data: { cents, transfer, version } },
   ];
+  const unpaid = (type) => ({
+    key: "subject",
+    on: { [type]: { set: { cents: "data.cents" } }, "Paid, Declined": { delete: true } },
+  });
+  const charge = (view, path, idempotency_window) => ({
+    view,
+    post: receiver + path,
+    headers: { "content-type": "application/x-www-form-urlencoded", "idempotency-key": "{{id}}" },
+    body: { invoice: "{{row.subject}}", amount: "{{row.cents}}", version },
+    idempotency_window,
+    on_response: "Settle",
+    on_failure: "Settle",
+  });
   return {
     tables: { branches: { key: "id", columns: ["cents"] } },
     views: {
@@ -51,6 +64,9 @@ export function application({ version, receiver }) {
       payouts: { key: "data.mark", on: { Withdrawn: { set: { account: "subject", cents: "data.cents" } } } },
       // A payout gets another key here whenever its account is listed or unlisted.
       wires: { sql: "SELECT p.mark, p.account, p.cents FROM payouts p LEFT JOIN listed l ON l.subject = p.account" },
+      invoices: unpaid("Invoiced"),
+      fees: unpaid("FeeRaised"),
+      paid: { key: "subject", on: { Paid: { add: { cents: "data.cents" } } } },
       // Each version finds the letters that were written for it.
       letters: {
         key: "subject",
@@ -86,6 +102,7 @@ export function application({ version, receiver }) {
           Claim: (_, data, { row }) => (row("names", data.name) ? { rejected: "taken" } : accept("Claimed", data)),
           // The rules would pay any number of rewards, so only the node keeps one from being paid twice.
           Reward: (_, { claim }) => accept("Rewarded", { claim, cents: 5 }),
+          Settle: (_, { row, status }) => accept(status === 200 ? "Paid" : "Declined", { cents: row.cents }),
           Confirm: (_, { row, body }) => accept("Confirmed", { payout: row.mark, receipt: body }),
         },
       },
@@ -102,6 +119,8 @@ export function application({ version, receiver }) {
         body: { data: "{{row}}" },
         on_response: "Confirm",
       },
+      charge: charge("invoices", "/charges", "24 hours"),
+      collect: charge("fees", "/charges/brief", "1 second"),
       mail: { view: "letters", at: "due", post: `${receiver}/letters`, rate: 50 },
     },
   };

@@ -20,22 +20,30 @@ import { eventually } from "./patience.mjs";
 async function observe({ bank, devices, ledger }) {
   await bank.settle();
   await Promise.all(devices.map((device) => device.settle()));
-  const seen = await eventually("each claim has its reward, and each payout its confirmation", async () => {
-    await bank.settle();
-    const log = await bank.log();
-    const model = new Model(log);
-    const rewarded = new Set(model.ofType("Rewarded").map(({ data }) => data.claim));
-    assert.deepEqual(
-      model.ofType("Claimed").filter(({ data }) => !rewarded.has(data.mark)),
-      [],
-    );
-    const confirmed = new Set(model.ofType("Confirmed").map(({ data }) => data.payout));
-    assert.deepEqual(
-      model.ofType("Withdrawn").filter(({ data }) => !confirmed.has(data.mark)),
-      [],
-    );
-    return { log, model };
-  });
+  const seen = await eventually(
+    "each claim has its reward, each payout its confirmation, and each invoice its end",
+    async () => {
+      await bank.settle();
+      const log = await bank.log();
+      const model = new Model(log);
+      const rewarded = new Set(model.ofType("Rewarded").map(({ data }) => data.claim));
+      assert.deepEqual(
+        model.ofType("Claimed").filter(({ data }) => !rewarded.has(data.mark)),
+        [],
+      );
+      const confirmed = new Set(model.ofType("Confirmed").map(({ data }) => data.payout));
+      assert.deepEqual(
+        model.ofType("Withdrawn").filter(({ data }) => !confirmed.has(data.mark)),
+        [],
+      );
+      const settled = new Set(["Paid", "Declined"].flatMap((type) => model.ofType(type)).map(({ subject }) => subject));
+      assert.deepEqual(
+        model.ofType("Invoiced").filter(({ subject }) => !settled.has(subject)),
+        [],
+      );
+      return { log, model };
+    },
+  );
   await bank.settle();
   ledger.remember(seen.log);
   return seen;

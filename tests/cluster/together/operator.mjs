@@ -29,6 +29,14 @@ export function releaseNext(world) {
   return changeVersion(world, version, () => world.bank.demand("/app", { method: "PUT", body: world.module(version) }));
 }
 
+/** Kills the node that runs the reactions, and starts it again. */
+export async function killWorker({ bank }) {
+  const { worker } = await bank.demand("/reactions");
+  const node = bank.nodes.find(({ name }) => name === worker) ?? bank.nodes[0];
+  await node.kill();
+  await node.start();
+}
+
 export async function saveBoard(world) {
   const { bank, ledger } = world;
   const name = world.newName("board");

@@ -18,6 +18,7 @@ import * as devices from "./steps/devices.mjs";
 import * as erasures from "./steps/erasures.mjs";
 import * as faults from "./steps/faults.mjs";
 import * as panics from "./steps/panics.mjs";
+import * as payments from "./steps/payments.mjs";
 import * as people from "./steps/people.mjs";
 import * as quarantine from "./steps/quarantine.mjs";
 import * as reactions from "./steps/reactions.mjs";
@@ -38,6 +39,7 @@ const STEPS = {
   ...batches,
   ...reactions,
   ...alerts,
+  ...payments,
 };
 
 const STORES = [

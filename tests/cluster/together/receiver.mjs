@@ -3,6 +3,7 @@
 import { json } from "node:stream/consumers";
 
 import { listen } from "../../../crates/wasm/npm/test/network.mjs";
+import { PaymentService } from "./payments.mjs";
 
 export const SECRET = "a made-up key for wires";
 
@@ -18,9 +19,11 @@ export class Receiver {
   /** The status for letters. */
   letterStatus = 204;
   isDown = false;
+  payments = new PaymentService();
 
   async open() {
     [this.url, this.close] = await listen(async (request, response) => {
+      if (request.url.startsWith("/charges")) return this.payments.handle(request, response);
       // A node may be killed in the middle of a post.
       const body = await json(request).catch(() => undefined);
       const { authorization, "webhook-id": id } = request.headers;

@@ -29,7 +29,8 @@ function changeRights(world, dice) {
   const member = (type) => () => [type, dice.pick(world.groups), { user: dice.pick(world.devices).user.name }];
   const move = () => ["Moved", dice.pick(world.accounts), { team: dice.pick([...world.groups, NOBODY]) }];
   const deposit = () => ["Deposited", dice.pick(world.accounts), { cents: 1 + dice.below(50) }];
-  const kinds = [member("Joined"), member("Joined"), member("Left"), move, move, deposit, deposit];
+  const invoice = () => ["Invoiced", world.newName("invoice"), { cents: 1 + dice.below(50) }];
+  const kinds = [member("Joined"), member("Joined"), member("Left"), move, move, deposit, deposit, invoice];
   return world.append(...Array.from({ length: 1 + dice.below(3) }, () => dice.pick(kinds)()));
 }
 

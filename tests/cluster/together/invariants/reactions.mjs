@@ -39,6 +39,23 @@ export function eachResponseComesBackOnceInOrderAndWithoutTheSecret({ receiver: 
   );
 }
 
+/** Only a job that waits for an operator excuses a charge that is not booked. Nothing excuses a second charge. */
+export async function chargesAreBookedOrAnOperatorIsTold({ bank, receiver: { payments } }) {
+  const { reactions } = await bank.demand("/reactions");
+  const failed = reactions.flatMap(({ work }) => work).filter(({ state }) => state === "failed");
+  const charged = payments.charges.filter(({ key }) => !failed.some(({ id }) => id === key));
+  const { rows } = await bank.demand("/views/paid?limit=1000");
+  assert.deepEqual(
+    rows.map(({ subject, cents }) => `${subject} ${cents}`).sort(),
+    charged.map(({ invoice, cents }) => `${invoice} ${cents}`).sort(),
+  );
+  assert.deepEqual(
+    payments.charges.filter(({ invoice }) => payments.chargesOf(invoice).length > 1),
+    [],
+  );
+  assert.deepEqual(payments.conflicts, []);
+}
+
 export async function noWorkStaysOpen({ bank, ledger: { version } }) {
   const names = Object.keys(application({ version }).reactions);
   await eventually("all reactions are there, and idle", async () => {

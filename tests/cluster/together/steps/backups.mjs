@@ -1,8 +1,11 @@
 // Backups and restores.
 
+import assert from "node:assert/strict";
+
 import { check } from "../check.mjs";
 import { erase } from "../erasure.mjs";
 import { backUp, releaseNext, restore, saveBoard } from "../operator.mjs";
+import { loseCharge, repeatCharges } from "../payments.mjs";
 import { EVERYBODY, NOBODY, SHARED } from "../world.mjs";
 
 /** The log moves through a backup while commands and reactions are under way, and loses nothing. */
@@ -10,13 +13,16 @@ export const wholeRestore = {
   async run(world) {
     const { bank } = world;
     await saveBoard(world);
+    const invoice = await loseCharge(world, "Invoiced");
     const [first, ...others] = bank.nodes;
     for (const node of others) await node.kill("SIGTERM");
     // After a write of its own, the first node has all that the others have written.
     await world.append(["Deposited", SHARED, { cents: 1 }]);
     await first.kill("SIGTERM");
-    await restore(world, await backUp(world));
+    const { stderr } = await restore(world, await backUp(world));
+    assert.match(stderr, new RegExp(`may have been sent.*${invoice}, id`, "s"));
     await bank.startNodes();
+    await repeatCharges(world);
   },
 };
 
@@ -42,6 +48,8 @@ export const restoreUntil = {
     forget();
     await restore(world, backup, "--until", position);
     await bank.startNodes();
+    assert.ok((await bank.demand("/reactions")).reactions.every(({ is_paused }) => is_paused));
+    await bank.post("/reactions/resume", {});
     for (const device of devices) device.send("Deposit", leaving, { cents: 1 });
   },
 };

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 
-import { releaseNext } from "../operator.mjs";
+import { killWorker, releaseNext } from "../operator.mjs";
 import { eventually } from "../patience.mjs";
 
 const PAST = "2020-01-01T00:00:00Z";
@@ -15,13 +15,6 @@ function mailHas({ bank }, expected) {
     assert.deepEqual(mail, { ...mail, ...expected });
     return mail;
   });
-}
-
-async function killWorker({ bank }) {
-  const { worker } = await bank.demand("/reactions");
-  const node = bank.nodes.find(({ name }) => name === worker) ?? bank.nodes[0];
-  await node.kill();
-  await node.start();
 }
 
 /** `bring` gets an overdue letter and one that is not, as streams with their times. */
