@@ -10,6 +10,7 @@ import type { App, EventOf } from "./app.js";
 import { coded } from "./border.js";
 import { type BuildOutput, bundler } from "./cli/build.js";
 import { loadInSandbox } from "./cli/check/sandbox.js";
+import { exactJson } from "./cli/testing/exact-json.js";
 import { type Responder, TestNode, TIMEOUT_MS } from "./cli/testing/node.js";
 import { newId } from "./events.js";
 import { Everview } from "./everview.node.js";
@@ -134,11 +135,11 @@ export class TestApp<Module = Unknown> {
   async given(...events: (TestEvent<Module> | RowEvent<Module>)[]): Promise<void> {
     const { events: schemas, deciders, tables } = this.#app;
     const all = (events as TestEvent<Unknown>[]).map(({ type, stream, data = {} }) => {
-      if (schemas && !isRowEvent(type, tables)) eventChecker(schemas)(type, JSON.parse(JSON.stringify(data)));
+      if (schemas && !isRowEvent(type, tables)) eventChecker(schemas)(type, JSON.parse(exactJson(data)));
       const source = deciders?.[0]?.source ?? "/test";
       return { specversion: "1.0", id: newId(), source, type, subject: stream, time: this.#time, data };
     });
-    if (all.length > 0) await this.#node.request("/events", { method: "POST", body: JSON.stringify(all) });
+    if (all.length > 0) await this.#node.request("/events", { method: "POST", body: exactJson(all) });
     await this.work();
     // These are no errors, since a test may be about stale rows.
     for (const warning of await this.#node.quarantined()) {

@@ -20,8 +20,8 @@ use super::webhook::{
     NoResponse, RowError, TemplateInputs, Webhook, WebhookClient, WebhookResponse,
 };
 use crate::log::LogError;
-use crate::platform::clock;
 use crate::platform::quoting::quoted;
+use crate::platform::{clock, logging};
 use crate::services::Services;
 use crate::writer::{DispatchRequest, NeededRow, Precondition, WriteError};
 
@@ -166,6 +166,15 @@ impl DueJob {
             (AttemptResult::Done, Some(reason)) => {
                 self.summary = Some("the request has failed".into());
                 AttemptResult::Rejected(reason.clone())
+            }
+            (AttemptResult::Rejected(reason), None) => {
+                logging::warn!(
+                    "the reaction `{}` has no record of the successful request {}, since a decider \
+                     has rejected its `on_response`",
+                    self.reaction.name,
+                    request.id
+                );
+                AttemptResult::Rejected(reason)
             }
             (sent, _) => sent,
         })

@@ -122,7 +122,9 @@ impl Services {
             reason.split_once(DETAILS).filter(|(_, id)| u128::from_str_radix(id, 16).is_ok());
         let Some((summary, id)) = stored else { return Ok(reason.into()) };
         let data = JobData::read(self, reason_record(id)).await?.filter(|it| !it.is_doubtful(self));
-        Ok(data
-            .map_or_else(|| format!("{summary}; the details went with an erasure"), |it| it.value))
+        Ok(data.map_or_else(
+            || format!("{summary}; the details were erased with a stream"),
+            |it| it.value,
+        ))
     }
 }

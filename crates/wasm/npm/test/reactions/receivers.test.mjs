@@ -134,6 +134,16 @@ test("a response waits for rules that can decide it, and is never followed by a 
   assert.deepEqual([site.requests.length, (await told(site)).map(({ status }) => status)], [3, [200]]);
 });
 
+test("an operator is warned if a decider rejects the response to a request that has succeeded", async (context) => {
+  const site = await Site.open(context);
+  await release(site, {}, "() => ({ rejected: 'the order is cancelled' })");
+
+  await site.server.post(opened("a"));
+
+  await site.has("r", { rejected: 1 });
+  await until(() => site.server.log.includes(`successful request ${site.requests[0].headers["webhook-id"]}`));
+});
+
 test("a URL keeps its pause and its rate to itself, and the pause shows in the metrics", async (context) => {
   const site = await Site.open(context);
   await site.define({

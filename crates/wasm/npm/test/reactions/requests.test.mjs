@@ -125,12 +125,12 @@ for (const move of ["restore", "import"]) {
     await site.ask("DELETE", "/streams/ann");
 
     const [erased, kept] = (await site.has("r", {})).work;
-    assert.match(erased.reason, /500 Internal Server Error; the details went with an erasure$/);
+    assert.match(erased.reason, /500 Internal Server Error; the details were erased with a stream$/);
     assert.match(kept.reason, /bob@mail/);
     plain.requests = [];
     plain.respond = () => ({});
     await site.ask("POST", "/reactions/retry");
-    assert.match((await site.has("r", { done: 1, failed: 1 })).work[0].reason, /request went with an erasure/);
+    assert.match((await site.has("r", { done: 1, failed: 1 })).work[0].reason, /request was erased/);
     assert.deepEqual(
       plain.requests.map(({ body }) => JSON.parse(body).data.due),
       ["bob"],
@@ -153,7 +153,7 @@ test("data of an erased stream is neither shown nor sent, also if the row does n
 
   assert.doesNotMatch(JSON.stringify(await site.has("r", {})), /ann@mail/);
   await site.ask("POST", "/reactions/retry");
-  assert.match((await site.has("r", { failed: 1 })).work[0].reason, /request went with an erasure/);
+  assert.match((await site.has("r", { failed: 1 })).work[0].reason, /request was erased/);
 });
 
 for (const [move, hasKeys] of [
@@ -169,6 +169,7 @@ for (const [move, hasKeys] of [
 
     const said = await replaceLog(site, move, backUp(site), "--until", positions[1], ...(hasKeys ? site.keys : []));
 
+    assert.equal(/`r` has work that is not yet due: 1/.test(said), hasKeys);
     assert.match(said, /begin paused.*POST \/reactions\/resume/);
     assert.match(
       said,

@@ -145,6 +145,16 @@ test("the clock of a test stops at retries, so that a short failure does not out
   assert.deepEqual([app.posts.length, await app.work()], [4, []]);
 });
 
+test("a test can respond with an id that no number can hold", async (context) => {
+  const views = 'views: { paid: { key: "subject", on: { Paid: { set: { payment: "data.payment || \'\'" } } } },';
+  const app = await openTest(context, PAYMENT.replace("views: {", views));
+  app.respond("charge", () => ({ body: { status: "succeeded", id: 9_007_199_254_740_993n } }));
+
+  await app.given({ type: "Placed", stream: "o-1", data: { cents: 5n } });
+
+  assert.deepEqual(await app.rows("paid"), [{ subject: "o-1", payment: "9007199254740993" }]);
+});
+
 test("the recurring job of the manual makes up for an outage, and goes on", async (context) => {
   const page = readFileSync(join(import.meta.dirname, "../../../../../docs/build/reactions.md"), "utf8");
   const app = await openTest(context, /## Recurring jobs.*?```ts\n(.*?)```/s.exec(page)[1]);

@@ -98,6 +98,14 @@ impl RestoredLog<'_> {
             if MAX_LISTED < count {
                 lines.push(format!("  and {} more: see GET /reactions", count - MAX_LISTED));
             }
+            let later = views.as_ref().ok().and_then(|it| it.requests_not_due(reaction?));
+            lines.extend(later.filter(|count| 0 < *count).map(|count| {
+                format!(
+                    "the reaction `{name}` has work that is not yet due: {count}. If a dropped event \
+                     made a job due earlier, its request was sent, and is sent again whatever the \
+                     `idempotency_window` says: compare with the receiver's records"
+                )
+            }));
         }
         if !paused.is_empty() {
             lines.push(format!(
@@ -105,6 +113,11 @@ impl RestoredLog<'_> {
                  /reactions/discard?work=ID, and go on with POST /reactions/resume",
                 paused.join(", ")
             ));
+        } else if !lines.is_empty() {
+            lines.push(
+                "to begin with paused reactions, restore with a time in the future for --until"
+                    .into(),
+            );
         }
         Ok(lines)
     }
@@ -151,6 +164,18 @@ impl RestoredLog<'_> {
 }
 
 impl ReplayedViews {
+    /// Returns the number of a reaction's rows whose requests are due in the future.
+    fn requests_not_due(&self, reaction: &Reaction) -> Option<usize> {
+        let columns =
+            ReactionColumns::of(reaction, &self.engine).ok().filter(|it| it.has_receiver)?;
+        let now = clock::now().millis();
+        Some(
+            all_rows(&self.engine, &reaction.view)
+                .filter(|(_, row)| now < columns.due_millis(row))
+                .count(),
+        )
+    }
+
     /// Returns a line for each overdue job, or none if the view is not known here.
     fn overdue(
         &self,

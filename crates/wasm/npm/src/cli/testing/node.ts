@@ -15,6 +15,7 @@ import { type LogLine, printLine } from "../dev/output.js";
 import { spawnNode } from "../dev/process.js";
 import { TokenIssuer } from "../dev/token-issuer.js";
 import { findProgram } from "../server-binary.js";
+import { exactJson } from "./exact-json.js";
 
 /** The timeout of each wait for the node. */
 export const TIMEOUT_MS = 30_000;
@@ -45,7 +46,7 @@ export class TestNode {
     const reaction = decodeURIComponent(`${request.url}`.split("?")[0].slice(1));
     this.posts.push({ reaction, row: body.data });
     const reply = this.responders.get(reaction)?.(body.data);
-    response.writeHead(reply?.status ?? 200).end(JSON.stringify(reply?.body));
+    response.writeHead(reply?.status ?? 200).end(exactJson(reply?.body));
   });
 
   get #receiverHost(): string {
