@@ -6,11 +6,14 @@
 //! more blocks, and evicts none.
 
 use std::collections::BTreeMap;
+use std::future::pending;
+use std::panic::resume_unwind;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use everview_cluster::{History, Lineage};
 use everview_core::Position;
 use everview_protocol::wire::{block, transaction};
+use tokio::task::{JoinError, spawn_blocking};
 
 use super::{LARGE_EVENT_BYTES, for_followers, lineage_at};
 use crate::log::Record;
@@ -19,26 +22,41 @@ use crate::log::Record;
 #[derive(Debug, Clone)]
 pub(crate) struct EncodedBlock {
     lineage: Lineage,
-    pub(crate) count: usize,
     pub(crate) last: Position,
     text: Arc<str>,
 }
 
 impl EncodedBlock {
-    /// Encodes the first of some records. The block ends with a transaction if it can, since a follower holds a block
-    /// back until then. Returns none if the records have to be sent as JSON.
-    pub(crate) fn of(records: &[Record], history: &History) -> Option<Self> {
-        let lineage = lineage_at(history, records.first()?.position);
+    /// Returns the first of some records that make a block. It ends with a transaction if it can, since a follower
+    /// holds a block back until then.
+    pub(crate) fn first_of<'r>(records: &'r [Record], history: &History) -> &'r [Record] {
+        let lineage = records.first().map(|first| lineage_at(history, first.position));
         let fits = |record: &&Record| {
-            lineage_at(history, record.position) == lineage
+            Some(lineage_at(history, record.position)) == lineage
                 && record.json.len() <= LARGE_EVENT_BYTES
         };
         let records = &records[..records.iter().take_while(fits).count()];
         let end = records.iter().rposition(|record| transaction::is_end(&record.json));
-        let records = end.map_or(records, |end| &records[..=end]);
+        end.map_or(records, |end| &records[..=end])
+    }
+
+    /// Encodes [those records](EncodedBlock::first_of) on another thread, so that the caller can read the next ones
+    /// meanwhile. Returns all records if they have to be sent as JSON.
+    pub(crate) async fn of(records: Vec<Record>, history: History) -> Result<Self, Vec<Record>> {
+        let encode = move || Self::encode(&records, &history).ok_or(records);
+        match spawn_blocking(encode).await.map_err(JoinError::try_into_panic) {
+            Ok(encoded) => encoded,
+            Err(Ok(panic)) => resume_unwind(panic),
+            // The runtime is shutting down, and drops the response.
+            Err(Err(_)) => pending().await,
+        }
+    }
+
+    fn encode(records: &[Record], history: &History) -> Option<Self> {
+        let records = Self::first_of(records, history);
         let last = records.last()?.position;
         let events = records.iter().map(|it| (it.position, for_followers(it.position, &it.json)));
-        Some(Self { lineage, count: records.len(), last, text: block::encode(events)?.into() })
+        Some(Self { lineage: lineage_at(history, last), last, text: block::encode(events)?.into() })
     }
 
     /// Returns the server-sent event, for a log that ends at `head`.
@@ -130,8 +148,7 @@ mod tests {
 
     fn insert(cache: &BlockCache, lineage: u128, after: u64, last: u64) {
         let last = Position::new(last);
-        let block =
-            EncodedBlock { lineage: Lineage::new(lineage), count: 1, last, text: "four".into() };
+        let block = EncodedBlock { lineage: Lineage::new(lineage), last, text: "four".into() };
         cache.insert(&history(lineage), Position::new(after), &block);
     }
 

@@ -3,6 +3,8 @@
 //! A response holds one page until its client has taken it. A page ends after about a MiB, but an event
 //! may have sixteen. So responses share a pool of memory for such events. One that finds too little drops
 //! the event, waits for its turn, and reads the event again.
+//!
+//! A response that sends blocks reads its next page while it encodes one. It holds that page only if no event is large.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -79,11 +81,19 @@ pub(crate) struct Pager {
     queued: Option<oneshot::Receiver<ResponseReservation>>,
     /// The number of events like those of the previous page that fill one.
     max_events: usize,
+    /// The events that were read ahead for the next page.
+    prefetched: Vec<Record>,
 }
 
 impl Pager {
     pub(crate) const fn new(node: Arc<Node>) -> Self {
-        Self { node, reservation: None, queued: None, max_events: usize::MAX }
+        Self {
+            node,
+            reservation: None,
+            queued: None,
+            max_events: usize::MAX,
+            prefetched: Vec::new(),
+        }
     }
 
     /// Frees the memory of the previous page. Call it when the connection asks for more.
@@ -114,7 +124,12 @@ impl Pager {
         let is_indexed =
             |stream: &String| !stream.starts_with(ERASED_STREAM) && node.writer.failure().is_none();
         let stream = wanted.stream.clone().filter(is_indexed);
-        let (records, last) = node.readers.page(stream, after, until, self.max_events).await?;
+        let prefetched =
+            take_first(&mut self.prefetched, (after.get() + 1..=until.get()).map(Position::new));
+        let (records, last) = match prefetched.last().map(|record| record.position) {
+            Some(last) => (prefetched, last),
+            None => node.readers.page(stream, after, until, self.max_events).await?,
+        };
         let (records, last) = shortened(records, last);
         let bytes: usize = records.iter().map(|record| record.json.len()).sum();
         self.max_events = records.len().saturating_mul(PAGE_BYTES) / bytes.max(1) + 1;
@@ -126,12 +141,43 @@ impl Pager {
         &mut self,
         wanted: &[(Position, Arc<str>)],
     ) -> Result<Vec<Record>, LogError> {
+        let prefetched =
+            take_first(&mut self.prefetched, wanted.iter().map(|(position, _)| *position));
+        if !prefetched.is_empty() {
+            return Ok(prefetched);
+        }
         loop {
             self.wait_for_memory().await;
             let records = self.node.readers.at(wanted.to_vec(), PAGE_BYTES).await?;
             if self.reserve(&records) {
                 return Ok(records);
             }
+        }
+    }
+
+    /// Reads the events for a later call of [`Pager::page`], which also reports any error.
+    pub(crate) async fn prefetch_page(&mut self, after: Position, until: Position) {
+        if let Ok((records, last)) =
+            self.node.readers.page(None, after, until, self.max_events).await
+        {
+            self.hold(shortened(records, last).0);
+        }
+    }
+
+    /// Does the same for [`Pager::at`].
+    pub(crate) async fn prefetch_at(&mut self, wanted: Vec<(Position, Arc<str>)>) {
+        if let Ok(records) = self.node.readers.at(wanted, PAGE_BYTES).await {
+            self.hold(records);
+        }
+    }
+
+    pub(crate) fn drop_prefetched(&mut self) {
+        self.prefetched = Vec::new();
+    }
+
+    fn hold(&mut self, records: Vec<Record>) {
+        if needed_bytes(&records).is_none() {
+            self.prefetched = records;
         }
     }
 
@@ -144,6 +190,12 @@ impl Pager {
         }
         self.queued.is_none()
     }
+}
+
+/// Takes the first records as far as they have the wanted positions, and drops the others.
+fn take_first(records: &mut Vec<Record>, wanted: impl Iterator<Item = Position>) -> Vec<Record> {
+    let pairs = std::mem::take(records).into_iter().zip(wanted);
+    pairs.map_while(|(record, position)| (record.position == position).then_some(record)).collect()
 }
 
 /// Ends a page with the event that fills it.

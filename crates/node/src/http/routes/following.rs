@@ -12,6 +12,7 @@ use everview_cluster::History;
 use everview_core::{Digest, Position};
 use everview_protocol::wire::digests::{ViewDigests, write_heartbeat};
 use everview_protocol::wire::{PulseNotes, transaction};
+use futures_util::future::OptionFuture;
 use futures_util::{Stream, StreamExt as _, stream};
 use http_body_util::StreamBody;
 use hyper::body::Frame as BodyFrame;
@@ -23,7 +24,7 @@ use crate::feed::{EncodedBlock, EventFilter, FollowerKind, NextEvents, chunk_fra
 use crate::http::event_stream::{self, EventFormat};
 use crate::http::middleware::authorization::IsLimited;
 use crate::http::routes::status::NewFollower;
-use crate::log::LogError;
+use crate::log::{LogError, Record};
 use crate::node::{Node, Pager};
 use crate::platform::metrics::FollowerGuard;
 use crate::services::status::FollowerRegistration;
@@ -169,6 +170,8 @@ impl FollowerStream {
             };
             match next {
                 NextEvents::Frames(bytes, last) => {
+                    // Another follower may have cached the block first.
+                    self.pager.drop_prefetched();
                     self.position = last;
                     // With a filter, these are whole commits.
                     let bytes = self.announce_end(bytes, true);
@@ -224,6 +227,20 @@ impl FollowerStream {
         events
     }
 
+    /// Calls [`EncodedBlock::of`], and meanwhile reads the events of the next block if that has to be made too.
+    async fn encode_block(
+        &mut self,
+        records: Vec<Record>,
+        head: Position,
+    ) -> Result<EncodedBlock, Vec<Record>> {
+        let last = EncodedBlock::first_of(&records, &self.history).last().map(|it| it.position);
+        let is_cached = |after| self.node.feed.blocks.get(&self.history, after).is_some();
+        let next =
+            last.filter(|last| last.get() + MIN_BLOCK_LAG <= head.get() && !is_cached(*last));
+        let prefetch = OptionFuture::from(next.map(|after| self.pager.prefetch_page(after, head)));
+        tokio::join!(EncodedBlock::of(records, self.history.clone()), prefetch).0
+    }
+
     /// Reads the next events from the log.
     async fn read(&mut self) -> Result<Bytes, LogError> {
         let head = self.node.feed.head();
@@ -251,12 +268,15 @@ impl FollowerStream {
         } else {
             return Ok(Bytes::new());
         }
-        if let Some(block) =
-            wants_block.then(|| EncodedBlock::of(&records, &self.history)).flatten()
-        {
-            self.node.feed.blocks.insert(&self.history, after, &block);
-            self.position = block.last;
-            return Ok(block.message(head).into());
+        if wants_block {
+            match self.encode_block(records, head).await {
+                Ok(block) => {
+                    self.node.feed.blocks.insert(&self.history, after, &block);
+                    self.position = block.last;
+                    return Ok(block.message(head).into());
+                }
+                Err(unfit) => records = unfit,
+            }
         }
         Ok(if self.format.has_chunks() {
             self.announce_end(chunk_frames(&records, &self.history, head, &self.wanted), is_end)

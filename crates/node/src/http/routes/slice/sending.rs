@@ -261,14 +261,20 @@ impl SliceStream {
             self.write(&String::from_utf8_lossy(&json), &mut chunk, &mut last, text);
         }
         if bytes == 0 {
-            let wanted: Vec<_> = self.unsent.iter().rev().take(CHUNK_EVENTS).cloned().collect();
-            let records = self.pager.at(&wanted).await?;
-            let block = wants_block.then(|| EncodedBlock::of(&records, &self.history)).flatten();
-            if let Some(block) = block {
-                // More events follow, so no end of a transaction is due. The sum of the JSON leaves blocks out.
-                self.unsent.truncate(self.unsent.len() - block.count);
-                text.push_str(&block.message(node.feed.head()));
-                return Ok(());
+            let mut records = self.pager.at(&self.unsent_after(0)).await?;
+            if wants_block {
+                let count = EncodedBlock::first_of(&records, &self.history).len();
+                let next = self.unsent_after(count);
+                let encoding = EncodedBlock::of(records, self.history.clone());
+                match tokio::join!(encoding, self.pager.prefetch_at(next)).0 {
+                    Ok(block) => {
+                        // More events follow, so no end of a transaction is due. The sum of the JSON leaves blocks out.
+                        self.unsent.truncate(self.unsent.len() - count);
+                        text.push_str(&block.message(node.feed.head()));
+                        return Ok(());
+                    }
+                    Err(unfit) => records = unfit,
+                }
             }
             for record in records {
                 let json = for_followers(record.position, &record.json);
@@ -279,8 +285,14 @@ impl SliceStream {
         if self.unsent.is_empty() {
             // Thousands of followers must not keep the memory of their first change.
             self.unsent = Vec::new();
+            self.pager.drop_prefetched();
         }
         Ok(())
+    }
+
+    /// Returns the unsent events of one chunk, after skipping so many.
+    fn unsent_after(&self, skipped: usize) -> Vec<(Position, Arc<str>)> {
+        self.unsent.iter().rev().skip(skipped).take(CHUNK_EVENTS).cloned().collect()
     }
 
     /// Writes the next unsent event, into the chunk if there is one. `last` is the cursor of the one
