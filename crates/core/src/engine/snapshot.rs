@@ -1,6 +1,6 @@
 //! Serialises the state of an engine, in three formats.
 //!
-//! - A snapshot (this file) is one checked block of bytes from which an engine resumes.
+//! - A snapshot (this file and `restore`) is one checked block of bytes from which an engine resumes.
 //! - A [`table_dump`] is a host's cache of the table views. It is written in chunks while the
 //!   engine goes on, and is valid only for the same version of folding.
 //! - A [`capsule`] is a session to share. It has no rows, but digests by which a replay is checked.
@@ -26,21 +26,22 @@ pub(super) mod corrections;
 mod outdated;
 pub(super) mod packed;
 mod receipts;
+mod restore;
 pub(super) mod table_dump;
 
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem::swap;
 
-use super::{Engine, FoldStrategy, Quarantine, Timeline, ViewSet, ViewState};
+use super::{Engine, FoldStrategy, ViewState};
 use crate::budget::ViewBudget;
 use crate::collections::sort;
 use crate::encoding::format_version::unread;
-use crate::log::{DedupWindow, EventKey, Log, NameTable};
-use crate::table::{EventTimeClock, RetentionMoment, RetentionQueue, Slot};
+use crate::log::NameTable;
+use crate::table::{RetentionMoment, RetentionQueue, Slot};
 use crate::value::cell::Cell;
-use crate::{DefineError, Definitions, Digest, Epoch, Limits, Position};
-use blob::{BlobReader, BlobWriter};
+use crate::{DefineError, Definitions, Digest, Limits, Position};
+use blob::BlobWriter;
 use packed::DecompressError;
 
 /// The first bytes of every snapshot.
@@ -49,10 +50,6 @@ const MAGIC: &[u8; 8] = b"everview";
 /// The first and the newest version of the layout. All versions in between can be read.
 const FIRST_VERSION: u64 = 2;
 const VERSION: u64 = 3;
-
-/// The highest position that is accepted. It is far below the point where counting on would
-/// overflow.
-const MAX_POSITION: u64 = 1 << 53;
 
 /// The reason why a snapshot cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -171,7 +168,7 @@ impl Engine {
         self.snapshot_content(&[], None).map(pack).unwrap_or_default()
     }
 
-    /// Returns a snapshot like [`Engine::snapshot_of_views`] of a [window](Log::is_window), which
+    /// Returns a snapshot like [`Engine::snapshot_of_views`] of a [window](crate::Log::is_window), which
     /// has to be given the streams of all events, each with a number of its events. A stream may
     /// come several times. The result is empty if the numbers do not add up to the head.
     pub fn snapshot_of_window(&mut self, counts: impl Iterator<Item = (String, u64)>) -> Vec<u8> {
@@ -329,12 +326,7 @@ impl Engine {
         digest: Digest,
     ) -> Result<(), RestoreError> {
         let engine = self.resumed(bytes)?;
-        if engine.head() != position {
-            return Err(RestoreError::Position { expected: position, found: engine.head() });
-        }
-        if engine.digest() != digest {
-            return Err(RestoreError::Digest { expected: digest, found: engine.digest() });
-        }
+        engine.check_at(position, digest)?;
         self.go_on_as(engine);
         Ok(())
     }
@@ -409,154 +401,6 @@ impl Engine {
         engine.views.budget = ViewBudget { events: 0, ..self.views.budget };
         engine.views.compile(&engine.definitions, &engine.rust_code)?;
         Ok(engine)
-    }
-
-    /// Returns an engine with the same views and the state of a snapshot.
-    fn resumed(&self, bytes: &[u8]) -> Result<Self, RestoreError> {
-        match packed::unpack(bytes, MAGIC, FIRST_VERSION..=VERSION, self.limits.input_bytes)? {
-            (version @ 2..=3, content) => self.resumed_from(version, &content),
-            (found, _) => Err(RestoreError::Version { found }),
-        }
-    }
-
-    fn resumed_from(&self, version: u64, content: &[u8]) -> Result<Self, RestoreError> {
-        let mut blob = BlobReader::new(content);
-        let head = Position::new(blob.number()?);
-        let epoch = Epoch::new(blob.number()?);
-        let digest = Digest::from_u128(u128::from_le_bytes(blob.array()?));
-        let streams = blob.list(|blob| Ok((blob.text()?.to_string(), blob.number()?)))?;
-        let events = streams.iter().try_fold(0_u64, |sum, (_, version)| sum.checked_add(*version));
-        if events != Some(head.get()) || head.get() > MAX_POSITION {
-            return Err(blob.damaged("streams with more or fewer events than the log"));
-        }
-        let mut sequences = blob.list(|blob| Ok((blob.text()?.to_string(), blob.option()?)))?;
-        let mut lacking = outdated::take_marks(&mut sequences, head);
-        lacking.retain(|correction| self.needs(*correction));
-        let is_current = lacking.is_empty();
-        let mut seen = DedupWindow::new(self.limits.duplicate_window);
-        blob.list(|blob| {
-            let key = EventKey::of(u128::from_le_bytes(blob.array()?));
-            if seen.add(key) { Ok(()) } else { Err(blob.damaged("an event that was seen twice")) }
-        })?;
-        let mut engine = self.emptied()?;
-        engine.log = Log::resumed(head, epoch, seen, streams, sequences);
-        engine.timeline = Timeline::new(head);
-        engine.views.retention_sweep.restore(head, EventTimeClock::from_micros(blob.signed()?));
-        let restored = blob.list(|blob| engine.restore_view(blob))?;
-        let events = if version >= 3 { engine.restore_commands(&mut blob)? } else { &[] };
-        blob.end()?;
-        engine.check_restored(&restored)?;
-        engine.views.hold_restored(&engine.log);
-        engine.views.budget.events = head.get();
-        engine.views.settle();
-        let found = engine.digest();
-        // The digest includes derived views, which earlier rules or another budget may have changed.
-        let may_differ =
-            |view: &ViewState| view.failure.is_some() || !is_current && view.is_derived();
-        if found != digest && !engine.views.all.iter().any(may_differ) {
-            return Err(RestoreError::Digest { expected: digest, found });
-        }
-        if is_current { Ok(engine) } else { engine.corrected(&lacking, events) }
-    }
-
-    /// Reads the receipts and the events from which commands are decided. Returns the events.
-    fn restore_commands<'a>(
-        &mut self,
-        blob: &mut BlobReader<'a, RestoreError>,
-    ) -> Result<&'a [u8], RestoreError> {
-        for receipt in blob.list(receipts::read)? {
-            self.log.keep_receipt(receipt);
-        }
-        let events = blob.sized()?;
-        if !events.is_empty() {
-            let taken = self.log.set_earlier(events, self.limits.input_bytes);
-            taken.map_err(|_| blob.damaged("events that do not lead to the views"))?;
-        }
-        Ok(events)
-    }
-
-    /// Returns an error if a view is missing in the snapshot.
-    pub(super) fn check_restored(&self, restored: &[usize]) -> Result<(), RestoreError> {
-        for (index, view) in self.views.all.iter().enumerate() {
-            if !matches!(view.fold, FoldStrategy::Query { .. }) && !restored.contains(&index) {
-                let expected = view.table.columns.join(", ");
-                let view = view.name.clone();
-                return Err(RestoreError::OtherViews { view, expected, found: "none".into() });
-            }
-        }
-        Ok(())
-    }
-
-    /// Reads the next view into its table, and returns the index of the view.
-    fn restore_view(
-        &mut self,
-        blob: &mut BlobReader<'_, RestoreError>,
-    ) -> Result<usize, RestoreError> {
-        let name = blob.text()?.to_string();
-        let columns = blob.list(|blob| Ok(blob.text()?.to_string()))?;
-        let ViewSet { all, dictionary, .. } = &mut self.views;
-        let index = all.iter().position(|view| view.name == name);
-        let expected = index.map(|index| &all[index].table.columns);
-        let (Some(index), true) = (index, expected.is_some_and(|expected| **expected == *columns))
-        else {
-            let expected = expected.map_or("none".into(), |expected| expected.join(", "));
-            let found = columns.join(", ");
-            return Err(RestoreError::OtherViews { view: name, expected, found });
-        };
-        let has_declared_keys = all[index].has_declared_keys();
-        let ViewState { table, quarantine, .. } = &mut all[index];
-        let key_width = table.key_width();
-        let width = columns.len();
-        let mut cells = |blob: &mut BlobReader<'_, RestoreError>, expected: usize| {
-            let cells = blob.list(|blob| Ok(dictionary.cell(&blob.value()?)))?;
-            let fits = cells.len() == expected;
-            if fits { Ok(cells) } else { Err(blob.damaged("a row of another width")) }
-        };
-        let rows = blob.list(|blob| {
-            let key = cells(blob, key_width)?;
-            let row = cells(blob, width)?;
-            let slot = table.slot(&key);
-            table.put(slot, Some(&row), &mut |_| {});
-            Ok(slot)
-        })?;
-        let head = self.log.head();
-        let position = |blob: &mut BlobReader<'_, RestoreError>| match Position::new(blob.number()?)
-        {
-            position if position <= head => Ok(position),
-            _ => Err(blob.damaged("a position beyond the head")),
-        };
-        let limits = (blob.option()?.map(u64::cast_signed), blob.option()?);
-        if table.retention.as_ref().map_or((None, None), RetentionQueue::limits) != limits {
-            return Err(RestoreError::OtherRetention { view: name });
-        }
-        blob.list(|blob| {
-            let index = usize::try_from(blob.number()?).unwrap_or(usize::MAX);
-            let position = position(blob)?;
-            let clock = EventTimeClock::from_micros(blob.signed()?);
-            let slot = rows.get(index).ok_or_else(|| blob.damaged("a row that is not there"))?;
-            if let Some(retention) = &mut table.retention {
-                retention.begin(RetentionMoment { position, clock });
-                retention.touch(*slot, true);
-            }
-            Ok(())
-        })?;
-        if table.retention.as_ref().is_some_and(|kept| kept.present() != rows.len() as u64) {
-            return Err(blob.damaged("a row that is not in line"));
-        }
-        let streams = u32::try_from(self.log.streams().count()).unwrap_or(u32::MAX);
-        blob.list(|blob| {
-            let first = position(blob)?;
-            let key = if has_declared_keys {
-                table.slot(&cells(blob, key_width)?)
-            } else {
-                let stream = u32::try_from(blob.number()?).ok().filter(|code| *code < streams);
-                stream.ok_or_else(|| blob.damaged("a stream that is not there"))?
-            };
-            table.blocked.add(key, first);
-            Ok(())
-        })?;
-        *quarantine = Quarantine::read(blob, &name, head)?;
-        Ok(index)
     }
 }
 

@@ -46,14 +46,15 @@ fn older_types(definitions: &Definitions, wanted: &[String]) -> BTreeSet<String>
     let mut older = BTreeSet::new();
     while let Some(version) = pending.pop() {
         for (from, upcaster) in upcasters {
-            if upcaster.to == *version && passed.insert(from) {
+            if upcaster.to == *version && passed.insert(from.clone()) {
                 pending.push(from);
-                older.insert(from.clone());
-                older.extend(upcaster.version.as_ref().map(|_| String::from(type_of(from))));
+                let plain = upcaster.version.as_ref().map(|_| String::from(type_of(from)));
+                older.extend(
+                    plain.into_iter().chain([from.clone()]).filter(|it| !wanted.contains(it)),
+                );
             }
         }
     }
-    older.retain(|name| !wanted.contains(name));
     older
 }
 
@@ -70,7 +71,7 @@ impl Client {
         let mut all = self.older_types.of_engine.clone();
         // The engine gets the definitions of the node only after the first request for events is made.
         if let Some(theirs) = self.agreement.theirs.as_ref().filter(|_| !self.target.has_views) {
-            all.append(&mut older_types(theirs, &wanted));
+            all.extend(older_types(theirs, &wanted));
         }
         let mut list = String::new();
         for name in &all {

@@ -181,14 +181,15 @@ impl Client {
         let theirs = self.agreement.with_tables_of(engine).ok_or(UnfitSnapshot::OtherViews)?;
         let own = engine.definitions().clone();
         let mut resume = || -> Result<(), RestoreError> {
-            if self.follows_slice() {
+            let expected = if self.follows_slice() {
                 engine.define(&theirs.tables())?;
                 // The sum of the slice will show whether it has the events up to that position.
-                engine.resume(bytes)?;
+                None
             } else {
                 engine.define(theirs)?;
-                engine.resume_at(bytes, position, digest)?;
-            }
+                Some((position, digest))
+            };
+            engine.go_on_as(engine.with_rows_of(bytes, expected)?);
             Ok(engine.define(&own)?)
         };
         let Err(error) = resume() else { return Ok(()) };

@@ -11,7 +11,10 @@ use crate::project;
 /// The file with the type through which an `Everview` uses its engine. It has the members in quotes.
 const HOSTED: &str = "crates/wasm/npm/src/host/hosted-engine.ts";
 
-/// Returns the start and end of each function that is reached only by other members of `Engine`.
+/// The exported functions that only programs call, after `init`.
+const SELDOM_FUNCTIONS: [&str; 1] = ["guessMapping"];
+
+/// Returns the start and end of each function that is reached only by these, or by other members of `Engine`.
 pub(super) fn functions(module: &[u8]) -> Result<Vec<(usize, usize)>> {
     let hosted = project::read(HOSTED)?;
     let members: BTreeSet<&str> = hosted.split('"').skip(1).step_by(2).chain(["new"]).collect();
@@ -30,7 +33,9 @@ pub(super) fn functions(module: &[u8]) -> Result<Vec<(usize, usize)>> {
                     let is_used = export
                         .name
                         .strip_prefix("engine_")
-                        .is_none_or(|member| members.contains(member));
+                        .map_or(!SELDOM_FUNCTIONS.contains(&export.name), |member| {
+                            members.contains(member)
+                        });
                     reached.extend(
                         (is_used && export.kind == ExternalKind::Func).then_some(export.index),
                     );

@@ -56,17 +56,17 @@ impl Engine {
             || self.views.all.iter().any(|view| self.is_corrected(view, correction))
     }
 
-    /// Returns the engine that a snapshot without these corrections and its events lead to.
-    pub(super) fn corrected(
-        mut self,
-        lacking: &[ResultCorrection],
-        events: &[u8],
-    ) -> Result<Self, RestoreError> {
+    /// Marks the table views whose rows may be wrong without these corrections.
+    pub(super) fn mark_outdated(&mut self, lacking: &[ResultCorrection]) {
         for index in 0..self.views.all.len() {
             let view = &self.views.all[index];
             self.views.all[index].is_outdated = !view.is_derived()
                 && lacking.iter().any(|correction| self.is_corrected(view, *correction));
         }
+    }
+
+    /// Returns the engine that the events of its snapshot lead to, if some views are outdated.
+    pub(super) fn corrected(mut self, events: &[u8]) -> Result<Self, RestoreError> {
         if events.is_empty() || !self.views.all.iter().any(|view| view.is_outdated) {
             return Ok(self);
         }
