@@ -4,6 +4,13 @@
 /** The time for which a device is offline before its streams are given up. Requests may still pass at first. */
 const OFFLINE_MS = 300;
 
+/**
+ * Each chunk of events takes back the predictions of all queued commands, and shows them again. With this many, a page
+ * gets a frame between two chunks, in which the browser also joins the next ones.
+ */
+const LONG_QUEUE = 100;
+const FRAME_MS = 16;
+
 /** The events of a node on this machine. Compressing them takes longer than sending them. Browsers always ask for it. */
 const NEAR = /^https?:\/\/(localhost|127\.0\.0\.1|\[::1\])(:\d+)?\/(events|slice)\?after=/;
 
@@ -390,6 +397,8 @@ class Connection {
       for (let read = await reader?.read(); read && !read.done; read = await reader.read()) {
         if (isStream && !request.signal.aborted) this.#setPace(this.#options.crowd?.mustPoll(address) ? "poll" : "stream");
         this.#step("bytes", number, undefined, read.value);
+        // A hidden page draws nothing, and its timers are throttled.
+        if (isStream && this.#senders.size >= LONG_QUEUE && globalThis.document?.hidden === false) await new Promise((done) => setTimeout(done, FRAME_MS));
         offline = wasOnline && !navigator.onLine ? (offline ?? performance.now()) : undefined;
         // A stream outlasts the network in a browser's developer tools. A new request finds out if the node is still there.
         if (performance.now() - offline > OFFLINE_MS && this.state?.node && !this.#waits.has(0)) {

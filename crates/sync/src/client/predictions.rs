@@ -80,6 +80,8 @@ pub struct Predictions {
     seen: Position,
     /// The tag in the ids of the user's events, if their keys are their own.
     tag: Option<String>,
+    /// True if a command has left the queue for a stage in which it needs the list of its predicted events.
+    lacks_events: bool,
 }
 
 #[derive(Debug)]
@@ -91,7 +93,7 @@ struct ShownPrediction {
     stage: CommandStage,
     /// The last confirmed position before it was shown.
     after: Position,
-    /// The predicted events that no event has replaced.
+    /// The predicted events that no event has replaced. A queued command has no such list.
     events: Vec<PredictedEvent>,
     /// The stream of the command, and all that events were ever predicted for.
     streams: Vec<String>,
@@ -198,7 +200,12 @@ impl Predictions {
     /// Works like [`Predictions::note`], but leaves [`Predictions::settle`] to the caller, who may
     /// know of more commands. Returns false if that is not needed.
     pub fn set_stage(&mut self, key: &str, stage: CommandStage) -> bool {
-        self.shown.iter_mut().find(|shown| shown.key == key).map(|it| it.stage = stage).is_some()
+        let Some(shown) = self.shown.iter_mut().find(|shown| shown.key == key) else {
+            return false;
+        };
+        self.lacks_events |= shown.stage == CommandStage::Queued && stage != CommandStage::Done;
+        shown.stage = stage;
+        true
     }
 
     /// Removes the predicted events that confirmed ones replace. Call it after each
@@ -208,6 +215,9 @@ impl Predictions {
         let seen = core::mem::replace(&mut self.seen, confirmed);
         if self.shown.is_empty() {
             return;
+        }
+        if core::mem::take(&mut self.lacks_events) {
+            self.read_outbox(ahead, 0);
         }
         self.place_all(ahead.engine.log(), seen, confirmed);
         let mut removed = BTreeSet::<String>::new();
@@ -329,16 +339,20 @@ impl Predictions {
             };
             shown.events.clear();
             if let Ok(Outcome::Accepted { positions, .. }) = &pending.prediction {
-                let events =
-                    positions.iter().filter_map(|position| ahead.engine.log().get(*position));
-                for event in events {
-                    let stream = String::from(event.subject);
-                    if !shown.streams.contains(&stream) {
-                        shown.streams.push(stream.clone());
+                let log = ahead.engine.log();
+                for stream in positions.iter().filter_map(|position| log.stream_at(*position)) {
+                    if !shown.streams.iter().any(|known| known == stream) {
+                        shown.streams.push(stream.into());
                     }
+                }
+                // A node's events are matched by their ids alone, so those of a long queue need not be unpacked.
+                if shown.stage == CommandStage::Queued {
+                    continue;
+                }
+                for event in positions.iter().filter_map(|position| log.get(*position)) {
                     let event_type = String::from(event.event_type).into();
                     let draft = Draft { event_type, data: event.data.into_owned() };
-                    shown.events.push(PredictedEvent { stream, draft });
+                    shown.events.push(PredictedEvent { stream: event.subject.into(), draft });
                 }
             }
         }

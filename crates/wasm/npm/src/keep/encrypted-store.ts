@@ -1,6 +1,7 @@
 // One user's stored texts, encrypted with AES-GCM. It needs no engine, and works on a page, in a worker and in Node.js.
 
 import { coded } from "../border.js";
+import { mapConcurrently } from "./concurrency.js";
 import { deleteFolder, openFolder } from "./folder.js";
 import { deleteDatabase, openDatabase } from "./indexeddb.js";
 import type { Keep } from "./option.js";
@@ -13,7 +14,11 @@ const NONCE_BYTES = 12;
 
 const encode = (content: string | Bytes) => (typeof content === "string" ? new TextEncoder().encode(content) : content);
 
-const isSame = (one: Bytes, other: Bytes) => one.length === other.length && one.every((byte, at) => byte === other[at]);
+function isSame(one: Bytes, other: Bytes): boolean {
+  // With `every`, a long queue would make a million calls at each wake.
+  for (let at = 0; at < one.length; at += 1) if (one[at] !== other[at]) return false;
+  return one.length === other.length;
+}
 
 /** The records of a read, by their whole names. */
 export type DecryptionCache = Map<string, { sealed: Bytes; plain: Bytes | undefined }>;
@@ -86,9 +91,13 @@ export class EncryptedStore {
     return new Map(await Promise.all(opened));
   }
 
-  async put(part: string, name: string, text: string): Promise<void> {
+  /** Writes a text. With a cache, the next read need not decrypt it. */
+  async put(part: string, name: string, text: string, cache?: DecryptionCache): Promise<void> {
     const whole = `${part}.${name}`;
-    await this.#records.write(whole, new Map([[whole, await this.#encrypt(whole, text)]]));
+    const plain = encode(text);
+    const sealed = await this.#encrypt(whole, plain);
+    await this.#records.write(whole, new Map([[whole, sealed]]));
+    cache?.set(whole, { sealed, plain });
   }
 
   /** Removes a text, or all of a part. */
@@ -106,12 +115,12 @@ export class EncryptedStore {
    * nothing is written, and their names are returned.
    */
   async replace(part: string, texts: Map<string, string | Bytes | undefined>): Promise<string[]> {
-    const sealed = new Map<string, Bytes | undefined>();
-    // One by one, since each takes several times its size meanwhile.
-    for (const [name, text] of texts) {
-      const whole = `${part}.${name}`;
-      sealed.set(whole, text === undefined ? undefined : await this.#encrypt(whole, text));
-    }
+    const sealed = new Map<string, Bytes | undefined>(
+      await mapConcurrently([...texts], async ([name, text]) => {
+        const whole = `${part}.${name}`;
+        return [whole, text === undefined ? undefined : await this.#encrypt(whole, text)] as const;
+      }),
+    );
     const missing = await this.#records.write(`${part}.`, sealed);
     return missing.map((whole) => whole.slice(part.length + 1));
   }

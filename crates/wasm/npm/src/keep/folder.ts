@@ -1,11 +1,9 @@
 // A `RecordStore` in a folder, with a file for each record.
 
 import { coded } from "../border.js";
+import { mapConcurrently } from "./concurrency.js";
 import { retryWhileBusy } from "./file-retry.js";
 import { type Bytes, CIPHER, FORMAT, KEY_USAGES, newerFormatError, type RecordStore } from "./record-store.js";
-
-/** The files that are written at a time, so that they wait for the disk together. */
-const WRITERS = 8;
 
 interface Handle {
   writeFile(content: Bytes | string): Promise<void>;
@@ -98,27 +96,24 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
   return {
     key: await crypto.subtle.importKey("raw", secret, CIPHER, false, KEY_USAGES),
     async read(prefix) {
-      const found: [string, Bytes][] = [];
-      for (const name of await names(prefix)) {
+      const found = await mapConcurrently(await names(prefix), async (name): Promise<[string, Bytes][]> => {
         const bytes = !name.includes("~") && (await readFile(at(name)).catch(ignoreCode("ENOENT")));
-        if (bytes) found.push([name, bytes]);
-      }
-      return found;
+        return bytes ? [[name, bytes]] : [];
+      });
+      return found.flat();
     },
     async write(prefix, wanted) {
       const found = new Set(await names(prefix));
       const missing = [...wanted.keys()].filter((name) => !wanted.get(name) && !found.has(name));
       if (missing.length > 0) return missing;
       // If another process removes a temporary file, only the write of that file fails.
-      const putAll = async (records: Iterable<[string, Bytes | undefined]>) => {
-        for (const [name, bytes] of records)
+      const putAll = (records: [string, Bytes | undefined][]) =>
+        mapConcurrently(records, async ([name, bytes]) => {
           if (bytes) await put(name, bytes).catch(found.has(name) ? ignoreCode("ENOENT") : undefined);
-      };
+        });
       const others = [...wanted];
       const last = others.splice(-1);
-      const unwritten = others.values();
-      const writers = await Promise.allSettled(Array.from({ length: WRITERS }, () => putAll(unwritten)));
-      for (const writer of writers) if (writer.status === "rejected") throw writer.reason;
+      await putAll(others);
       // The last record may be a manifest that lists the others, so it is written after them.
       await putAll(last);
       for (const name of found) if (!wanted.has(name)) await remove(name);

@@ -335,7 +335,7 @@ export class Outbox {
       const lacksUser = first && !first.failure && !first.user && !first.login && user !== undefined;
       const sent = lacksUser ? { ...first, user } : (first ?? entry.sent);
       if (sent !== first) {
-        await putCommand(store, sent).catch(async (error) => {
+        await putCommand(store, sent, this.#decrypted).catch(async (error) => {
           if (!isFull(error)) throw error;
           await this.#makeRoom(store);
           await putCommand(store, sent);
@@ -453,6 +453,7 @@ export class Outbox {
       );
       for (const { name, sent } of over) {
         for (const known of [this.#found, this.#rejected]) known.delete(name);
+        this.#decrypted.delete(`${COMMANDS}.${name}.sent`);
         this.#taken.delete(sent.command.key);
       }
       for (const { name, failure } of all) if (failure) await putFailure(store, name, failure);

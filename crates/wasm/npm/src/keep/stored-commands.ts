@@ -78,8 +78,8 @@ export async function readCommands(
   return found;
 }
 
-export async function putCommand(store: EncryptedStore, sent: StoredCommand): Promise<void> {
-  await store.put(COMMANDS, `${await nameOf(sent.command.key)}.sent`, JSON.stringify(sent));
+export async function putCommand(store: EncryptedStore, sent: StoredCommand, cache?: DecryptionCache): Promise<void> {
+  await store.put(COMMANDS, `${await nameOf(sent.command.key)}.sent`, JSON.stringify(sent), cache);
 }
 
 /** Stores the failure of a command, unless the sending tab has received the result and removed the command meanwhile. */
