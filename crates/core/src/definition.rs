@@ -14,7 +14,7 @@ pub use problem::{DefineError, DefineProblem, UpcasterProblem};
 ///
 /// The columns of a view are in the order in which its definition names them. That is why these
 /// types have lists of pairs where other formats have maps.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Definitions {
     /// Each view's name and definition. Names are unique.
     pub views: Vec<(String, ViewDefinition)>,
@@ -33,7 +33,7 @@ impl Definitions {
 }
 
 /// An index over the rows of a view. It is built when it is first read.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct IndexDefinition {
     /// The view.
     pub view: String,
@@ -49,7 +49,7 @@ pub struct IndexDefinition {
 /// Versions are named like event types, for example `OrderPlaced.v1`. All expressions see the event
 /// as it was before the conversion, whose steps run in the order of the fields below. They change
 /// the fields of the event's data, which must be an object, or null, which counts as an empty one.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Upcaster {
     /// The version that the events get: the event type that projectors see, or the start of the
     /// next upcaster.
@@ -70,7 +70,7 @@ pub struct Upcaster {
 }
 
 /// How a text field is split.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Split {
     /// The separator.
     pub by: String,
@@ -80,7 +80,7 @@ pub struct Split {
 }
 
 /// The definition of one view.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum ViewDefinition {
     /// A table view: events folded into rows by key.
     Table(TableDefinition),
@@ -89,7 +89,7 @@ pub enum ViewDefinition {
 }
 
 /// A table view: which row an event belongs to, and how it changes that row.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct TableDefinition {
     /// The expressions that make up the row's key, such as `subject` or `data.customer`.
     pub key: Vec<String>,
@@ -108,7 +108,7 @@ pub struct TableDefinition {
 /// How long a table view keeps a row that no longer changes.
 ///
 /// With both limits, a row is removed as soon as one of them applies.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct Retain {
     /// The longest time since the last event that changed the row. The clock is the latest time of
     /// all events so far, in log order.
@@ -119,7 +119,7 @@ pub struct Retain {
 }
 
 /// The type and the default of a column of a table view.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct ColumnDefinition {
     /// The type of the values other than NULL. An event that would store another type is refused.
     pub column_type: Option<ColumnType>,
@@ -128,7 +128,7 @@ pub struct ColumnDefinition {
 }
 
 /// The type of a column's values.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ColumnType {
     /// True or false.
@@ -169,7 +169,7 @@ impl ColumnType {
 ///
 /// A missing row is created, unless the clause deletes. All expressions see the row as it was
 /// before the clause.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Clause {
     /// The condition under which the rest applies. Without one it always does.
     pub when: Option<String>,
@@ -188,7 +188,7 @@ pub struct Clause {
 }
 
 /// An element that is appended to a list. The column holds the list as a JSON array.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Append {
     /// The expression of the element; NULL is not appended.
     pub value: String,

@@ -50,6 +50,7 @@ mod resubscribe;
 mod slice;
 mod slice_check;
 mod snapshot;
+mod table_cache;
 mod url;
 
 use alloc::collections::VecDeque;
@@ -77,6 +78,7 @@ use resubscribe::Resubscription;
 pub use slice::Identity;
 use slice_check::SliceCheck;
 use snapshot::SnapshotState;
+pub use table_cache::CachedTables;
 
 /// The longest time between two steps, in milliseconds.
 const STEP_MS: i64 = 500;
@@ -255,6 +257,9 @@ impl Client {
     /// Returns [`MirrorError`] if the engine cannot have the server's log. Close the client then.
     pub fn apply(&mut self, engine: &mut Engine) -> Result<Mirrored, MirrorError> {
         engine.set_partial(self.is_partial());
+        if self.mirror.as_ref().is_some_and(Mirror::may_change_past) {
+            self.load_past(engine, usize::MAX);
+        }
         self.check_splices(engine);
         let Some(mirror) = &mut self.mirror else { return Ok(Mirrored::default()) };
         let mut mirrored = mirror.apply(engine)?;

@@ -65,7 +65,7 @@ pub use decode::{Decoder, FrameError};
 pub(crate) use decode::{bits, cursor};
 pub use failover::{FailoverState, IncidentMoment, IncidentState, Phase};
 pub use incident::{AbsenceReason, Incident, NodeAbsence, Takeover, WriteOutage};
-pub(crate) use link::{LONE_SUSPICION_MS, SUSPICION_MS, SliceProof};
+pub(crate) use link::{LONE_SUSPICION_MS, PastSummary, SUSPICION_MS, SliceProof};
 pub use link::{Link, LinkInput, LinkOutput};
 pub use merge::{EventStamp, Merger};
 pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};

@@ -173,6 +173,13 @@ impl Engine {
         self.ask(change)
     }
 
+    /// Runs `change` on views that have all confirmed events and no predicted ones.
+    pub(crate) fn change(&mut self, change: &mut dyn FnMut(&mut core::Engine)) {
+        self.follow();
+        // The only error is one of spilled data, which stays and is thrown by the next call.
+        let _ = self.take_confirmed(change);
+    }
+
     /// Runs `take` on settled views, like [`Engine::take_confirmed`].
     pub(crate) fn take<T>(
         &mut self,

@@ -4,8 +4,8 @@ use std::mem::take;
 
 use everview_core::{Digest, Position, Timestamp};
 use everview_sync::client::{
-    AnswerHead, Client, ClientInput, ClientOutput, CommandStage, FeedPace, Identity, Predictions,
-    Status, Target,
+    AnswerHead, CachedTables, Client, ClientInput, ClientOutput, CommandStage, FeedPace, Identity,
+    Predictions, Status, Target,
 };
 use everview_sync::definitions;
 use everview_sync::javascript::{Command, Outcome, moment};
@@ -57,21 +57,33 @@ impl Follower {
         self.client = Client::new(target, Math::random().to_bits(), moment(now));
     }
 
-    /// Lets a client that has just begun keep, and go on from a kept head and its events if there
-    /// are some. Returns false if they cannot be used: it has to begin again then.
-    pub fn keep(&mut self, engine: &mut Engine, head: Option<String>, blocks: &Array) -> bool {
+    /// Lets a client that has just begun keep, and go on from a kept head and its events if there are some, maybe with
+    /// the tables after so many blocks. Returns false if they cannot be used: it has to begin again then.
+    #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arguments over")]
+    pub fn keep(
+        &mut self,
+        engine: &mut Engine,
+        head: Option<String>,
+        blocks: &Array,
+        tables: Option<Vec<u8>>,
+        covered_blocks: usize,
+    ) -> bool {
         self.client.keep();
         let Some(head) = head else { return true };
         let mut bytes = 0;
-        // One at a time, so that the module never holds all their bytes.
+        // One at a time, so that the module does not hold the bytes of those that it reads now.
         let blocks = blocks.iter().map(|block| Uint8Array::to_vec(block.unchecked_ref()));
-        let is_read = self.client.resume_from_blocks(&head, blocks.inspect(|it| bytes += it.len()));
-        // The only output has the definitions.
-        let is_resumed = is_read
-            && self.client.next_output().is_some_and(|it| self.carry_out(engine, it).is_ok())
-            && self.receive(engine, bytes).is_ok();
+        let blocks = &mut blocks.inspect(|block| bytes += block.len());
+        let tables = tables.as_ref().map(|bytes| CachedTables { bytes, blocks: covered_blocks });
+        let mut is_resumed = self.client.resume_head(&head)
+            && self.client.next_output().is_some_and(|it| self.carry_out(engine, it).is_ok());
+        engine.change(&mut |engine| {
+            is_resumed = is_resumed && self.client.resume_blocks(engine, &head, blocks, tables);
+        });
+        is_resumed = is_resumed && self.receive(engine, bytes).is_ok();
         if !is_resumed {
-            let _ = engine.take(|engine| engine.rewind(Position::START));
+            // Definitions that were accepted cannot fail.
+            engine.change(&mut |engine| drop(engine.clear()));
         }
         is_resumed
     }
@@ -93,8 +105,22 @@ impl Follower {
 
     /// Returns [`Client::kept_block`].
     #[wasm_bindgen(js_name = keptBlock)]
-    pub fn kept_block(&self, engine: &Engine, from: u32, to: u32) -> Option<Vec<u8>> {
+    pub fn kept_block(&mut self, engine: &mut Engine, from: u32, to: u32) -> Option<Vec<u8>> {
+        if u64::from(from) < engine.inner.log().base().get() {
+            self.load_past(engine, usize::MAX);
+        }
         self.client.kept_block(&engine.inner, from.into()..to.into())
+    }
+
+    /// Returns [`Client::kept_tables`].
+    #[wasm_bindgen(js_name = keptTables)]
+    pub fn kept_tables(&self, engine: &mut Engine, count: u32) -> Option<Vec<u8>> {
+        let mut tables = None;
+        // Taking predictions back and showing them again is not free.
+        if engine.engine().can_dump_tables() {
+            engine.change(&mut |engine| tables = self.client.kept_tables(engine, count.into()));
+        }
+        tables
     }
 
     /// Handles an input: its kind, the number of its request or ticket, a text and another value.
@@ -131,7 +157,12 @@ impl Follower {
                 self.keys.push((request, text.unwrap_or("").into(), stage));
                 ClientInput::Send { ticket: request, command: None }
             }
+            "past" => {
+                self.load_past(engine, value.as_f64().map_or(usize::MAX, argument::count));
+                ClientInput::Tick
+            }
             "send" => {
+                self.load_past(engine, usize::MAX);
                 let command = command.insert(argument::read(&value, Command::from_json)?);
                 let key = command.idempotency_key.clone().unwrap_or_default();
                 self.keys.push((request, key, CommandStage::Done));
@@ -156,6 +187,8 @@ impl Follower {
         let mut done = self.receive(engine, bytes);
         loop {
             if let Err(error) = done {
+                // The engine outlives its connection.
+                self.load_past(engine, usize::MAX);
                 self.client.step(now, ClientInput::Close { problem: Some(&message(&error)) });
                 report.push(&list(&["thrown".into(), 0.into(), error]));
             }
@@ -199,6 +232,13 @@ impl Follower {
             is_building: false,
             is_unsettled: false,
             unread: 0,
+        }
+    }
+
+    /// Calls [`Client::load_past`].
+    fn load_past(&mut self, engine: &mut Engine, max_blocks: usize) {
+        if self.client.lacks_past() {
+            engine.change(&mut |engine| self.client.load_past(engine, max_blocks));
         }
     }
 
@@ -279,6 +319,7 @@ impl Follower {
             ClientOutput::Redefined(text) => {
                 // If they cannot be built, the client notices that the views differ.
                 let Ok(parsed) = definitions::parse(&text) else { return Ok(None) };
+                self.load_past(engine, usize::MAX);
                 engine.inner.expect_server_views(&parsed);
                 self.is_building = engine.ask(|engine| engine.begin_define(&parsed))?.is_ok();
                 return Ok(None);
@@ -321,7 +362,8 @@ impl Follower {
             (self.is_building || client.awaits_definitions()).into(),
             client.outdated_views().join("\0").into(),
             client.lacks_snapshot().into(),
-            (client.is_source_current() == Some(false)).into(),
+            (client.is_source_current() == Some(false) || client.is_behind_since_resume()).into(),
+            client.lacks_past().into(),
         ])
     }
 }

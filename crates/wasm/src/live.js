@@ -207,9 +207,23 @@ class Connection {
     return this.#parts[12];
   }
 
-  /** True while the node lacks the latest changes of its database. */
-  get hasOldSource() {
+  /** True while the node lacks the latest changes of its database, or a visit those since the last one. */
+  get lacksLatest() {
     return this.#parts[13];
+  }
+
+  /** True while it has started from cached tables, and the engine lacks their events. */
+  get lacksPast() {
+    return this.#follower !== undefined && this.#parts[14];
+  }
+
+  /** Folds so many blocks of these events, or all. */
+  loadPast(blocks) {
+    if (this.lacksPast) this.#step("past", 0, undefined, blocks);
+  }
+
+  keptTables(count) {
+    return this.#follower?.keptTables(this.#engine, count);
   }
 
   kept() {
@@ -223,17 +237,19 @@ class Connection {
   begin() {
     const { addresses, signal, keeping, watchPage, start = "first" } = this.#options;
     if (start !== "first" && start !== "snapshot") throw invalid('"first" or "snapshot"', "start", start);
-    const begin = (head, events = []) => {
+    const begin = (head, events = [], tables) => {
       this.#follower.begin(addresses, this.#options, performance.now());
       this.#isResumed = head !== undefined;
-      return !keeping || this.#follower.keep(this.#engine, head, events);
+      return !keeping || this.#follower.keep(this.#engine, head, events, tables?.bytes, tables?.blocks ?? 0);
     };
     if (!begin(...(keeping?.take() ?? []))) {
       keeping.refuse();
       begin();
     }
     this.#unwatchPage = watchPage?.((change) => this.notePage(change));
-    return this.#wait(0, signal, "tick");
+    const ready = this.#wait(0, signal, "tick");
+    if (!this.lacksPast) keeping?.refuseTables();
+    return ready;
   }
 
   /** Queues a command, and shows the `expected` events or those of its decider. */

@@ -52,6 +52,8 @@ export class World {
     this.auditor = device("eve", EngineClient, { role: "viewer" });
     /** Its twin, which asks for JSON in place of blocks, as released clients do. */
     this.jsonAuditor = device("fay", EngineClient, { role: "viewer", accept: "text/event-stream; pieces=1" });
+    /** The option of a page that follows the whole log, and is open only while it is checked. */
+    this.returningKeep = { user: "gus", folder: this.bank.newPath("kept") };
     this.wiretaps = new Map(this.devices.map(({ user }) => [user, new Wiretap(user.name, this.ledger)]));
   }
 

@@ -141,7 +141,9 @@ impl Client {
             |known: &Option<Rc<Definitions>>| known.as_deref() == Some(engine.definitions());
         let is_same = are_own(&agreement.theirs);
         let was_same = !is_same && are_own(&agreement.shared);
-        let is_without_past = engine.log().base() > Position::START && !self.target.has_views;
+        let is_without_past = engine.log().base() > Position::START
+            && self.keeping.past.is_none()
+            && !self.target.has_views;
         if agreement.is_new && was_same && agreement.theirs.is_some() && is_without_past {
             // New views cannot be folded. The engine takes them when it is empty, and then a snapshot.
             return self.start_again();

@@ -77,6 +77,7 @@ impl Client {
     /// Removes all events, and asks for them again.
     pub(super) fn reload(&mut self) {
         self.reloads += 1;
+        self.keeping.past = None;
         self.resubscription.is_under_way = false;
         self.abort(&is_events);
         self.subscription.next = None;
@@ -120,6 +121,7 @@ impl Client {
             if self.phase == Phase::Loading {
                 self.outputs.push_back(ClientOutput::Ready { is_node: true });
             }
+            self.keeping.is_behind = false;
             self.signal(Signal::CaughtUp);
         }
     }

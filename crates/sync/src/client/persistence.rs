@@ -4,10 +4,12 @@
 //! one, and a command leaves only with a token that a node has confirmed.
 
 use alloc::borrow::Cow;
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 use core::ops::Range;
+use core::panic::AssertUnwindSafe;
 
 use everview_core::json::{Json, quote};
 use everview_core::{Engine, Position};
@@ -16,7 +18,9 @@ use super::command_queue::is_command;
 use super::handshake::{add, add_members};
 use super::pending_request::{RequestPurpose, text_at};
 use super::url::decoded;
-use super::{AnswerHead, Client, ClientError, ClientOutput, Identity, Phase, Signal, Status};
+use super::{
+    AnswerHead, CachedTables, Client, ClientError, ClientOutput, Identity, Phase, Signal, Status,
+};
 use crate::wire::{USER_HEADER, write_line};
 
 /// The longest time for which the stored events of a user wait until a node names the user of the
@@ -31,8 +35,13 @@ pub(super) struct KeepState {
     hidden: Option<i64>,
     /// True until a client that has resumed asks for the nodes.
     must_ask: bool,
+    /// True until it has all events that the node had then.
+    pub(super) is_behind: bool,
     /// The nodes for the next start, if they were reported after this one.
     nodes: Vec<String>,
+    /// The second engine of a client that has started from cached tables, until it has all events. No caller can reach
+    /// it, so it takes no unwind safety from the client.
+    pub(super) past: Option<AssertUnwindSafe<Box<Engine>>>,
 }
 
 /// The state from which a client can resume, apart from its events.
@@ -58,23 +67,37 @@ impl Client {
     /// Lets a new client go on from [`Kept::head`] and the texts of [`Client::kept_events`]. It becomes
     /// ready without a network. Returns false if they do not fit together: use a new client then.
     pub fn resume(&mut self, head: &str, events: &[String]) -> bool {
-        self.read_stored(head, &mut events.iter().map(|text| text.as_bytes().into())).is_some()
+        let mut parts = events.iter().map(|text| text.as_bytes().into());
+        self.read_head(head)
+            .and_then(|head| self.mirror.as_mut()?.resume(head, &mut parts))
+            .is_some()
     }
 
-    /// Does the same with the results of [`Client::kept_block`], among which may be such texts.
-    pub fn resume_from_blocks(
+    /// Does the first half of [`Client::resume`], after which the only output has the definitions. Give the engine its
+    /// views, and call [`Client::resume_blocks`].
+    #[doc(hidden)]
+    pub fn resume_head(&mut self, head: &str) -> bool {
+        self.read_head(head).is_some()
+    }
+
+    /// Does the second half with the results of [`Client::kept_block`], among which may be texts. If `tables` fit the
+    /// engine, it gets their rows, and the blocks that they cover wait for [`Client::load_past`].
+    #[doc(hidden)]
+    pub fn resume_blocks(
         &mut self,
+        engine: &mut Engine,
         head: &str,
-        blocks: impl Iterator<Item = Vec<u8>>,
+        blocks: &mut dyn Iterator<Item = Vec<u8>>,
+        tables: Option<CachedTables<'_>>,
     ) -> bool {
-        self.read_stored(head, &mut blocks.map(Cow::Owned)).is_some()
+        let Ok(head) = Json::parse(head) else { return false };
+        if let Some(tables) = tables {
+            self.start_from_tables(engine, head, blocks, tables);
+        }
+        self.mirror.as_mut().and_then(|it| it.resume(head, &mut blocks.map(Cow::Owned))).is_some()
     }
 
-    fn read_stored(
-        &mut self,
-        head: &str,
-        events: &mut dyn Iterator<Item = Cow<'_, [u8]>>,
-    ) -> Option<()> {
+    fn read_head<'h>(&mut self, head: &'h str) -> Option<Json<'h>> {
         let head = Json::parse(head).ok().filter(|_| self.phase != Phase::Closed)?;
         for node in head.get("nodes")?.elements() {
             add(&mut self.nodes, &node.as_str()?);
@@ -87,7 +110,6 @@ impl Client {
             Identity { name: text_at(head, "user"), has_slice, tag: text_at(head, "tag") };
         let definitions = text_at(head, "definitions")?;
         self.begin_subscription();
-        self.mirror.as_mut()?.resume(head, events)?;
         self.agreement.begin(&definitions);
         self.agreement.is_unconfirmed = true;
         self.agreement.is_of_other_page = text_at(head, "app") != self.target.app;
@@ -99,7 +121,14 @@ impl Client {
         let hidden = self.now + if self.identity.name.is_some() { HIDDEN_MS } else { 0 };
         self.keeping.hidden = Some(hidden);
         self.keeping.must_ask = true;
-        Some(())
+        self.keeping.is_behind = true;
+        Some(head)
+    }
+
+    /// Returns true from a start with stored events until those have arrived that the node got meanwhile, however few.
+    #[doc(hidden)]
+    pub const fn is_behind_since_resume(&self) -> bool {
+        self.keeping.is_behind
     }
 
     /// Returns the state to keep, if a node is followed and the engine has all changes.

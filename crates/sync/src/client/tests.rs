@@ -8,6 +8,7 @@ mod persistence;
 mod phases;
 mod projectors;
 mod snapshots;
+mod table_cache;
 mod transactions;
 
 use everview_cluster::{History, Lineage, Role, Term};

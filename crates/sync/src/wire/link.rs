@@ -14,6 +14,7 @@ mod open_transaction;
 mod persistence;
 mod receive;
 mod snapshot;
+mod stored_past;
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -34,6 +35,8 @@ pub(crate) use filtered_log::SliceProof;
 use filtered_log::{FilteredLog, SliceStreams};
 pub(super) use filtered_log::{LogSplice, SplicedEvent};
 use open_transaction::OpenTransaction;
+pub(crate) use stored_past::PastSummary;
+use stored_past::StoredPast;
 
 /// The maximum backoff before a server that is down is asked again, in milliseconds.
 const MAX_BACKOFF_MS: u64 = 1_000;
@@ -133,6 +136,8 @@ pub struct Link {
     pub(crate) is_unconfirmed: bool,
     /// False if the connection before the latest request has failed within its first block.
     pub(crate) wants_blocks: bool,
+    /// The stored events before those that were passed on, if it has resumed without reading them.
+    past: Option<Box<StoredPast>>,
 }
 
 /// An output of a link, with those that only a mirror takes.
@@ -193,6 +198,7 @@ impl Link {
             held: None,
             is_unconfirmed: false,
             wants_blocks: true,
+            past: None,
         }
     }
 
@@ -378,6 +384,7 @@ impl Link {
                     continue;
                 }
                 FollowerOutput::Rewind(last) => {
+                    self.require_past();
                     let kept =
                         self.filtered.as_mut().map_or(Some(last), |filtered| filtered.rewind(last));
                     self.deliver_rewind(

@@ -1,5 +1,7 @@
 //! Copies the log of a server into an engine.
 
+mod stored_past;
+
 use alloc::borrow::Cow;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -174,69 +176,78 @@ impl Mirror {
     /// cannot be used after that.
     pub fn apply(&mut self, engine: &mut Engine) -> Result<Mirrored, MirrorError> {
         let merger = self.merger.get_or_insert_with(|| Merger::new(engine.limits()));
-        let mut mirrored = Mirrored::default();
-        let mut lines = EventLines::default();
-        let mut note = |kept| self.unchanged = Some(self.unchanged.unwrap_or(kept).min(kept));
-        // A splice is applied by itself. It moves events, so it would hide which ones are new.
-        let splice = self.changes.iter().position(|it| matches!(it, LinkAction::Splice(_)));
-        for action in self.changes.drain(..splice.map_or(self.changes.len(), |at| at.max(1))) {
-            let change = match action {
-                LinkAction::Link(change) => change,
-                LinkAction::Lines { epoch, last, lines } => {
-                    LinkOutput::Apply { epoch, position: last, json: lines }
-                }
-                LinkAction::Block { epoch, last, block } => {
-                    mirrored.note_rewind(lines.take(engine, merger)?);
-                    let is_next =
-                        engine.head().get() + block.positions().len() as u64 == last.get();
-                    let appended = if is_next && !merger.has_stamps() {
-                        engine.receive_block(epoch, block)
-                    } else {
-                        Err(block)
-                    };
-                    mirrored.has_events = true;
-                    let Err(block) = appended else { continue };
-                    LinkOutput::Apply { epoch, position: last, json: json_lines(&block) }
-                }
-                LinkAction::Splice(splice) => {
-                    note(splice.kept);
-                    return rearrange(engine, merger, splice);
-                }
-            };
-            match change {
-                LinkOutput::Apply { epoch, position, json } => {
-                    if lines.epoch != epoch {
-                        mirrored.note_rewind(lines.take(engine, merger)?);
-                    }
-                    lines.epoch = epoch;
-                    lines.last = position;
-                    // The rest of a chunk is short.
-                    lines.text.reserve(json.len() + 4_096);
-                    lines.text.push_str(&json);
-                    lines.text.push('\n');
-                    mirrored.has_events = true;
-                }
-                LinkOutput::Rewind(_) | LinkOutput::Forget => {
-                    mirrored.note_rewind(lines.take(engine, merger)?);
-                    let position = match change {
-                        LinkOutput::Rewind(position) => position,
-                        _ => Position::START,
-                    };
-                    note(position);
-                    if position < engine.log().base() {
-                        engine.clear().map_err(|error| MirrorError::Storage(error.to_string()))?;
-                        *merger = Merger::new(engine.limits());
-                    }
-                    mirrored.note_rewind(Some(merger.rewind(engine, position)));
-                    check(engine)?;
-                    mirrored.has_events = mirrored.rewound < Some(engine.head());
-                }
-                LinkOutput::Open { .. } | LinkOutput::WaitUntil(_) => {}
-            }
-        }
-        mirrored.note_rewind(lines.take(engine, merger)?);
-        Ok(mirrored)
+        apply_changes(engine, merger, &mut self.changes, &mut self.unchanged)
     }
+}
+
+/// Applies the changes up to the next splice, or that splice. Lowers `unchanged` if events are removed or moved.
+fn apply_changes(
+    engine: &mut Engine,
+    merger: &mut Merger,
+    changes: &mut Vec<LinkAction>,
+    unchanged: &mut Option<Position>,
+) -> Result<Mirrored, MirrorError> {
+    let mut mirrored = Mirrored::default();
+    let mut lines = EventLines::default();
+    let mut note = |kept| *unchanged = Some(unchanged.unwrap_or(kept).min(kept));
+    // A splice is applied by itself. It moves events, so it would hide which ones are new.
+    let splice = changes.iter().position(|it| matches!(it, LinkAction::Splice(_)));
+    for action in changes.drain(..splice.map_or(changes.len(), |at| at.max(1))) {
+        let change = match action {
+            LinkAction::Link(change) => change,
+            LinkAction::Lines { epoch, last, lines } => {
+                LinkOutput::Apply { epoch, position: last, json: lines }
+            }
+            LinkAction::Block { epoch, last, block } => {
+                mirrored.note_rewind(lines.take(engine, merger)?);
+                let is_next = engine.head().get() + block.positions().len() as u64 == last.get();
+                let appended = if is_next && !merger.has_stamps() {
+                    engine.receive_block(epoch, block)
+                } else {
+                    Err(block)
+                };
+                mirrored.has_events = true;
+                let Err(block) = appended else { continue };
+                LinkOutput::Apply { epoch, position: last, json: json_lines(&block) }
+            }
+            LinkAction::Splice(splice) => {
+                note(splice.kept);
+                return rearrange(engine, merger, splice);
+            }
+        };
+        match change {
+            LinkOutput::Apply { epoch, position, json } => {
+                if lines.epoch != epoch {
+                    mirrored.note_rewind(lines.take(engine, merger)?);
+                }
+                lines.epoch = epoch;
+                lines.last = position;
+                // The rest of a chunk is short.
+                lines.text.reserve(json.len() + 4_096);
+                lines.text.push_str(&json);
+                lines.text.push('\n');
+                mirrored.has_events = true;
+            }
+            LinkOutput::Rewind(_) | LinkOutput::Forget => {
+                mirrored.note_rewind(lines.take(engine, merger)?);
+                let position = match change {
+                    LinkOutput::Rewind(position) => position,
+                    _ => Position::START,
+                };
+                note(position);
+                if position < engine.log().base() {
+                    engine.clear().map_err(|error| MirrorError::Storage(error.to_string()))?;
+                    *merger = Merger::new(engine.limits());
+                }
+                mirrored.note_rewind(Some(merger.rewind(engine, position)));
+                check(engine)?;
+                mirrored.has_events = mirrored.rewound < Some(engine.head());
+            }
+            LinkOutput::Open { .. } | LinkOutput::WaitUntil(_) => {}
+        }
+    }
+    mirrored.note_rewind(lines.take(engine, merger)?);
+    Ok(mirrored)
 }
 
 /// Removes and inserts events before the end of the log. The playhead stays at its event.

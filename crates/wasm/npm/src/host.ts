@@ -8,7 +8,7 @@ import { findRows, followWith, forgetUser, notePosted, predictedRejections, rule
 import { Engine, Reader } from "./exports.js";
 import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome, ReadOptions } from "./exports.js";
 import type { FollowingEngine } from "./host/following-engine.js";
-import { HeadStart } from "./host/head-start.js";
+import { HeadStart, NEED_PAST } from "./host/head-start.js";
 import type { HostedEngine } from "./host/hosted-engine.js";
 import { type Inquiries, inquiries } from "./host/inquiries.js";
 import { OfflineSync } from "./keep/offline-sync.js";
@@ -58,8 +58,8 @@ export interface News {
   connection: Connection | undefined;
   /** True while the views are still those of definitions that the followed node has replaced. */
   hasOldViews?: boolean | undefined;
-  /** True while the followed node lacks the latest changes of its database. */
-  hasOldSource?: boolean | undefined;
+  /** True while the followed node lacks the latest changes of its database, or a visit those since the last one. */
+  lacksLatest?: boolean | undefined;
   /** The views of the application whose rows differ from the node's. */
   outdatedViews?: readonly string[] | undefined;
   /** Changes by the numbers of queries. */
@@ -84,6 +84,9 @@ const [REST_MS, REST_TIMES] = [50, 8];
 
 /** The events in one step of building the past. With tables and sums, they take a few milliseconds. */
 const PAST_STEP_EVENTS = 8_192;
+
+/** The calls before which an engine that has started from cached tables loads its stored events. */
+const NEED_STORED_PAST = [...NEED_PAST, "follow", "ignored", "show"];
 
 /** The delay before a follower builds the past of what it has loaded. Drawing and keeping its rows comes first. */
 const PAST_DELAY_MS = 1_000;
@@ -140,11 +143,24 @@ export class Host {
   inTurn(name: string, run: () => unknown): unknown {
     if (this.#headStart?.delays(name)) return this.#headStart.ended.then(() => this.inTurn(name, run));
     try {
+      if (NEED_STORED_PAST.includes(name)) this.#loadPast();
       return run();
     } catch (error) {
       const panic = this.#findPanic();
+      if (!panic && name === "find" && this.#loadPast()) return this.inTurn(name, run);
       throw panic ? coded("closed", panic) : error;
     }
+  }
+
+  /**
+   * Loads the stored events of an engine that has started from cached tables. Returns false if it has them already.
+   * A query that has failed is tried again after this, since one with `changes(view)` needs them.
+   */
+  #loadPast(): boolean {
+    const connection = this.#node?.__connection;
+    if (!connection?.lacksPast) return false;
+    connection.loadPast();
+    return true;
   }
 
   #findPanic(): string | undefined {
@@ -168,7 +184,8 @@ export class Host {
     const serverPosition = ofNode && (ofNode.serverPosition(confirmed) ?? 0);
     const begun = performance.now();
     const queries = [...this.#queries].flatMap(([number, watched]) => {
-      const change = watched.changed(engine);
+      let change = watched.changed(engine);
+      if (change && "message" in change && this.#loadPast()) change = watched.changed(engine) ?? change;
       if (change && "rows" in change) this.#notices.note(watched.query, change);
       return change ? [[number, change] as const] : [];
     });
@@ -177,9 +194,9 @@ export class Host {
     const keeping = this.#keeper.news(predictedRejections(engine));
     const tokens = this.#untoldTokens.splice(0);
     const reloads = this.#following?.state?.reloads ?? 0;
-    const { hasOldViews, hasOldSource, outdatedViews } = ofNode?.__connection ?? {};
+    const { hasOldViews, lacksLatest, outdatedViews } = ofNode?.__connection ?? {};
     this.#positions = { position, head, confirmed, serverPosition, reloads };
-    return { ...this.#positions, hasOldViews, hasOldSource, outdatedViews, connection: this.#connection(), queries, tokens, keeping };
+    return { ...this.#positions, hasOldViews, lacksLatest, outdatedViews, connection: this.#connection(), queries, tokens, keeping };
   }
 
   #connection(): Connection | undefined {
@@ -249,6 +266,7 @@ export class Host {
     }
     this.#engine.define(text);
     this.#headStart?.end();
+    this.#following?.__connection?.loadPast();
     if (this.#isOpening && !this.#node) this.#following?.define(text);
     this.#definitions = { ...this.#definitions, text, ofNode: undefined };
   }
@@ -287,7 +305,11 @@ export class Host {
   /** Builds the past of a long load for so many events now, and for the others in steps between other tasks. */
   #buildPast(events: number): void {
     clearTimeout(this.#pastTimer);
-    if (!this.#isClosed && !this.#findPanic() && !this.#engine.buildPast(events)) this.#schedulePast();
+    if (this.#isClosed || this.#findPanic()) return;
+    const connection = this.#node?.__connection;
+    if (connection?.lacksPast) connection.loadPast(1);
+    else if (this.#engine.buildPast(events)) return;
+    this.#schedulePast();
   }
 
   #schedulePast(delayMs?: number): void {

@@ -130,6 +130,9 @@ async function measureLongLog() {
       const load = async () => {
         if (way === "file") await db.add(Readable.toWeb(createReadStream(file, { highWaterMark: 1 << 20 })));
         else await db.follow(node.address, { token: way === "slice" ? SLICE_KEY : ADMIN_KEY });
+        // A second visit has its rows before the node has responded.
+        if (way === "kept" && db.connection.status !== "live")
+          await new Promise<void>((resolve) => db.subscribe(() => db.connection.status === "live" && resolve()));
         assert.deepEqual(await db.query({ view: "top_customers" }), rows);
       };
       note(way, 1, "everview", await seconds(load));

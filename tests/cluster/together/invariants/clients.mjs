@@ -2,8 +2,11 @@
 
 import assert from "node:assert/strict";
 
+import { token } from "../../users.mjs";
+import { PageClient } from "../clients.mjs";
 import { sortedBySubject } from "../model.mjs";
 import { eventually, PATIENCE } from "../patience.mjs";
+import { SHARED } from "../world.mjs";
 
 /** This fails if a stream does not enter or leave, or if a prediction stays. */
 export async function eachClientEqualsItsSlice({ devices, ledger: { version } }, { model, patience }) {
@@ -65,6 +68,26 @@ export async function theAuditorsEqualTheNodes({ bank, auditor, jsonAuditor, set
     assert.deepEqual(ofBlocks.rows("accounts"), (await bank.demand("/views/accounts")).rows);
     assert.equal(ofJson.live.digest, ofBlocks.live.digest);
   });
+}
+
+/** This page is closed during the steps. So it starts from cached tables that any step may have outdated. */
+export async function aReturningAuditorEqualsTheNodes({ bank, auditor, returningKeep }) {
+  const { db } = await PageClient.open(returningKeep);
+  try {
+    await db.follow(
+      bank.nodes.map(({ url }) => url),
+      { token: token("gus", { role: "viewer" }) },
+    );
+    await eventually("the returning auditor has the rows of the nodes", async () => {
+      assert.deepEqual([db.connection.status, db.head], ["live", auditor.client.live.head]);
+      assert.deepEqual(await db.query({ view: "accounts" }), (await bank.demand("/views/accounts")).rows);
+    });
+    const ids = (events) => events.map(({ id }) => id);
+    assert.deepEqual(ids(await db.events(SHARED)), ids(auditor.client.live.streamEvents(SHARED)));
+    assert.equal(db.reloads, 0);
+  } finally {
+    db.close();
+  }
 }
 
 /** A client reloads if its sum differs from the node's, which would hide another fault. */

@@ -6,6 +6,8 @@
 //! log and the views. Each later one has some rows of one view, after the texts that they are the
 //! first to use.
 
+mod follower;
+
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec;
@@ -69,15 +71,25 @@ pub struct TableDumpReader {
 impl Engine {
     /// Begins a dump of the table views. Returns none unless the playhead is at the head.
     pub fn image(&self) -> Option<TableDumpWriter> {
-        if self.position() != self.head() || self.failure().is_some() {
-            return None;
-        }
+        let mut streams = self.rust_code.kept_streams(&self.log).map(|(_, stream)| stream);
+        self.can_dump().then(|| self.begin_dump(&self.log.image(), &mut streams))
+    }
+
+    fn can_dump(&self) -> bool {
+        self.position() == self.head() && self.failure().is_none()
+    }
+
+    fn begin_dump(
+        &self,
+        log: &LogSummary,
+        streams: &mut dyn Iterator<Item = (&str, u64)>,
+    ) -> TableDumpWriter {
         let tables = || self.views.all.iter().filter(|view| !view.is_derived());
         let mut out = BlobWriter::default();
-        write_log(&mut out, &self.log.image());
+        write_log(&mut out, log);
         out.text(&self.coded_upcasters());
         self.views.retention_sweep.write(&mut out);
-        out.list(self.rust_code.kept_streams(&self.log), |out, (_, (name, version))| {
+        out.list(streams, |out, (name, version)| {
             out.text(name);
             out.number(version);
         });
@@ -91,12 +103,12 @@ impl Engine {
             line: table.retention.as_ref().map(|retention| retention.waiting().collect()),
             next: 0,
         };
-        Some(TableDumpWriter {
+        TableDumpWriter {
             first: Some(out.finish()),
             tables: tables().filter(|view| view.table.len() > 0).map(freeze).collect(),
             numbers: vec![0; self.views.dictionary.texts()],
             texts: 0,
-        })
+        }
     }
 
     fn coded_upcasters(&self) -> String {

@@ -73,8 +73,9 @@ impl Driver {
         };
         let mut client = Client::new(self.client.target.clone(), 2, Timestamp::from_millis(0));
         client.keep();
-        assert!(client.resume_from_blocks(&kept.head, starts.map(block)));
-        let engine = Engine::default();
+        let mut engine = Engine::default();
+        assert!(client.resume_head(&kept.head));
+        assert!(client.resume_blocks(&mut engine, &kept.head, &mut starts.map(block), None));
         let mut next = Self { client, engine, now: 0, open: vec![], asked: vec![], told: vec![] };
         next.step(ClientInput::Tick);
         next

@@ -10,7 +10,7 @@ use crate::wire::{Decoder, EventStamp, LinkInput, LinkOutput, PieceWriter, Resum
 pub(super) const EVENTS: u64 = 300;
 pub(super) const SECOND: u64 = 120;
 
-fn two_terms() -> History {
+pub(super) fn two_terms() -> History {
     let lineage = Lineage::new(8);
     let epoch = Epoch::new(2);
     history().followed_by(Term { lineage, epoch, first: Position::new(SECOND) })

@@ -12,6 +12,7 @@ use everview_core::{Epoch, Log, Position};
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
+use super::PastSummary;
 use crate::wire::SliceSum;
 
 /// The number of events of each stream.
@@ -158,6 +159,38 @@ impl FilteredLog {
             slice.sum.add(stream, events);
             slice.counts.insert(stream.into(), events);
         }
+    }
+
+    /// Begins after stored events that are not read yet. Returns an empty log of the same kind for them.
+    pub(super) fn skip_past(&mut self, count: u64, summary: PastSummary) -> Self {
+        self.snapshot_events = count;
+        self.snapshot_end = summary.last;
+        self.slice.iter_mut().for_each(|slice| slice.sum = summary.sum);
+        Self { slice: self.slice.is_some().then(SliceStreams::default), ..Self::default() }
+    }
+
+    /// Puts the events that were skipped before its own.
+    pub(super) fn prepend(&mut self, mut past: Self) {
+        for (at, position) in self.positions.iter().enumerate() {
+            past.push(*position, self.slice.as_ref().map_or("", |slice| &slice.streams[at]));
+        }
+        self.snapshot_events = 0;
+        self.snapshot_end = Position::START;
+        self.positions = past.positions;
+        if let (Some(slice), Some(whole)) = (&mut self.slice, past.slice) {
+            slice.streams = whole.streams;
+            slice.counts = whole.counts;
+            slice.sum = whole.sum;
+        }
+    }
+
+    /// Returns the sum of the first events of a slice, or zero for a filter.
+    pub(super) fn sum_of_first(&self, count: u64) -> Option<SliceSum> {
+        let Some(slice) = &self.slice else { return Some(SliceSum::default()) };
+        let first_later = usize::try_from(count.checked_sub(self.snapshot_events)?).ok()?;
+        let mut sum = slice.sum;
+        slice.streams.get(first_later..)?.iter().for_each(|stream| sum.remove(stream, 1));
+        Some(sum)
     }
 
     /// Returns the position in the engine after so many events behind the snapshot.

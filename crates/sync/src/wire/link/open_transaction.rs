@@ -18,7 +18,7 @@ pub(super) struct OpenTransaction {
     /// The position in the node's log up to which the engine has all wanted events.
     pub(super) after: Position,
     /// The number of the engine's events, if only a part of the log is followed.
-    count: usize,
+    pub(super) count: usize,
     /// True while streams enter or leave a slice, so that only the node knows the end.
     is_begun: bool,
     /// The positions of the engine's events, if some of them have left the slice since.
@@ -76,6 +76,7 @@ impl Link {
 
     /// Removes streams from the slice, together with the rest of the node's change.
     pub(super) fn receive_left(&mut self, streams: &[String]) {
+        self.require_past();
         let positions = self.positions().map(Vec::from);
         let splice = self.filtered.as_mut().and_then(|filtered| filtered.leave(streams));
         let held = self.hold_all();

@@ -56,22 +56,32 @@ impl Link {
         let cursor = cursor_in(head)?;
         let mut changes = Vec::new();
         for part in parts {
-            match StoredBlock::read(&part) {
-                Ok(block) => self.resume_block(&cursor, block, &mut changes)?,
-                Err(StoredError::Foreign) => {
-                    for line in str::from_utf8(&part).ok()?.lines() {
-                        let (position, json) = line.split_once(' ')?;
-                        let position = Position::new(position.parse().ok()?);
-                        changes.push(self.resume_event(&cursor, position, json)?);
-                    }
-                }
-                Err(_) => return None,
-            }
+            self.resume_part(&cursor, &part, &mut changes)?;
         }
         let last = self.follower.position();
         let is_whole = last == cursor.position || self.filtered.is_some() && last < cursor.position;
         self.follower.resume_from(cursor);
         is_whole.then_some(changes)
+    }
+
+    pub(super) fn resume_part(
+        &mut self,
+        cursor: &Cursor,
+        part: &[u8],
+        changes: &mut Vec<LinkAction>,
+    ) -> Option<()> {
+        match StoredBlock::read(part) {
+            Ok(block) => self.resume_block(cursor, block, changes),
+            Err(StoredError::Foreign) => {
+                for line in str::from_utf8(part).ok()?.lines() {
+                    let (position, json) = line.split_once(' ')?;
+                    let position = Position::new(position.parse().ok()?);
+                    changes.push(self.resume_event(cursor, position, json)?);
+                }
+                Some(())
+            }
+            Err(_) => None,
+        }
     }
 
     fn resume_block(
@@ -113,7 +123,7 @@ impl Link {
     }
 
     /// Notes how far the kept events have been read, so that the next ones are checked as those of a node are.
-    fn resume_at(&mut self, position: Position) {
+    pub(super) fn resume_at(&mut self, position: Position) {
         self.follower.resume_from(Cursor { position, ..Cursor::default() });
     }
 }
@@ -122,7 +132,7 @@ fn epoch_at(cursor: &Cursor, position: Position) -> Option<Epoch> {
     Some(cursor.history.terms().iter().rfind(|term| term.first <= position)?.epoch)
 }
 
-fn cursor_in(head: Json<'_>) -> Option<Cursor> {
+pub(super) fn cursor_in(head: Json<'_>) -> Option<Cursor> {
     Some(Cursor {
         history: history(head)?,
         position: Position::new(number(head, "position")?),

@@ -116,6 +116,7 @@ impl Link {
                 return Ok(());
             }
             NodeMessage::Compare => {
+                self.require_past();
                 if let Some(slice) = self.followed_slice() {
                     slice.must_list = true;
                     let mut outputs = Vec::new();
@@ -207,6 +208,9 @@ impl Link {
         self.problem = None;
         let session = Session(self.request);
         self.step_follower(now, FollowerInput::Heartbeat { session, heartbeat }, out);
+        if self.slice().is_some_and(SliceStreams::is_waiting) {
+            self.require_past();
+        }
         let is_followed = self.follower.node().is_some();
         let (Some(filtered), Some(sent), true) = (&mut self.filtered, notes.sent, is_followed)
         else {

@@ -8,11 +8,13 @@ export interface FollowingEngine extends HostedEngine, Pick<Live, "close" | "ser
   __connection: SyncConnection & {
     isPartial: boolean | undefined;
     hasOldViews: boolean | undefined;
-    hasOldSource: boolean | undefined;
+    lacksLatest: boolean | undefined;
+    lacksPast: boolean | undefined;
     lacksSnapshot: boolean | undefined;
     outdatedViews: string[];
     findPanic(): string | undefined;
     hold(): void;
+    loadPast(blocks?: number): void;
     release(isPatient: boolean): void;
     notePage(change: PageChange): void;
     reconnect(): void;

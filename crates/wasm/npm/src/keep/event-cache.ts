@@ -5,6 +5,7 @@
 import { type EncryptedStore, nameOf } from "./encrypted-store.js";
 import { type Bytes, isFull } from "./record-store.js";
 import { EVENTS, type StorageQueue } from "./storage-queue.js";
+import { type CachedTables, TABLES, TableCache, tablesRecord } from "./table-cache.js";
 
 /** The number of events in each block but the last. */
 const BLOCK_EVENTS = 4_096;
@@ -21,7 +22,10 @@ export interface EventProvider {
   state: { status: string; rewinds: number };
   kept(): [head: string, count: number, unchanged: number | undefined] | undefined;
   keptBlock(from: number, to: number): Bytes | undefined;
+  keptTables(count: number): Bytes | undefined;
 }
+
+type StoredLog = [head: string, blocks: Bytes[], tables: CachedTables | undefined];
 
 interface BlockManifest {
   client: string;
@@ -33,10 +37,11 @@ interface BlockManifest {
 
 export class EventCache {
   source: EventProvider | undefined;
+  readonly tables = new TableCache();
   #storage: StorageQueue;
   #urls: string;
   #part = "";
-  #loaded: [string, Bytes[]] | undefined;
+  #loaded: StoredLog | undefined;
   /** The last head that was read or written. Its count ends before the first event that has changed since. */
   #head: BlockManifest = { client: "", count: 0, blocks: [] };
   /** True if the storage may have something that the engine no longer has. */
@@ -56,14 +61,14 @@ export class EventCache {
     await this.#storage.run(undefined, async (store) => {
       this.#part = `${EVENTS}.${await nameOf(this.#urls)}`;
       // In a folder, another process may be in the middle of a write.
-      if (this.#read(await store.readBytes(this.#part)) || this.#read(await store.readBytes(this.#part))) return;
+      if ((await this.#read(store)) || (await this.#read(store))) return;
       this.#storage.note(DAMAGED);
       await this.#remove(store);
     });
   }
 
   /** Hands over the head of the client and the blocks, if there are any. */
-  take(): [string, Bytes[]] | undefined {
+  take(): StoredLog | undefined {
     const loaded = this.#loaded;
     this.#loaded = undefined;
     this.#isResumed = loaded !== undefined;
@@ -113,7 +118,8 @@ export class EventCache {
     if (write) void this.#storage.run(undefined, write);
   }
 
-  #read(records: Map<string, Bytes | undefined>): boolean {
+  async #read(store: EncryptedStore): Promise<boolean> {
+    const records = await store.readBytes(this.#part);
     if (records.size === 0) return true;
     const headBytes = records.get(HEAD);
     const head: BlockManifest | undefined = headBytes && JSON.parse(new TextDecoder().decode(headBytes));
@@ -121,9 +127,10 @@ export class EventCache {
     if (!head || !blocks?.every((block) => block !== undefined)) return false;
     // Blocks of an earlier release are read, and all written anew with the next save.
     this.#head = head.blockEvents === BLOCK_EVENTS ? head : { ...head, count: 0 };
-    this.#loaded = [head.client, blocks];
+    const tables = await this.tables.read(records.get(TABLES), head.blocks);
+    this.#loaded = [head.client, blocks, tables];
     // A process that was killed in the middle of a write has left blocks behind.
-    this.#hasRemoved = records.size > blocks.length + 1;
+    this.#hasRemoved = records.size > blocks.length + (tables ? 2 : 1);
     return true;
   }
 
@@ -139,11 +146,15 @@ export class EventCache {
     if (!source || client === undefined) return undefined;
     if (unchanged !== undefined) [known.count, this.#hasRemoved] = [Math.min(known.count, unchanged), true];
     const hasRemoved = this.#hasRemoved;
+    if (hasRemoved) this.tables.forget();
     // A tab without a connection may have events that another one has removed for good.
-    const isNews = source.state.status === "live" && (client !== known.client || count !== known.count);
-    if (!hasRemoved && !isNews) return undefined;
+    if (!hasRemoved && source.state.status !== "live") return undefined;
     this.#hasRemoved = false;
     if (this.#isGivenUp) return hasRemoved ? (store) => this.#remove(store) : undefined;
+    // The tables end before the last block, which the next visit can then write anew without having the past.
+    const covered = Math.max(Math.ceil(count / BLOCK_EVENTS) - 1, 0);
+    const tables = this.tables.isDue(covered) ? source.keptTables(covered * BLOCK_EVENTS) : undefined;
+    if (!hasRemoved && !tables && client === known.client && count === known.count) return undefined;
     const blocks = known.blocks.slice(0, Math.floor(known.count / BLOCK_EVENTS));
     const changed: { block: Bytes | undefined; name: Promise<string> | undefined }[] = [];
     for (let from = blocks.length * BLOCK_EVENTS; from < count; from += BLOCK_EVENTS) {
@@ -161,14 +172,20 @@ export class EventCache {
           records.set(await name, block);
         }
         const head = { client, count, blocks: [...records.keys()], blockEvents: BLOCK_EVENTS };
+        if (tables) records.set(TABLES, await tablesRecord(tables, head.blocks.slice(0, covered)));
+        else if (this.tables.covered > 0) records.set(TABLES, undefined);
         const [missing] = await store.replace(this.#part, records.set(HEAD, JSON.stringify(head)));
         if (missing === undefined) {
           this.#head = head;
+          if (tables) this.tables.covered = covered;
           this.#storage.recover(EVENTS);
           return;
         }
-        // Another tab has written other blocks.
-        [known.client, known.count, this.#hasRemoved] = ["", blocks.indexOf(missing) * BLOCK_EVENTS, hasRemoved];
+        // Another tab has written other blocks, or has removed the tables.
+        this.tables.forget();
+        if (missing !== TABLES) known.count = blocks.indexOf(missing) * BLOCK_EVENTS;
+        known.client = "";
+        this.#hasRemoved = hasRemoved;
         await (this.#prepare()?.(store) ?? (hasRemoved ? this.#remove(store) : undefined));
       } catch (error) {
         this.#isGivenUp ||= isFull(error as Error);

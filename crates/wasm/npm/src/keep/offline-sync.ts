@@ -82,6 +82,7 @@ export class OfflineSync {
     const keeping = {
       take: () => log.take(),
       refuse: () => log.refuse(),
+      refuseTables: () => log.tables.forget(),
       disown,
     };
     const loaded = Promise.resolve(this.#opening).then(() => this.outbox.read());

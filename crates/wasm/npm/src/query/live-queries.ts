@@ -10,7 +10,7 @@ import { type Asked, keyOf, type Table } from "./table.js";
 
 type EngineState = Pick<
   News,
-  "position" | "head" | "confirmed" | "serverPosition" | "connection" | "hasOldViews" | "hasOldSource" | "outdatedViews"
+  "position" | "head" | "confirmed" | "serverPosition" | "connection" | "hasOldViews" | "lacksLatest" | "outdatedViews"
 >;
 
 interface OpenQuery {
@@ -174,8 +174,8 @@ export class LiveQueries {
   }
 
   #standing({ asked, first }: OpenQuery, isLive: boolean): Standing {
-    const { hasOldViews, hasOldSource, outdatedViews } = this.#state;
-    if (isLive && hasOldSource) return "stale";
+    const { hasOldViews, lacksLatest, outdatedViews } = this.#state;
+    if (isLive && lacksLatest) return "stale";
     if (isLive) return hasOldViews || outdatedViews?.some((view) => mayReadView(asked, view)) ? "stale" : "current";
     if (this.#hasFailed) return "stale";
     if (!this.#isLoaded) return this.#holds ? "held" : "partial";

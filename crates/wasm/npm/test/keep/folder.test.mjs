@@ -131,10 +131,66 @@ describe("keep over a folder", { concurrency: 3, timeout: 300_000 }, () => {
 
     assert.ok(received.get(shop.url) < 50_000, `${received.get(shop.url)} bytes`);
     const unchanged = (await files("events")).filter((file) => converted.includes(file));
-    assert.deepEqual([converted.length, unchanged.length], [4, 3]);
+    assert.deepEqual([converted.length, unchanged.length], [5, 4]);
     const expected = await streams(second);
     await shop.kill();
     assert.deepEqual(await streams(await again()), expected);
+  });
+
+  test("a visit from cached tables has the past, predicts, and keeps new events", async (context) => {
+    const shop = await Shop.open(context);
+    const { visit, files } = device(context, shop);
+    await shop.place("north", 1, 4_200);
+    const first = await visit();
+    const changes = { sql: "SELECT COUNT(*) AS n FROM changes(orders) WHERE subject = 'north-3'" };
+    const asks = [
+      (db) => db.queryAt(7, { view: "orders" }),
+      (db) => db.events("north-3"),
+      (db) => db.history("orders", "north-3"),
+      (db) => db.serverPosition(5),
+      (db) => db.query(changes),
+      (db) => {
+        const list = db.live(changes);
+        return until(() => list.rows[0]).finally(() => list.close());
+      },
+    ];
+    const expected = await Promise.all(asks.map((ask) => ask(first)));
+    first.close();
+    assert.ok((await files()).some((file) => file.endsWith(".tables")));
+
+    await shop.place("north", 4_200, 4_201);
+    const second = await visit();
+    await until(() => second.head === 4_201 && second.connection.status === "live");
+    second.close();
+    await shop.kill();
+    await until(async () => (await visit()).head === 4_201);
+
+    for (const [at, ask] of asks.entries()) assert.deepEqual(await ask(await visit()), expected[at]);
+    const last = await visit();
+    await leave(last, ["CancelOrder", "north-3", {}, { expect: { type: "OrderCancelled" } }]);
+    assert.equal((await last.query({ view: "orders", where: "status = 'cancelled'" })).length, 1);
+  });
+
+  test("cached tables serve neither other views nor revoked data, and their damage costs no download", async (context) => {
+    const shop = await Shop.open(context);
+    const { open, visit, files, plain } = device(context, shop);
+    await shop.add(["Joined", "south", { user: "ann" }]);
+    await shop.place("north", 1, 4_200);
+    (await visit()).close();
+
+    await shop.add(["Left", "south", { user: "ann" }]);
+    const second = await visit();
+    await until(async () => !(await streams(second)).includes("south-0") && !(await plain()).includes("south-0"));
+    assert.equal(second.reloads, 0);
+    second.close();
+    await shop.kill();
+
+    const other = await open("ann", { views: VIEWS.replace("'placed'", "'new'") });
+    await other.follow(shop.url, { token: token("ann") });
+    assert.equal((await other.query({ view: "orders", where: "status = 'new'" })).length, 4_200);
+    other.close();
+    writeFileSync(await until(async () => (await files()).find((file) => file.endsWith(".tables"))), "damaged");
+    assert.equal((await streams(await visit())).length, 4_200);
   });
 
   test("commands outlive their program, go out in order, and a rejection is told until it is dismissed", async (context) => {
