@@ -48,6 +48,11 @@ export const alertAcrossKill = {
 
     const posts = () => receiver.alerts.filter(({ row }) => row.alert_title === account);
     await eventually("the alert is posted", () => posts().length > 0);
+    // The killed node may have posted it without recording that. Its job would stay open if the reaction went now.
+    await eventually("its job is done", async () => {
+      const { reactions } = await bank.demand("/reactions");
+      assert.equal(reactions.find((reaction) => reaction.name === name).done, 1);
+    });
     await define(original, []);
     for (const { id, row } of posts()) {
       assert.deepEqual([id, row.alert_limit_text, row.alert_value_text], [posts()[0].id, "above €1.50", "€1.75"]);
