@@ -58,7 +58,7 @@ pub(super) struct DueJob {
     pub(super) row_json: String,
     /// The lineage of the first term from before the row was read.
     pub(super) lineage: Option<HashedId>,
-    /// What the receiver has seen, as far as this attempt knows. Meanwhile the journal assumes the most.
+    /// The progress of the request as this attempt knows it. Until it ends, the journal assumes a delivery.
     pub(super) progress: RequestProgress,
     /// The reason of the failure without what it quotes, if it quotes a receiver or the rules.
     pub(super) summary: Option<String>,

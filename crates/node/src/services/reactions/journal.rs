@@ -119,10 +119,10 @@ fn parse<T: DeserializeOwned>(
     first: u64,
     texts: &[String],
 ) -> Result<Vec<T>, LogError> {
-    let read = |(number, text): (u64, &String)| {
+    let read = |number: u64, text: &str| {
         serde_json::from_str(text).map_err(|error| corrupt(&series.name(number), &error))
     };
-    (first..).zip(texts).map(read).collect()
+    (first..).zip(texts).map(|(number, text)| read(number, text)).collect()
 }
 
 /// Returns some records from a number on.

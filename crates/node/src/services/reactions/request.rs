@@ -35,7 +35,7 @@ pub(super) const EXPIRED: &str = "the outcome of its request is unknown, and the
 const ERASED: &str = "its stored request was erased with a stream, and cannot be repeated: look for the id at the \
     receiver. Then discard this job, or retry it with undelivered=true";
 
-/// What the receiver may have seen of a job.
+/// The state of a job's requests, which says whether the receiver may have acted.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct RequestProgress {
@@ -144,7 +144,7 @@ impl RequestTemplate {
 /// A request, or the call of a function.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct StoredRequest {
-    /// That of the job, unless the receiver has refused another request under it.
+    /// The id of the job, unless the receiver has refused another request under it.
     pub(super) id: HashedId,
     pub(super) template: RequestTemplate,
     /// The row as JSON.

@@ -14,7 +14,7 @@ use super::persistence::cursor_in;
 use super::{Link, LinkAction};
 use crate::wire::SliceSum;
 
-/// What a link has to know of the first events in order to go on after them.
+/// A summary of the first events, with which a link can go on after them without reading them.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PastSummary {
     /// The position of the last one in the node's log.

@@ -1,4 +1,4 @@
-//! A table dump in one piece, which a follower stores beside its events so that its next start need not fold them.
+//! A table dump in one buffer, which a follower stores beside its events so that its next start need not fold them.
 //!
 //! It begins with a digest of everything but the events that decides the rows. The chunks follow, each after its
 //! length. Unlike a node's dump, it has no examples of events, since the follower has the events themselves. But it has
