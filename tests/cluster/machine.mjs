@@ -23,17 +23,43 @@ export async function until(what, look, patience = 60_000) {
   throw new Error(`waited in vain until ${what}`, { cause });
 }
 
-// Below the ports that the system gives to outgoing connections, which could take that of a killed process.
-let lastPort = 11_000 + (process.pid % 100) * 200;
+// Test files run side by side, and a port is unbound before its program starts and while it is killed. So a process
+// reserves a range of ports, by listening at the first of them until it exits. The ranges lie below the ports that the
+// system gives to outgoing connections.
+const FIRST_PORT = 11_000;
+const RANGE_SIZE = 100;
+const RANGE_COUNT = 200;
 
-export function freePort() {
-  return until("a port is free", async () => {
-    const port = (lastPort += 1);
-    const server = createServer().listen(port, "127.0.0.1");
-    await once(server, "listening");
-    await once(server.close(), "close");
-    return port;
-  });
+/** Returns a server at the port, or undefined if the port is taken. */
+function tryListen(port) {
+  const server = createServer((socket) => socket.destroy()).listen(port, "127.0.0.1");
+  return once(server, "listening").then(
+    () => server,
+    () => undefined,
+  );
+}
+
+async function* reservedPorts() {
+  for (let range = 0; range < RANGE_COUNT; range += 1) {
+    const first = FIRST_PORT + ((process.pid + range) % RANGE_COUNT) * RANGE_SIZE;
+    const reservation = await tryListen(first);
+    if (!reservation) continue;
+    reservation.unref();
+    for (let port = first + 1; port < first + RANGE_SIZE; port += 1) {
+      const probe = await tryListen(port);
+      if (!probe) continue;
+      await once(probe.close(), "close");
+      yield port;
+    }
+  }
+  throw new Error("all ranges of ports are taken");
+}
+
+const ports = reservedPorts();
+
+/** Returns a port that is free, and that no other call gets, in this process or another. */
+export async function freePort() {
+  return (await ports.next()).value;
 }
 
 /** A program that says on its standard error when it is ready. */
