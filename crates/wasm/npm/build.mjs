@@ -41,7 +41,7 @@ compile(entries.filter((entry) => !tools.includes(entry)));
 if (existsSync(join(folder, "worker.js"))) await bundleHosts();
 if (entries.includes("jest.ts")) await bundleForJest();
 
-/** Writes the functions that `seldom.json` lists to `seldom.js`, and the rest to `wasm.js`. */
+/** Writes the functions that `seldom.json` lists to `seldom.js`, the rest to `wasm.js`, and the size of both. */
 function split(module) {
   const list = join(folder, "seldom.json");
   const gaps = JSON.parse(readFileSync(list));
@@ -49,6 +49,7 @@ function split(module) {
   const between = [...gaps, [module.length]].map(([start], at) => [gaps[at - 1]?.[1] ?? 0, start]);
   const joined = (bytes, ranges) => Buffer.concat(ranges.map(([start, end]) => bytes.subarray(start, end)));
   const part = (ranges) => packed(joined(module, ranges), joined(module.subarray(0, endOfCode(module)), ranges).length);
+  writeFileSync(join(folder, "module-size.js"), `export const MODULE_BYTES = ${module.length};\n`);
   writeFileSync(join(folder, "seldom.js"), part(gaps));
   writeFileSync(join(folder, "wasm.js"), `${part(between)}export const gaps = ${JSON.stringify(gaps)};\n`);
 }

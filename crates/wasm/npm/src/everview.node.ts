@@ -1,12 +1,15 @@
-// The package for Node.js, where the engine costs no download. It compiles the module's file, which is quicker than
-// unpacking the copy in its scripts.
+// The package for Node.js, where the engine costs no download. It compiles the module's file. Importing and unpacking
+// the copy in its scripts takes longer than all the rest, so that is only a fallback.
 
-import "./whole.js";
+import { type Input, whole } from "./compile.js";
+import { loadOnce } from "./load.js";
+import { MODULE_BYTES } from "./module-size.js";
+import { unpack } from "./unpack.js";
 
-import { whole } from "./compile.js";
-import { part as seldom } from "./seldom.js";
-import { sizeOf, unpack } from "./unpack.js";
-import * as wasm from "./wasm.js";
+export * from "./client-api.js";
+// This takes the place of the bindings' own `connect`.
+export { connect } from "./connect.js";
+export * from "./exports.js";
 
 /** The part of `process` that is used. Bundlers would stumble over an import. */
 interface NodeProcess {
@@ -20,12 +23,19 @@ function readModule(): Uint8Array | undefined {
   try {
     const files = (globalThis as { process?: NodeProcess }).process?.getBuiltinModule?.("fs");
     const bytes = files?.readFileSync(new URL(name, import.meta.url));
-    return bytes?.length === sizeOf(wasm) ? bytes : undefined;
+    return bytes?.length === MODULE_BYTES ? bytes : undefined;
   } catch {
     return undefined;
   }
 }
 
-whole.replacement = () => readModule() ?? unpack(wasm, seldom);
+async function findModule(): Promise<Uint8Array> {
+  return readModule() ?? unpack(await import("./wasm.js"), (await import("./seldom.js")).part);
+}
 
-export * from "./everview.js";
+whole.replacement = findModule;
+
+/** Loads the engine, like the `init` of `index.ts`. */
+export function init(input?: Input | Promise<Input>): Promise<void> {
+  return loadOnce(() => whole.compile(() => input ?? (whole.replacement ?? findModule)()));
+}

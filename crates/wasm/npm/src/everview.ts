@@ -1,21 +1,5 @@
 /** @module everview */
-export * from "./index.js";
+export * from "./client-api.js";
+// This takes the place of the bindings' own `connect`.
 export { connect } from "./connect.js";
-export { setModule } from "./start.js";
-export type { LeftOut } from "./query/change.js";
-export type { RowPage, RowQuery, SelectQuery } from "./query/query.js";
-export { Everview, type OpenOptions, type SendOptions, type SentCommand } from "./client.js";
-export type { Clause, Column, SqlView, TableView, Upcaster, Upcasters, Views } from "./definitions.js";
-export type { EventInput } from "./events.js";
-export type { Added, Connection, Expected } from "./host.js";
-export type { Outdated } from "./app/outdated.js";
-export type { Keep } from "./keep/option.js";
-export type { PendingCommand, RejectedCommand, StorageState } from "./keep/state.js";
-export type { LiveResult, SavedRows } from "./query/initial-rows.js";
-export type { ConnectionState } from "./query/source.js";
-export type { LiveQuery } from "./live.js";
-export type { Condition, Sql } from "./app/condition.js";
-export { type SqlValue, sql } from "./sql.js";
-export type { History, Key, RowChange, StreamEvent } from "./host/inquiries.js";
-export type { Nested } from "./query/cell.js";
-export type { AppTypes, Cells, Checked, Found, RowOf, TypesOf } from "./app/typing.js";
+export * from "./index.js";

@@ -45,11 +45,6 @@ export function unpack({ gaps, part }: typeof import("./wasm.js"), seldom?: Part
   return module;
 }
 
-/** Returns the length of the module, without unpacking it. */
-export function sizeOf({ gaps, part }: typeof import("./wasm.js")): number {
-  return [...part.lanes, part.rest].reduce((sum, { size }) => sum + size, 0) + gaps.reduce((sum, [start, end]) => sum + end - start, 0);
-}
-
 function bytesOf({ letters, lanes, operands, rest }: Part): Uint8Array {
   const code = lanes.reduce((sum, { size }) => sum + size, 0);
   const [dealt, taken] = [lanes.map((lane) => read(lane, letters)), new Uint32Array(lanes.length)];

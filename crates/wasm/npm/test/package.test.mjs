@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 
@@ -146,7 +147,7 @@ test("installed from the repository, it has the same entries", () => {
   const { exports } = JSON.parse(readFileSync(join(consumer, "node_modules/everview/package.json"), "utf8"));
   const { resolve } = createRequire(join(installed, "../../index.js"));
   for (const [path, target] of Object.entries(exports).filter(([path]) => path !== "./package.json")) {
-    assert.equal(resolve(join("everview", path)), join(installed, "target/npm/everview", target.node ?? target.default ?? target));
+    assert.equal(resolve(join("everview", path)), join(installed, "target/npm/everview", target.node?.default ?? target.default ?? target));
   }
 });
 
@@ -198,4 +199,17 @@ test("the example in the project's README prints what its comments say", () => {
 
   assert.ok(comments.length > 0);
   assert.deepEqual(output.slice(0, comments.length), comments.map(([, comment]) => comment));
+});
+
+test("Node.js has all exports, and starts from either the module's file or its scripts", (context) => {
+  const run = (folder, script) => execFileSync(process.execPath, ["--input-type=module", "-e", script], { cwd: folder, encoding: "utf8" });
+  const names = (entry) => `const all = await import("./${entry}"); await all.init(); new all.Engine("[views]"); console.log(Object.keys(all))`;
+  const installed = join(consumer, "node_modules/everview");
+  for (const missing of [/everview_bg\.wasm$/, /(wasm|seldom)\.js$/]) {
+    const copy = mkdtempSync(join(tmpdir(), "everview-"));
+    context.after(() => rmSync(copy, { recursive: true }));
+    cpSync(installed, copy, { recursive: true, dereference: true, filter: (file) => !missing.test(file) });
+
+    assert.equal(run(copy, names("everview.node.js")), run(installed, names("everview.js")));
+  }
 });
