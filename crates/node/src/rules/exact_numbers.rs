@@ -17,7 +17,7 @@ pub(super) fn write_data(data: Json<'_>, out: &mut String) {
     if !data.members().map(|(name, _)| name).take(3).eq(["row", "status", "body"]) {
         return out.push_str(data.text());
     }
-    // Rules calculate with the decimals of a row, such as averages, which therefore stay numbers.
+    // A service may have printed a float with spare digits. In a row, every digit counts.
     if let Some(places) = write_parts(data, out, &|name| name == "body") {
         out.pop();
         out.extend([",\"~bigints\":", &places, "}"]);
@@ -28,7 +28,7 @@ pub(super) fn write_data(data: Json<'_>, out: &mut String) {
 fn write_parts(
     value: Json<'_>,
     out: &mut String,
-    keeps_decimals: &dyn Fn(&str) -> bool,
+    allows_spare_digits: &dyn Fn(&str) -> bool,
 ) -> Option<String> {
     let is_list = value.text().starts_with('[');
     let elements = value.elements().enumerate().map(|(index, it)| (index.to_string().into(), it));
@@ -39,32 +39,32 @@ fn write_parts(
         if !is_list {
             out.extend([&quoted(&name), ":"]);
         }
-        let inner = write_value(part, out, keeps_decimals(&name));
+        let inner = write_value(part, out, allows_spare_digits(&name));
         places.extend(inner.map(|inner| format!("{}:{inner}", quoted(&name))));
     }
     out.push(if is_list { ']' } else { '}' });
     (!places.is_empty()).then(|| format!("{{{}}}", places.join(",")))
 }
 
-fn write_value(value: Json<'_>, out: &mut String, keeps_decimals: bool) -> Option<String> {
+fn write_value(value: Json<'_>, out: &mut String, allows_spare_digits: bool) -> Option<String> {
     let text = value.text();
     if text.starts_with(['{', '[']) {
-        return write_parts(value, out, &|_| keeps_decimals);
+        return write_parts(value, out, &|_| allows_spare_digits);
     }
     let is_number = text.starts_with(|it: char| it == '-' || it.is_ascii_digit());
     let is_integer = is_number && !text.contains(['.', 'e', 'E']);
     let is_rounded = if is_integer {
         !text.parse().is_ok_and(|it: i64| it.unsigned_abs() <= MAX_SAFE_INTEGER)
     } else {
-        is_number && keeps_decimals && !is_float(text)
+        is_number && !is_float(text, allows_spare_digits)
     };
     let quote = if is_rounded { "\"" } else { "" };
     out.extend([quote, text, quote]);
     (is_rounded && is_integer).then(|| "true".into())
 }
 
-/// Returns true if a number spells a float, also with more digits than that needs, as `0.10000000000000001` does.
-fn is_float(number: &str) -> bool {
+/// Returns true if a number spells a float. `0.10000000000000001` does so with spare digits.
+fn is_float(number: &str, allows_spare_digits: bool) -> bool {
     let digits = |number: &str| {
         let mantissa = number.split(['e', 'E']).next().unwrap_or_default();
         mantissa.replace(['-', '.'], "").trim_matches('0').to_owned()
@@ -72,6 +72,7 @@ fn is_float(number: &str) -> bool {
     let own = digits(number);
     let precision = own.len().clamp(1, MAX_FLOAT_DIGITS) - 1;
     number.parse().is_ok_and(|float: f64| {
-        digits(&format!("{float:e}")) == own || digits(&format!("{float:.precision$e}")) == own
+        digits(&format!("{float:e}")) == own
+            || allows_spare_digits && digits(&format!("{float:.precision$e}")) == own
     })
 }

@@ -253,3 +253,15 @@ test("the rules get a response in any compression and charset, with all digits",
     responses.flatMap(([, seen]) => seen ?? []),
   );
 });
+
+test("the rules get the decimals of a row with all digits", async (context) => {
+  const site = await Site.open(context);
+  await release(site);
+  const amounts = ["12345678901234567.89", "1.123456789012345678", "0.10000000000000001", 19.99];
+
+  const events = amounts.map((amount, at) => JSON.stringify(opened(`${at}`, "?")).replace('"?"', amount));
+  await site.ask("POST", "/events", new Blob([`[${events}]`], { type: "application/json" }));
+
+  await site.has("r", { done: amounts.length });
+  assert.deepEqual(new Set((await told(site)).map(({ row }) => row.due)), new Set(amounts));
+});
