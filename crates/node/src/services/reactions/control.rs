@@ -8,9 +8,9 @@ use utoipa::IntoParams;
 
 use super::imports::{ImportRecord, ImportStage, ImportStep};
 use super::journal::ReactionJournal;
-use super::ledger::{DeliveryState, JobOutcome, LedgerChange, ReactionJob, WorkState};
+use super::ledger::{DeliveryState, JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState};
 use super::receiver_backoff::receiver_of;
-use super::request::EXPIRED;
+use super::request::{ERASED, EXPIRED, RequestProgress};
 use super::settings::secret_of;
 use super::skipped_rows::{OperatorDecision, SkippedRows};
 use crate::log::LogError;
@@ -70,6 +70,11 @@ impl Services {
     ) -> u64 {
         let declared = self.reactions.declared();
         let is_removed = selection.reaction.is_some() && declared.get(name).is_none();
+        let window = declared.get(name).and_then(|it| it.webhook.idempotency_window);
+        let now = clock::now().millis();
+        let has_expired = |progress: &RequestProgress| {
+            window.is_some_and(|it| progress.has_expired(it, self.reactions.settings.timeout, now))
+        };
         let last_state = match decision {
             OperatorDecision::Retry => WorkState::Retrying,
             OperatorDecision::Discard if selection.work.is_some() || is_removed => {
@@ -82,15 +87,26 @@ impl Services {
                 && selection.work.as_ref().is_none_or(|it| *it == id.to_string())
         });
         let jobs: Vec<_> = open.map(|(id, work)| (*id, work.clone())).collect();
-        let count = jobs.len() as u64;
+        let mut count = 0;
         let mut urls = Vec::new();
         for (id, work) in jobs {
-            urls.extend(work.request.as_ref().map(|progress| progress.url));
+            let progress = work.progress(0);
             let change = match decision {
-                OperatorDecision::Retry => LedgerChange::Note(id, retried(work, selection)),
                 OperatorDecision::Discard => LedgerChange::Finish(id, JobOutcome::Discarded),
+                OperatorDecision::Retry => {
+                    if let Some(failure) = lasting_failure(&work, selection, has_expired(&progress))
+                    {
+                        if work.trouble.as_ref() != Some(&failure) {
+                            journal.change(name, LedgerChange::Trouble(id, Some(failure)));
+                        }
+                        continue;
+                    }
+                    urls.extend(work.request.as_ref().map(|progress| progress.url));
+                    LedgerChange::Note(id, retried(work, progress, selection))
+                }
             };
             journal.change(name, change);
+            count += 1;
         }
         match (decision, declared.get(name)) {
             (OperatorDecision::Retry, Some(reaction)) if 0 < count => {
@@ -248,14 +264,44 @@ impl Services {
     }
 }
 
+impl WorkSelection {
+    /// Returns true if the operator says that a job was not delivered, and no response says otherwise.
+    fn vouches_for(&self, work: &ReactionJob) -> bool {
+        self.undelivered && work.delivery != Some(DeliveryState::Accepted)
+    }
+}
+
+/// Returns the failure of a job that this retry cannot help.
+fn lasting_failure(
+    work: &ReactionJob,
+    selection: &WorkSelection,
+    has_expired: bool,
+) -> Option<JobFailure> {
+    let failure = work.trouble.clone().filter(|it| it.state == WorkState::Failed)?;
+    if selection.vouches_for(work) || selection.work.is_some() && work.key.is_some() {
+        return None;
+    }
+    if work.key.is_none()
+        || failure.reason == ERASED && work.progress(0).unconfirmed_since.is_some()
+    {
+        return Some(failure);
+    }
+    // The worker may still have the response to an accepted request, which then needs no repeat.
+    let needs_repeat = work.delivery != Some(DeliveryState::Accepted) || failure.reason == EXPIRED;
+    (has_expired && needs_repeat).then(|| JobFailure { reason: EXPIRED.into(), ..failure })
+}
+
 /// Returns a job as an operator's retry leaves it.
-fn retried(mut work: ReactionJob, selection: &WorkSelection) -> ReactionJob {
-    let mut progress = work.progress(0);
+fn retried(
+    mut work: ReactionJob,
+    mut progress: RequestProgress,
+    selection: &WorkSelection,
+) -> ReactionJob {
     let has_expired = work.trouble.take().is_some_and(|failure| failure.reason == EXPIRED);
     if progress.unconfirmed_since.is_none() {
         return work;
     }
-    if selection.undelivered && work.delivery != Some(DeliveryState::Accepted) {
+    if selection.vouches_for(&work) {
         progress.refused = Some(progress.number).filter(|number| 0 < *number);
         progress.unconfirmed_since = None;
         progress.is_missing = false;

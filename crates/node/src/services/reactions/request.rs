@@ -32,7 +32,7 @@ use crate::writer::WriteError;
 pub(super) const EXPIRED: &str = "the outcome of its request is unknown, and the receiver may have forgotten \
     the id, so a repeat could act twice: look for the id there. Then discard this job, or retry it by its id";
 
-const ERASED: &str = "its stored request was erased with a stream, and cannot be repeated: look for the id at the \
+pub(super) const ERASED: &str = "its stored request was erased with a stream, and cannot be repeated: look for the id at the \
     receiver. Then discard this job, or retry it with undelivered=true";
 
 /// The state of a job's requests, which says whether the receiver may have acted.

@@ -100,7 +100,7 @@ test("beyond the window, an unknown outcome waits for a retry by its id, and a r
   await site.server.post(opened("lost"), opened("refused"));
 
   await site.has("r", { done: 1, failed: 1 });
-  await site.ask("POST", "/reactions/retry");
+  assert.deepEqual(await site.ask("POST", "/reactions/retry"), { work: 0 });
   const [{ id, reason }] = (await site.has("r", { failed: 1 })).work;
   assert.match(reason, /may have forgotten the id/);
   assert.deepEqual([site.requests.length, (await told(site)).length], [3, 1]);
