@@ -430,7 +430,7 @@ impl EventStore for DecisionLog<'_> {
 
 /// A receipt as the log stores it.
 #[derive(Serialize, Deserialize)]
-struct StoredReceipt {
+pub(super) struct StoredReceipt {
     command: u64,
     /// The positions of the events, and the version of the stream after them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -455,7 +455,7 @@ impl StoredReceipt {
         Self { command: receipt.command, accepted, rejected, last }
     }
 
-    fn read(key: &str, receipt_json: &str) -> Result<Receipt, LogError> {
+    pub(super) fn read(key: &str, receipt_json: &str) -> Result<Receipt, LogError> {
         let corrupt = |detail: String| LogError::Corrupt {
             detail: format!("the answer to the command `{key}` cannot be read: {detail}"),
         };

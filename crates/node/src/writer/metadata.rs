@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use everview_core::Position;
+use everview_core::command::Outcome;
 
+use super::command::StoredReceipt;
 use super::commit_batch::CommitBatch;
 use super::{WriteError, Writer, WriterJob, WriterThread};
 use crate::log::metadata::{MetadataReader, MetadataSeries, metadata_key};
@@ -64,9 +66,12 @@ impl Writer {
         Ok(self.read_only(move |_, log| open(log)).await??)
     }
 
-    /// Returns true if a command with this idempotency key has been decided.
-    pub(crate) async fn has_receipt(&self, key: String) -> Result<bool, WriteError> {
-        Ok(self.read_only(move |_, log| log.answer(&key)).await??.is_some())
+    /// Returns the outcome of the command with this idempotency key, if one has been decided.
+    pub(crate) async fn stored_outcome(&self, key: String) -> Result<Option<Outcome>, WriteError> {
+        let receipt = self.read_only(move |_, log| {
+            log.answer(&key)?.map(|json| StoredReceipt::read(&key, &json)).transpose()
+        });
+        Ok(receipt.await??.map(|receipt| receipt.outcome))
     }
 
     /// Returns those of some names that are streams, or were until an erasure.

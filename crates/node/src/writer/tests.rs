@@ -183,7 +183,7 @@ async fn a_full_disk_is_tried_again_although_reads_never_cease() {
     let start = Instant::now();
     while let Some(failure) = writer.failure() {
         assert!(start.elapsed() < Duration::from_secs(30), "{failure}");
-        writer.has_receipt("key".into()).await.unwrap();
+        writer.stored_outcome("key".into()).await.unwrap();
     }
 }
 

@@ -20,8 +20,8 @@ use super::webhook::{
     NoResponse, RowError, TemplateInputs, Webhook, WebhookClient, WebhookResponse,
 };
 use crate::log::LogError;
+use crate::platform::clock;
 use crate::platform::quoting::quoted;
-use crate::platform::{clock, logging};
 use crate::services::Services;
 use crate::writer::{DispatchRequest, NeededRow, Precondition, WriteError};
 
@@ -36,6 +36,12 @@ const CONFLICTS: [u16; 3] = [400, 409, 422];
 
 const RESTORED: &str =
     "the receiver may have acted on another request with this id before the restore";
+
+const NOT_ACCEPTED: &str = "the command was not accepted";
+
+/// In the journal, the reason of the decider follows this text.
+pub(super) const UNRECORDED: &str = "its request was sent, but a decider has rejected the response: record \
+    what the receiver did, then discard this job. The rejection: ";
 
 /// The things that all attempts need.
 pub(super) struct JobSender {
@@ -149,9 +155,15 @@ impl DueJob {
         // A node may have failed between the command and its record in the journal.
         if self.reply.is_none()
             && !commands_of(&self.reaction).is_empty()
-            && services.node.writer.has_receipt(self.work.chain.key(self.id)).await?
+            && let Some(outcome) =
+                services.node.writer.stored_outcome(self.work.chain.key(self.id)).await?
         {
-            return Ok(AttemptResult::Done);
+            // A receipt does not name its command, so it counts as that of a success.
+            if self.reaction.webhook.on_response.is_some() {
+                self.work.delivery = Some(DeliveryState::Accepted);
+            }
+            self.summary = Some(NOT_ACCEPTED.into());
+            return Ok(outcome.into());
         }
         let request = self.stored_request(services).await?;
         self.row_json.clone_from(&request.row);
@@ -166,15 +178,6 @@ impl DueJob {
             (AttemptResult::Done, Some(reason)) => {
                 self.summary = Some("the request has failed".into());
                 AttemptResult::Rejected(reason.clone())
-            }
-            (AttemptResult::Rejected(reason), None) => {
-                logging::warn!(
-                    "the reaction `{}` has no record of the successful request {}, since a decider \
-                     has rejected its `on_response`",
-                    self.reaction.name,
-                    request.id
-                );
-                AttemptResult::Rejected(reason)
             }
             (sent, _) => sent,
         })
@@ -211,14 +214,8 @@ impl DueJob {
             command.metadata("identity", IDENTITY).metadata("reaction", &self.reaction.name);
         let precondition = Precondition::default();
         let dispatch = DispatchRequest { precondition, row, ..DispatchRequest::new(envelope) };
-        self.summary = Some("the command was not accepted".into());
-        match services.node.writer.decide(dispatch).await {
-            Ok(Outcome::Accepted { .. }) => AttemptResult::Done,
-            Ok(Outcome::Rejected(reason)) => {
-                AttemptResult::Rejected(RejectionReason::split(&reason).message.into())
-            }
-            Err(error) => error.into(),
-        }
+        self.summary = Some(NOT_ACCEPTED.into());
+        services.node.writer.decide(dispatch).await.map_or_else(Into::into, Into::into)
     }
 
     /// Calls the receiver. Returns the command that follows, or else the end of the attempt.
@@ -371,6 +368,17 @@ impl DueJob {
                 Ok(ReplyCommand { command_type, data, failure: Some(reason) })
             }
             (attempt_result, _) => Err(attempt_result),
+        }
+    }
+}
+
+impl From<Outcome> for AttemptResult {
+    fn from(outcome: Outcome) -> Self {
+        match outcome {
+            Outcome::Accepted { .. } => Self::Done,
+            Outcome::Rejected(reason) => {
+                Self::Rejected(RejectionReason::split(&reason).message.into())
+            }
         }
     }
 }

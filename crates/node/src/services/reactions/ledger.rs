@@ -25,7 +25,8 @@ const KNOWN_ROW_BYTES: u64 = 20;
 /// A job that has no outcome yet.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct ReactionJob {
-    /// The key of its row, or none if the row has left while the work was under way.
+    /// The key of its row, or none if the row has left while the work was under way, or if the
+    /// rules have rejected its response.
     pub(super) key: Option<HashedId>,
     /// The position of the event that made the row appear; 0 for an old row.
     pub(super) position: u64,

@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde_json::Value;
 use utoipa::ToSchema;
 
+use super::action::UNRECORDED;
 use super::columns::ReactionColumns;
 use super::id::HashedId;
 use super::journal::{PauseReason, ReactionJournal};
@@ -187,7 +188,12 @@ impl Services {
         }
         for work in &mut listed.work {
             if let Some(reason) = &mut work.reason {
-                *reason = self.full_reason(reason).await?;
+                *reason = match reason.strip_prefix(UNRECORDED) {
+                    Some(rejection) => {
+                        format!("{UNRECORDED}{}", self.full_reason(rejection).await?)
+                    }
+                    None => self.full_reason(reason).await?,
+                };
             }
             if let Some((id, progress)) = work.request
                 && let Some(request) =

@@ -134,14 +134,25 @@ test("a response waits for rules that can decide it, and is never followed by a 
   assert.deepEqual([site.requests.length, (await told(site)).map(({ status }) => status)], [3, [200]]);
 });
 
-test("an operator is warned if a decider rejects the response to a request that has succeeded", async (context) => {
+test("a success that the rules reject waits for an operator, is not repeated, and holds up nothing", async (context) => {
   const site = await Site.open(context);
-  await release(site, {}, "() => ({ rejected: 'the order is cancelled' })");
+  await release(site, {}, "(_, { row }) => row.due === 'ignored' ? [] : { rejected: 'the order is cancelled' }");
+  site.respond = ({ body }) => ({ status: body.includes("declined") ? 402 : 200 });
 
-  await site.server.post(opened("a"));
+  await site.server.post(opened("a", 1_000), opened("declined"));
 
-  await site.has("r", { rejected: 1 });
-  await until(() => site.server.log.includes(`successful request ${site.requests[0].headers["webhook-id"]}`));
+  await site.has("r", { failed: 1, rejected: 2, rejection: "the order is cancelled" });
+  await site.restart();
+  await site.hasNotice(/waits for an operator: 1/);
+  const [{ id }] = (await site.has("r", { skipped: 0 })).work;
+  for (const query of ["", `?work=${id}`, `?work=${id}&undelivered=true`])
+    assert.deepEqual(await site.ask("POST", `/reactions/retry${query}`), { work: 0 });
+  await site.server.post(closed("a"));
+  await site.server.post(opened("a", "ignored"));
+  const [{ reason, row }] = (await site.has("r", { failed: 1, done: 1 })).work;
+  assert.match(reason, /rejected the response.*: the order is cancelled$/);
+  assert.deepEqual([row.due, site.requests.length], [1_000, 3]);
+  assert.deepEqual(await site.ask("POST", "/reactions/discard"), { work: 1 });
 });
 
 test("a URL keeps its pause and its rate to itself, and the pause shows in the metrics", async (context) => {

@@ -108,7 +108,7 @@ impl Scheduler {
         let trouble = Some(JobFailure::new(WorkState::Failed, NO_RESPONSE));
         if work.delivery.is_none() {
             self.finish(ctx, id, JobOutcome::Left);
-        } else if work.trouble != trouble {
+        } else if work.key.is_some() || work.state() != WorkState::Failed {
             self.unplan(ctx, id);
             self.record(ctx, LedgerChange::Note(id, ReactionJob { key: None, trouble, ..work }));
         }

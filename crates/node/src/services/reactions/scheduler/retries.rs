@@ -6,7 +6,7 @@ use everview_core::{Row, Stale};
 use everview_protocol::definitions::reactions::Reaction;
 
 use super::{STALE_MILLIS, Scheduler, SchedulerContext, SchedulerStage};
-use crate::services::reactions::action::{AttemptResult, DueJob};
+use crate::services::reactions::action::{AttemptResult, DueJob, UNRECORDED};
 use crate::services::reactions::id::HashedId;
 use crate::services::reactions::ledger::{
     DeliveryState, JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState, shortened,
@@ -143,9 +143,12 @@ impl Scheduler {
         match (attempt_result, self.work(ctx, id)) {
             (_, None) => {}
             (AttemptResult::Done, _) => self.finish(ctx, id, JobOutcome::Done),
-            (AttemptResult::Rejected(reason), _) => {
+            (AttemptResult::Rejected(reason), Some(work)) => {
                 self.record(ctx, LedgerChange::Rejection(shortened(reason)));
                 self.finish(ctx, id, JobOutcome::Rejected);
+                if task.work.delivery == Some(DeliveryState::Accepted) {
+                    self.record(ctx, LedgerChange::Note(id, unrecorded(work, reason)));
+                }
             }
             (_, Some(work)) => {
                 self.note_progress(ctx, task, &work);
@@ -204,6 +207,19 @@ impl Scheduler {
         let backoff = job_failure.next - ctx.now;
         self.record(ctx, LedgerChange::Trouble(id, Some(job_failure)));
         backoff
+    }
+}
+
+/// Returns the failed job that tells an operator of a success which the rules have rejected. It has no
+/// row, so that it is never sent again, and later requests of its stream, such as a refund, go on.
+fn unrecorded(work: ReactionJob, rejection: &str) -> ReactionJob {
+    let failure = JobFailure::new(WorkState::Failed, &format!("{UNRECORDED}{rejection}"));
+    ReactionJob {
+        key: None,
+        identity: None,
+        delivery: Some(DeliveryState::Accepted),
+        trouble: Some(JobFailure { attempts: work.attempts() + 1, ..failure }),
+        ..work
     }
 }
 
