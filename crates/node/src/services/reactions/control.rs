@@ -82,15 +82,25 @@ impl Services {
             }
             OperatorDecision::Discard => WorkState::Failed,
         };
+        let restores = journal.restores.clone();
+        // Without a window, the effect of a restore depends on due times, which only the worker has.
+        let progress_of = |work: &ReactionJob| match declared.get(name) {
+            Some(reaction) if window.is_some() => restores.progress(reaction, work, 0),
+            _ => work.progress(0),
+        };
+        // An operator can vouch for these at once, instead of for each when it has become due and failed.
+        let is_doubted_by_restore = |work: &ReactionJob| {
+            work.progress(0).unconfirmed_since.is_none() && progress_of(work).is_missing
+        };
         let open = journal.ledger(name).open.iter().filter(|(id, work)| {
-            work.state() <= last_state
+            (work.state() <= last_state || selection.undelivered && is_doubted_by_restore(work))
                 && selection.work.as_ref().is_none_or(|it| *it == id.to_string())
         });
         let jobs: Vec<_> = open.map(|(id, work)| (*id, work.clone())).collect();
         let mut count = 0;
         let mut urls = Vec::new();
         for (id, work) in jobs {
-            let progress = work.progress(0);
+            let progress = progress_of(&work);
             let change = match decision {
                 OperatorDecision::Discard => LedgerChange::Finish(id, JobOutcome::Discarded),
                 OperatorDecision::Retry => {

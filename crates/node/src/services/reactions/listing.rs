@@ -287,12 +287,15 @@ impl LedgerExcerpt {
                 let due = columns.due(row);
                 entry.row = Some(json(row));
                 columns.all.write_object(row, &mut entry.row_json);
-                if let Some(receiver) = receiver_of(reaction)
-                    && columns.is_overdue(row, clock::now().millis())
+                let is_overdue = columns.is_overdue(row, clock::now().millis());
+                if columns.has_receiver && is_overdue
+                    || reaction.webhook.idempotency_window.is_some()
                 {
-                    entry.lane = columns.lane(&self.salt, work, row);
-                    let progress = self.restores.progress(work, columns.due_millis(row));
+                    let progress = self.restores.progress(reaction, work, columns.due_millis(row));
                     entry.unconfirmed_since = progress.unconfirmed_since.map(time_text);
+                }
+                if let Some(receiver) = receiver_of(reaction).filter(|_| is_overdue) {
+                    entry.lane = columns.lane(&self.salt, work, row);
                     self.explain_backoff(entry, columns.url_id(&self.salt, receiver, row));
                 }
                 entry.due = Some(due.ok().flatten().map(|due| due.to_string()));

@@ -3,8 +3,13 @@
 //! Any request that was due in that gap may have been sent. A restore writes no record of the journal,
 //! since an import may yet bring the later ones from the replaced log. It leaves a `RestoreRecord`,
 //! which the journal adopts before it starts any job.
+//!
+//! An event in the gap may also have made a job due earlier. A reaction with an `idempotency_window`
+//! has asked never to act twice, so all its restored jobs count as sent, whatever their due times are.
 
 mod report;
+
+use everview_protocol::definitions::reactions::Reaction;
 
 use super::journal::ReactionJournal;
 use super::ledger::{LedgerChange, ReactionJob};
@@ -31,8 +36,14 @@ impl RestoreGaps {
     }
 
     /// Returns what the receiver may have seen of a job that is due at a time, also within the gaps.
-    pub(super) fn progress(&self, work: &ReactionJob, due: i64) -> RequestProgress {
+    pub(super) fn progress(
+        &self,
+        reaction: &Reaction,
+        work: &ReactionJob,
+        due: i64,
+    ) -> RequestProgress {
         let mut progress = work.progress(due);
+        let due = if reaction.webhook.idempotency_window.is_some() { i64::MIN } else { due };
         for (record, &start) in self.records.iter().zip(&self.starts).skip(progress.restores) {
             let is_restored = match work.position {
                 0 => work.time <= record.time,

@@ -169,7 +169,7 @@ for (const [move, hasKeys] of [
 
     const said = await replaceLog(site, move, backUp(site), "--until", positions[1], ...(hasKeys ? site.keys : []));
 
-    assert.equal(/`r` has work that is not yet due: 1/.test(said), hasKeys);
+    assert.equal(/may have made due: 1.*\n.* ahead, due 2999/.test(said), hasKeys);
     assert.match(said, /begin paused.*POST \/reactions\/resume/);
     assert.match(
       said,
@@ -209,3 +209,28 @@ for (const [idempotency_window, expected] of [
     assert.deepEqual(await told(site), []);
   });
 }
+
+test("after a restore, the window also holds for jobs that a lost event may have made due", async (context) => {
+  const site = await Site.open(context);
+  await site.define({ r: { at: "due", idempotency_window: "1 second", ordered: false }, plain: { at: "due" } });
+  await site.server.post(opened("early", FUTURE), opened("unsent", FUTURE));
+  await site.has("r", { waiting: 2 });
+  const backup = backUp(site);
+  const end = Date.now() + 1_000;
+
+  const said = await replaceLog(site, "restore", backup);
+  await until(() => end < Date.now());
+  await site.server.post(opened("early", new Date()), opened("new", new Date()));
+
+  const { work } = await site.has("r", { failed: 1, waiting: 1, done: 1 });
+  await site.has("plain", { done: 2 });
+  assert.match(said, new RegExp(`early, due 2999\\S+ id ${work[0].id}.*reaction=r&undelivered=true`, "s"));
+  assert.match(work[0].reason, /may have forgotten/);
+  assert.ok(work[1].unconfirmed_since);
+  await site.ask("POST", "/reactions/discard");
+  assert.deepEqual(await site.ask("POST", "/reactions/retry?reaction=r&undelivered=true"), { work: 1 });
+  await site.restart();
+  await site.has("r", { waiting: 1, done: 1 });
+  await site.server.post(opened("unsent", PAST));
+  await site.has("r", { failed: 0, done: 2 });
+});

@@ -1,11 +1,11 @@
-//! Tells whoever has restored a log which work of its reactions is overdue.
+//! Tells whoever has restored a log which jobs are overdue, and which may have been sent.
 //!
 //! The journal has neither rows nor due times, and lacks the work of the last events. So the views
 //! are folded here, unless the journal shows that there can be no work.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use everview_core::{DefineError, Engine, Key, Limits, Position, Timestamp, Value};
+use everview_core::{DefineError, Engine, Key, Limits, Position, Value};
 use everview_protocol::definitions::reactions::Reaction;
 
 use crate::log::metadata::MetadataReader;
@@ -51,6 +51,14 @@ struct ReplayedViews {
     seen: BTreeMap<String, BTreeSet<Key>>,
 }
 
+/// A line for each job of a reaction that an operator has to know of.
+#[derive(Default)]
+struct RestoredJobs {
+    overdue: Vec<String>,
+    /// The requests that are not yet due by the restored log.
+    later: Vec<String>,
+}
+
 impl RestoredLog<'_> {
     /// Returns the lines for the operator.
     pub fn report(mut self) -> Vec<String> {
@@ -78,34 +86,30 @@ impl RestoredLog<'_> {
         });
         for (name, ledger) in &ledgers {
             let reaction = declared.get(name).map(|it| &**it);
-            let overdue = views.as_ref().ok().and_then(|it| it.overdue(reaction?, ledger, &salt));
-            let kind = if overdue.is_some() { "overdue" } else { "open" };
-            let jobs = overdue.unwrap_or_else(|| {
+            let jobs = views.as_ref().ok().and_then(|it| it.jobs(reaction?, ledger, &salt));
+            let heading = |kind: &str, jobs: &[String]| {
+                format!("the reaction `{name}` has {kind}: {}{}", jobs.len(), warning(reaction))
+            };
+            let Some(RestoredJobs { overdue, later }) = jobs else {
                 lines.push(format!(
                     "note: GET /reactions has the rows and the latest jobs of `{name}`"
                 ));
                 let open = ledger.open.iter();
-                open.map(|(id, work)| format!("id {id}, of event {}", work.position)).collect()
-            });
-            let count = jobs.len();
-            if 0 < count {
+                let open: Vec<_> =
+                    open.map(|(id, work)| format!("id {id}, of event {}", work.position)).collect();
+                list(&mut lines, heading("open work", &open), &open);
+                continue;
+            };
+            list(&mut lines, heading("overdue work", &overdue), &overdue);
+            list(&mut lines, heading("work that a lost event may have made due", &later), &later);
+            if !later.is_empty()
+                && reaction.is_some_and(|it| it.webhook.idempotency_window.is_some())
+            {
                 lines.push(format!(
-                    "the reaction `{name}` has {kind} work: {count}{}",
-                    warning(reaction)
+                    "discard the jobs that the receiver has acted on, and release all others with POST \
+                     /reactions/retry?reaction={name}&undelivered=true"
                 ));
             }
-            lines.extend(jobs.iter().take(MAX_LISTED).map(|job| format!("  {job}")));
-            if MAX_LISTED < count {
-                lines.push(format!("  and {} more: see GET /reactions", count - MAX_LISTED));
-            }
-            let later = views.as_ref().ok().and_then(|it| it.requests_not_due(reaction?));
-            lines.extend(later.filter(|count| 0 < *count).map(|count| {
-                format!(
-                    "the reaction `{name}` has work that is not yet due: {count}. If a dropped event \
-                     made a job due earlier, its request was sent, and is sent again whatever the \
-                     `idempotency_window` says: compare with the receiver's records"
-                )
-            }));
         }
         if !paused.is_empty() {
             lines.push(format!(
@@ -164,44 +168,43 @@ impl RestoredLog<'_> {
 }
 
 impl ReplayedViews {
-    /// Returns the number of a reaction's rows whose requests are due in the future.
-    fn requests_not_due(&self, reaction: &Reaction) -> Option<usize> {
-        let columns =
-            ReactionColumns::of(reaction, &self.engine).ok().filter(|it| it.has_receiver)?;
-        let now = clock::now().millis();
-        Some(
-            all_rows(&self.engine, &reaction.view)
-                .filter(|(_, row)| now < columns.due_millis(row))
-                .count(),
-        )
-    }
-
-    /// Returns a line for each overdue job, or none if the view is not known here.
-    fn overdue(
+    /// Returns none if the view is not known here.
+    fn jobs(
         &self,
         reaction: &Reaction,
         ledger: &JobLedger,
         salt: &[u8; 32],
-    ) -> Option<Vec<String>> {
+    ) -> Option<RestoredJobs> {
         let columns = ReactionColumns::of(reaction, &self.engine).ok()?;
         let is_whole = self.engine.basis(&[&reaction.view]).failed().is_none();
         let seen = self.seen.get(&reaction.name).filter(|_| is_whole)?;
         let now = clock::now().millis();
         let mut without_row: BTreeSet<_> = ledger.open.keys().collect();
-        let mut lines = Vec::new();
+        let mut jobs = RestoredJobs::default();
         for (key, row) in all_rows(&self.engine, &reaction.view) {
             let id = ledger.by_key.get(&key_id(salt, &key)).and_then(|id| without_row.take(id));
-            if columns.is_overdue(&row, now) && (id.is_some() || !seen.contains(&key)) {
+            let is_overdue = columns.is_overdue(&row, now);
+            if (is_overdue || columns.has_receiver) && (id.is_some() || !seen.contains(&key)) {
                 let mut parts: Vec<_> = key.iter().map(Value::to_string).collect();
-                let due = Timestamp::from_millis(columns.due_millis(&row));
-                parts.extend(columns.at.map(|_| format!("due {due}")));
+                parts.extend(columns.due(&row).ok().flatten().map(|due| format!("due {due}")));
                 parts.extend(id.map(|id| format!("id {id}")));
+                let lines = if is_overdue { &mut jobs.overdue } else { &mut jobs.later };
                 lines.push(parts.join(", "));
             }
         }
         without_row.retain(|id| ledger.open[id].delivery.is_some());
-        lines.extend(without_row.iter().map(|id| format!("id {id}, whose row has left")));
-        Some(lines)
+        jobs.overdue
+            .extend(without_row.iter().map(|id| format!("id {id}, which no longer has a row")));
+        Some(jobs)
+    }
+}
+
+/// Adds the first jobs under a heading, if there are any.
+fn list(lines: &mut Vec<String>, heading: String, jobs: &[String]) {
+    lines.extend((!jobs.is_empty()).then_some(heading));
+    lines.extend(jobs.iter().take(MAX_LISTED).map(|job| format!("  {job}")));
+    if MAX_LISTED < jobs.len() {
+        lines.push(format!("  and {} more: see GET /reactions", jobs.len() - MAX_LISTED));
     }
 }
 
