@@ -46,7 +46,7 @@ pub struct DryRun {
     pub still_refused: u64,
     /// The first events of each of these kinds, and the one that was asked for, in order.
     pub refused: Vec<RefusedEvent>,
-    /// The names in the draft that no event has.
+    /// The names in the draft that no event has, and the reactions whose open requests lack its columns.
     pub warnings: Vec<Mistake>,
     /// The [`removed_parts`]. A [`Comparison`] leaves them to its caller, who has the text in use.
     #[serde(default)]

@@ -43,6 +43,7 @@ mod ledger;
 mod listing;
 mod missing;
 mod ordering;
+mod outdated_rows;
 mod receiver_backoff;
 mod request;
 mod restores;

@@ -19,6 +19,7 @@ use crate::http::{Problem, to_its_end};
 use crate::node::{Node, Publication, ReplaceError, for_viewers, hides_parts};
 use crate::platform::logging;
 use crate::rules::{AppModule, RulesError};
+use crate::services::Services;
 use crate::writer::WriteError;
 
 /// How long a request waits for its views, so that it can tell whether they could be built.
@@ -140,7 +141,7 @@ fn publication(
     )
 )]
 pub(crate) async fn define(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     CallerName(by): CallerName,
     Query(ReasonQuery { reason }): Query<ReasonQuery>,
     headers: HeaderMap,
@@ -150,7 +151,7 @@ pub(crate) async fn define(
     let via = if headers.contains_key(header::ORIGIN) { "dashboard" } else { "http" };
     let mut publication = publication(by, via, &reason, &headers)?;
     publication.has_read_part = has_partial_tag(&headers);
-    let replaced = to_its_end(replace(node, text.clone(), publication)).await?;
+    let replaced = to_its_end(replace(services, text.clone(), publication)).await?;
     let body = replaced.map_err(|error| placed(error, &text))?;
     Ok((StatusCode::ACCEPTED, tag(body.version), axum::Json(body)).into_response())
 }
@@ -177,7 +178,7 @@ pub(crate) async fn define(
     )
 )]
 pub(crate) async fn replace_app(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     CallerName(by): CallerName,
     Query(ReasonQuery { reason }): Query<ReasonQuery>,
     headers: HeaderMap,
@@ -187,8 +188,8 @@ pub(crate) async fn replace_app(
     let module = AppModule::new("app.js".into(), text);
     let app = module.hash.clone();
     let replacing = async move {
-        let definitions = node.prepare_app(module).await?;
-        replace(node, definitions, publication).await
+        let definitions = services.node.prepare_app(module).await?;
+        replace(services, definitions, publication).await
     };
     let body = Replacement { app: Some(app), ..to_its_end(replacing).await?? };
     Ok((StatusCode::ACCEPTED, axum::Json(body)))
@@ -205,14 +206,19 @@ pub(super) struct Replacement {
     version: Option<u64>,
     /// The parts that only the old definitions have.
     removed: Vec<String>,
+    /// The reactions whose open requests lack columns of the new views.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<Mistake>,
 }
 
 /// Replaces the definitions. If their views are not built soon, it returns, and the build goes on.
 async fn replace(
-    node: Arc<Node>,
+    services: Arc<Services>,
     text: String,
     publication: Publication,
 ) -> Result<Replacement, ReplaceError> {
+    let warnings = services.outdated_row_warnings(&text).await.map_err(ReplaceError::Share)?;
+    let node = Arc::clone(&services.node);
     let begun = node.begin_define(&text, &publication).await?;
     let removed = removed_parts(&node.definitions().await, &text);
     let views = node.views.clone();
@@ -230,12 +236,13 @@ async fn replace(
                     building: Some(BuildProgress { done, total }),
                     version: None,
                     removed,
+                    warnings,
                 });
             }
         },
     };
     let building = begun.map(|Progress { total, .. }| BuildProgress { done: total, total });
-    Ok(Replacement { app: None, building, version: finished?, removed })
+    Ok(Replacement { app: None, building, version: finished?, removed, warnings })
 }
 
 /// Finishes a replacement whose request is answered.

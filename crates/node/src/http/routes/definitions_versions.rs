@@ -79,6 +79,7 @@ async fn replay(
     };
     let removed = removed_parts(in_use, &draft);
     let copied = newly_read(in_use, &draft);
+    let warnings = services.outdated_row_warnings(&draft).await?;
     let forecast = services.forecast_reactions(&draft).await?;
     let mut run =
         services.node.views.dry_run(draft, event, forecast).await?.map_err(
@@ -90,6 +91,7 @@ async fn replay(
         )?;
     run.removed = removed;
     run.copied = copied;
+    run.warnings.extend(warnings);
     Ok(run)
 }
 

@@ -166,6 +166,7 @@ impl DueJob {
             return Ok(outcome.into());
         }
         let request = self.stored_request(services).await?;
+        self.check_columns(services, &request)?;
         self.row_json.clone_from(&request.row);
         let reply = match self.reply.take() {
             Some(reply) => reply,

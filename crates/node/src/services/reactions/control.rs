@@ -9,6 +9,7 @@ use utoipa::IntoParams;
 use super::imports::{ImportRecord, ImportStage, ImportStep};
 use super::journal::ReactionJournal;
 use super::ledger::{DeliveryState, JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState};
+use super::outdated_rows::OUTDATED;
 use super::receiver_backoff::receiver_of;
 use super::request::{ERASED, EXPIRED, RequestProgress};
 use super::settings::secret_of;
@@ -291,9 +292,8 @@ fn lasting_failure(
     if selection.vouches_for(work) || selection.work.is_some() && work.key.is_some() {
         return None;
     }
-    if work.key.is_none()
-        || failure.reason == ERASED && work.progress(0).unconfirmed_since.is_some()
-    {
+    let is_unusable = failure.reason == ERASED || failure.reason.starts_with(OUTDATED);
+    if work.key.is_none() || is_unusable && work.progress(0).unconfirmed_since.is_some() {
         return Some(failure);
     }
     // The worker may still have the response to an accepted request, which then needs no repeat.
@@ -307,7 +307,7 @@ fn retried(
     mut progress: RequestProgress,
     selection: &WorkSelection,
 ) -> ReactionJob {
-    let has_expired = work.trouble.take().is_some_and(|failure| failure.reason == EXPIRED);
+    let reason = work.trouble.take().map(|failure| failure.reason).unwrap_or_default();
     if progress.unconfirmed_since.is_none() {
         return work;
     }
@@ -316,9 +316,10 @@ fn retried(
         progress.unconfirmed_since = None;
         progress.is_missing = false;
         work.delivery = None;
-    } else if has_expired && selection.work.is_some() {
+    } else if selection.work.is_some() {
         // Whoever retries all jobs after an outage has not looked for this one at the receiver.
-        progress.is_forced = true;
+        progress.is_forced |= reason == EXPIRED;
+        progress.allows_old_row |= reason.starts_with(OUTDATED);
     }
     ReactionJob { request: Some(progress.into()), ..work }
 }

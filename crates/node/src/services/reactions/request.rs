@@ -60,6 +60,9 @@ pub(super) struct RequestProgress {
     /// True if an operator has allowed a repeat beyond the window, which then begins again.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_forced: bool,
+    /// True if an operator has allowed the rules to get its row, although the view has further columns.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) allows_old_row: bool,
 }
 
 impl RequestProgress {
@@ -113,8 +116,9 @@ impl RequestTemplate {
         })
     }
 
-    pub(super) fn id(&self) -> HashedId {
-        HashedId::of(&[0; 32], serde_json::json!(self).to_string().as_bytes())
+    /// Names it with the columns of its view, so that a refused request is made anew if either changes.
+    pub(super) fn id(&self, columns: &[String]) -> HashedId {
+        HashedId::of(&[0; 32], serde_json::json!([self, columns]).to_string().as_bytes())
     }
 
     /// Returns the present reaction with these fields. While it has the same receiver, its credentials
@@ -153,7 +157,7 @@ pub(super) struct StoredRequest {
     pub(super) stream: Option<String>,
 }
 
-fn request_record(job: HashedId, number: u32) -> String {
+pub(super) fn request_record(job: HashedId, number: u32) -> String {
     format!("reactions/request/{job}/{number}")
 }
 

@@ -7,7 +7,7 @@ import { test } from "node:test";
 
 import { listen, until } from "../network.mjs";
 import { event } from "../server.mjs";
-import { FUTURE, LOST, opened, PAST, release, Site, TASKS, told } from "./site.mjs";
+import { FUTURE, LOST, moduleOf, opened, PAST, release, Site, TASKS, told } from "./site.mjs";
 
 const ONCE = { attempts: 1, on_failure: undefined };
 
@@ -60,6 +60,35 @@ test("a repeat is the first request, and the rules get its row, after a change, 
   assert.deepEqual(sent(site), [sent(site)[0], sent(site)[0]]);
   const { subject, data } = (await site.events()).find(({ type }) => type === "Told");
   assert.deepEqual([subject, data.row], ["first", { subject: "a", due: "first" }]);
+});
+
+test("a release warns of requests that lack a new column, and they wait for a retry by their id", async (context) => {
+  const site = await Site.open(context);
+  const options = { ...ONCE, post: `${site.url}/{{row.subject}}` };
+  await release(site, options);
+  site.respond = ({ url }) => (url === "/lost" ? LOST : { status: 429 });
+  await site.server.post(opened("lost", 1), opened("refused", 2));
+  await site.has("r", { failed: 1, retrying: 1 });
+  await site.ask("POST", "/reactions/pause");
+  await until(async () => !(await site.has("r", {})).work[1].unconfirmed_since);
+  const renamed = { ...options, views: { tasks: { key: "subject", on: { Opened: { set: { total: "data.due" } } } } } };
+
+  const run = await site.ask("POST", "/app/dry-run", moduleOf(site, renamed));
+  const { warnings } = await release(site, renamed);
+
+  assert.match(warnings[0].message, /reactions\.r.*without `total`.*operator: 1/);
+  assert.deepEqual(run.warnings, warnings);
+  site.respond = () => ({});
+  await site.ask("POST", "/reactions/resume");
+  await site.has("r", { done: 1 });
+  await site.ask("POST", "/reactions/retry");
+  const [{ id, reason }] = (await site.has("r", { failed: 1 })).work;
+  assert.match(reason, /lacks `total`$/);
+  assert.deepEqual(await site.ask("POST", "/reactions/retry"), { work: 0 });
+  await site.ask("POST", `/reactions/retry?work=${id}`);
+  await site.has("r", { done: 2 });
+  const [refused, lost] = await told(site);
+  assert.deepEqual([refused.row.total, lost.row.due], [2, 1]);
 });
 
 test("a request on which nobody has acted can be corrected, under a new id if the receiver knows the old", async (context) => {

@@ -114,11 +114,13 @@ export class Site {
   }
 }
 
-/** Releases rules that store what `on_response` and `on_failure` get. */
-export function release(site, options, decide = "(_, data) => [{ type: 'Told', data }]") {
-  const parts = site.definitions({ r: { on_response: "Tell", on_failure: "Tell", ...options } });
+/** Returns a module whose rules store what `on_response` and `on_failure` get. */
+export function moduleOf(site, { views, ...options } = {}, decide = "(_, data) => [{ type: 'Told', data }]") {
+  const parts = site.definitions({ r: { on_response: "Tell", on_failure: "Tell", ...options } }, views);
   const decider = `{ source: "/", initial() {}, evolve() {}, decide: { Tell: ${decide} } }`;
-  return site.ask("PUT", "/app", `export default { ...${parts}, deciders: [${decider}] }`);
+  return `export default { ...${parts}, deciders: [${decider}] }`;
 }
+
+export const release = (site, options, decide) => site.ask("PUT", "/app", moduleOf(site, options, decide));
 
 export const told = async (site) => (await site.events()).filter(({ type }) => type === "Told").map(({ data }) => data);

@@ -83,9 +83,10 @@ impl Scheduler {
         mut progress: RequestProgress,
     ) -> Option<RequestProgress> {
         let mut work = self.work(ctx, id)?;
-        let template = RequestTemplate::of(reaction)?.id();
+        let template = RequestTemplate::of(reaction)?.id(self.columns.all.names());
         if !progress.must_repeat(template, work.trouble.is_none()) {
             progress.number += 1;
+            progress.allows_old_row = false;
             progress.template = template;
             progress.url = self.columns.url_id(&ctx.salt, receiver_of(reaction)?, row);
         }
