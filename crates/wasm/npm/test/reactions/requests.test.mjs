@@ -263,3 +263,22 @@ test("after a restore, the window also holds for jobs that a lost event may have
   await site.server.post(opened("unsent", PAST));
   await site.has("r", { failed: 0, done: 2 });
 });
+
+test("an erasure destroys a request with data of a joined stream, which only the row's key names", async (context) => {
+  const site = await Site.open(context, withKeys);
+  const people = { key: "subject", on: { Joined: { set: { mail: "data.mail" } } } };
+  const mails = { sql: "SELECT t.subject, p.mail FROM tasks t LEFT JOIN people p ON p.subject = t.due" };
+  await site.define({ r: { view: "mails", identity: "subject", ...ONCE } }, { tasks: TASKS, people, mails });
+  site.respond = () => LOST;
+  await site.server.post(...["ann", "twin"].map((name) => event(name, "Joined", name, { mail: "same@mail" })));
+  await site.server.post(opened("a", "ann"));
+  await site.has("r", { failed: 1 });
+  // The row keeps its values, so a request that was merely hidden would be repeated.
+  await site.server.post(opened("a", "twin"));
+
+  await site.ask("DELETE", "/streams/ann");
+
+  await site.ask("POST", "/reactions/retry");
+  assert.match((await site.has("r", { failed: 1 })).work[0].reason, /request was erased/);
+  assert.deepEqual(await site.ask("POST", "/reactions/retry"), { work: 0 });
+});
