@@ -13,6 +13,7 @@
 
 mod backup;
 mod bloom;
+mod bulk_load;
 mod checkpointer;
 mod copy;
 #[doc(hidden)]
@@ -24,6 +25,7 @@ mod erasable_keys;
 mod erased;
 mod erasing;
 mod event;
+mod external_sort;
 mod file;
 mod fingerprint;
 #[doc(hidden)]
@@ -60,6 +62,7 @@ use everview_cluster::{History, Term};
 use everview_core::Position;
 use rusqlite::{Connection, TransactionBehavior};
 
+use self::bulk_load::BulkLoad;
 use self::checkpointer::Checkpointer;
 use self::disk_full::FullDisk;
 use self::erasing::ErasureState;
@@ -102,6 +105,7 @@ pub struct SqliteLog {
     end: LogTail,
     shared: Arc<SharedReadState>,
     indexer: Indexer,
+    bulk_load: Option<BulkLoad>,
     lookups: RefCell<LookupCache>,
     wear: KeyWear,
     erasing: ErasureState,
@@ -186,6 +190,9 @@ impl SqliteLog {
         };
         let (history, end) = terms::read(&connection)?;
         let shared = SharedReadState::new(end.position, keys);
+        if full_disk.is_none() {
+            recovery::finish_bulk_load(&file, &connection, &shared, end)?;
+        }
         let indexer = recovery::read_latest(&file, &connection, &shared)?;
         recovery::check_receipts(&connection)?;
         recovery::check_index(&connection, &shared, indexer.indexed)?;
@@ -199,6 +206,7 @@ impl SqliteLog {
             end,
             shared: Arc::new(shared),
             indexer,
+            bulk_load: None,
             lookups: RefCell::default(),
             wear: KeyWear::default(),
             erasing: ErasureState::default(),

@@ -121,6 +121,15 @@ impl Replica {
 
     /// Copies the entries up to this one at least.
     pub(super) fn read_in_batches(&mut self, last: u64) -> Result<(), LogError> {
+        // Sorting writes the whole index, which pays only if much of the log is missing.
+        if self.mark.number < last / 2 {
+            self.copy.begin_bulk_load();
+        }
+        let copied = self.copy_batches(last);
+        self.copy.end_bulk_load().and(copied)
+    }
+
+    fn copy_batches(&mut self, last: u64) -> Result<(), LogError> {
         let mut pages = self.store.read_ahead(self.mark.number, last, BATCH_BYTES)?;
         let mut unread = VecDeque::new();
         self.report_progress(last);

@@ -11,13 +11,12 @@ use std::path::{Path, PathBuf};
 use everview_cluster::History;
 use everview_core::Position;
 
+use super::bulk_load::build_index;
 use super::definitions::StoredDefinitions;
 use super::encryption::LogKeys;
 use super::event::{self, StoredEvent};
 use super::file;
 use super::fingerprint::Fingerprint;
-use super::index::RecentEntries;
-use super::indexer::{Indexer, MAX_PERIOD};
 use super::locations::FileLocations;
 use super::point_in_time::{self, MetadataSource, RestorePoint, RestoreRewind};
 use super::reader::{PAGE, SqliteReader};
@@ -240,7 +239,7 @@ fn erasures_of_replaced(
 fn copy(
     from: &SqliteReader,
     contents: &BackupContents,
-    to: &Path,
+    path: &Path,
     keys: Option<&LogKeys>,
 ) -> Result<(History, LogTail), LogError> {
     let seal = file::seal_of(&from.connection)?.or(keys.map(LogKeys::seal_of_log));
@@ -249,12 +248,10 @@ fn copy(
     let mut tombstones = contents.tombstones.clone().unwrap_or_default();
     tombstones.0.values_mut().for_each(|slot| *slot = None);
     let (history, _) = terms::read(&from.connection)?;
-    let to = file::make(to, seal)?;
+    let to = file::make(path, seal)?;
     // An incomplete copy is deleted, so it needs neither a journal nor a sync.
     to.pragma_update_and_check(None, "journal_mode", "off", |_| Ok(()))?;
     to.pragma_update(None, "synchronous", "off")?;
-    let recent = RecentEntries::default();
-    let mut indexer = Indexer::new(Position::START);
     let mut end = LogTail::default();
     let mut slots = HashMap::new();
     while end.position < head {
@@ -272,12 +269,9 @@ fn copy(
         let transaction = to.unchecked_transaction()?;
         event::insert(&transaction, &events)?;
         end = events.last().map_or(end, StoredEvent::end);
-        recent.add(&events);
-        if end.position == head || 2 * MAX_PERIOD <= indexer.lag(end) {
-            indexer.write_all(&transaction, &recent, end)?;
-        }
         transaction.commit()?;
     }
+    build_index(path, &to, Position::START, end)?;
     let history = terms::copy(&history, end, &to)?;
     let transaction = to.unchecked_transaction()?;
     let insert = |receipt: &EncodedReceipt| {

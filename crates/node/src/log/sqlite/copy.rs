@@ -88,6 +88,7 @@ impl SqliteLog {
         self.term = None;
         self.end = LogTail::default();
         self.indexer = Indexer::new(Position::START);
+        self.bulk_load = None;
         self.lookups.take();
         Ok(())
     }

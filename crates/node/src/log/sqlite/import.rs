@@ -11,6 +11,7 @@ use everview_core::json::Json;
 use everview_core::{NewEvent, Position};
 use rusqlite::Connection;
 
+use super::bulk_load::BulkLoad;
 use super::fingerprint::Fingerprint;
 use super::index::IndexColumn;
 use super::receipts::{self, EncodedReceipt};
@@ -36,6 +37,7 @@ pub struct MovedEvent {
 #[derive(Debug, Clone, Copy)]
 pub struct MovedFrom {
     pub position: Position,
+    pub(super) version: u64,
     pub(super) slot: Option<u32>,
     pub(crate) is_erased: bool,
 }
@@ -169,7 +171,8 @@ impl SqliteLog {
             return Err(LogError::Other(problem.into()));
         }
         let is_whole = after.is_some();
-        self.with_connection(|log, connection| {
+        let mut new_streams = Vec::new();
+        let made = self.with_connection(|log, connection| {
             let file = connection.transaction()?;
             let keys = log.shared.keys.as_deref();
             log.lookups.borrow_mut().prepare(&log.file, events.len())?;
@@ -181,7 +184,7 @@ impl SqliteLog {
                 let names = moved.names.map(|name| log.name_of(name, moved.hidings));
                 let StreamEnd { version, slot } = match streams.get(&names[0]) {
                     Some(&end) => end,
-                    None => log.last(&file, IndexColumn::Stream, names[0])?.unwrap_or_default().1,
+                    None => log.stream_before(&file, moved, names[0])?,
                 };
                 let is_erased = |slot: Option<u32>| {
                     keys.zip(slot).map_or(Ok(false), |(keys, slot)| keys.subjects.is_erased(slot))
@@ -203,6 +206,9 @@ impl SqliteLog {
                 let kept = moved.from.and_then(|from| from.slot).filter(|_| is_whole);
                 let slot =
                     keys.map(|keys| slot.map_or_else(|| choose(keys, kept), Ok)).transpose()?;
+                if version == 0 {
+                    new_streams.push((names[0], slot.filter(|_| slot != kept)));
+                }
                 if was_erased {
                     made.erasures.0.insert(names[0], slot);
                 }
@@ -219,7 +225,32 @@ impl SqliteLog {
                 made.arrivals.push(ImportOutcome::Stored { position, version, is_new: true });
             }
             Ok(made)
-        })
+        })?;
+        if let Some(BulkLoad { moved_slots }) = &mut self.bulk_load {
+            for (stream, moved_slot) in new_streams {
+                // Rows that were prepared and not written may have given it another slot.
+                moved_slots.remove(&stream);
+                moved_slots.extend(moved_slot.map(|slot| (stream, slot)));
+            }
+        }
+        Ok(made)
+    }
+
+    /// Returns the state of an event's stream before it. A bulk load takes that from the source, since
+    /// the index lacks the loaded events. So it has to copy whole streams.
+    fn stream_before(
+        &self,
+        file: &Connection,
+        moved: &MovedEvent,
+        stream: Fingerprint,
+    ) -> Result<StreamEnd, LogError> {
+        let indexed = self.last(file, IndexColumn::Stream, stream)?.unwrap_or_default().1;
+        let Some((load, from)) = self.bulk_load.as_ref().zip(moved.from) else {
+            return Ok(indexed);
+        };
+        let version = from.version.saturating_sub(1);
+        let slot = indexed.slot.or(load.moved_slots.get(&stream).copied()).or(from.slot);
+        Ok(StreamEnd { version, slot: slot.filter(|_| 0 < version) })
     }
 
     /// Returns the outcome for an event whose source and id the log has.

@@ -13,9 +13,10 @@ use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use everview_core::Position;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
-use super::StreamEnd;
 use super::event::StoredEvent;
 use super::fingerprint::Fingerprint;
+use super::insert::{insert_rows, statements};
+use super::{LogTail, StreamEnd};
 use crate::log::LogError;
 
 /// Half of a fingerprint, and the position of an event that has it.
@@ -213,6 +214,21 @@ impl RecentEntries {
 pub(super) fn lacks(event: &str) -> LogError {
     let detail = format!("its index lacks {event} (a restore of its own file makes a new index)");
     LogError::Corrupt { detail }
+}
+
+/// Writes entries to the file. It may have some of them since an earlier start.
+pub(super) fn insert(connection: &Connection, entries: &[IndexEntry]) -> rusqlite::Result<()> {
+    let insert = statements!("INSERT OR IGNORE INTO entries", "(?,?)");
+    insert_rows(connection, insert, entries, |statement, first, (half, position)| {
+        statement.raw_bind_parameter(first, half)?;
+        statement.raw_bind_parameter(first + 1, position)
+    })
+}
+
+/// Records that the file has all entries up to an event.
+pub(super) fn set_indexed(connection: &Connection, end: LogTail) -> rusqlite::Result<()> {
+    let replace = "INSERT OR REPLACE INTO indexed (rowid, position, checksum) VALUES (1, ?1, ?2)";
+    connection.execute(replace, params![end.position.get().cast_signed(), end.checksum]).map(drop)
 }
 
 /// Returns the position up to which the file has all entries.

@@ -5,10 +5,9 @@
 //! before it began. A start builds the others from the events.
 
 use everview_core::Position;
-use rusqlite::{Connection, params};
+use rusqlite::Connection;
 
-use super::index::{IndexEntry, RecentEntries};
-use super::insert::{insert_rows, statements};
+use super::index::{self, IndexEntry, RecentEntries};
 use super::terms::LogTail;
 
 /// The events from one sweep to the next: the length of the log divided by the last number, but
@@ -105,16 +104,9 @@ impl Indexer {
             return Ok(SweepStep::default());
         };
         let (entries, next) = recent.first_from(bucket, most);
-        // The file may have some of them since an earlier start.
-        let insert = statements!("INSERT OR IGNORE INTO entries", "(?,?)");
-        insert_rows(connection, insert, &entries, |statement, first, (half, position)| {
-            statement.raw_bind_parameter(first, half)?;
-            statement.raw_bind_parameter(first + 1, position)
-        })?;
+        index::insert(connection, &entries)?;
         if next.is_none() {
-            let replace =
-                "INSERT OR REPLACE INTO indexed (rowid, position, checksum) VALUES (1, ?1, ?2)";
-            connection.execute(replace, params![end.position.get().cast_signed(), end.checksum])?;
+            index::set_indexed(connection, end)?;
         }
         Ok(SweepStep { entries, next })
     }
@@ -136,18 +128,5 @@ impl Indexer {
         if period <= self.lag(end) || self.period_bytes(end) <= self.lag_bytes {
             self.sweep.get_or_insert(IndexSweep { bucket: 0, end, lag_bytes: self.lag_bytes });
         }
-    }
-
-    /// Writes all entries of a log that ends at `end`.
-    pub(super) fn write_all(
-        &mut self,
-        connection: &Connection,
-        recent: &RecentEntries,
-        end: LogTail,
-    ) -> rusqlite::Result<()> {
-        self.sweep = Some(IndexSweep { bucket: 0, end, lag_bytes: self.lag_bytes });
-        let step = self.write(connection, recent, usize::MAX)?;
-        self.wrote(&step, recent);
-        Ok(())
     }
 }

@@ -8,9 +8,9 @@ use everview_core::Position;
 use rusqlite::Connection;
 
 use super::index::{self, IndexEntry};
-use super::indexer::Indexer;
+use super::indexer::{Indexer, MAX_PERIOD};
 use super::reader::{PAGE, SharedReadState};
-use super::{event, file, salvage};
+use super::{LogTail, bulk_load, event, file, salvage};
 use crate::log::LogError;
 
 /// How many of the last events are always checked, and also decrypted, as far as they have at most so
@@ -54,15 +54,44 @@ fn sizes(
     rows.collect()
 }
 
+fn index_end(connection: &Connection) -> Result<Position, LogError> {
+    // The event at which the index ends may be damaged. Then all entries are built anew.
+    let end = salvage::unless_damaged(index::indexed(connection).map_err(LogError::from))?;
+    Ok(end.unwrap_or_default())
+}
+
+/// Completes the file's index if it lacks more events than sweeps ever leave. If one of them is damaged
+/// or the disk is full, [`read_latest`] keeps their entries in memory instead.
+pub(super) fn finish_bulk_load(
+    file: &Path,
+    connection: &Connection,
+    shared: &SharedReadState,
+    end: LogTail,
+) -> Result<(), LogError> {
+    let index_end = index_end(connection)?;
+    if end.position.get().saturating_sub(index_end.get()) <= 4 * MAX_PERIOD {
+        return Ok(());
+    }
+    for after in (index_end.get()..end.position.get()).step_by(PAGE) {
+        let until = Position::new(after + PAGE as u64).min(end.position);
+        entries(connection, shared, Position::new(after), until, false)?;
+        if shared.damaged().is_some() {
+            return Ok(());
+        }
+    }
+    match bulk_load::build_index(file, connection, index_end, end) {
+        Err(LogError::Full) => Ok(()),
+        built => built,
+    }
+}
+
 /// Reads the last events, and returns the state of the file's index.
 pub(super) fn read_latest(
     file: &Path,
     connection: &Connection,
     shared: &SharedReadState,
 ) -> Result<Indexer, LogError> {
-    // The event at which the index ends may be damaged. Then all entries are built anew.
-    let index_end = salvage::unless_damaged(index::indexed(connection).map_err(LogError::from))?;
-    let index_end = index_end.unwrap_or_default();
+    let index_end = index_end(connection)?;
     let head = shared.head();
     // Another process may have written since the head was read.
     let index_end = index_end.min(head);

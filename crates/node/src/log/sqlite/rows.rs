@@ -141,13 +141,15 @@ impl SqliteLog {
             self.with_connection(|log, connection| log.commit(connection, make))?;
         self.end = end;
         self.advance_watermark(last_receipt);
-        self.lookups.get_mut().wrote(&events, &step.entries);
-        self.indexer.wrote(&step, &self.shared.recent);
         // The entries come first: readers expect them for every event up to the head.
-        self.shared.recent.add(&events);
+        if self.bulk_load.is_none() {
+            self.lookups.get_mut().wrote(&events, &step.entries);
+            self.indexer.wrote(&step, &self.shared.recent);
+            self.shared.recent.add(&events);
+            self.indexer.add_bytes(bytes_of(&events));
+            self.indexer.begin_if_due(end);
+        }
         self.shared.set_head(end.position);
-        self.indexer.add_bytes(bytes_of(&events));
-        self.indexer.begin_if_due(end);
         self.keep_up_erasures(before);
         if let Some(connection) = &self.connection {
             self.checkpointer.after_commit(connection);
@@ -190,8 +192,12 @@ impl SqliteLog {
         for (count, receipt) in rows.appended {
             receipt.at(Position::new(self.end.position.get() + count)).insert(&transaction)?;
         }
-        let most = self.indexer.pace(events.len(), bytes_of(&events), end);
-        let step = self.indexer.write(&transaction, &self.shared.recent, most)?;
+        let step = if self.bulk_load.is_some() {
+            SweepStep::default()
+        } else {
+            let most = self.indexer.pace(events.len(), bytes_of(&events), end);
+            self.indexer.write(&transaction, &self.shared.recent, most)?
+        };
         transaction.commit()?;
         Ok(WrittenBatch { events, end, step, last_receipt })
     }

@@ -217,7 +217,7 @@ impl SourceLog {
             let position = record.position;
             let damaged = |detail| LogError::Damaged { position, detail };
             let event = parser.parse(&record.json).map_err(|error| damaged(error.to_string()))?;
-            let from = Some(MovedFrom { position, slot, is_erased });
+            let from = Some(MovedFrom { position, version: record.version, slot, is_erased });
             Ok(MovedEvent { names, hidings, event, json: record.json, from })
         };
         stored.into_iter().map(moved).collect()

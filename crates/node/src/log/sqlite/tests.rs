@@ -1,5 +1,6 @@
 //! Tests of the log on disk.
 
+mod bulk_load;
 mod damage;
 mod erasure;
 mod growth;

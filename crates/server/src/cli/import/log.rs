@@ -193,7 +193,8 @@ fn move_whole(
             terms.partition_point(|term| Some(term.first) <= moved.from.map(|it| it.position));
         terms[..begun].last().copied()
     };
-    for_each_page(source, after, tally, |page, tally| {
+    target.log().begin_bulk_load();
+    let copied = for_each_page(source, after, tally, |page, tally| {
         for events in page.chunk_by(|one, other| term_of(one) == term_of(other)) {
             let term = term_of(&events[0]);
             if let Some(term) =
@@ -209,7 +210,10 @@ fn move_whole(
             }
         }
         Ok(())
-    })?;
+    });
+    let indexed = target.log().end_bulk_load();
+    copied?;
+    indexed?;
     let others = move_receipts(source, target, None, tally)?;
     if 0 < others {
         let others = counted(others, "receipt or metadata record", "receipts and metadata records");
