@@ -41,6 +41,7 @@ mod owner;
 #[doc(hidden)]
 mod point_in_time;
 mod reader;
+mod reader_registry;
 mod receipts;
 mod recovery;
 mod restores;
@@ -64,7 +65,6 @@ use rusqlite::{Connection, TransactionBehavior};
 
 use self::bulk_load::BulkLoad;
 use self::checkpointer::Checkpointer;
-use self::disk_full::FullDisk;
 use self::erasing::ErasureState;
 use self::fingerprint::Fingerprint;
 use self::index::IndexColumn;
@@ -73,6 +73,7 @@ use self::key_usage::KeyWear;
 use self::lookups::LookupCache;
 use self::point_in_time::MetadataSource;
 use self::reader::{SharedReadState, SqliteReader};
+use self::reader_registry::ReaderRegistry;
 use self::terms::LogTail;
 use self::watermark::Watermark;
 use super::{Draft, Erasure, EventLog, IdempotencyRecord, LogError, LogReader, new_term};
@@ -104,6 +105,7 @@ pub struct SqliteLog {
     term: Option<Term>,
     end: LogTail,
     shared: Arc<SharedReadState>,
+    readers: ReaderRegistry,
     indexer: Indexer,
     bulk_load: Option<BulkLoad>,
     lookups: RefCell<LookupCache>,
@@ -113,8 +115,8 @@ pub struct SqliteLog {
     cut: Option<u64>,
     /// None for the copy of a shared log, which gets a lost end from the store.
     watermark: Option<Watermark>,
-    /// Some from a start on a full disk until there is room.
-    full_disk: Option<FullDisk>,
+    /// True from a start on a full disk until there is room.
+    is_disk_full: bool,
     /// Locks the folder while the log is open.
     _lock: FileLock,
 }
@@ -180,8 +182,8 @@ impl SqliteLog {
         if !file.try_exists()? {
             file::create(&file, seal)?;
         }
-        let full_disk = disk_full::is_full(&file).then(FullDisk::default);
-        let connection = if full_disk.is_some() {
+        let is_disk_full = disk_full::is_full(&file);
+        let connection = if is_disk_full {
             let connection = file::open_to_read(&file)?;
             file::check_seal(&file, file::seal_of(&connection)?, seal)?;
             connection
@@ -189,8 +191,8 @@ impl SqliteLog {
             file::open(&file, seal)?
         };
         let (history, end) = terms::read(&connection)?;
-        let shared = SharedReadState::new(end.position, keys);
-        if full_disk.is_none() {
+        let shared = Arc::new(SharedReadState::new(end.position, keys));
+        if !is_disk_full {
             recovery::finish_bulk_load(&file, &connection, &shared, end)?;
         }
         let indexer = recovery::read_latest(&file, &connection, &shared)?;
@@ -198,13 +200,14 @@ impl SqliteLog {
         recovery::check_index(&connection, &shared, indexer.indexed)?;
         Ok(Self {
             checkpointer: Checkpointer::new(&file),
+            readers: ReaderRegistry::new(&file, Arc::clone(&shared)),
             file,
             connection: Some(connection),
             history: shared.shown(&history),
             stored: history,
             term: None,
             end,
-            shared: Arc::new(shared),
+            shared,
             indexer,
             bulk_load: None,
             lookups: RefCell::default(),
@@ -213,7 +216,7 @@ impl SqliteLog {
             most_bytes: None,
             cut,
             watermark,
-            full_disk,
+            is_disk_full,
             _lock: lock,
         })
     }
@@ -337,7 +340,7 @@ impl SqliteLog {
     ) -> Result<T, LogError> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
-            None if self.full_disk.is_some() => file::open_to_read(&self.file)?,
+            None if self.is_disk_full => file::open_to_read(&self.file)?,
             None => self.open_again()?,
         };
         let done = task(self, &mut connection);
@@ -464,7 +467,7 @@ impl EventLog for SqliteLog {
     fn lead(&mut self) -> Result<Term, LogError> {
         let marked = self.watermark.as_ref().map(Watermark::epoch).unwrap_or_default();
         let term = new_term(self.stored.epoch().max(marked), self.end.position)?;
-        if self.full_disk.is_some() {
+        if self.is_disk_full {
             // It is written when there is room, before its first event.
             self.stored = terms::followed_by(&self.stored, term);
             self.enter(term);
@@ -529,11 +532,7 @@ impl EventLog for SqliteLog {
     }
 
     fn reader(&self) -> Result<Box<dyn LogReader>, LogError> {
-        if let Some(disk) = &self.full_disk {
-            return Ok(disk.reader(self));
-        }
-        let connection = file::open_to_read(&self.file)?;
-        Ok(Box::new(SqliteReader { connection, shared: Arc::clone(&self.shared) }))
+        self.readers.reader()
     }
 }
 

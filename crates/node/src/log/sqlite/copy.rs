@@ -23,7 +23,7 @@ impl SqliteLog {
     pub(crate) fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
         let mut copy = Self::open_locked(folder, file::lock(folder)?, keys, None)?;
         copy.term = copy.stored.last();
-        if copy.full_disk.is_none() {
+        if !copy.is_disk_full {
             copy.with_connection(|_, connection| Ok(set_up(connection)?))?;
         }
         copy.with_connection(|_, connection| check_notes(connection))?;

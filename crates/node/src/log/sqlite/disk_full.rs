@@ -1,19 +1,16 @@
 //! A log that is opened on a full disk. It is only read until there is room.
 //!
 //! SQLite may then have no room for the index of its write-ahead log, and keeps it in memory. No
-//! connection of the process can write until all such connections are closed. So the readers share
-//! one, which the writer can close.
+//! connection of the process can write until all such connections are closed. So the writer closes
+//! those of the readers too.
 
 use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::path::Path;
 
-use everview_core::Position;
 use rusqlite::{Connection, ErrorCode};
 
-use super::reader::{SharedReadState, SqliteReader};
 use super::{LogKeys, ROOM, SqliteLog, copy, file, terms};
-use crate::log::{LogError, LogReader, Record};
+use crate::log::LogError;
 
 /// Returns true if the disk of a file has no room to begin writing. Only a write also notices quotas.
 pub(super) fn is_full(file: &Path) -> bool {
@@ -33,28 +30,6 @@ pub(super) fn with_cause(error: LogError) -> LogError {
     if code == Some(ErrorCode::ReadOnly) { LogError::Full } else { error }
 }
 
-/// The state that a log shares with the readers that it gave out on a full disk.
-#[derive(Debug, Clone, Default)]
-pub(super) struct FullDisk(Arc<Mutex<FullDiskState>>);
-
-#[derive(Debug, Default)]
-struct FullDiskState {
-    /// None until it is needed.
-    reader: Option<SqliteReader>,
-    has_room: bool,
-}
-
-impl FullDisk {
-    fn state(&self) -> MutexGuard<'_, FullDiskState> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn reader(&self, log: &SqliteLog) -> Box<dyn LogReader> {
-        let shared = Arc::clone(&log.shared);
-        Box::new(FullDiskReader { disk: self.clone(), file: log.file.clone(), shared, own: None })
-    }
-}
-
 impl SqliteLog {
     /// Opens the log for writing, if the disk was full so far.
     ///
@@ -62,16 +37,17 @@ impl SqliteLog {
     ///
     /// [`LogError::Full`] while it still is.
     pub(super) fn resume_writing(&mut self) -> Result<(), LogError> {
-        let Some(disk) = self.full_disk.clone() else { return Ok(()) };
+        if !self.is_disk_full {
+            return Ok(());
+        }
         if is_full(&self.file) {
             return Err(LogError::Full);
         }
-        let mut state = disk.state();
-        state.reader = None;
+        let readers = self.readers.clone();
+        let _closed = readers.close();
         self.connection = None;
         self.connection = Some(self.open_with_room()?);
-        state.has_room = true;
-        self.full_disk = None;
+        self.is_disk_full = false;
         self.advance_watermark(None);
         Ok(())
     }
@@ -89,64 +65,5 @@ impl SqliteLog {
             transaction.commit()?;
         }
         Ok(connection)
-    }
-}
-
-/// A reader that gets a connection of its own once there is room.
-#[derive(Debug)]
-struct FullDiskReader {
-    disk: FullDisk,
-    file: PathBuf,
-    shared: Arc<SharedReadState>,
-    own: Option<SqliteReader>,
-}
-
-impl FullDiskReader {
-    fn run<T>(
-        &mut self,
-        task: impl FnOnce(&mut SqliteReader) -> Result<T, LogError>,
-    ) -> Result<T, LogError> {
-        let mut state = Some(self.disk.state()).filter(|state| !state.has_room);
-        let place = state.as_mut().map_or(&mut self.own, |state| &mut state.reader);
-        if let Some(reader) = place {
-            return task(reader);
-        }
-        let connection = file::open_to_read(&self.file)?;
-        task(place.insert(SqliteReader { connection, shared: Arc::clone(&self.shared) }))
-    }
-}
-
-impl LogReader for FullDiskReader {
-    fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
-        self.run(|reader| reader.read(after, most))
-    }
-
-    fn stream(
-        &mut self,
-        stream: &str,
-        after: Position,
-        most: usize,
-    ) -> Result<Vec<Record>, LogError> {
-        self.run(|reader| reader.stream(stream, after, most))
-    }
-
-    fn stream_after(&mut self, stream: &str, version: u64) -> Result<Vec<Record>, LogError> {
-        self.run(|reader| reader.stream_after(stream, version))
-    }
-
-    fn positions(
-        &mut self,
-        stream: &str,
-        range: (Position, Position),
-    ) -> Result<Vec<Position>, LogError> {
-        self.run(|reader| reader.positions(stream, range))
-    }
-
-    fn verify(&mut self) -> Result<(), LogError> {
-        self.run(SqliteReader::verify)
-    }
-
-    fn back_up(&mut self, file: &Path) -> Result<(), LogError> {
-        self.run(|reader| reader.back_up(file))
     }
 }
