@@ -33,6 +33,7 @@ pub use node::TimeAhead;
 pub use platform::tls::CertificateError;
 pub use server::everview::{Error, Everview, NamedView, Result};
 pub use server::{Running, ServeError, Server};
+pub use services::compaction::CompactionSchedule;
 pub use services::reactions::{ReactionCall, ReactionError};
 pub use services::region::Region;
 pub use services::sources::Source;

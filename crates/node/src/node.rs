@@ -30,6 +30,7 @@ mod erasure;
 mod health;
 mod health_monitor;
 mod hooks;
+mod log_switch;
 mod membership;
 mod memory_pool;
 mod paging;
@@ -68,6 +69,7 @@ use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
 pub(crate) use health::NodeFailure;
 pub(crate) use hooks::NodeHooks;
+use log_switch::LogSwitch;
 pub(crate) use memory_pool::{MemoryPool, MemoryReservation};
 use paging::ResponseMemory;
 pub(crate) use paging::{PAGE_BYTES, Pager, ResponseReservation};
@@ -104,6 +106,7 @@ pub(crate) struct Node {
     pub(crate) keys: Option<Arc<LogKeys>>,
     /// The head of the log before the writer ran.
     pub(crate) head_at_start: Position,
+    pub(crate) log_switch: LogSwitch,
     hooks: OnceLock<Weak<dyn NodeHooks>>,
     erasures: ErasureQueue,
     /// Locked while definitions are replaced.
@@ -153,6 +156,7 @@ impl Node {
         folder.as_deref().into_iter().for_each(crate::log::close_to_others);
         let hold = TransactionHold::of(log);
         let head = hold.head(log);
+        let log_switch = LogSwitch::new(log);
         let budget = MemoryBudget::new(setup.memory);
         let feed = Arc::new(CommitFeed::new(FollowerHistories::of(log), head, budget.blocks()));
         let readers = ReaderPool::new([log.reader()?, log.reader()?]);
@@ -210,6 +214,7 @@ impl Node {
             memory: budget,
             keys,
             head_at_start: head,
+            log_switch,
             hooks: OnceLock::new(),
             erasures: ErasureQueue::default(),
             definitions: definitions.into(),
@@ -323,6 +328,10 @@ impl Node {
         self.stopping.send_replace(is_stopping);
     }
 
+    pub(crate) fn is_stopping(&self) -> bool {
+        *self.stopping.borrow()
+    }
+
     /// Waits until the node is stopping.
     pub(crate) async fn stopping(&self) {
         // This cannot fail: the sender is a field of the node.
@@ -343,6 +352,10 @@ fn publisher(
         LogChange::Term(histories) => {
             views.begin_term(histories.of_log.clone());
             feed.begin(histories);
+        }
+        LogChange::Replaced(histories, head) => {
+            recent.erase();
+            feed.rewrite(histories, head);
         }
         LogChange::Rewritten { histories, head, erased } => {
             recent.erase();

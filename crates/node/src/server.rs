@@ -20,6 +20,7 @@
 
 mod app_file;
 mod check;
+mod compaction;
 mod engine;
 mod error;
 pub(crate) mod everview;
@@ -43,6 +44,7 @@ use serde::de::DeserializeOwned;
 
 use crate::cluster::SharedLog;
 use crate::http::AllowedOrigins;
+use crate::services::compaction::CompactionSchedule;
 use crate::services::example::ExamplePast;
 use crate::services::reactions::{
     ReactionCall, ReactionError, ReactionFunctions, ReactionSettings,
@@ -94,6 +96,7 @@ pub struct Server {
     shared_log: Option<SharedLog>,
     source: Option<Source>,
     region: Option<Region>,
+    compaction: Option<CompactionSchedule>,
     reactions: ReactionSettings,
     functions: ReactionFunctions,
 }
@@ -135,6 +138,7 @@ impl Server {
             shared_log: None,
             source: None,
             region: None,
+            compaction: None,
             reactions: ReactionSettings::default(),
             functions: ReactionFunctions::default(),
             tables: Domain::new(),

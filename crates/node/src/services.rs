@@ -3,16 +3,18 @@
 //! - `reactions` runs a command, a webhook or a function for each row that appears in a view.
 //! - `sources` turns the changes of a database's tables into events.
 //! - `status` measures health, followers, uptime and incidents.
+//! - `compaction` replaces the log by one that has only what is still wanted.
 //! - `region` exchanges events with the log of another region.
 //! - `example` sends the commands of a made-up shop.
 //!
-//! `Services` owns the `Node` and the state that the first three share with requests. Their tasks
+//! `Services` owns the `Node` and the state that the first four share with requests. Their tasks
 //! start when the node listens. The other two need only the node.
 //!
 //! The node does not import its services, since that would be a dependency cycle. Where a service
 //! must take part in a change of definitions, an erasure or a health check, the node calls
 //! `NodeHooks`. `Services` implements that trait, and the node holds it by a weak reference.
 
+pub mod compaction;
 pub mod example;
 pub mod reactions;
 pub mod region;
@@ -29,6 +31,7 @@ use everview_protocol::definitions::sources::SourceTable;
 use crate::log::LogError;
 use crate::node::{Node, NodeHooks, NodeSetup, NodeThreads, ReplaceError};
 use crate::writer::{NodeLog, WriteError};
+use compaction::{CompactionSchedule, CompactionState};
 use reactions::{ReactionSettings, Reactions};
 use sources::{Source, SourceWatch};
 use status::StatusState;
@@ -37,6 +40,7 @@ use status::StatusState;
 pub(crate) struct Services {
     pub(crate) node: Arc<Node>,
     pub(crate) reactions: Reactions,
+    pub(crate) compaction: CompactionState,
     source: SourceWatch,
     status: StatusState,
 }
@@ -46,6 +50,7 @@ pub(crate) struct Services {
 pub(crate) struct ServiceSettings {
     pub(crate) reactions: ReactionSettings,
     pub(crate) source: Option<Source>,
+    pub(crate) compaction: Option<CompactionSchedule>,
 }
 
 impl Services {
@@ -60,7 +65,9 @@ impl Services {
         let source = SourceWatch::new(settings.source, &definitions);
         let (node, threads) = Node::start(folder, log, setup, source.owns_tables())?;
         let reactions = Reactions::new(settings.reactions, &definitions, node.head_at_start);
-        let services = Arc::new(Self { node, reactions, source, status: StatusState::default() });
+        let compaction = CompactionState::new(settings.compaction);
+        let services =
+            Arc::new(Self { node, reactions, compaction, source, status: StatusState::default() });
         services.node.set_hooks(Arc::<Self>::downgrade(&services));
         Ok((services, threads))
     }

@@ -87,6 +87,7 @@ use scans::LatestQuery;
 use slice_relations::SliceRelations;
 use spill::SpillSettings;
 pub(crate) use streams::LogStreams;
+pub(crate) use views_thread::NextViews;
 use views_thread::ViewsThread;
 
 /// How long the start of a node waits for its views, so that the first requests find them.
@@ -125,6 +126,8 @@ enum ViewsMessage {
         erased: BTreeSet<String>,
     },
     Erasure(Arc<ErasurePlan>, ErasureStep),
+    /// A step of the views of a compacted log.
+    NextLog(Box<dyn FnOnce(&mut ViewsThread) + Send>),
     /// A term has begun, and the log has this history now.
     Term(History),
     /// The views may be others now, at the same position.

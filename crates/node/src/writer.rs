@@ -191,6 +191,7 @@ enum WriterJob {
     ReadOnly(ReadOnlyTask),
     Erase(EraseRequest, ReplySender<EraseOutcome>),
     Cluster(ClusterJob, ReplySender<()>),
+    ReplaceLog(local_log::ReplaceLog),
 }
 
 /// A job with its trace context and the time at which it was sent.

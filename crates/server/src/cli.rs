@@ -4,7 +4,7 @@
 //! standard error and an exit code. The node itself is in `everview-node`.
 //!
 //! - `serve` makes a `Server` from its options. With `main_with`, a program adds Rust code to it.
-//! - `backup`, `verify`, `import` and `erase` maintain a log.
+//! - `backup`, `verify`, `import`, `compact` and `erase` maintain a log.
 //! - `replay` and `capsule` fold files without a node, and `study` simulates clusters.
 //!
 //! # Settings become arguments
@@ -18,6 +18,7 @@ mod backup;
 mod budget;
 mod capsule;
 mod certificate;
+mod compact;
 mod drop_source;
 mod erase;
 mod import;
@@ -66,6 +67,8 @@ enum Command {
     Restore(backup::RestoreOptions),
     /// Add event files, a backup or the log of a node to a node or a store
     Import(Box<import::ImportOptions>),
+    /// Write a new log without the old events that nothing needs, or with only some tenants
+    Compact(Box<compact::CompactOptions>),
     /// Check a log or a backup to its end
     Verify(Box<verify::VerifyOptions>),
     /// Remove what nodes have made in the database of --source
@@ -83,7 +86,7 @@ pub fn main() -> ExitCode {
     main_with(|server| server)
 }
 
-/// Does the same, and lets `extend` add Rust code to the node of `serve`.
+/// Does the same, and lets `extend` add Rust code to the node of `serve`, and to the views that `compact` compares.
 pub fn main_with(extend: fn(Server) -> Server) -> ExitCode {
     let (Arguments { command }, settings) = match settings::read() {
         Ok(read) => read,
@@ -123,6 +126,7 @@ pub fn main_with(extend: fn(Server) -> Server) -> ExitCode {
             Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),
             Err(error) => Err((error.to_string(), error.exit_code())),
         },
+        Command::Compact(options) => return options.run(extend),
         Command::Source(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Verify(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Replay(options) => match replay::run(&options) {

@@ -18,7 +18,7 @@ pub(crate) enum Role {
     Writer,
     /// Also defines views, and reads metrics.
     Operator,
-    /// Also erases subjects.
+    /// Also erases subjects, and compacts the log.
     Admin,
 }
 
@@ -144,7 +144,7 @@ impl RequiredPermission {
                 Err(_) => (Write, RequestTarget::Everything),
             },
             ("DELETE", "/streams/{stream}") => (Erase, RequestTarget::Stream(name())),
-            ("POST", "/erasures" | "/erasures/dry-run") => (Erase, RequestTarget::Everything),
+            ("POST", "/erasures" | "/erasures/dry-run" | "/compactions") => (Erase, RequestTarget::Everything),
             ("PUT", "/definitions" | "/app")
             | ("GET", "/metrics" | "/reactions" | "/reactions/secret" | "/application/commands")
             | (
@@ -154,6 +154,7 @@ impl RequiredPermission {
                 | "/boards"
                 | "/cluster/leader"
                 | "/cluster/remove"
+                | "/compactions/dry-run"
                 | "/reactions/pause"
                 | "/reactions/resume"
                 | "/reactions/retry"

@@ -24,6 +24,8 @@ pub(crate) enum LogChange {
     Released(Position),
     /// A term has begun, and the log has these histories now.
     Term(FollowerHistories),
+    /// A compacted log with these histories and this head has replaced the old one. The views know that already.
+    Replaced(FollowerHistories, Position),
     /// Events of the past have changed, and the log has these histories and this head now.
     Rewritten {
         histories: FollowerHistories,
@@ -116,6 +118,12 @@ impl CommitPublisher {
 
     pub(crate) fn begin_term(&mut self, log: &dyn EventLog) {
         (self.send)(LogChange::Term(FollowerHistories::of(log)));
+    }
+
+    /// Takes a compacted log.
+    pub(crate) fn replaced(&mut self, log: &dyn EventLog) {
+        (self.send)(LogChange::Replaced(FollowerHistories::of(log), log.head()));
+        self.hold.send_replace(TransactionHold::default());
     }
 
     /// Takes a log whose past has changed, with the new names of erased streams.

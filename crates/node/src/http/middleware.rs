@@ -8,4 +8,5 @@ pub(super) mod body_limits;
 pub(super) mod cors;
 pub(super) mod forward;
 pub(super) mod gzip;
+pub(super) mod log_switch;
 pub(super) mod preconditions;

@@ -8,6 +8,7 @@ pub(super) mod batch;
 mod boards;
 mod changes;
 mod commands;
+mod compaction;
 pub(crate) mod dashboard;
 mod definitions;
 mod definitions_versions;
@@ -59,6 +60,8 @@ pub(super) fn interface() -> OpenApiRouter<RouteState> {
         .routes(routes!(erasure::erase))
         .routes(routes!(erasure::erase_all))
         .routes(routes!(erasure::dry_run_erasure))
+        .routes(routes!(compaction::compact))
+        .routes(routes!(compaction::dry_run_compaction))
         .routes(routes!(commands::known, batch::dispatch))
         .routes(routes!(commands::dispatch))
         .routes(routes!(views::list))

@@ -2,10 +2,13 @@
 //!
 //! They are stored as the receipts for commands are, so they are encrypted, shared and backed up with
 //! the log, and never change. Unlike events they have no position, and reach no view or follower.
+//!
+//! A compaction carries over only the records that `services/compaction/metadata.rs` lists.
 
 use everview_core::Position;
 use everview_protocol::definitions::{NO_APP, app_of};
 use everview_protocol::release::DefinitionsVersion;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::LogError;
@@ -44,11 +47,9 @@ pub(crate) const RESTORES: MetadataSeries = MetadataSeries("restores");
 pub(crate) const PARTS: MetadataSeries = MetadataSeries("parts");
 
 /// The cursors of the source.
-#[cfg(feature = "postgres")]
 pub(crate) const SOURCE_CURSORS: MetadataSeries = MetadataSeries("sources");
 
 /// The states of the source's tables.
-#[cfg(feature = "postgres")]
 pub(crate) const SOURCE_STATES: MetadataSeries = MetadataSeries("sources/state");
 
 /// The metadata record with the random bytes from which the salt of reactions and the secret of
@@ -110,6 +111,35 @@ impl RestoreRecord {
         let last = RESTORES.last(read_metadata)?.map_or(0, |(number, _)| number);
         Ok(Some((RESTORES.name(last + 1), serde_json::json!(self).to_string())))
     }
+}
+
+/// Says that a log was written by a compaction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CompactionRecord {
+    /// When the compaction ended, in milliseconds since 1970.
+    pub(crate) time: i64,
+    /// The time from which the log has all events. It is none if only groups were ever left out.
+    pub(crate) complete_since: Option<i64>,
+    /// The head of the new log.
+    pub position: u64,
+    /// An epoch above all those of the old log.
+    pub(crate) epoch: u64,
+}
+
+impl CompactionRecord {
+    pub(crate) const NAME: &str = "compaction";
+
+    /// Returns the record of a log, or none if the log was never compacted.
+    pub fn read(read_metadata: &mut MetadataReader<'_>) -> Result<Option<Self>, LogError> {
+        read_metadata(Self::NAME)?.map(|text| parse_metadata(Self::NAME, &text)).transpose()
+    }
+}
+
+/// Reads the JSON of a metadata record.
+pub(crate) fn parse_metadata<T: DeserializeOwned>(name: &str, text: &str) -> Result<T, LogError> {
+    serde_json::from_str(text).map_err(|error| LogError::Corrupt {
+        detail: format!("the metadata record `{name}` cannot be read: {error}"),
+    })
 }
 
 /// Returns the key under which a metadata record is stored. No header can hold it.

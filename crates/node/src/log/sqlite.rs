@@ -5,6 +5,7 @@
 //! FOLDER/watermark       how far the log had come
 //! FOLDER/log/log.sqlite  the log; the latest writes may be in log.sqlite-wal
 //! FOLDER/log.1           a log that was replaced by a restored one
+//! FOLDER/archives/1      a log that was replaced by a compacted one
 //! ```
 //!
 //! SQLite first writes a group of events to its write-ahead log, so one `fsync` puts the group on
@@ -15,11 +16,13 @@ mod backup;
 mod bloom;
 mod bulk_load;
 mod checkpointer;
+pub(crate) mod compaction;
 mod copy;
 #[doc(hidden)]
 pub(super) mod definitions;
 mod definitions_mismatch;
 mod disk_full;
+mod dropped_streams;
 mod encryption;
 mod erasable_keys;
 mod erased;
@@ -118,7 +121,7 @@ pub struct SqliteLog {
     /// True from a start on a full disk until there is room.
     is_disk_full: bool,
     /// Locks the folder while the log is open.
-    _lock: FileLock,
+    lock: FileLock,
 }
 
 /// The free space, in bytes, that a full log needs before it accepts events again.
@@ -152,6 +155,7 @@ impl SqliteLog {
     /// As those of [`SqliteLog::open`], and when these are not the keys of the log.
     pub fn open_with(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
         let lock = file::lock(folder)?;
+        compaction::remove_unfinished(folder)?;
         let mut log = Self::open_locked(folder, lock, keys, Some(Watermark::open(folder)?))?;
         if let Some(keys) = log.keys() {
             log.resume_erasures(&keys)?;
@@ -217,7 +221,7 @@ impl SqliteLog {
             cut,
             watermark,
             is_disk_full,
-            _lock: lock,
+            lock,
         })
     }
 
@@ -379,8 +383,16 @@ impl SqliteLog {
         connection: &Connection,
         column: IndexColumn,
         name: Fingerprint,
-    ) -> rusqlite::Result<Option<(Position, StreamEnd)>> {
-        self.lookups.borrow_mut().last(connection, &self.shared.recent, column, name)
+    ) -> Result<Option<(Position, StreamEnd)>, LogError> {
+        let last = self.lookups.borrow_mut().last(connection, &self.shared.recent, column, name)?;
+        if last.is_some()
+            || !self.erasing.has_dropped_streams
+            || !matches!(column, IndexColumn::Stream)
+        {
+            return Ok(last);
+        }
+        let slot = dropped_streams::slot_of(connection, name)?;
+        Ok(slot.map(|slot| (Position::START, StreamEnd { version: 0, slot: Some(slot) })))
     }
 
     fn stream_end(
@@ -509,8 +521,8 @@ impl EventLog for SqliteLog {
 
     fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError> {
         let name = self.shared.hide(event::identity_of(source, id));
-        let last = self
-            .look_up(|log, connection| Ok(log.last(connection, IndexColumn::Identity, name)?));
+        let last =
+            self.look_up(|log, connection| log.last(connection, IndexColumn::Identity, name));
         Ok(last?.map(|(position, _)| position))
     }
 
@@ -529,6 +541,10 @@ impl EventLog for SqliteLog {
 
     fn open_erasable(&mut self, record: &str) -> Result<Option<String>, LogError> {
         self.with_metadata(|_, source| source.open_erasable(record))
+    }
+
+    fn as_sqlite(&mut self) -> Option<&mut SqliteLog> {
+        Some(self)
     }
 
     fn reader(&self) -> Result<Box<dyn LogReader>, LogError> {

@@ -65,6 +65,11 @@ pub(crate) enum AuditAction {
         /// The effects of all streams that were erased together. None if they are unknown.
         views: Option<Vec<ErasureEffect>>,
     },
+    LogCompacted {
+        by: Option<String>,
+        dropped_events: u64,
+        changed_views: Vec<String>,
+    },
     SubjectErasedAgain {
         stream: String,
     },

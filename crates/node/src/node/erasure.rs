@@ -65,7 +65,7 @@ pub(crate) struct ErasureReport {
 pub(super) struct ErasureQueue {
     waiting: Mutex<VecDeque<ErasureRequest>>,
     /// Held by the task that erases.
-    running: tokio::sync::Mutex<()>,
+    pub(super) running: tokio::sync::Mutex<()>,
 }
 
 struct ErasureRequest {

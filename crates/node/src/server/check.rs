@@ -64,6 +64,7 @@ impl Server {
             self.check_listener_setup(listener_setup, &mut report);
         }
         self.check_folder(&mut report);
+        report.unless_failed(self.check_compaction());
         let keys = report.unless_failed(keys::open(&self));
         match (&keys, &self.log_keys) {
             (Some(Some((_, warning))), Some(file)) => {

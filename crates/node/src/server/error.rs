@@ -26,6 +26,9 @@ pub enum ServeError {
     /// The settings of the source cannot be used.
     #[error("{0}")]
     Source(String),
+    /// The schedule of compactions cannot be used.
+    #[error("{0}")]
+    Compaction(String),
     /// The address is in use, or the process may not listen on it.
     #[error("cannot listen at {address}: {error}. Choose another address with --listen")]
     Listen {

@@ -26,6 +26,7 @@ impl Server {
         let mut listener_setup = self.listener_setup()?;
         let app = self.open_app()?;
         let source = self.checked_source()?;
+        self.check_compaction()?;
         let keys = self.open_keys()?;
         listener_setup.functions = Arc::new(self.functions);
         self.reactions.functions = Arc::downgrade(&listener_setup.functions);
@@ -74,7 +75,7 @@ impl Server {
         };
         let own = self.certificate.as_ref().map(|files| &files[..]);
         let exchange = self.region.map(|region| RegionExchange::new(region, own)).transpose()?;
-        let settings = ServiceSettings { reactions, source };
+        let settings = ServiceSettings { reactions, source, compaction: self.compaction };
         let everview = Everview::start(Some(self.folder.clone()), log, setup, settings)?;
         app.iter().try_for_each(|app| app.check(everview.node()))?;
         let running = listener_setup.open(everview)?;
@@ -87,6 +88,7 @@ impl Server {
         if let Some(app) = app {
             running.spawn("module file", app.watch(Arc::clone(&node), self.folder));
         }
+        running.spawn("compaction", Arc::clone(running.everview().services()).compact_regularly());
         exchange.map(|it| it.start(&node)).transpose().map_err(ServeError::System)?;
         if let Some(rate) = self.example {
             running.spawn("example", example::run(Arc::clone(&node), rate, self.example_past));

@@ -31,6 +31,7 @@
 mod action;
 mod chain;
 mod columns;
+mod compaction;
 mod control;
 mod forecast;
 mod function;
@@ -69,6 +70,7 @@ use crate::services::Services;
 use crate::views::NodeStopped;
 use crate::writer::WriteError;
 use columns::ReactionColumns;
+pub(crate) use compaction::OpenWork;
 pub(crate) use control::WorkSelection;
 pub(crate) use function::ReactionFunctions;
 pub use function::{ReactionCall, ReactionError};
@@ -162,6 +164,8 @@ pub(crate) struct Reactions {
     summary: Mutex<ReactionsSummary>,
     /// Locked by the worker. A program may listen at several addresses, and each starts one.
     task_lock: tokio::sync::Mutex<()>,
+    /// True while a compaction waits for that lock.
+    is_suspending: watch::Sender<bool>,
 }
 
 impl Reactions {
@@ -175,6 +179,7 @@ impl Reactions {
             synced_until: AtomicI64::new(i64::MIN),
             summary: Mutex::default(),
             task_lock: tokio::sync::Mutex::default(),
+            is_suspending: watch::Sender::new(false),
         }
     }
 

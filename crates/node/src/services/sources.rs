@@ -100,6 +100,11 @@ impl SourceWatch {
         }
     }
 
+    /// Makes the source read its progress from the log again.
+    pub(crate) fn restart(&self) {
+        self.tables.send_modify(|_| {});
+    }
+
     /// Returns false for a node of a developer or a test without a database. There, appends fill the views.
     pub(crate) fn owns_tables(&self) -> bool {
         self.settings.is_some() || !development::is_on()

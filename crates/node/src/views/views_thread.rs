@@ -6,6 +6,7 @@
 
 mod background;
 mod erasing;
+mod next_log;
 mod start;
 
 use std::cell::OnceCell;
@@ -29,6 +30,7 @@ use super::{
 use crate::log::ERASED_STREAM;
 use crate::platform::logging;
 use erasing::PreparedErasure;
+pub(crate) use next_log::NextViews;
 use start::restore;
 
 /// The maximum number of events that are read from the log at a time.
@@ -65,6 +67,8 @@ pub(super) struct ViewsThread {
     erasing: Option<PreparedErasure>,
     /// The number of erasures that were begun. Each has a folder of that name.
     erasures: u64,
+    /// The views of a compacted log, until the node switches to it.
+    next: Option<(BoundedEngine, ViewArchive)>,
     archive: ViewArchive,
     /// The label of the snapshots of `current`.
     label: String,
@@ -117,6 +121,7 @@ impl ViewsThread {
             past: FarPast::default(),
             erasing: None,
             erasures: 0,
+            next: None,
             archive,
             label,
             take_suppressed: 0.0,
@@ -293,6 +298,7 @@ impl ViewsThread {
                 self.current.folded.unchecked = u64::MAX;
             }
             ViewsMessage::Erasure(plan, step) => self.handle_erasure(plan, step),
+            ViewsMessage::NextLog(step) => step(self),
             ViewsMessage::Rewritten { history, head, erased } => {
                 self.archive.set_history(history);
                 self.dry_runs.give_up();

@@ -9,7 +9,8 @@ use everview_core::Position;
 use super::commit_batch::{BatchParts, CommitBatch};
 use super::trial::OWN_TRIAL_TIME;
 use super::{
-    ClusterJob, EraseOutcome, EraseRequest, WriteError, WriterJob, WriterRequest, WriterThread,
+    ClusterJob, EraseOutcome, EraseRequest, ReplySender, SourceReceipt, WriteError, Writer,
+    WriterJob, WriterRequest, WriterThread,
 };
 use crate::feed::CommitPublisher;
 use crate::log::EventLog;
@@ -25,6 +26,23 @@ pub(super) struct OwnLog {
 impl AsMut<dyn EventLog> for OwnLog {
     fn as_mut(&mut self) -> &mut (dyn EventLog + 'static) {
         &mut *self.log
+    }
+}
+
+pub(super) type ReplaceLog = Box<dyn FnOnce(&mut dyn EventLog, &mut CommitPublisher) + Send>;
+
+impl Writer {
+    /// Runs a task that may replace a node's own log, between two groups.
+    pub(crate) async fn replace_log<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut dyn EventLog, &mut CommitPublisher) -> T + Send + 'static,
+    ) -> Result<T, WriteError> {
+        let job = |reply: ReplySender<T>| {
+            WriterJob::ReplaceLog(Box::new(|log, publisher| {
+                drop(reply.send(Ok(task(log, publisher))));
+            }))
+        };
+        self.send(job).await
     }
 }
 
@@ -106,6 +124,9 @@ impl WriterThread<OwnLog> {
                 let result = self.add_metadata_records(group, &metadata_records);
                 group.reply_later(result, reply);
             }
+            WriterJob::Source(batch, reply) if batch.epoch != self.log.log.history().epoch() => {
+                drop(reply.send(Ok(SourceReceipt::Overtaken)));
+            }
             WriterJob::Source(batch, reply) => {
                 self.begin_anew(group);
                 let result = self.add_batch(group, batch);
@@ -127,6 +148,12 @@ impl WriterThread<OwnLog> {
             }
             // A node on its own leads, has every event, and has nobody to notify.
             WriterJob::Cluster(_, reply) => drop(reply.send(Ok(()))),
+            WriterJob::ReplaceLog(replace) => {
+                self.begin_anew(group);
+                replace(&mut *self.log.log, &mut self.log.publisher);
+                self.rules.forget(&self.bus);
+                *group = self.new_group();
+            }
             WriterJob::ReadOnly(task) => self.run_read_only(task),
         }
     }

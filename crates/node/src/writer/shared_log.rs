@@ -77,6 +77,8 @@ impl WriterThread<Replica> {
             let is_overdue = TICK < stepped.elapsed();
             match if is_overdue { Err(TryRecvError::Empty) } else { jobs.try_recv() } {
                 Ok((_, WriterJob::ReadOnly(task), _)) => self.run_read_only(task),
+                // No node replaces a shared log.
+                Ok((_, WriterJob::ReplaceLog(_), _)) => {}
                 Ok((trace, job, sent)) => {
                     new.push(PendingJob { job, trace, deadline: sent + TIMEOUT });
                 }
@@ -192,6 +194,7 @@ impl WriterThread<Replica> {
             | WriterJob::LimitedAppend(..)
             | WriterJob::Command(..)
             | WriterJob::Metadata(..)
+            | WriterJob::ReplaceLog(_)
             | WriterJob::ReadOnly(_) => {
                 return self.write_group(jobs);
             }
@@ -316,7 +319,11 @@ impl WriterJob {
                 append.events.iter().any(|(event, _)| event.source != OWN_SOURCE)
             }
             Self::LimitedAppend(..) | Self::Command(..) | Self::Source(..) => true,
-            Self::Metadata(..) | Self::ReadOnly(_) | Self::Erase(..) | Self::Cluster(..) => false,
+            Self::Metadata(..)
+            | Self::ReadOnly(_)
+            | Self::Erase(..)
+            | Self::Cluster(..)
+            | Self::ReplaceLog(_) => false,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use everview_core::{NewEvent, Position};
+use everview_core::{Epoch, NewEvent, Position};
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::commit_batch::{CommitBatch, Savepoint};
@@ -29,6 +29,8 @@ pub(crate) struct SourceBatch {
     pub(crate) metadata_records: Vec<(String, String)>,
     /// True if nobody may see the events before a later batch.
     pub(crate) is_held: bool,
+    /// The epoch in which the source has read its progress. On a node's own log, only a compaction ends it.
+    pub(crate) epoch: Epoch,
 }
 
 /// The result of a [`SourceBatch`].
@@ -37,7 +39,8 @@ pub(crate) enum SourceReceipt {
     /// The batch is written, apart from the events that the log has. For these sources, it has one of
     /// them with other content.
     Written { differing: BTreeSet<String> },
-    /// Nothing is written, since another node has taken the name of a metadata record.
+    /// Nothing is written, since another node has taken the name of a metadata record, or the log was
+    /// compacted.
     Overtaken,
 }
 
@@ -126,7 +129,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         group: &mut CommitBatch,
         batch: SourceBatch,
     ) -> Result<SourceReceipt, WriteError> {
-        let SourceBatch { events, mut metadata_records, is_held } = batch;
+        let SourceBatch { events, mut metadata_records, is_held, .. } = batch;
         let start = group.savepoint();
         let hold = *self.hold.borrow();
         metadata_records.extend((hold.is_on() != is_held).then(|| hold.toggle(group.after)));

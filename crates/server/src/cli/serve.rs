@@ -22,6 +22,7 @@ use everview_node::services::sources::Source;
 use everview_protocol::definitions::span;
 
 use super::budget::BudgetOption;
+use super::compact::ScheduleOptions;
 use super::settings::{self, ServeSettings};
 use super::{Arguments, Command};
 use signals::Signals;
@@ -151,6 +152,9 @@ pub(crate) struct ServeOptions {
 
     #[command(flatten)]
     source: Option<Source>,
+
+    #[command(flatten)]
+    compaction: ScheduleOptions,
 }
 
 /// A rate of commands that is no number or out of range.
@@ -318,6 +322,7 @@ fn server(options: ServeOptions) -> Server {
     server = options.shared.into_iter().fold(server, Server::shared_log);
     server = options.region.into_iter().fold(server, Server::region);
     server = options.source.into_iter().fold(server, Server::source);
+    server = options.compaction.schedule().into_iter().fold(server, Server::compaction);
     if options.unguarded {
         server = server.unguarded();
     }

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use everview_node::log::metadata::CompactionRecord;
 use everview_node::log::{
     COPY, FileLocations, LogError, LogKeys, RestorePoint, SECRETS, SourceLog, SqliteLog,
 };
@@ -55,6 +56,16 @@ pub(super) fn moment(
             log.restore_point_at(time, |note| eprint_line(&format!("everview: note: {note}")))?
         }
     };
+    if let Some(moment) = moment
+        && let Ok(Some(compaction)) = CompactionRecord::read(&mut |name| log.metadata_record(name))
+        && moment.position.get() < compaction.position
+    {
+        eprint_line(&format!(
+            "everview: note: the log was compacted at event {}. Up to there, it lacks the dropped events and the \
+             jobs of reactions. The archive of that compaction has both",
+            compaction.position
+        ));
+    }
     // A log can be restored without its keys, and up to its damage.
     if let Some(last) = moment.map(|it| it.position).filter(|last| 0 < last.get())
         && let Ok(events) = log.events(last.previous())

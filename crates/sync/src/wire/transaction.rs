@@ -25,6 +25,15 @@ pub fn mark(json: &mut String) {
     json.extend([MARK, "}"]);
 }
 
+/// Removes the [`mark`] from the JSON of an event, if it has one.
+#[doc(hidden)]
+pub fn unmark(json: &mut String) {
+    if let Some(rest) = json.strip_suffix('}').and_then(|json| json.strip_suffix(MARK)) {
+        json.truncate(rest.len());
+        json.push('}');
+    }
+}
+
 /// Returns true if the JSON of an event has the [`mark`].
 pub fn is_marked(json: &str) -> bool {
     // Followers may get the first event of a log padded with spaces.

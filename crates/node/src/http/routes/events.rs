@@ -226,28 +226,37 @@ fn listing(
 ) -> Response {
     let cursor = cursor_at(history, head);
     let region = node.region;
-    let chunks = stream::unfold((Pager::new(node), after), move |(mut pager, after)| {
-        let wanted = wanted.clone();
-        async move {
-            if head <= after {
-                return None;
-            }
-            pager.wait_for_memory().await;
-            let (records, last) = match pager.page(&wanted, after, head).await {
-                Ok(page) => page.unwrap_or((Vec::new(), after)),
-                Err(error) => return Some((Err(error), (pager, head))),
-            };
-            let mut lines = String::new();
-            for record in records {
-                if wanted.has_record(&record) {
-                    lines.reserve(record.json.len() + 1);
-                    lines.push_str(&record.json);
-                    lines.push('\n');
+    let compaction = node.compaction();
+    let chunks =
+        stream::unfold((Pager::new(Arc::clone(&node)), after), move |(mut pager, after)| {
+            let wanted = wanted.clone();
+            let node = Arc::clone(&node);
+            async move {
+                if head <= after {
+                    return None;
                 }
+                pager.wait_for_memory().await;
+                let (records, last) = match pager.page(&wanted, after, head).await {
+                    _ if node.compaction() != compaction => {
+                        return Some((
+                            Err(LogError::Other("the log was compacted".into())),
+                            (pager, head),
+                        ));
+                    }
+                    Ok(page) => page.unwrap_or((Vec::new(), after)),
+                    Err(error) => return Some((Err(error), (pager, head))),
+                };
+                let mut lines = String::new();
+                for record in records {
+                    if wanted.has_record(&record) {
+                        lines.reserve(record.json.len() + 1);
+                        lines.push_str(&record.json);
+                        lines.push('\n');
+                    }
+                }
+                Some((Ok(BodyFrame::data(Bytes::from(lines))), (pager, last)))
             }
-            Some((Ok(BodyFrame::data(Bytes::from(lines))), (pager, last)))
-        }
-    });
+        });
     // After a restore or an erasure, the same version stands for other events.
     let kind =
         [(header::CONTENT_TYPE, "application/x-ndjson"), (header::CACHE_CONTROL, "no-store")];

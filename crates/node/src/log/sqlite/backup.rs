@@ -13,6 +13,7 @@ use everview_core::Position;
 
 use super::bulk_load::build_index;
 use super::definitions::StoredDefinitions;
+use super::dropped_streams;
 use super::encryption::LogKeys;
 use super::event::{self, StoredEvent};
 use super::file;
@@ -288,6 +289,7 @@ fn copy(
         if contents.tombstones.is_some() {
             tombstones.insert(&transaction)?;
         }
+        dropped_streams::copy(&from.connection, &transaction)?;
         for record in restores::pending(&from.connection)? {
             restores::defer(&transaction, record, head)?;
         }

@@ -19,7 +19,7 @@ impl MetadataSource<'_> {
         slot.map_or(Ok(None), |slot| keys.subjects.get(slot))
     }
 
-    fn erasable_key(self, events: &[u64]) -> Result<ErasableKey, LogError> {
+    pub(super) fn erasable_key(self, events: &[u64]) -> Result<ErasableKey, LogError> {
         if self.keys.is_none() {
             return Ok(ErasableKey::Plain);
         }

@@ -12,7 +12,7 @@ use super::index::IndexColumn;
 use super::locations::FileLocations;
 use super::owner::SecretOwnership;
 use super::tombstones::Tombstones;
-use super::{LogKeys, SqliteLog, StreamEnd, event, salvage};
+use super::{LogKeys, SqliteLog, StreamEnd, dropped_streams, event, salvage};
 use crate::log::{ERASED_STREAM, Erasure, LogError};
 use crate::platform::logging;
 
@@ -21,7 +21,9 @@ use crate::platform::logging;
 pub(super) struct ErasureState {
     /// False if the log is plain, or if a cluster has its secrets.
     has_secrets: bool,
-    ownership: Option<SecretOwnership>,
+    pub(super) ownership: Option<SecretOwnership>,
+    /// True if the file has the table of [`dropped_streams`].
+    pub(super) has_dropped_streams: bool,
     /// The erased streams without events, as after a restore to before their first one.
     pub(super) without_events: HashSet<Fingerprint>,
     /// The tombstones that the file lacks, as while its disk is full.
@@ -32,6 +34,8 @@ impl SqliteLog {
     /// Applies the tombstones of a log that was just opened, and destroys the secrets that are left.
     pub(super) fn resume_erasures(&mut self, keys: &LogKeys) -> Result<(), LogError> {
         self.erasing.has_secrets = true;
+        self.erasing.has_dropped_streams =
+            self.with_connection(|_, file| dropped_streams::exist(file))?;
         let recorded = self.with_connection(|_, file| Tombstones::read(file))?;
         if recorded.is_none() {
             let derived =

@@ -15,12 +15,15 @@ pub struct FileLocations {
     /// None for the copy of a shared log.
     pub keys: Option<String>,
     pub secrets: String,
+    /// The log from which this one was compacted, until this one has taken its secrets over.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) replaces: Option<String>,
 }
 
 impl FileLocations {
     pub(super) fn new(log: &Path, keys: &LogKeys) -> Self {
         let secrets = resolved(keys.subjects.file());
-        Self { log: resolved(log), keys: Some(resolved(keys.file())), secrets }
+        Self { log: resolved(log), keys: Some(resolved(keys.file())), secrets, replaces: None }
     }
 
     /// Returns those that a log has noted, if they can be read. The next start notes them again.
@@ -28,7 +31,7 @@ impl FileLocations {
         if log.table_exists(None, "notes").ok()? {
             let file = Path::new(log.path()?);
             let secrets = resolved(&file.ancestors().nth(2)?.join(SECRETS));
-            return Some(Self { log: resolved(file), keys: None, secrets });
+            return Some(Self { log: resolved(file), keys: None, secrets, replaces: None });
         }
         let text = log.query_row("SELECT paths FROM locations", [], |row| row.get::<_, String>(0));
         serde_json::from_str(&text.ok()?).ok()

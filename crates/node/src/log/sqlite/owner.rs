@@ -43,7 +43,10 @@ impl SecretOwnership {
         let noted = FileLocations::read(log);
         // A file that was copied along with the secrets is about the original ones.
         let mut others = named.iter().chain(&noted).filter(|other| other.secrets == own.secrets);
-        let owner = others.next().filter(|other| other.log != own.log && is_there(other, slot));
+        let replaced = noted.as_ref().and_then(|noted| noted.replaces.as_ref());
+        let owner = others.next().filter(|other| {
+            other.log != own.log && Some(&other.log) != replaced && is_there(other, slot)
+        });
         if is_running || owner.is_some() {
             let folder = owner.and_then(|owner| Path::new(&owner.log).ancestors().nth(2));
             let folder = folder.map_or_else(

@@ -21,7 +21,8 @@ use super::fingerprint::Fingerprint;
 use super::receipts::{self, EncodedReceipt};
 use crate::log::LogError;
 use crate::log::metadata::{
-    BOARDS, MetadataSeries, VERSIONS, head_metadata, metadata_key, module_of, text_metadata,
+    BOARDS, MetadataSeries, VERSIONS, head_metadata, metadata_key, module_of, parse_metadata,
+    text_metadata,
 };
 use crate::platform::logging;
 
@@ -87,10 +88,7 @@ impl MetadataSource<'_> {
     }
 
     fn parse<T: DeserializeOwned>(self, name: &str) -> Result<Option<T>, LogError> {
-        let parsed = self.text(name)?.map(|text| serde_json::from_str(&text)).transpose();
-        parsed.map_err(|error| LogError::Corrupt {
-            detail: format!("the metadata record `{name}` cannot be read: {error}"),
-        })
+        self.text(name)?.map(|text| parse_metadata(name, &text)).transpose()
     }
 
     /// Returns the versions of the definitions or of the boards, from the first on.
@@ -109,7 +107,7 @@ impl MetadataSource<'_> {
     }
 
     /// Returns the names of the metadata records of a version's text, and of its module.
-    fn needed_by(self, text: &str) -> Result<Vec<String>, LogError> {
+    pub(super) fn needed_by(self, text: &str) -> Result<Vec<String>, LogError> {
         let mut names = vec![text_metadata(&blake3::hash(text.as_bytes()).to_hex())];
         if let Some(head) = module_of(text).map(|hash| head_metadata(&hash)) {
             for part in (0..u32::MAX).map(|part| format!("{head}/{part}")) {

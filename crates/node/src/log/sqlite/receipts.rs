@@ -176,17 +176,29 @@ pub(super) fn find_row(
 pub(super) fn for_each(
     connection: &Connection,
     head: Position,
+    take: impl FnMut(&EncodedReceipt) -> Result<(), LogError>,
+) -> Result<(), LogError> {
+    for_each_between(connection, Position::START, head, take)
+}
+
+/// Does the same for those that were given when the log had reached `first`.
+pub(super) fn for_each_between(
+    connection: &Connection,
+    first: Position,
+    head: Position,
     mut take: impl FnMut(&EncodedReceipt) -> Result<(), LogError>,
 ) -> Result<(), LogError> {
+    // A damaged position may be negative, and has to be found.
+    let first = if first == Position::START { i64::MIN } else { first.get().cast_signed() };
     let select = "SELECT key, position, checksum, answer FROM answers \
-                  WHERE ?1 < key AND position <= ?2 ORDER BY key LIMIT ?3";
+                  WHERE ?1 < key AND position BETWEEN ?4 AND ?2 ORDER BY key LIMIT ?3";
     let mut statement = connection.prepare(select)?;
     let mut last = Fingerprint::default();
     let head = head.get().cast_signed();
     loop {
         // In pages, since a long read keeps SQLite from reusing space in its write-ahead log.
         let page = statement.query_map(
-            params![last, head, i64::try_from(PAGE).unwrap_or(i64::MAX)],
+            params![last, head, i64::try_from(PAGE).unwrap_or(i64::MAX), first],
             EncodedReceipt::from_row,
         )?;
         let page: Vec<_> = page.collect::<rusqlite::Result<_>>()?;

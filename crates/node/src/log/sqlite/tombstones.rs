@@ -95,7 +95,7 @@ impl Tombstones {
     }
 }
 
-fn checksum(stream: Fingerprint, slot: Option<u32>) -> Fingerprint {
+pub(super) fn checksum(stream: Fingerprint, slot: Option<u32>) -> Fingerprint {
     let slot = slot.map_or(u64::MAX, u64::from).to_le_bytes();
     Fingerprint::of(FingerprintKind::Tombstone, &[stream.bytes(), &slot])
 }

@@ -59,7 +59,11 @@ impl Watermark {
     /// Checks the log of a data folder like [`check`], and returns its watermark.
     pub(super) fn open(folder: &Path) -> Result<Self, LogError> {
         let reached = check(folder)?.unwrap_or_default();
-        Ok(Self { path: folder.join(NAME), file: None, reached, has_failed: false })
+        Ok(Self::new(folder, reached))
+    }
+
+    pub(super) fn new(folder: &Path, reached: LatestWrite) -> Self {
+        Self { path: folder.join(NAME), file: None, reached, has_failed: false }
     }
 
     /// Returns the latest epoch. The log may have lost it, if its term has no events.

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use everview_cluster::History;
 use everview_core::json::Json;
 use everview_core::{Position, Value};
 use serde::de::DeserializeOwned;
@@ -106,14 +107,37 @@ fn add_values(json: Json<'_>, names: &mut BTreeSet<String>) {
     }
 }
 
+/// Returns the name of the record with the details of a reason, if there is one.
+pub(super) fn details_of(reason: &str) -> Option<String> {
+    reason.split_once(DETAILS).map(|(_, id)| reason_record(id))
+}
+
+/// Returns the text of a record for a compacted log, so that its new lineage does not pass for an erasure.
+pub(super) fn with_new_lineage(
+    text: String,
+    old: Option<HashedId>,
+    new: Option<HashedId>,
+) -> String {
+    match serde_json::from_str::<JobData<serde_json::Value>>(&text) {
+        Ok(data) if data.lineage == old => {
+            serde_json::json!(JobData { lineage: new, ..data }).to_string()
+        }
+        _ => text,
+    }
+}
+
+/// Returns the lineage of the first term, which each erasure changes.
+pub(super) fn erasure_lineage(history: &History) -> Option<HashedId> {
+    history.terms().first().map(|term| HashedId(term.lineage.get()))
+}
+
 fn reason_record(id: impl std::fmt::Display) -> String {
     format!("reactions/reason/{id}")
 }
 
 impl Services {
-    /// Returns the lineage of the first term, which each erasure changes.
     fn erasure_lineage(&self) -> Option<HashedId> {
-        self.node.feed.history().terms().first().map(|term| HashedId(term.lineage.get()))
+        erasure_lineage(&self.node.feed.history())
     }
 
     /// Returns a reason of the journal in full, as far as erasures have left it.

@@ -310,14 +310,29 @@ impl ReactionJournal {
         if self.length < CHECKPOINT_CHANGES + 3 * open {
             return Ok(());
         }
-        let mut changes = Vec::new();
-        for (name, ledger) in &self.ledgers {
-            changes.extend(ledger.restated().into_iter().map(|change| (name.clone(), change)));
-        }
+        let changes = self.restated();
         if self.append(writer, &changes, self.last + 1).await? {
             self.length = changes.len();
         }
         Ok(())
+    }
+
+    /// Returns the changes that make all ledgers.
+    pub(super) fn restated(&self) -> Vec<(String, LedgerChange)> {
+        let mut changes = Vec::new();
+        for (name, ledger) in &self.ledgers {
+            changes.extend(ledger.restated().into_iter().map(|change| (name.clone(), change)));
+        }
+        changes
+    }
+
+    /// Returns the texts of the records with which the journal of a new log begins.
+    pub(super) fn first_records(&self, changes: &[(String, LedgerChange)]) -> Vec<String> {
+        // A log that is compacted from a backup has all requests only up to that backup's time.
+        let time = Some(self.time).filter(|time| 0 < *time);
+        let record =
+            |part| serde_json::json!(JournalRecord { imports: 0, time, ..self.record(1, part) });
+        changes.chunks(MAX_RECORD_CHANGES).map(|part| record(part).to_string()).collect()
     }
 
     /// Adds records with changes. Only the last of them tells readers to begin at `from`.

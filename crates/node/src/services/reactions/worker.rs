@@ -58,14 +58,21 @@ pub(crate) struct WorkerHandle {
 
 impl WorkerHandle {
     pub(crate) fn start(runtime: &Handle, services: Arc<Services>) -> Self {
-        let (stop, stopped) = oneshot::channel();
+        let (stop, mut stopped) = oneshot::channel();
         // A release right after the start has to wait for the first turn.
         services.reactions.polled_until.send_replace(0);
-        let worker = ReactionWorker::new(Arc::clone(&services));
+        let mut worker = ReactionWorker::new(Arc::clone(&services));
         let supervisor = services.node.supervisor.clone();
         let task = runtime.spawn(supervisor.watch("reactions", async move {
+            // The log may have other positions after a suspension, so a new worker begins from its journal.
+            let working = async {
+                while worker.run(&mut stopped).await == WorkerEnd::Suspended {
+                    services.reactions.polled_until.send_replace(0);
+                    worker = ReactionWorker::new(Arc::clone(&services));
+                }
+            };
             tokio::select! {
-                () = worker.run(stopped) => {}
+                () = working => {}
                 _ = services.keep_reactions_synced() => {}
             }
         }));
@@ -78,6 +85,12 @@ impl WorkerHandle {
         // Work without an outcome is done again under the same name.
         let _ = timeout(2 * STOP_TIMEOUT, self.task).await;
     }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum WorkerEnd {
+    Stopped,
+    Suspended,
 }
 
 struct ReactionWorker {
@@ -141,15 +154,16 @@ impl ReactionWorker {
         }
     }
 
-    async fn run(mut self, mut stopped: oneshot::Receiver<()>) {
+    async fn run(mut self, mut stopped: &mut oneshot::Receiver<()>) -> WorkerEnd {
         let services = Arc::clone(&self.services);
         let _task_lock = tokio::select! {
             task_lock = services.reactions.task_lock.lock() => task_lock,
-            _ = &mut stopped => return,
+            _ = &mut stopped => return WorkerEnd::Stopped,
         };
         let mut states = services.node.views.states();
         let mut declared = services.reactions.declared.subscribe();
-        loop {
+        let mut is_suspending = services.reactions.is_suspending.subscribe();
+        let (end, patience) = loop {
             let head = services.node.feed.head().get();
             let has_failed = !self.run_turn(true).await;
             services
@@ -164,20 +178,21 @@ impl ReactionWorker {
             let follows_views = self.is_working && !is_idle;
             tokio::select! {
                 biased;
-                _ = &mut stopped => break,
+                _ = &mut stopped => break (WorkerEnd::Stopped, STOP_TIMEOUT),
+                _ = is_suspending.wait_for(|it| *it) => break (WorkerEnd::Suspended, services.reactions.settings.timeout + STOP_TIMEOUT),
                 Some(finished) = self.in_flight.join_next() => self.finished.extend(finished.unwrap_or_default()),
                 _ = declared.changed() => {}
                 () = services.reactions.changed.notified() => {}
                 Ok(()) = states.changed(), if follows_views => {}
                 () = sleep(delay), if !is_idle || !self.printed.is_empty() => {}
             }
-        }
+        };
         let finishing = async {
             while let Some(finished) = self.in_flight.join_next().await {
                 self.finished.extend(finished.unwrap_or_default());
             }
         };
-        let _ = timeout(STOP_TIMEOUT, finishing).await;
+        let _ = timeout(patience, finishing).await;
         if self.is_working {
             // The next start may bring other definitions.
             while self.run_turn(false).await && self.behind().is_some() {}
@@ -185,6 +200,7 @@ impl ReactionWorker {
             self.run_turn(false).await;
             self.rest();
         }
+        end
     }
 
     /// Returns the earliest cursor that is on its way to the head.

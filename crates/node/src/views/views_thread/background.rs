@@ -124,7 +124,8 @@ impl ViewsThread {
     fn bytes(&self) -> u64 {
         let others = [&self.build, &self.whole].into_iter().flatten().map(ReplayEngine::bytes);
         let erased = self.erased_views().map_or(0, |it| it.bounded.bytes());
-        self.current.bytes() + erased + others.sum::<u64>()
+        let next = self.next.as_ref().map_or(0, |(next, _)| next.bytes());
+        self.current.bytes() + erased + next + others.sum::<u64>()
     }
 
     fn is_crowded(&self) -> bool {

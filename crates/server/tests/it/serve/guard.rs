@@ -97,7 +97,8 @@ fn every_address_needs_a_key_with_the_right_role() {
                 continue;
             }
             assert_eq!(status("none"), 401, "{method} {path}");
-            let erases = method == "DELETE" || path.starts_with("/erasures");
+            let erases =
+                method == "DELETE" || path.starts_with("/erasures") || path == "/compactions";
             let operates = erases
                 || method == "PUT"
                 || method == "POST" && path == "/boards"

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use everview_core::{NewEvent, Timestamp};
+use everview_core::{Epoch, NewEvent, Timestamp};
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::error::SourceError;
@@ -46,6 +46,9 @@ pub(super) struct OpenBatch {
     rows: HashMap<String, usize>,
     /// The number of events that it has given an id.
     numbered: u64,
+    /// The end of these ids in a compacted log, which numbers its cursors from 1 again.
+    id_suffix: String,
+    epoch: Epoch,
     /// The ids of the collected events that are a first copy, and so are no news for reactions.
     history: Option<ImportStep>,
 }
@@ -56,6 +59,9 @@ impl OpenBatch {
         max_row_bytes: usize,
     ) -> Result<Self, SourceError> {
         services.node.writer.in_cluster(ClusterJob::CatchUp).await?;
+        let epoch = services.node.feed.history().epoch();
+        let id_suffix =
+            services.node.compaction().map(|it| format!("-{}", it.epoch)).unwrap_or_default();
         // The cursor comes first. If another node writes in between, its next number is taken.
         let stored_cursor: LatestRecord<WalCursor> =
             LatestRecord::read(&services.node.writer, SOURCE_CURSORS).await?;
@@ -77,6 +83,8 @@ impl OpenBatch {
             committed: 0,
             rows: HashMap::new(),
             numbered: 0,
+            id_suffix,
+            epoch,
             history: None,
             guard: None,
         };
@@ -144,8 +152,8 @@ impl OpenBatch {
         if !may_repeat {
             self.numbered += 1;
             // LSNs come again after a restore of the database, and numbers of cursors after one of the log.
-            event.id =
-                format!("{:X}-{}-{}", self.cursor.lsn, self.stored_cursor.number, self.numbered);
+            let Self { cursor, stored_cursor, numbered, id_suffix, .. } = self;
+            event.id = format!("{:X}-{}-{numbered}{id_suffix}", cursor.lsn, stored_cursor.number);
         }
         event.time.get_or_insert(time);
         SourceEvent { event, command_id: None, may_repeat, is_end: false }
@@ -240,7 +248,7 @@ impl OpenBatch {
             .services
             .node
             .writer
-            .write_batch(SourceBatch { events, metadata_records, is_held })
+            .write_batch(SourceBatch { events, metadata_records, is_held, epoch: self.epoch })
             .await?;
         let SourceReceipt::Written { differing } = receipt else {
             return Err(SourceError::Overtaken);

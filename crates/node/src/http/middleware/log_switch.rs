@@ -1,0 +1,31 @@
+//! Lets each request run on one log, although a compaction may replace the log at any time.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{MatchedPath, Request, State};
+use axum::http::Method;
+use axum::middleware::Next;
+use axum::response::Response;
+
+use crate::node::Node;
+
+/// The routes that do not wait for a switch: the probes, and those of the compaction itself.
+const EXEMPT_ROUTES: [&str; 4] = ["/healthz", "/readyz", "/compactions", "/compactions/dry-run"];
+
+pub(crate) async fn on_one_log(
+    State(node): State<Arc<Node>>,
+    route: Option<MatchedPath>,
+    request: Request,
+    next: Next,
+) -> Response {
+    if node.cluster.is_some() || route.is_none_or(|route| EXEMPT_ROUTES.contains(&route.as_str())) {
+        return next.run(request).await;
+    }
+    if !matches!(*request.method(), Method::GET | Method::HEAD) {
+        return node.log_switch.run_once(next.run(request)).await;
+    }
+    let (parts, _) = request.into_parts();
+    let attempt = move || next.clone().run(Request::from_parts(parts.clone(), Body::empty()));
+    node.log_switch.run_repeatable(attempt).await
+}

@@ -1,0 +1,39 @@
+//! The settings of a [`Server`] for compacting its log.
+
+use super::{ServeError, Server, new_engine};
+use crate::services::compaction::{
+    CompactCommand, CompactOutcome, CompactionError, CompactionReport, CompactionSchedule,
+};
+use crate::views::MemoryBudget;
+
+impl Server {
+    /// Compacts the node's own log regularly, while the node runs.
+    pub fn compaction(mut self, schedule: CompactionSchedule) -> Self {
+        self.compaction = Some(schedule);
+        self
+    }
+
+    pub(super) fn check_compaction(&self) -> Result<(), ServeError> {
+        let checked = match &self.compaction {
+            None => Ok(()),
+            Some(_) if self.shared_log.is_some() => Err(CompactionError::NoOwnLog),
+            Some(_) if self.region.is_some() => Err(CompactionError::TwoRegions),
+            Some(schedule) => schedule.rules.check(),
+        };
+        checked.map_err(|error| ServeError::Compaction(error.to_string()))
+    }
+
+    /// Runs `everview compact`. Its guard also compares the views in Rust that these settings have.
+    #[doc(hidden)]
+    pub fn compact(
+        self,
+        command: CompactCommand,
+    ) -> Result<(CompactOutcome, CompactionReport), CompactionError> {
+        let Self { register_views, memory, .. } = self.with_tables_applied().with_budget_applied();
+        let make_engine = |definitions| {
+            let engine = new_engine(register_views, definitions, false, None)();
+            engine.map_err(|error| CompactionError::ViewsUnknown(error.to_string()))
+        };
+        command.run(Box::new(make_engine), MemoryBudget::new(memory))
+    }
+}

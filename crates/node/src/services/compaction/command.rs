@@ -1,0 +1,213 @@
+//! `everview compact`: compacts a log into another data folder.
+//!
+//! Beside a running node, it does all but the last step, and leaves its plan in the target. A second run after the
+//! node's stop has only the events since then to add.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use everview_core::{Definitions, Engine, Position, Timestamp};
+use everview_protocol::definitions;
+use serde::{Deserialize, Serialize};
+
+use super::compactor::{Compactor, counting};
+use super::{CompactionError, CompactionProgress, CompactionReport, CompactionRules};
+use crate::feed::cursor_at;
+use crate::log::compaction::{NewLog, OldLog, WORK_FOLDER, lock_folder};
+use crate::log::{COPY, LogError, SourceLog, SqliteLog};
+use crate::platform::os::FileLock;
+use crate::views::{MemoryBudget, NextViews, ViewArchive, ViewsHandle};
+
+/// Creates an engine with the views of some definitions, on the thread of the views.
+pub(crate) type EngineFactory =
+    Box<dyn FnOnce(Definitions) -> Result<Engine, CompactionError> + Send>;
+
+/// The arguments of the command.
+#[expect(missing_debug_implementations, reason = "it is public only for the command")]
+pub struct CompactCommand {
+    /// An encrypted log has to be unlocked.
+    pub source: SourceLog,
+    pub rules: CompactionRules,
+    /// The data folder for the new log, or none for a dry run.
+    pub target: Option<PathBuf>,
+    pub on_progress: Box<dyn FnMut(CompactionProgress) + Send>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CompactOutcome {
+    DryRun,
+    /// A node is writing to the old log. A second run after its stop completes the new one.
+    Unfinished,
+    Complete,
+}
+
+/// What a second run has to know of the first.
+#[derive(Serialize, Deserialize)]
+struct FirstRun {
+    /// The result of [`inputs_hash`].
+    inputs: [u8; 32],
+    cut_micros: Option<i64>,
+    report: CompactionReport,
+}
+
+impl CompactCommand {
+    pub(crate) fn run(
+        self,
+        make_engine: EngineFactory,
+        budget: MemoryBudget,
+    ) -> Result<(CompactOutcome, CompactionReport), CompactionError> {
+        let Self { mut source, rules, target, mut on_progress } = self;
+        let old = OldLog::open(&source.file, source.keys.take().map(Arc::new))?;
+        let missing = || {
+            CompactionError::ViewsUnknown(
+                "the log has no definitions: serve it once with its views".into(),
+            )
+        };
+        let definitions = old.definitions()?.ok_or_else(missing)?.text(old.keys.as_deref())?;
+        let listener = move |progress| {
+            on_progress(progress);
+            Ok(())
+        };
+        let mut compactor = Compactor::new(old, rules, definitions, Box::new(listener))?;
+        let fresh = FreshRun { head: source.head, make_engine, budget };
+        let Some(target) = target else {
+            let folder = tempfile::tempdir()?;
+            fresh.run(&mut compactor, folder.path())?;
+            return Ok((CompactOutcome::DryRun, compactor.report));
+        };
+        if SqliteLog::is_in(&target) || target.join(COPY).exists() {
+            return Err(LogError::Exists { file: format!("a log in {}", target.display()) }.into());
+        }
+        let _target_lock = lock_folder(&target)?;
+        let source_lock = match lock_data_folder(&source.file) {
+            Err(LogError::InUse { .. }) => None,
+            lock => Some(lock?),
+        };
+        // The node may have written, and stopped, since the secrets were read.
+        let is_stopped = source_lock.is_some() && compactor.old.head()? == source.head;
+        if is_stopped && compactor.is_in_transaction()? {
+            return Err(CompactionError::OpenTransaction);
+        }
+        let mut new = match resume(&mut compactor, &target, source.head)? {
+            Some(new) => new,
+            None => fresh.run(&mut compactor, &target)?,
+        };
+        if is_stopped {
+            compactor.finish(&mut new)?;
+            new.install(&target, &compactor.old)?;
+            return Ok((CompactOutcome::Complete, compactor.report));
+        }
+        let inputs = inputs_hash(&compactor, new.copied)?;
+        let cut_micros = compactor.cut.map(Timestamp::micros);
+        new.suspend(&FirstRun { inputs, cut_micros, report: compactor.report.clone() })?;
+        Ok((CompactOutcome::Unfinished, compactor.report))
+    }
+}
+
+/// Keeps nodes from starting on the log in a file. A backup has no lock.
+fn lock_data_folder(file: &Path) -> Result<Option<FileLock>, LogError> {
+    let file = file.canonicalize()?;
+    let folder = file.ancestors().nth(2).filter(|_| file.ends_with("log/log.sqlite"));
+    folder.map(lock_folder).transpose()
+}
+
+/// Hashes all that a plan depends on. An erasure or a restore changes the cursor.
+fn inputs_hash(compactor: &Compactor, copied: Position) -> Result<[u8; 32], LogError> {
+    let Compactor { old, rules, definitions, .. } = compactor;
+    let cursor = cursor_at(&old.history()?, copied);
+    let inputs = format!("{} {cursor} {rules:?} {definitions}", env!("CARGO_PKG_VERSION"));
+    Ok(blake3::hash(inputs.as_bytes()).into())
+}
+
+/// Returns the log of an earlier run with the events up to `head`, unless the compaction has to start over.
+fn resume(
+    compactor: &mut Compactor,
+    target: &Path,
+    head: Position,
+) -> Result<Option<NewLog>, CompactionError> {
+    let fits = |first: &FirstRun, copied| {
+        // Only the views know the group of a later event.
+        let can_add =
+            if compactor.rules.groups.is_some() { copied == head } else { copied <= head };
+        can_add && inputs_hash(compactor, copied).is_ok_and(|inputs| inputs == first.inputs)
+    };
+    let Some((mut new, first)) = NewLog::resume(&target.join(WORK_FOLDER), &compactor.old, fits)?
+    else {
+        return Ok(None);
+    };
+    match compactor.copy(&mut new, head) {
+        Err(CompactionError::Outdated) => return Ok(None),
+        copied => copied?,
+    }
+    compactor.cut = first.cut_micros.map(Timestamp::from_micros);
+    compactor.report =
+        CompactionReport { kept_events: compactor.report.kept_events, ..first.report };
+    Ok(Some(new))
+}
+
+/// A run from the start, which has to fold the old log itself.
+struct FreshRun {
+    head: Position,
+    make_engine: EngineFactory,
+    budget: MemoryBudget,
+}
+
+impl FreshRun {
+    /// Writes and checks the new log. The snapshots of its views stay in `target`, for the first start there.
+    fn run(self, compactor: &mut Compactor, target: &Path) -> Result<NewLog, CompactionError> {
+        let Self { head, make_engine, budget } = self;
+        let work = target.join(WORK_FOLDER);
+        if work.exists() {
+            fs::remove_dir_all(&work)?;
+        }
+        let parsed = definitions::parse(&compactor.definitions);
+        let parsed = parsed.map_err(|error| CompactionError::ViewsUnknown(error.to_string()))?;
+        let old = &compactor.old;
+        let mut archive = ViewArchive::new(
+            old.reader(head)?,
+            &old.history()?,
+            head,
+            Some(&work),
+            old.keys.as_ref(),
+            budget,
+        );
+        archive.ahead = Some(old.reader(head)?);
+        let (views, thread) = ViewsHandle::start(archive, move || make_engine(parsed))?;
+        let mut write = || {
+            wait_for_fold(compactor, &views, head)?;
+            let (plan, survey) = compactor.plan(&views)?;
+            let new = compactor.write(plan, head, &work)?;
+            compactor.guard(&new, &NextViews::begin(&views, &new.log, target)?, &survey)?;
+            Ok(new)
+        };
+        let written = write();
+        drop(views);
+        // A panic there has ended one of the steps above.
+        let _ = thread.join();
+        if written.is_err() {
+            // The error matters more than leftover files. The empty folder keeps a node from starting there.
+            let _ = fs::remove_dir_all(&work).and_then(|()| fs::create_dir(&work));
+        }
+        written
+    }
+}
+
+fn wait_for_fold(
+    compactor: &mut Compactor,
+    views: &ViewsHandle,
+    head: Position,
+) -> Result<(), CompactionError> {
+    let mut on_progress = counting(&mut compactor.listener, "events of the old log folded", head);
+    let mut states = views.states();
+    loop {
+        let state = views.state();
+        on_progress(state.position)?;
+        if state.is_current
+            || state.failure.is_some()
+            || futures_executor::block_on(states.changed()).is_err()
+        {
+            return Ok(());
+        }
+    }
+}

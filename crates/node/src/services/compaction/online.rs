@@ -1,0 +1,321 @@
+//! Compacts the log of a running node, and switches to the new one.
+
+use std::panic::resume_unwind;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use everview_cluster::Lineage;
+use tokio::sync::watch;
+use tokio::task::{JoinError, spawn_blocking};
+use tokio::time::{sleep, timeout};
+
+use super::compactor::{Compactor, ProgressListener};
+use super::{
+    CompactionError, CompactionProgress, CompactionReport, CompactionRules, CompactionSchedule,
+};
+use crate::feed::CommitPublisher;
+use crate::log::EventLog;
+use crate::log::compaction::{NewLog, OldLog, WORK_FOLDER, remove_old_archives, remove_unfinished};
+use crate::node::{AuditAction, Node};
+use crate::platform::logging;
+use crate::services::Services;
+use crate::views::NextViews;
+
+/// How often a compaction starts over because it is outdated.
+const MAX_STARTS: usize = 3;
+
+/// How often the switch is tried, how long new requests wait for running ones each time, and the backoff in between.
+const MAX_SWITCH_ATTEMPTS: usize = 20;
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
+const SWITCH_BACKOFF: Duration = Duration::from_secs(3);
+
+/// The new log catches up until it lacks at most so many events, or for so many rounds. Writes wait for the rest.
+const MAX_LAG_EVENTS: u64 = 2_000;
+const MAX_CATCH_UP_ROUNDS: usize = 8;
+
+/// The time between two lines about the progress.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The state of a node's compactions.
+#[derive(Debug)]
+pub(crate) struct CompactionState {
+    pub(crate) schedule: Option<CompactionSchedule>,
+    /// Why the last compaction has failed, if it has. Dry runs do not count.
+    pub(crate) failure: watch::Sender<Option<Arc<CompactionError>>>,
+    running: tokio::sync::Mutex<()>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum CompactionMode {
+    DryRun,
+    /// `by` names the operator. Without `archives`, all archives are kept.
+    Switch {
+        by: Option<String>,
+        archives: Option<usize>,
+    },
+}
+
+/// A new log that the guard has accepted.
+struct PreparedLog {
+    compactor: Compactor,
+    new: NewLog,
+    views: NextViews,
+    folder: PathBuf,
+    /// The lineage of the old log, which an erasure would change.
+    lineage: Lineage,
+}
+
+enum SwitchOutcome {
+    Switched(CompactionReport),
+    /// The switch can be tried again, unless it has failed too often for this reason.
+    Postponed(Box<PreparedLog>, CompactionError),
+}
+
+impl CompactionState {
+    pub(crate) fn new(schedule: Option<CompactionSchedule>) -> Self {
+        Self { schedule, failure: watch::Sender::new(None), running: tokio::sync::Mutex::default() }
+    }
+}
+
+impl Services {
+    /// Compacts the node's log. Reactions and requests depend on this future, so it must run to its end.
+    pub(crate) async fn compact(
+        &self,
+        rules: &CompactionRules,
+        mode: &CompactionMode,
+    ) -> Result<CompactionReport, Arc<CompactionError>> {
+        let folder = self.node.folder.as_deref().filter(|_| self.node.cluster.is_none());
+        let folder = folder.ok_or(CompactionError::NoOwnLog)?;
+        if self.node.region.is_some() {
+            return Err(CompactionError::TwoRegions.into());
+        }
+        let _running = self.compaction.running.try_lock().map_err(|_| CompactionError::Running)?;
+        let mut result = Err(CompactionError::Outdated);
+        for _ in 0..MAX_STARTS {
+            result = self.compact_once(rules, mode, folder).await;
+            self.remove_leftovers(folder).await;
+            if !matches!(result, Err(CompactionError::Outdated)) {
+                break;
+            }
+        }
+        let mut result = result.map_err(Arc::new);
+        if let CompactionMode::Switch { by, archives } = mode {
+            self.compaction.failure.send_replace(result.clone().err());
+            match &mut result {
+                Ok(report) if report.archive.is_none() => {
+                    logging::info!("the log has nothing to compact");
+                }
+                Ok(report) => {
+                    self.record_switch(report, by.clone()).await;
+                    limit_archives(folder, *archives, report).await;
+                }
+                Err(error) => logging::warn!("the log is not compacted: {error}"),
+            }
+        }
+        result
+    }
+
+    async fn compact_once(
+        &self,
+        rules: &CompactionRules,
+        mode: &CompactionMode,
+        folder: &Path,
+    ) -> Result<CompactionReport, CompactionError> {
+        // This saves the cursors of the reactions, up to which events may be dropped.
+        drop(self.reactions.suspend().await);
+        let lineage = self.node.feed.history().lineage();
+        let old = OldLog::in_folder(folder, self.node.keys.clone())?;
+        let listener = progress_listener(Arc::clone(&self.node), lineage);
+        let mut compactor =
+            Compactor::new(old, rules.clone(), self.node.definitions().await, listener)?;
+        let views = self.node.views.clone();
+        let folder = folder.to_owned();
+        let (report, prepared) = blocking(move || {
+            let (plan, survey) = compactor.plan(&views)?;
+            // A switch would make all followers load again for nothing.
+            if plan.dropped_events() == 0 {
+                return Ok((compactor.report, None));
+            }
+            remove_unfinished(&folder)?;
+            let work = folder.join(WORK_FOLDER);
+            let new = compactor.write(plan, survey.head, &work)?;
+            let views = NextViews::begin(&views, &new.log, &work)?;
+            compactor.guard(&new, &views, &survey)?;
+            Ok((
+                compactor.report.clone(),
+                Some(PreparedLog { compactor, new, views, folder, lineage }),
+            ))
+        })
+        .await?;
+        match (prepared, mode) {
+            (Some(prepared), CompactionMode::Switch { .. }) => self.switch(prepared.into()).await,
+            _ => Ok(report),
+        }
+    }
+
+    async fn switch(
+        &self,
+        mut prepared: Box<PreparedLog>,
+    ) -> Result<CompactionReport, CompactionError> {
+        let mut attempts = 1;
+        loop {
+            prepared = match self.try_switch(prepared).await? {
+                SwitchOutcome::Switched(report) => return Ok(report),
+                SwitchOutcome::Postponed(_, reason) if attempts == MAX_SWITCH_ATTEMPTS => {
+                    return Err(reason);
+                }
+                SwitchOutcome::Postponed(prepared, _) => prepared,
+            };
+            attempts += 1;
+            sleep(SWITCH_BACKOFF).await;
+        }
+    }
+
+    async fn try_switch(
+        &self,
+        prepared: Box<PreparedLog>,
+    ) -> Result<SwitchOutcome, CompactionError> {
+        let node = &self.node;
+        let prepared = self.catch_up(prepared).await?;
+        let _reactions = self.reactions.suspend().await;
+        // A slow receiver may have held that up.
+        let prepared = self.catch_up(prepared).await?;
+        // All three may be held by something that waits for the reactions, so there is one timeout for them all.
+        let locks = timeout(DRAIN_TIMEOUT, async {
+            let requests = node.log_switch.exclude_requests().await;
+            let definitions = node.definitions().await;
+            let changes = node.exclude_erasures_and_releases().await;
+            (definitions, (requests, changes, self.reactions.lock_journal().await))
+        });
+        let Ok((definitions, _locks)) = locks.await else {
+            return Ok(SwitchOutcome::Postponed(prepared, CompactionError::Busy));
+        };
+        if definitions != prepared.compactor.definitions {
+            return Err(CompactionError::Outdated);
+        }
+        let own = Arc::clone(node);
+        let outcome =
+            node.writer.replace_log(move |log, publisher| prepared.switch(&own, log, publisher));
+        let outcome = outcome.await.map_err(|_| CompactionError::Stopped)??;
+        if matches!(outcome, SwitchOutcome::Switched(_)) {
+            self.source.restart();
+            // This also waits for the views, before any request does.
+            node.refresh_heartbeat().await;
+        }
+        Ok(outcome)
+    }
+
+    /// Copies and folds the events that have come meanwhile.
+    async fn catch_up(
+        &self,
+        mut prepared: Box<PreparedLog>,
+    ) -> Result<Box<PreparedLog>, CompactionError> {
+        let feed = Arc::clone(&self.node.feed);
+        blocking(move || {
+            let PreparedLog { compactor, new, views, .. } = &mut *prepared;
+            for _ in 0..MAX_CATCH_UP_ROUNDS {
+                if feed.head().get() <= new.copied.get() + MAX_LAG_EVENTS {
+                    break;
+                }
+                compactor.copy(new, feed.head())?;
+                compactor.fold(new, views)?;
+            }
+            Ok(prepared)
+        })
+        .await
+    }
+
+    async fn remove_leftovers(&self, folder: &Path) {
+        // The views thread has closed the files of the next views after this.
+        let _ = self.node.views.release_memory().await;
+        let folder = folder.to_owned();
+        if let Err(error) = blocking(move || Ok(remove_unfinished(&folder)?)).await {
+            logging::warn!("the files of a compaction stay until the next start: {error}");
+        }
+    }
+
+    async fn record_switch(&self, report: &CompactionReport, by: Option<String>) {
+        let CompactionReport { kept_events, dropped_events, changed_views, archive, .. } =
+            report.clone();
+        logging::info!(kept_events, dropped_events, archive, "the log is compacted");
+        self.node
+            .audit
+            .record(&AuditAction::LogCompacted { by, dropped_events, changed_views })
+            .await;
+    }
+}
+
+impl PreparedLog {
+    /// Completes the new log, and puts it in place. This runs on the writer's thread.
+    fn switch(
+        self: Box<Self>,
+        node: &Node,
+        log: &mut dyn EventLog,
+        publisher: &mut CommitPublisher,
+    ) -> Result<SwitchOutcome, CompactionError> {
+        let log = log.as_sqlite().ok_or(CompactionError::NoOwnLog)?;
+        if log.history().lineage() != self.lineage {
+            return Err(CompactionError::Outdated);
+        }
+        if self.compactor.is_in_transaction()? {
+            return Ok(SwitchOutcome::Postponed(self, CompactionError::OpenTransaction));
+        }
+        // After a failure of the disk, this also removes a group from the file that was never acknowledged.
+        log.can_append()?;
+        let Self { mut compactor, mut new, views, folder, .. } = *self;
+        let record = compactor.finish(&mut new)?;
+        let Compactor { old, report, .. } = compactor;
+        drop(old);
+        let views = views.pause().ok_or(CompactionError::Outdated)?;
+        let archive = log.switch_to(new, &folder, |log| {
+            node.log_switch.compaction.send_replace(Some(record));
+            publisher.replaced(log);
+        })?;
+        views.switch(log.history().clone(), log.head());
+        Ok(SwitchOutcome::Switched(CompactionReport {
+            archive: Some(archive.display().to_string()),
+            ..report
+        }))
+    }
+}
+
+async fn limit_archives(folder: &Path, archives: Option<usize>, report: &mut CompactionReport) {
+    let Some(kept) = archives else { return };
+    let folder = folder.to_owned();
+    match blocking(move || Ok(remove_old_archives(&folder, kept)?)).await {
+        Ok(()) if kept == 0 => report.archive = None,
+        Ok(()) => {}
+        Err(error) => logging::warn!("old archives cannot be removed: {error}"),
+    }
+}
+
+/// Returns a listener that logs the progress now and then. It ends the compaction at a stop, and after an erasure,
+/// whose data must not stay in the snapshots of the new log.
+fn progress_listener(node: Arc<Node>, lineage: Lineage) -> ProgressListener {
+    let mut logged = Instant::now();
+    Box::new(move |CompactionProgress { unit, done, total }| {
+        if PROGRESS_INTERVAL <= logged.elapsed() {
+            logged = Instant::now();
+            logging::unpaced!(INFO, "the log is being compacted: {done} of {total} {unit}");
+        }
+        if node.is_stopping() {
+            return Err(CompactionError::Stopped);
+        }
+        if node.feed.history().lineage() == lineage {
+            Ok(())
+        } else {
+            Err(CompactionError::Outdated)
+        }
+    })
+}
+
+async fn blocking<T: Send + 'static>(
+    task: impl FnOnce() -> Result<T, CompactionError> + Send + 'static,
+) -> Result<T, CompactionError> {
+    match spawn_blocking(task).await.map_err(JoinError::try_into_panic) {
+        Ok(result) => result,
+        Err(Ok(panic)) => resume_unwind(panic),
+        Err(Err(_)) => Err(CompactionError::Stopped),
+    }
+}

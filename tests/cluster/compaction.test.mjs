@@ -1,0 +1,283 @@
+// Compaction of a node's own log, by the node and by the command. A twin that never compacts is the oracle.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+
+import { Cluster, everview } from "./cluster.mjs";
+import { until } from "./machine.mjs";
+import { Team } from "./source.mjs";
+import { Disk } from "./stores.mjs";
+
+const { Everview } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.node.js")).href);
+
+const OLD = "2020-01-01T00:00:00Z";
+const AS_JSON = { "content-type": "application/json" };
+
+const TICKETS = {
+  key: "subject",
+  on: { Opened: { set: { size: "data.size + 0", version: "stream_version" } }, Closed: { delete: true } },
+};
+const VIEWS = { tickets: TICKETS, sizes: { sql: "SELECT size, COUNT(*) AS n FROM tickets GROUP BY size" } };
+
+const DECIDER = `{
+  source: "/desk", initial: () => false, evolve: (_, { type }) => type === "Opened",
+  decide: {
+    Open: (isOpen, data) => (isOpen ? { rejected: "it is open" } : [{ type: "Opened", data }]),
+    Close: (isOpen) => (isOpen ? [{ type: "Closed", data: {} }] : { rejected: "it is closed" }),
+  },
+}`;
+
+const event = (type, subject, time = OLD, data = { size: 1 }) => {
+  return { specversion: "1.0", id: randomUUID(), source: "/desk", type, subject, time: time ?? undefined, data };
+};
+const finished = (subject, time) => [event("Opened", subject, time), event("Closed", subject, time)];
+const run = (...words) => spawnSync(process.env.EVERVIEW, words, { encoding: "utf8" });
+
+const compact = (node, options = {}, path = "/compactions") =>
+  node.ask(path, { headers: AS_JSON, body: { before: new Date(), drop: ["ticket-*"], ...options } });
+
+async function post(node, ...body) {
+  const { status, text } = await node.ask("/events", { headers: AS_JSON, body });
+  assert.ok(status < 300, text);
+}
+
+async function eventsOf(node) {
+  const lines = (await node.ask("/events")).text.split("\n").filter(Boolean);
+  return lines.map((line) => JSON.parse(line)).filter(({ subject }) => subject !== "$audit");
+}
+
+const subjectsOf = async (node) => (await eventsOf(node)).map(({ subject }) => subject);
+
+/** Starts a node with tickets. It has its folder as `data`, and the option for its keys as `keys`. */
+async function desk(context, { views = VIEWS, isEncrypted = false, options = [] } = {}) {
+  const cluster = new Cluster();
+  context.after(() => cluster.end());
+  const keys = isEncrypted ? ["--log-keys", join(cluster.folder, "keys")] : [];
+  if (isEncrypted) everview("log-key", keys[1]);
+  await cluster.start(new Disk(), { count: 1, rate: 0, options: [...keys, ...options] });
+  const [node] = cluster.nodes;
+  const body = `export default { views: ${JSON.stringify(views)}, deciders: [${DECIDER}] }`;
+  assert.equal((await node.ask("/app", { method: "PUT", body })).status, 202);
+  return Object.assign(node, { data: join(cluster.folder, "A"), keys });
+}
+
+/** Stops a node, and starts it on another folder. */
+async function serve(node, folder) {
+  await node.kill();
+  node.command[node.command.indexOf("--data") + 1] = folder;
+  await node.start();
+}
+
+test("only streams go that match, have only old events, no row and no quarantined event", async (context) => {
+  const node = await desk(context);
+  await post(node, event("Opened", "ticket-open"), ...finished("ticket-done"));
+  await post(node, ...finished("other"), ...finished("ticket-undated", null), ...finished("ticket-late"));
+  await post(node, event("Closed", "ticket-late", new Date()), event("Opened", "ticket-bad", OLD, { size: "x" }));
+  const before = await eventsOf(node);
+
+  const tried = await compact(node, { before: "1 day" }, "/compactions/dry-run");
+  assert.deepEqual(await eventsOf(node), before);
+  const { archive, text, ...report } = await compact(node, { before: "1 day" });
+
+  const counts = { kept_events: 9, dropped_events: 2, dropped_streams: 1, undated_events: 2, pending_events: 1 };
+  assert.deepEqual(report, { status: 200, ...counts, changed_views: [] }, text);
+  assert.deepEqual(JSON.parse(tried.text), { ...JSON.parse(text), archive: null });
+  // It is the last that remains of its transaction.
+  delete before[0].everviewmore;
+  assert.deepEqual(await eventsOf(node), before.toSpliced(1, 2));
+  assert.equal(JSON.parse(run("replay", archive).stdout).position, 11);
+  assert.equal((await compact(node, { before: "1 day" })).archive, null);
+});
+
+test("the log stays if a view would change or an option is wrong", async (context) => {
+  const views = { ...VIEWS, total: { key: "type", on: { Opened: { set: { n: "COALESCE(n, 0) + 1" } } } } };
+  const node = await desk(context, { views });
+  await post(node, ...finished("ticket-1"), event("Opened", "ticket-2"), event("Opened", "ticket-3", OLD, { size: 3 }));
+
+  assert.deepEqual((await compact(node)).views, ["total"]);
+  assert.equal(run("compact", node.data, "--dry-run", "--before", "1 day", "--drop", "ticket-*").status, 3);
+  for (const wrong of [
+    { before: "soon" },
+    { before: "2999-01-01T00:00:00Z" },
+    { drop: ["*-1"] },
+    { may_change: ["x"] },
+    { keep: "SELECT * FROM tickets" },
+  ])
+    assert.equal((await compact(node, wrong)).code, "compaction-invalid");
+  assert.equal((await compact(node, {}, "/compactions?dry_run=true")).status, 400);
+  assert.deepEqual([(await eventsOf(node)).length, existsSync(join(node.data, "compacting"))], [4, false]);
+
+  const may_change = ["sizes", "tickets", "total"];
+  const { changed_views } = await compact(node, { keep: "SELECT subject FROM tickets WHERE size = 3", may_change });
+  assert.deepEqual([changed_views, await subjectsOf(node)], [may_change, ["ticket-3"]]);
+});
+
+test("under commands and reads, a node that compacts responds like its twin, and so does a client", async (context) => {
+  const [node, twin] = await Promise.all([desk(context, { isEncrypted: true }), desk(context)]);
+  const client = await Everview.open({});
+  context.after(() => client.close());
+  await client.follow(node.url);
+  const send = (to, [type, stream, key]) =>
+    to.ask(`/commands/${type}?stream=${stream}`, {
+      headers: { ...AS_JSON, "idempotency-key": key },
+      body: { size: key.length },
+    });
+  const kept = [];
+  let isWriting = true;
+  const writing = ["a", "b", "c"].map(async (name) => {
+    for (let number = 0; isWriting || number < 4; number += 1) {
+      const stream = `ticket-${name}${number}`;
+      for (const [step, type] of ["Open", "Open", ...(number % 3 ? ["Close"] : [])].entries()) {
+        const command = [type, stream, `${stream}.${step}`];
+        const [own, other] = await Promise.all([send(node, command), send(twin, command)]);
+        assert.deepEqual([own.status, own.version], [other.status, other.version], own.text);
+        if (number % 3 === 0) kept.push([command, other]);
+      }
+      const { rows } = await node.ask(`/views/tickets?where=subject='${stream}'`);
+      assert.equal(rows.length, number % 3 ? 0 : 1);
+    }
+  });
+  const compacting = async () => {
+    for (let switches = 0; switches < 5; ) {
+      const { status, text, archive } = await compact(node, { archives: 2 });
+      assert.equal(status, 200, text);
+      if (archive) switches += 1;
+    }
+  };
+
+  await Promise.all([...writing, compacting().finally(() => (isWriting = false))]);
+
+  const { rows } = await twin.ask("/views/tickets?limit=100000");
+  await until(
+    "the client has the rows",
+    async () => !assert.deepEqual([...(await client.query({ view: "tickets" }))], rows),
+  );
+  await serve(node, node.data);
+  const log = (await node.ask("/events")).text.split("\n");
+  for (const [command, first] of kept) {
+    const { status, version, positions = [] } = await send(node, command);
+    assert.deepEqual([status, version], [first.status, first.version]);
+    for (const position of positions) assert.equal(JSON.parse(log[position - 1]).subject, command[1]);
+  }
+  assert.deepEqual((await node.ask("/views/tickets?limit=100000")).rows, rows);
+  assert.deepEqual(readdirSync(join(node.data, "archives")), ["4", "5"]);
+  everview("verify", node.data, ...node.keys);
+});
+
+test("a start after a kill at each step of the switch finds the old log or the new one", async (context) => {
+  const node = await desk(context);
+  await post(node, ...finished("ticket-1"), event("Opened", "ticket-2"));
+  await node.kill();
+  const old = `${node.data}.old`;
+  cpSync(node.data, old, { recursive: true });
+  await node.start();
+  await compact(node);
+  await node.kill();
+  const steps = [
+    [3, (at) => cpSync(join(node.data, "log"), at("compacting/log"), { recursive: true })],
+    [3, (at) => mkdirSync(at("archives/1"), { recursive: true })],
+    [3, (at) => renameSync(at("compacting/log"), at("restored"))],
+    [1, (at) => renameSync(at("log"), at("archives/1/log"))],
+    [1, (at) => rmSync(at("watermark"))],
+    [1, (at) => renameSync(at("restored"), at("log"))],
+  ];
+
+  for (const [number, [events, step]] of steps.entries()) {
+    step((name) => join(old, name));
+    cpSync(old, `${old}${number}`, { recursive: true });
+    await serve(node, `${old}${number}`);
+
+    assert.equal((await eventsOf(node)).length, events);
+    assert.doesNotMatch(readdirSync(`${old}${number}`).join(), /compacting|restored/);
+    assert.equal((await compact(node)).kept_events, 1);
+    assert.deepEqual(readdirSync(`${old}${number}/archives`), ["1"]);
+  }
+});
+
+test("a second run of the command adds the rest, or starts over for a dropped stream", async (context) => {
+  for (const [late, expected] of [
+    ["ticket-3", ["ticket-2", "ticket-3"]],
+    ["ticket-1", ["ticket-1", "ticket-1", "ticket-2", "ticket-1"]],
+  ]) {
+    const node = await desk(context, { isEncrypted: true });
+    const target = `${node.data}.new`;
+    const words = ["compact", node.data, "--data", target, "--before", "1 day", "--drop", "ticket-*", ...node.keys];
+    await post(node, ...finished("ticket-1"), event("Opened", "ticket-2"));
+    assert.equal(run(...words).status, 4);
+    const open = () =>
+      node.ask(`/commands/Open?stream=${late}`, { headers: { ...AS_JSON, "idempotency-key": "k" }, body: { size: 2 } });
+    const first = await open();
+    await assert.rejects(serve(node, target), /unfinished compaction/);
+
+    everview(...words);
+    await serve(node, target);
+
+    assert.equal((await open()).version, first.version);
+    assert.deepEqual(await subjectsOf(node), expected);
+    assert.equal((await node.ask("/streams/ticket-1", { method: "DELETE" })).status, 200);
+    assert.match(run(...words).stderr, /already exists/);
+  }
+});
+
+test("an erasure reaches the archive of a dropped stream, after a restore and another compaction", async (context) => {
+  const node = await desk(context, { isEncrypted: true });
+  const erase = async (stream) => (await node.ask(`/streams/${stream}`, { method: "DELETE" })).status;
+  await post(node, ...["gone", "reused", "left", "erased"].flatMap((name) => finished(`ticket-${name}`)));
+  await erase("ticket-erased");
+  const { archive } = await compact(node);
+  await post(node, event("Opened", "ticket-reused"), ...finished("ticket-later"));
+  await compact(node);
+  assert.equal(await erase("ticket-later"), 200);
+  await node.kill();
+  everview("backup", `${node.data}.backup`, "--data", node.data);
+  everview("restore", `${node.data}.backup`, "--data", node.data, "--replace");
+  await node.start();
+
+  const streams = ["gone", "reused", "erased", "later", "unknown"];
+  assert.deepEqual(await Promise.all(streams.map((name) => erase(`ticket-${name}`))), [200, 200, 410, 410, 404]);
+
+  await serve(node, archive);
+  const readable = (await subjectsOf(node)).filter((name) => !name.startsWith("$erased-"));
+  assert.deepEqual(readable, ["ticket-left", "ticket-left"]);
+});
+
+test("a schedule with only an age leaves each row of a table its last event, under writes and kills", async (context) => {
+  const team = await new Team().open(
+    context,
+    "CREATE TABLE stock (id int PRIMARY KEY, n int); INSERT INTO stock SELECT generate_series(1, 20), 0",
+  );
+  const options = ["--compact-before", "1 second", "--compact-every", "1 second", "--compact-archives", "1"];
+  const node = await team.serve('tables.stock = { key = "id", columns = ["n"] }', { options });
+  await team.synced();
+  await post(node, ...finished("ticket-1"));
+
+  for (let round = 1; round <= 2; round += 1) {
+    await until("the log is compacted", async () => {
+      await team.sql(`UPDATE stock SET n = n + 1 WHERE random() < 0.3; DELETE FROM stock WHERE id = ${round}`);
+      return node.said.includes("the log is compacted");
+    });
+    await team.sql("UPDATE stock SET n = n + 1");
+    await team.equals("stock", "SELECT * FROM stock");
+    await node.kill();
+    await node.start();
+  }
+
+  await until("only the rows are left", async () => (await eventsOf(node)).length === 18 + 2);
+  await team.sql("INSERT INTO stock VALUES (1, -1); UPDATE stock SET n = -2 WHERE id = 3");
+  await team.equals("stock", "SELECT * FROM stock");
+  await node.kill();
+  everview("verify", join(team.folder, "A"));
+});
+
+test("a log with an event table is refused", async (context) => {
+  const node = await desk(context);
+  await node.kill();
+  writeFileSync(join(node.data, "views.toml"), '[events.outbox]\nlayout = "outbox"');
+
+  assert.match(run("compact", node.data, "--dry-run", "--before", "1 day").stderr, /event table `outbox`/);
+});
