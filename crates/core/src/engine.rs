@@ -81,7 +81,7 @@ use query::{CopiedShape, StaleCache, Subscriptions};
 pub use query::{ListEdit, ListUpdate, LiveList, Scan, ScanStep};
 pub use snapshot::RestoreError;
 pub use snapshot::capsule::{Capsule, CapsuleError, Divergence};
-pub use snapshot::table_dump::{TableDumpReader, TableDumpWriter};
+pub use snapshot::table_dump::{ErasedCopy, TableDumpReader, TableDumpWriter};
 use time_travel::checkpoint::Checkpoints;
 use time_travel::deferred_past::DeferredPast;
 pub use time_travel::diff::Diff;

@@ -45,8 +45,6 @@ pub use encoding::digest::Digest;
 pub use encoding::json;
 #[expect(deprecated, reason = "a release offered it")]
 pub use engine::Doubt;
-#[doc(hidden)]
-pub use engine::RangeScan;
 pub use engine::{
     Breakage, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Contribution, Dependencies,
     Diff, Divergence, Edit, Engine, FoldStage, Fork, ForkError, ForkPlan, Forks, IngestStage,
@@ -55,6 +53,8 @@ pub use engine::{
     StreamReader, SwapDiff, TableDumpReader, TableDumpWriter, Trial, Unmatched, View, Warning,
     WarningKind, Why, WhyError, Written,
 };
+#[doc(hidden)]
+pub use engine::{ErasedCopy, RangeScan};
 pub use input::{
     EventParser, Format, Mapping, MappingError, Notice, NoticeKind, Reader, RefuseReason, Refused,
     sample, text_of,

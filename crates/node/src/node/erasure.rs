@@ -1,7 +1,7 @@
 //! Erases streams while all other work goes on, unless that would widen a permission.
 //!
-//! Every node first folds the log as it will be afterwards. That takes as long for one stream as for
-//! many, so the requests that come meanwhile are erased together.
+//! Every node first computes its views as they will be afterwards. That takes about as long for one
+//! stream as for many, so the requests that come meanwhile are erased together.
 
 mod coordination;
 

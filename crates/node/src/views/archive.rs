@@ -37,7 +37,7 @@ pub(crate) struct ViewArchive {
     /// The end of the log when the node started.
     pub(super) head: Position,
     pub(super) snapshots: CacheFolder,
-    event_index: EventIndex,
+    pub(super) event_index: EventIndex,
     pub(super) budget: MemoryBudget,
     pub(super) reaction_memory: ReactionMemory,
     pub(super) spilling: SpillSettings,

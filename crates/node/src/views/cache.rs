@@ -95,6 +95,19 @@ impl CacheFolder {
             .and_then(|()| other.list(label).into_iter().try_for_each(take));
     }
 
+    /// Shares a file of another folder. No file is changed once it has its name.
+    pub(super) fn link(&self, other: &Self, label: &str, position: Position) {
+        let link = || {
+            self.path.iter().try_for_each(|folder| create_folder_for_owner(folder))?;
+            let from = other.file(label, position)?.0;
+            let to = self.file(label, position)?.0;
+            // Not all file systems have hard links.
+            fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop))
+        };
+        // A file that is missing is made again when it is needed.
+        let _: io::Result<()> = link();
+    }
+
     pub(super) fn remove(&self, label: &str, position: Position) {
         // A file that stays only takes room.
         let _ = self.file(label, position).and_then(|(path, _)| fs::remove_file(path));

@@ -1,10 +1,12 @@
 //! Prepares the views for an erasure, so that nobody waits when it is committed.
 //!
-//! A replay engine folds the log as it will be afterwards, beside the serving engine. It shows which
-//! permissions would change, and takes the other one's place at the commit.
+//! A second engine gets the views as they will be afterwards, beside the serving engine. It copies the
+//! rows as far as it can ([`row_copy`]), and folds the log otherwise. It shows which permissions would
+//! change, and takes the other one's place at the commit.
 
 pub(super) mod effects;
 pub(super) mod erased_views;
+mod row_copy;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, mpsc};

@@ -4,6 +4,8 @@
 //! are. The event index can, from a few bytes for each event. A block that is missing is made from the log.
 //! The open block is stored with each snapshot, since its events may be too large to read at a start.
 
+mod copy;
+
 use std::collections::HashMap;
 
 use everview_core::{AtTime, Engine, Log, Position, Timestamp};
@@ -13,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::cache::CacheFolder;
 use super::{FoldError, LogEngine};
 use crate::log::LogReader;
+pub(super) use copy::IndexCopy;
 
 /// The number of events in a block.
 const BLOCK: u64 = if cfg!(test) { 1 << 10 } else { 1 << 14 };
@@ -37,7 +40,7 @@ struct TimeSpan {
     dated: u64,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct EventIndexBlock {
     times: Vec<Option<i64>>,
     /// The streams with their numbers of events, in the order of their first appearance.

@@ -29,7 +29,7 @@ pub(super) enum ReplayPurpose {
     Past,
     /// New definitions.
     Build,
-    /// A draft, which leaves nothing on disk.
+    /// A draft or a part of the views, which leaves nothing on disk.
     DryRun,
 }
 

@@ -1,5 +1,6 @@
 //! Tests of views that forget their past, against an engine that has all of it.
 
+mod erasure;
 pub(crate) mod rig;
 
 use std::fs;

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use crate::engine::{Engine, ViewSet};
 use crate::table::{FrozenRows, Slot, Table};
-use crate::value::cell::Dictionary;
+use crate::value::cell::{Cell, Dictionary};
 use crate::{Delta, Key, Row, Value};
 
 /// The changes that the subscribers of an engine will see when another one takes its place. Both
@@ -34,6 +34,9 @@ struct ComparedTable {
     seen: FrozenRows,
     /// The slots before this one are still to be compared.
     left: Slot,
+    /// The distance from the last compared slot to that of its key in the other table. Both tables
+    /// have most keys in the same order, so this spares most lookups.
+    offset: Slot,
 }
 
 /// The rows of a view in one engine.
@@ -53,6 +56,18 @@ impl<'a> ViewRows<'a> {
     fn get(self, key: &[Value]) -> Option<Row> {
         let slot = self.table.find_values(key, self.dictionary)?;
         Some(self.dictionary.values(self.table.row(slot)?))
+    }
+
+    /// Returns true if a slot certainly has the same key and row as a slot of another engine.
+    fn is_same(self, slot: Slot, other: Self, other_slot: Slot) -> bool {
+        let is_same_cell = |(a, b): (&Cell, &Cell)| match a.text_code().zip(b.text_code()) {
+            Some((a, b)) => self.dictionary.text_at(a) == other.dictionary.text_at(b),
+            None => a == b && a.is_plain(),
+        };
+        let are_same =
+            |a: &[Cell], b: &[Cell]| a.len() == b.len() && a.iter().zip(b).all(is_same_cell);
+        self.table.row(slot).zip(other.table.row(other_slot)).is_some_and(|(a, b)| are_same(a, b))
+            && are_same(self.table.key(slot), other.table.key(other_slot))
     }
 }
 
@@ -99,6 +114,7 @@ impl ComparedView {
             identity: Rc::clone(identity),
             seen: table.frozen(),
             left: table.slots(),
+            offset: 0,
         });
         Self { tables, deltas: BTreeMap::new() }
     }
@@ -113,13 +129,27 @@ impl ComparedView {
     }
 
     fn step(&mut self, sides: [ViewRows<'_>; 2], max_rows: &mut u32) {
-        for (compared, ViewRows { table, dictionary, .. }) in self.tables.iter_mut().zip(sides) {
+        for (compared, [own, other]) in self.tables.iter_mut().zip([sides, [sides[1], sides[0]]]) {
+            let ViewRows { table, dictionary, .. } = own;
             let mut slots: Vec<Slot> = table.changes_since(&compared.seen).map(|it| it.0).collect();
             if !slots.is_empty() {
                 compared.seen = table.frozen();
             }
             let count = compared.left.min(*max_rows);
-            slots.extend(compared.left - count..compared.left);
+            for slot in (compared.left - count..compared.left).rev() {
+                // If only the other table has a row for this key, the pass over that table finds it.
+                if table.row(slot).is_none()
+                    || own.is_same(slot, other, slot.wrapping_add(compared.offset))
+                {
+                    continue;
+                }
+                let key: Key = dictionary.values(table.key(slot));
+                let found = other.table.find_values(&key, other.dictionary);
+                compared.offset = found.map_or(compared.offset, |found| found.wrapping_sub(slot));
+                if !found.is_some_and(|found| own.is_same(slot, other, found)) {
+                    slots.push(slot);
+                }
+            }
             compared.left -= count;
             *max_rows -= count;
             for slot in slots {

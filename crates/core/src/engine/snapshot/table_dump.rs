@@ -6,6 +6,7 @@
 //! log and the views. Each later one has some rows of one view, after the texts that they are the
 //! first to use.
 
+mod erased_copy;
 mod follower;
 
 use alloc::collections::VecDeque;
@@ -23,6 +24,7 @@ use crate::log::{DedupWindow, EnvelopePaths, Log, LogSummary};
 use crate::table::{EventTimeClock, FrozenRows, QuarantineEffects, RetentionMoment, Slot};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, Epoch, Position, Timestamp, Value};
+pub use erased_copy::ErasedCopy;
 
 /// The bytes after which a chunk takes no more rows.
 const CHUNK_BYTES: usize = if cfg!(test) { 1 << 6 } else { 1 << 18 };
@@ -59,6 +61,18 @@ struct FrozenTable {
     next: usize,
 }
 
+impl FrozenTable {
+    fn of(ViewState { name, table, .. }: &ViewState) -> Self {
+        Self {
+            name: name.clone(),
+            keys: table.frozen_keys(),
+            rows: table.frozen(),
+            line: table.retention.as_ref().map(|retention| retention.waiting().collect()),
+            next: 0,
+        }
+    }
+}
+
 /// Makes an engine from the chunks of a table dump.
 #[derive(Debug)]
 pub struct TableDumpReader {
@@ -85,6 +99,21 @@ impl Engine {
         streams: &mut dyn Iterator<Item = (&str, u64)>,
     ) -> TableDumpWriter {
         let tables = || self.views.all.iter().filter(|view| !view.is_derived());
+        TableDumpWriter {
+            first: Some(self.description(log, streams, tables().map(|view| (self, view)))),
+            tables: tables().filter(|view| view.table.len() > 0).map(FrozenTable::of).collect(),
+            numbers: vec![0; self.views.dictionary.texts()],
+            texts: 0,
+        }
+    }
+
+    /// Returns the first chunk of a dump. Each table view comes with the engine that has it.
+    fn description<'a>(
+        &self,
+        log: &LogSummary,
+        streams: &mut dyn Iterator<Item = (&str, u64)>,
+        tables: impl Iterator<Item = (&'a Self, &'a ViewState)> + Clone,
+    ) -> Vec<u8> {
         let mut out = BlobWriter::default();
         write_log(&mut out, log);
         out.text(&self.coded_upcasters());
@@ -93,22 +122,10 @@ impl Engine {
             out.text(name);
             out.number(version);
         });
-        out.list(tables(), |out, view| self.describe(out, view));
-        let rows = tables().map(|view| view.table.len()).sum::<usize>();
+        out.list(tables.clone(), |out, (engine, view)| engine.describe(out, view));
+        let rows = tables.map(|(_, view)| view.table.len()).sum::<usize>();
         out.number(self.views.dictionary.texts().min(rows) as u64);
-        let freeze = |ViewState { name, table, .. }: &ViewState| FrozenTable {
-            name: name.clone(),
-            keys: table.frozen_keys(),
-            rows: table.frozen(),
-            line: table.retention.as_ref().map(|retention| retention.waiting().collect()),
-            next: 0,
-        };
-        TableDumpWriter {
-            first: Some(out.finish()),
-            tables: tables().filter(|view| view.table.len() > 0).map(freeze).collect(),
-            numbers: vec![0; self.views.dictionary.texts()],
-            texts: 0,
-        }
+        out.finish()
     }
 
     fn coded_upcasters(&self) -> String {

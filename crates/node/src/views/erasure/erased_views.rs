@@ -7,6 +7,7 @@ use everview_core::{DefineError, Engine, EventParser, Position, SwapDiff};
 
 use super::ErasurePlan;
 use super::effects::{ErasureEffect, effects};
+use super::row_copy::RowCopy;
 use crate::log::{LogError, LogReader, Record, erased_json};
 use crate::slices::closing::{ClosedPermissions, has_permissions};
 use crate::views::bounded_engine::BoundedEngine;
@@ -34,16 +35,25 @@ pub(in crate::views) struct ErasedViews {
     pub(in crate::views) swap_diff: SwapDiff,
     /// The permissions that were closed when it last reached the head.
     pub(in crate::views) closed: ClosedPermissions,
+    /// Some while the engine is being filled with rows.
+    copy: Option<Box<RowCopy>>,
+}
+
+fn bounded_like(original: &Engine, engine: Engine) -> BoundedEngine {
+    BoundedEngine::new(engine, Some(CATCHING_UP)).expecting(original.views_bytes())
 }
 
 impl ErasedViews {
     pub(in crate::views) fn new(
-        original: &Engine,
+        original: &mut Engine,
+        present: &ViewArchive,
         archive: ViewArchive,
+        plan: &ErasurePlan,
+        cursor: Option<Position>,
     ) -> Result<Self, PrepareError> {
         Ok(Self {
-            bounded: BoundedEngine::new(original.blank()?, Some(CATCHING_UP))
-                .expecting(original.views_bytes()),
+            bounded: bounded_like(original, original.blank()?),
+            copy: RowCopy::begin(original, present, plan, cursor).map(Box::new),
             archive,
             swap_diff: SwapDiff::of_all_views(),
             closed: ClosedPermissions::default(),
@@ -51,7 +61,7 @@ impl ErasedViews {
     }
 
     pub(in crate::views) fn head(&self) -> Position {
-        self.bounded.engine().head()
+        if self.copy.is_some() { Position::START } else { self.bounded.engine().head() }
     }
 
     /// Takes a step with at most so many bytes, and keeps the events after the cursor of reactions.
@@ -59,6 +69,7 @@ impl ErasedViews {
     pub(in crate::views) fn step(
         &mut self,
         original: &Engine,
+        present: &mut ViewArchive,
         bytes: u64,
         cursor: Option<Position>,
     ) -> Result<bool, PrepareError> {
@@ -72,12 +83,12 @@ impl ErasedViews {
             self.bounded.retired = None;
             return Ok(false);
         }
-        self.fold_step(original)?;
+        self.advance(original, present)?;
         let engine = self.bounded.engine();
         if !is_needed && has_more_failures(engine, original) {
             return Err(PrepareError::Fold(no_room(&self.archive)));
         }
-        if engine.head() < original.head() {
+        if self.head() < original.head() {
             return Ok(false);
         }
         let is_compared = self.swap_diff.step(original, engine, STEP_ROWS);
@@ -86,9 +97,13 @@ impl ErasedViews {
     }
 
     /// Folds the events that the original has got since the last step.
-    pub(in crate::views) fn catch_up(&mut self, original: &Engine) -> Result<(), PrepareError> {
+    pub(in crate::views) fn catch_up(
+        &mut self,
+        original: &Engine,
+        present: &mut ViewArchive,
+    ) -> Result<(), PrepareError> {
         while self.head() < original.head() {
-            self.fold_step(original)?;
+            self.advance(original, present)?;
         }
         Ok(())
     }
@@ -102,6 +117,30 @@ impl ErasedViews {
         // Usually only the rows of the last events are left to compare.
         while !self.swap_diff.step(original, self.bounded.engine(), STEP_ROWS) {}
         effects(original, &self.swap_diff, plan)
+    }
+
+    /// Copies some rows, or else folds some events.
+    fn advance(
+        &mut self,
+        original: &Engine,
+        present: &mut ViewArchive,
+    ) -> Result<(), PrepareError> {
+        let Some(mut copy) = self.copy.take() else { return self.fold_step(original) };
+        let engine = &mut self.bounded.folded.engine;
+        let kept_after = self.bounded.kept_after;
+        let stepped = copy.step(engine, &mut self.archive, present);
+        engine.warm_up_like(original);
+        match stepped {
+            Some(false) => self.copy = Some(copy),
+            Some(true) => {
+                self.bounded = bounded_like(original, std::mem::take(engine));
+                self.bounded.lose_snapshots();
+                self.bounded.save_while_idle(&self.archive);
+            }
+            None => self.bounded = bounded_like(original, original.blank()?),
+        }
+        self.bounded.kept_after = kept_after;
+        Ok(())
     }
 
     fn fold_step(&mut self, original: &Engine) -> Result<(), PrepareError> {

@@ -123,6 +123,8 @@ pub(crate) struct Rig {
     pub(super) whole: LogEngine,
     pub(super) definitions: Definitions,
     pub(super) budget: MemoryBudget,
+    /// Makes the event at a position.
+    pub(super) event: fn(&mut Rng, u64) -> NewEvent,
     thread: JoinHandle<()>,
     log: CountedLog,
     keys: Option<Arc<LogKeys>>,
@@ -188,8 +190,18 @@ impl Rig {
             ViewsHandle::start::<LogError>(idle, || Ok(Engine::default())).unwrap();
         let keys = is_sealed.then(|| Arc::new(LogKeys::read(&file).unwrap()));
         let whole = LogEngine::new(engine(&definitions, true));
-        let mut rig =
-            Self { views, whole, definitions, budget, thread, log, keys, has_code: true, folder };
+        let mut rig = Self {
+            views,
+            whole,
+            definitions,
+            budget,
+            event,
+            thread,
+            log,
+            keys,
+            has_code: true,
+            folder,
+        };
         rig.restart();
         rig
     }
@@ -268,7 +280,7 @@ impl Rig {
         let after = log.head();
         let mut drafts = Vec::new();
         for position in after.get() + 1..=after.get() + events {
-            let mut event = event(rng, position);
+            let mut event = (self.event)(rng, position);
             event.data.insert_str(1, &" ".repeat(bytes));
             let version = log.version(&event.subject).unwrap() + 1;
             drafts.push(Draft { json: event.to_json(), event, version });
@@ -309,10 +321,12 @@ impl Rig {
     pub(super) fn erase_in_log(&mut self, stream: &str) {
         let mut log = self.log.0.lock().unwrap();
         let mut erased = MemoryLog::default();
-        erased.lead().unwrap();
-        for Record { position, version, mut json, .. } in
+        for Record { position, epoch, version, mut json } in
             log.read(Position::START, usize::MAX).unwrap()
         {
+            while erased.history().epoch() < epoch {
+                erased.lead().unwrap();
+            }
             let mut event = NewEvent::from_json(&json).unwrap();
             if event.subject == stream {
                 json = erased_json(position.get(), 0, &event.event_type, event.time);
@@ -326,7 +340,7 @@ impl Rig {
         while self.whole.read(&mut *log, usize::MAX).unwrap() {}
     }
 
-    /// Lets the views prepare an erasure. The log must have one term, since the next history has.
+    /// Lets the views prepare an erasure.
     pub(super) fn prepare_erasure(&self, stream: &str) -> ErasurePreparation {
         let plan = ErasurePlan { slots: [(stream.into(), 0)].into() };
         self.views.prepare_erasure(&plan.into(), Box::new(self.log.clone()))

@@ -59,7 +59,9 @@ impl ViewsThread {
                 let log = Box::new(ErasedLog { log, plan: Arc::clone(&plan) });
                 let archive = self.archive.for_erasure(log, self.erasures);
                 let files = ErasureFiles { folder: archive.folder(), is_ready };
-                let views = ErasedViews::new(self.current.engine(), archive);
+                let cursor = self.cursor.map(|(position, _)| position);
+                let engine = &mut self.current.folded.engine;
+                let views = ErasedViews::new(engine, &self.archive, archive, &plan, cursor);
                 let paced = self.current.engine().head().get();
                 self.erasing = Some(PreparedErasure { plan, views, paced, files, effects });
             }
@@ -95,8 +97,9 @@ impl ViewsThread {
         let bytes = self.room(self.erased_views().map_or(0, |it| it.bounded.bytes()));
         let cursor = self.cursor.map(|(position, _)| position);
         let Some(PreparedErasure { views, files, .. }) = &mut self.erasing else { return };
-        let stepped =
-            views.as_mut().map_or(Ok(true), |it| it.step(self.current.engine(), bytes, cursor));
+        let stepped = views.as_mut().map_or(Ok(true), |it| {
+            it.step(self.current.engine(), &mut self.archive, bytes, cursor)
+        });
         let is_ready = stepped.unwrap_or_else(|error| {
             logging::warn!("an erasure cannot be prepared beside other work: {error}");
             *views = Err(error);
@@ -177,7 +180,7 @@ impl ViewsThread {
         // A node that the others could not reach may still have much to fold.
         let is_near = head.get() - views.head().get() <= MAX_WAITING_EVENTS;
         self.state.send_modify(|state| state.is_current = is_near);
-        if views.catch_up(engine).is_err() {
+        if views.catch_up(engine, &mut self.archive).is_err() {
             return false;
         }
         // Nobody waits for the effects if another node has erased.

@@ -10,11 +10,12 @@ use everview_protocol::definitions::sources::SourceTable;
 use super::error::SourceError;
 use super::guard::CatalogGuard;
 use super::progress::{LatestRecord, SourceState, TableState, WalCursor};
-use super::table::{FollowedTable, SourceCell, source_of};
+use super::table::{FollowedTable, SourceCell};
 use crate::log::metadata::{SOURCE_CURSORS, SOURCE_STATES};
 use crate::log::{LogError, LogReader, Record, is_reserved};
 use crate::services::Services;
 use crate::services::reactions::{ImportStage, ImportStep};
+use crate::views::source_of;
 use crate::writer::{ClusterJob, SourceBatch, SourceEvent, SourceReceipt, table_of};
 
 /// The maximum number of bytes of a batch, unless a single change has more.

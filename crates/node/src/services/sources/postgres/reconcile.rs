@@ -19,9 +19,10 @@ use super::database::SourceDatabase;
 use super::error::SourceError;
 use super::progress::WalCursor;
 use super::session::SourceSession;
-use super::table::{FollowedTable, SourceCell, source_of};
+use super::table::{FollowedTable, SourceCell};
 use crate::platform::{clock, logging};
 use crate::services::reactions::{ImportStage, ImportStep};
+use crate::views::source_of;
 use crate::writer::WriteError;
 
 /// How often a copy asks whether it keeps somebody waiting.

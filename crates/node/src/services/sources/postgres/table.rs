@@ -9,6 +9,7 @@ use everview_protocol::definitions::sources::SourceTable;
 
 use super::error::SourceError;
 use super::values::{CatalogColumn, ConversionLoss, json_in};
+use crate::views::source_of;
 
 /// The maximum number of bytes of the id, the type or the stream of an event.
 const MAX_NAME_BYTES: usize = 8 << 10;
@@ -232,11 +233,6 @@ impl FollowedTable {
         event.data = object_in(&event.data).unwrap_or(event.data);
         Some(event)
     }
-}
-
-/// Returns the attribute `source` of a table's events.
-pub(super) fn source_of(name: &str) -> String {
-    ["postgres/", name].concat()
 }
 
 /// Returns the object whose JSON is in a string, as in a column of the type `text`.
