@@ -73,6 +73,7 @@ pub use fold::trial::{Breakage, Trial};
 pub use ingest::counters::Intake;
 pub use ingest::late_events::{InsertError, Inserted};
 pub use ingest::stages::{FoldStage, IngestStage, InputChunk, LogEnd};
+pub use memory::digest_scan::DigestScan;
 pub use memory::swap_diff::SwapDiff;
 pub use memory::{Checkpointed, Memory};
 pub use query::lookup::RangeScan;

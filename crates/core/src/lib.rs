@@ -54,7 +54,7 @@ pub use engine::{
     WarningKind, Why, WhyError, Written,
 };
 #[doc(hidden)]
-pub use engine::{ErasedCopy, RangeScan};
+pub use engine::{DigestScan, ErasedCopy, RangeScan};
 pub use input::{
     EventParser, Format, Mapping, MappingError, Notice, NoticeKind, Reader, RefuseReason, Refused,
     sample, text_of,

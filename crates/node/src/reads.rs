@@ -58,6 +58,7 @@ pub(crate) async fn find(
 ) -> Result<(Found, Option<AtTime>), RowsError> {
     let has_slice = slice.is_some();
     let selection = resolve_cursor(views, selection, slice.clone()).await?;
+    let view = at.map(|_| selection.view().to_owned());
     // The permissions are those of the head, also for the past.
     let narrowed = move |engine: &Engine| {
         narrow(engine, &selection, slice.as_ref().map(Slice::groups).as_ref())
@@ -71,7 +72,7 @@ pub(crate) async fn find(
         let ask = move |engine: &mut Engine, at_time| {
             Ok::<_, RowsError>((engine.find(&narrowed(engine)?, None)?, at_time))
         };
-        views.run_at_in(past_engine, at, ask).await??
+        views.run_at_in(past_engine, at, view, ask).await??
     } else {
         let found = views.find(Box::new(move |engine| narrowed(engine).ok())).await?;
         (found.ok_or(RowsError::Closed)??, None)
@@ -112,7 +113,7 @@ pub(crate) async fn run<T: Send + 'static>(
     task: impl FnOnce(&mut Engine) -> T + Send + 'static,
 ) -> Result<T, PastError> {
     match at {
-        Some(at) => views.run_at_in(past_engine, at, |engine, _| task(engine)).await,
+        Some(at) => views.run_at_in(past_engine, at, None, |engine, _| task(engine)).await,
         None => views.run_on_latest(task).await.map_err(PastError::Stopped),
     }
 }

@@ -228,14 +228,15 @@ impl ViewsHandle {
         point: PointInTime,
         task: impl FnOnce(&mut Engine, Option<AtTime>) -> T + Send + 'static,
     ) -> Result<T, PastError> {
-        self.run_at_in(PastEngine::Shared, point, task).await
+        self.run_at_in(PastEngine::Shared, point, None, task).await
     }
 
-    /// Does the same with a choice of the engine.
+    /// Does the same with a choice of the engine, and with the view whose digest the closure reads.
     pub(crate) async fn run_at_in<T: Send + 'static>(
         &self,
         engine: PastEngine,
         point: PointInTime,
+        view: Option<String>,
         task: impl FnOnce(&mut Engine, Option<AtTime>) -> T + Send + 'static,
     ) -> Result<T, PastError> {
         let waiting = Arc::new(());
@@ -243,7 +244,7 @@ impl ViewsHandle {
         let found = self.ask(|reply| {
             let task: far_past::PastTask =
                 Box::new(|found| drop(reply.send(found.map(|(engine, at)| task(engine, at)))));
-            ViewsMessage::RunAt(PastQuestion { point, engine, task, asker })
+            ViewsMessage::RunAt(PastQuestion { point, engine, view, task, asker })
         });
         found.await?
     }

@@ -18,6 +18,7 @@
 //! - Results do not depend on spilling. If spilled data cannot be read back, the engine stops at
 //!   its position and reports [`Engine::failure`], instead of showing wrong rows.
 
+pub(super) mod digest_scan;
 mod eviction;
 pub(super) mod successor;
 pub(super) mod swap_diff;

@@ -1,8 +1,9 @@
 //! The digest of a table's rows. It is brought up to date when it is read, so events do not wait for it.
 
 use alloc::vec::Vec;
+use core::ops::Range;
 
-use super::{ChangedRows, is_bulk, present};
+use super::{ChangedRows, Slot, Table, is_bulk, present};
 use crate::Digest;
 use crate::collections::paged::{PagedList, PagedRows};
 use crate::value::cell::{Cell, Dictionary};
@@ -50,6 +51,24 @@ impl RowsDigest {
 
     pub(super) fn memory(&self) -> usize {
         self.since.memory() + self.is_noted.memory()
+    }
+}
+
+impl Table {
+    /// Returns the number of rows that [`Table::digest`] would read.
+    pub(crate) fn unhashed_rows(&self) -> usize {
+        let digest = self.digest.borrow();
+        if digest.known.is_some() { digest.since.slots.len() } else { self.slots() as usize }
+    }
+
+    /// Returns a digest with the rows in some slots added.
+    pub(crate) fn add_to_digest(
+        &self,
+        digest: Digest,
+        slots: Range<Slot>,
+        dictionary: &Dictionary,
+    ) -> Digest {
+        changed(digest, &mut slots.map(|slot| (None, self.cells.get(slot as usize))), dictionary)
     }
 }
 

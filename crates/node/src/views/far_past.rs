@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Weak;
 use std::time::{Duration, Instant};
 
-use everview_core::{AtTime, Engine, Position, View};
+use everview_core::{AtTime, DigestScan, Engine, Position, View};
 
 use super::replay_engine::{ReplayEngine, ReplayPurpose, has_more_failures};
 use super::{FoldError, NodeStopped, NotInLog, PointInTime, ViewArchive, snapshot};
@@ -47,6 +47,8 @@ pub(super) type PastTask = Box<dyn FnOnce(Result<(&mut Engine, Option<AtTime>), 
 pub(super) struct PastQuestion {
     pub(super) point: PointInTime,
     pub(super) engine: PastEngine,
+    /// The view whose digest the task reads, if that is known.
+    pub(super) view: Option<String>,
     pub(super) task: PastTask,
     /// Gone if nobody waits for the result any more.
     pub(super) asker: Weak<()>,
@@ -87,6 +89,8 @@ pub(super) struct FarPast {
     replay: Option<(ReplayEngine, Instant)>,
     /// The position for which that engine was chosen.
     chosen: Option<Position>,
+    /// The digest for the first question, while the engine rests at its position.
+    digest: DigestScan,
 }
 
 impl FarPast {
@@ -139,6 +143,7 @@ impl FarPast {
     /// Takes a step towards the first answer, with an engine of at most so many bytes.
     pub(super) fn work(&mut self, latest: &mut Engine, bytes: u64, archive: &mut ViewArchive) {
         let Some((question, position, at)) = self.waiting.pop_front() else { return };
+        let mut digest = std::mem::take(&mut self.digest);
         if question.asker.strong_count() == 0 {
             return;
         }
@@ -155,7 +160,13 @@ impl FarPast {
                 return (question.task)(Err(PastError::Unreachable(problem.to_string())));
             }
         };
-        match replay.engine().filter(|it| has_arrived && it.log().base() <= position) {
+        let mut engine = replay.engine().filter(|it| has_arrived && it.log().base() <= position);
+        if let Some(view) = &question.view
+            && engine.take_if(|it| !digest.step(it, view)).is_some()
+        {
+            self.digest = digest;
+        }
+        match engine {
             Some(engine) => {
                 question.run(engine, position, at);
                 // The view may fit at another position, or when there is more room.

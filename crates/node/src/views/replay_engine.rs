@@ -12,6 +12,9 @@ use super::{FoldError, ViewArchive};
 /// The maximum number of events that are folded in a step between tasks.
 pub(super) const STEP_EVENTS: usize = 2_048;
 
+/// The same for a read of the past. It need not catch up with a moving head, so other reads come first.
+const PAST_STEP_EVENTS: usize = 512;
+
 /// The intervals between the snapshots of an engine that is far behind the log. Most would be thinned out.
 pub(super) const CATCHING_UP: u64 = 3;
 
@@ -75,6 +78,10 @@ impl ReplayEngine {
     ) -> Result<Self, FoldError> {
         let mut blank = original.blank_tables(definitions)?;
         blank.set_memory_budget(bytes);
+        let is_past = purpose == ReplayPurpose::Past;
+        if is_past && original.views_bytes() <= bytes {
+            blank.reserve_like(original);
+        }
         let stage =
             SecondStage::Loading(SnapshotReader::new(blank, &archive.snapshots, position).into());
         Ok(Self {
@@ -82,7 +89,7 @@ impl ReplayEngine {
             purpose,
             stage,
             has_derived: false,
-            pace: STEP_EVENTS,
+            pace: if is_past { PAST_STEP_EVENTS } else { STEP_EVENTS },
         })
     }
 
@@ -169,7 +176,10 @@ impl ReplayEngine {
         if !matches!(self.purpose, ReplayPurpose::Build | ReplayPurpose::DryRun) {
             engine.fail_like(original);
         }
-        let mut bounded = BoundedEngine::new(engine, spacing);
+        // Rows that were just loaded have no garbage, and those of the past mostly grow to the present size.
+        let present = if self.purpose == ReplayPurpose::Past { original.views_bytes() } else { 0 };
+        let expected = engine.views_bytes().max(present);
+        let mut bounded = BoundedEngine::new(engine, spacing).expecting(expected);
         if let ReplayPurpose::Whole(position) = self.purpose {
             bounded.kept_after = Some(position);
         }

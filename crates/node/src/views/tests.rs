@@ -190,6 +190,22 @@ async fn rows_beyond_the_memory_make_their_view_fail_or_refuse_their_definitions
 }
 
 #[tokio::test]
+async fn a_large_view_of_the_far_past_has_its_digest_from_several_steps() {
+    let columns: Vec<_> = (0..100).map(|it| format!("on.Set.set.c{it} = 'data.n'")).collect();
+    let views = format!("[views.wide]\nkey = 'id'\n{}", columns.join("\n"));
+    let mut rig = Rig::new(&views, 1 << 20, false).without_code();
+    rig.append(&mut Rng::new(1), 5_000).await;
+    let digest = |engine: &mut Engine, _| engine.view("wide").unwrap().digest();
+    for position in [2_000, 3_000, 2_900].map(Position::new) {
+        assert!(position < rig.views.run_on_latest(|it| it.log().base()).await.unwrap());
+        let point = PointInTime::Position(position);
+        let found = rig.views.run_at_in(PastEngine::Shared, point, Some("wide".into()), digest);
+        rig.whole.engine.seek(position);
+        assert_eq!(found.await.unwrap(), digest(&mut rig.whole.engine, None));
+    }
+}
+
+#[tokio::test]
 async fn files_are_encrypted_and_do_not_outlive_an_erasure_or_another_history() {
     let has_name = |rig: &Rig| {
         let has_it = |bytes: Vec<u8>| bytes.windows(4).any(|part| part == b"s-13");

@@ -110,8 +110,9 @@ impl ViewsThread {
         engine.keep_streams(ERASED_STREAM);
         let tail = restore(&mut engine, &mut archive);
         archive.begin_at(engine.head());
+        let restored_bytes = engine.views_bytes();
         let mut folding = Self {
-            current: BoundedEngine::new(engine, None),
+            current: BoundedEngine::new(engine, None).expecting(restored_bytes),
             build: None,
             whole: None,
             waiting: Vec::new(),

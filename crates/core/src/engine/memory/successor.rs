@@ -93,6 +93,12 @@ impl Engine {
         begun
     }
 
+    /// Makes room for as many texts as another engine has. Growing later would hash all texts at once.
+    #[doc(hidden)]
+    pub fn reserve_like(&mut self, other: &Self) {
+        self.views.dictionary.reserve(other.views.dictionary.texts());
+    }
+
     /// Makes the views fail that have failed in another engine, also those that are being built.
     pub fn fail_like(&mut self, other: &Self) {
         let building = self.building.iter_mut().map(|build| &mut build.views);
