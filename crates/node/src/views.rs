@@ -79,7 +79,9 @@ pub(crate) use erasure::{ErasureObjection, ErasurePlan, ErasurePreparation};
 pub use error::FoldError;
 use far_past::PastQuestion;
 pub(crate) use far_past::{PastEngine, PastError};
-pub(crate) use locality::{is_local, source_of};
+pub(crate) use locality::is_local;
+#[cfg(any(test, feature = "postgres"))]
+pub(crate) use locality::source_of;
 pub use log_engine::LogEngine;
 pub(crate) use notices::notices;
 pub(crate) use past::RewoundViews;

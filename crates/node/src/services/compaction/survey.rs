@@ -10,6 +10,7 @@ use super::{CompactionError, CompactionRules, GroupFilter};
 use crate::platform::clock;
 use crate::slices::closing::pair_of;
 use crate::slices::{ALL_USERS, matches, name_of};
+use crate::views::is_local;
 
 /// The state of the old log's views at one position.
 #[derive(Debug)]
@@ -89,8 +90,8 @@ fn streams_with_rows(engine: &Engine, patterns: &[String]) -> HashSet<String> {
     let mut streams = HashSet::new();
     for (name, definition) in &engine.definitions().views {
         if let ViewDefinition::Table(table) = definition
-            && table.retain == everview_core::Retain::default()
-            && let Some(column) = table.key.iter().position(|part| part == "subject")
+            && is_local(engine, name)
+            && let Some(column) = table.key.iter().position(|part| part.trim() == "subject")
             && let Some(view) = engine.view(name).filter(|_| !patterns.is_empty())
         {
             let names = view.sample(usize::MAX).filter_map(|row| name_of(row.get(column)?));
