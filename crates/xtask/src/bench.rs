@@ -2,6 +2,7 @@
 
 mod change;
 mod chart;
+mod compaction;
 mod contender;
 mod declared;
 mod derived;
@@ -117,6 +118,8 @@ enum Bench {
     Failover,
     /// A first copy of this many rows of `PostgreSQL`, and following `pgbench`.
     Source,
+    /// Ten rounds of this many updates to 1,000 rows of `PostgreSQL`, each followed by a compaction.
+    Compaction,
     /// The download size of the npm package.
     Package,
     /// The download size of the dashboard.
@@ -307,6 +310,9 @@ fn run_on_nodes(options: &BenchOptions, size: Size, report: &mut Report) -> Resu
     }
     if options.wants(Bench::Source) {
         source::run(size, report)?;
+    }
+    if options.wants(Bench::Compaction) {
+        compaction::run(size, report)?;
     }
     Ok(())
 }
