@@ -292,3 +292,32 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: everview-ill, instance: a }
             exp_annotations: { summary: "The database keeps much WAL for a" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_log_size_bytes{job="everview-well",instance="a"}', values: 0+9x500 }
+      - { series: 'everview_disk_free_bytes{job="everview-well",instance="a"}', values: 100000x500 }
+      - { series: 'everview_log_size_bytes{job="everview-ill",instance="a"}', values: 0+11x500 }
+      - { series: 'everview_disk_free_bytes{job="everview-ill",instance="a"}', values: 100000x500 }
+    alert_rule_test:
+      - eval_time: 8h
+        alertname: EverviewLogGrowsFast
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, instance: a }
+            exp_annotations: { summary: "At this rate, the log of a fills its disk within a week" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_compaction_failed{job="everview-well",instance="a"}', values: 0x40 }
+      - { series: 'everview_compaction_failed{job="everview-ill",instance="a"}', values: 1x40 }
+      - { series: 'everview_compaction_blocked{job="everview-ill",instance="a",view="totals"}', values: 1x40 }
+      - { series: 'everview_compaction_failed{job="everview-ill",instance="b"}', values: 1x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewCompactionBlocked
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, instance: a, view: totals }
+            exp_annotations: { summary: "The view totals keeps a from compacting its log" }
+      - eval_time: 30m
+        alertname: EverviewCompactionFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, instance: b }
+            exp_annotations: { summary: "b could not compact its log" }

@@ -64,6 +64,21 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} has less than 10% of its disk left" }
+      - alert: EverviewLogGrowsFast
+        expr: (everview_log_size_bytes - everview_log_size_bytes offset 6h) * 4 * 7 > everview_disk_free_bytes
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "At this rate, the log of {{ $labels.instance }} fills its disk within a week" }
+      - alert: EverviewCompactionBlocked
+        expr: everview_compaction_blocked == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "The view {{ $labels.view }} keeps {{ $labels.instance }} from compacting its log" }
+      - alert: EverviewCompactionFailed
+        expr: everview_compaction_failed == 1 unless ignoring (view) everview_compaction_blocked
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} could not compact its log" }
       - alert: EverviewMemoryHigh
         expr: everview_memory_bytes / everview_memory_limit_bytes > 0.9
         for: 10m

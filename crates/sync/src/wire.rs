@@ -75,7 +75,7 @@ pub use slice::{
     SLICE_HEADER, SliceSum, StreamFinder, USER_HEADER, own_key, write_later, write_left,
 };
 pub use status::{
-    FollowerStatus, FollowersReport, HistoryReport, Lag, Liveness, NodeStatus, Period,
+    FollowerStatus, FollowersReport, HistoryReport, Lag, Liveness, LogStatus, NodeStatus, Period,
     ReactionStatus, Sample, ServerState, SourcePhase, SourceStatus, StatusReport, StoreServer,
     StoreStatus,
 };

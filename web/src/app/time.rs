@@ -177,6 +177,8 @@ fn playhead_label(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Play
         (None, "Live".to_owned())
     } else if at == head && 0 < head {
         (None, "The last event".to_owned())
+    } else if is_before_cut(store, at) {
+        (Some(Tone::Warn), "Incomplete history".to_owned())
     } else {
         let unknown = if at == store.base() { "Before the first event" } else { "The past" };
         (None, event().unwrap_or_else(|| unknown.to_owned()))
@@ -197,6 +199,13 @@ fn playhead_label(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Play
     let exact = [time.map(|time| zone.moment(time)), since.map(|since| format!("({since})"))];
     let exact = exact.into_iter().flatten().collect::<Vec<_>>().join(" ");
     PlayheadLabel { tone, is_live: is_current, words, more, exact }
+}
+
+/// Returns true if the views at a position may lack rows, since a compaction has dropped their events.
+fn is_before_cut(store: Store, position: u64) -> bool {
+    let time = store.session.with(|open| open.as_ref().and_then(|open| open.time_ms));
+    let log = store.with_status(|status| status.log.clone()).flatten().unwrap_or_default();
+    position < log.compacted_position && time < log.complete_since_ms
 }
 
 /// Returns the density of the events on a line. While it moves, known densities move along.

@@ -1,7 +1,8 @@
 //! The health of a server or a file, as one sentence and some facts beside it.
 
 use everview_protocol::wire::{
-    Lag, Liveness, MemberRole, NodeStatus, ServerState, SourcePhase, SourceStatus, StatusReport,
+    Lag, Liveness, LogStatus, MemberRole, NodeStatus, ServerState, SourcePhase, SourceStatus,
+    StatusReport,
 };
 
 use super::format::{counted, duration, rough};
@@ -175,6 +176,7 @@ impl Health {
         health.problems.extend(report.nodes.iter().filter_map(|node| of_node(node, report)));
         health.problems.extend(report.source.as_ref().and_then(of_database));
         health.problems.extend(of_work(report));
+        health.problems.extend(report.log.as_ref().and_then(of_compaction));
         health
     }
 
@@ -356,6 +358,17 @@ fn of_database(source: &SourceStatus) -> Option<HealthClause> {
         _ if source.notices.is_empty() => return None,
         _ => HealthClause::new(Severity::Warning, "Some values ", "differ", " from the database"),
     };
+    Some(clause.about(HealthSubject::Nodes))
+}
+
+fn of_compaction(log: &LogStatus) -> Option<HealthClause> {
+    log.compaction_failure.as_ref()?;
+    let reason = match &log.blocking_views[..] {
+        [] => String::new(),
+        [view] => format!(": the view {view} would change"),
+        views => format!(": {} views would change", views.len()),
+    };
+    let clause = HealthClause::new(Severity::Warning, "The last ", "compaction failed", &reason);
     Some(clause.about(HealthSubject::Nodes))
 }
 

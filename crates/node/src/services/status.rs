@@ -23,6 +23,7 @@ mod gauges;
 mod history;
 mod hour;
 mod incidents;
+mod log_growth;
 mod membership;
 mod observer;
 mod recorder;
@@ -56,6 +57,7 @@ const SINGLE_NODE: &str = "The server";
 pub(crate) struct StatusState {
     followers: followers::FollowerRegistry,
     hour: Mutex<hour::LastHour>,
+    log_growth: Mutex<log_growth::LogGrowth>,
     observations: Mutex<saved::KnownObservations>,
     /// True once the observations in the log were read.
     has_observations: tokio::sync::watch::Sender<bool>,

@@ -45,6 +45,8 @@ pub struct StatusReport {
     pub has_faults: bool,
     /// The database whose tables the nodes read, if there is one.
     pub source: Option<SourceStatus>,
+    /// The log on the disk of the node that answers; none if it is in memory.
+    pub log: Option<LogStatus>,
 }
 
 impl StatusReport {
@@ -52,6 +54,33 @@ impl StatusReport {
     pub fn is_log_silent(&self) -> bool {
         self.store.as_ref().is_some_and(|store| store.silent_ms.is_some())
     }
+}
+
+/// The size and the compactions of a node's log, or of its copy of the shared log.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(default)]
+#[non_exhaustive]
+pub struct LogStatus {
+    /// The size of its files, without archives and snapshots.
+    pub bytes: u64,
+    /// The bytes by which they have grown within `measured_ms`.
+    pub grown_bytes: u64,
+    /// The milliseconds since the node's start or the last compaction, up to a day.
+    pub measured_ms: u64,
+    /// The time of the last compaction.
+    pub compacted_ms: Option<i64>,
+    /// The position of the last event that this compaction has written, or 0.
+    pub compacted_position: u64,
+    /// The time at which the complete history begins, if earlier events were dropped.
+    pub complete_since_ms: Option<i64>,
+    /// The reason why the node's last attempt to compact the log has failed, if it has.
+    pub compaction_failure: Option<String>,
+    /// The views that this attempt would have changed.
+    pub blocking_views: Vec<String>,
+    /// The estimated part of the events that are replaced rows of tables. It is given only if they
+    /// are the majority, and no compaction is scheduled.
+    pub replaced_percent: Option<u64>,
 }
 
 /// The database whose tables the nodes read.

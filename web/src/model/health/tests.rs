@@ -208,3 +208,15 @@ fn a_database_is_a_problem_unless_the_views_have_its_changes() {
     assert_eq!(problems(SourcePhase::Following, 5_000), "The views are behind the database");
     assert_eq!(problems(SourcePhase::Stopped, 0), "Reading the database has stopped");
 }
+
+#[test]
+fn a_refused_compaction_names_its_view() {
+    let mut log = LogStatus::default();
+    assert_eq!(alone(|it| it.log = Some(log.clone())).level(), Severity::Fine);
+
+    log.compaction_failure = Some("the log stays as it is".into());
+    log.blocking_views = vec!["totals".into()];
+
+    let health = alone(|it| it.log = Some(log));
+    assert_eq!(health.headline(), "The last compaction failed: the view totals would change");
+}

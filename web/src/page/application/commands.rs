@@ -41,7 +41,7 @@ pub(super) fn RecentCommands(form: UserForm) -> impl IntoView {
                 format!("The commands that went to {} are missing.", it.missing.join(", "))
             }
             Some(it) if it.commands.is_empty() => {
-                "No such command since the last start or erasure.".into()
+                "No such command since the last start, erasure or compaction.".into()
             }
             Some(_) => String::new(),
         };

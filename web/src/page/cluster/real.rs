@@ -4,6 +4,7 @@ mod database;
 mod followers;
 mod hour;
 mod incidents;
+mod log;
 mod map;
 mod uptime;
 
@@ -23,6 +24,7 @@ use database::Database;
 use followers::Followers;
 use hour::LastHour;
 pub(crate) use incidents::RealIncidents;
+use log::LogFacts;
 use map::NodeMap;
 use uptime::UptimePart;
 
@@ -189,6 +191,7 @@ fn Details(status: Memo<StatusReport>, cluster: RwSignal<ClusterReport>) -> impl
             <section class="stop" aria-label="Log">
                 <h2>"The log"</h2>
                 <When is_true=move || !store.is_slice() otherwise=closed>
+                    <LogFacts status />
                     {part(log)}
                     <p>
                         <a href=Signal::derive(audit)>"Show the audit"</a>

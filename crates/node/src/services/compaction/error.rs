@@ -56,6 +56,13 @@ pub enum CompactionError {
     Log(#[from] LogError),
 }
 
+impl CompactionError {
+    /// Returns true if the options are wrong, and not the log or the node.
+    pub const fn is_invalid_option(&self) -> bool {
+        matches!(self, Self::Options(_) | Self::Keep(_))
+    }
+}
+
 impl From<NodeStopped> for CompactionError {
     fn from(_: NodeStopped) -> Self {
         Self::Stopped

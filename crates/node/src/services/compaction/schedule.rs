@@ -83,10 +83,13 @@ impl Services {
         });
         tokio::time::sleep(interval.saturating_sub(elapsed).max(START_DELAY.min(*interval))).await;
         loop {
-            // A failure is in the log, the status and the metrics.
-            let _ = self
-                .compact(rules, &CompactionMode::Switch { by: None, archives: *archives })
-                .await;
+            let mode = CompactionMode::Switch { by: None, archives: *archives };
+            // Unlike a request, a schedule has nobody who would see that its options are wrong.
+            if let Err(error) = self.compact(rules, &mode).await
+                && error.is_invalid_option()
+            {
+                self.compaction.failure.send_replace(Some(error));
+            }
             tokio::time::sleep(*interval).await;
         }
     }

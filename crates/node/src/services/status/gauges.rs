@@ -7,6 +7,7 @@ use std::time::Duration;
 use everview_protocol::wire::SourcePhase;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 
@@ -74,6 +75,7 @@ pub(crate) async fn metrics_text(services: &Arc<Services>) -> String {
     register_budgets(services, &mut registry);
     register_cluster(services, &mut registry);
     register_source(services, &mut registry);
+    register_log(services, &mut registry);
     register_machine(services, &mut registry);
     services.reactions.summary().register(&mut registry);
     let mut text = String::new();
@@ -133,6 +135,41 @@ fn register_source(services: &Services, registry: &mut Registry) {
     retained.set(source.retained_bytes.map_or(f64::NAN, |bytes| bytes as f64));
     let help = "WAL that the database keeps for the slot, or NaN while it does not answer";
     registry.register_with_unit("source_retained_wal", help, Unit::Bytes, retained);
+}
+
+fn register_log(services: &Services, registry: &mut Registry) {
+    let Some(log) = services.log_status() else { return };
+    let seconds = |ms: Option<i64>| u64::try_from(ms? / 1_000).ok();
+    let has_failed = log.compaction_failure.is_some();
+    for (name, help, value) in [
+        ("log_size_bytes", "Size of the log on this node's disk", Some(log.bytes)),
+        (
+            "log_complete_since_timestamp_seconds",
+            "Beginning of the complete history",
+            seconds(log.complete_since_ms),
+        ),
+        (
+            "log_compacted_timestamp_seconds",
+            "Time of the last compaction",
+            seconds(log.compacted_ms),
+        ),
+        ("compaction_failed", "1 if the last compaction has failed", Some(has_failed.into())),
+    ] {
+        if let Some(value) = value {
+            registry.register(name, help, gauge(value));
+        }
+    }
+    let blocking = Family::<[(&str, String); 1], Gauge>::default();
+    for view in log.blocking_views {
+        // The encoder does not escape the values of labels.
+        let view = view.replace(['\\', '"', '\n'], "_");
+        blocking.get_or_create(&[("view", view)]).set(1);
+    }
+    registry.register(
+        "compaction_blocked",
+        "1 for each view that the last compaction would have changed",
+        blocking,
+    );
 }
 
 /// Registers the figures that are known. A 0 for the others would raise alarms.

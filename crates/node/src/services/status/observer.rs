@@ -103,6 +103,7 @@ impl Services {
         tokio::spawn(supervisor.watch("uptime", Arc::clone(&self).sync_observations(started_ms)));
         tokio::spawn(supervisor.watch("uptime file", Arc::clone(&self).keep_uptime_file()));
         tokio::spawn(supervisor.watch("roster", Arc::clone(&self).keep_roster()));
+        tokio::spawn(supervisor.watch("log growth", Arc::clone(&self).measure_log()));
         loop {
             observer.sample(Instant::now(), now_ms());
             tokio::time::sleep(SAMPLE_INTERVAL).await;

@@ -309,6 +309,7 @@ impl Services {
         report.now_ms = now_ms;
         (report.written, report.counted_ms) = lock(&self.status.hour).last_minute();
         report.source = self.source_status();
+        report.log = self.log_status();
         report.failed_views = self.node.views.state().failed;
         report.reactions = self.reactions.summary().statuses();
         report.region = self.node.region;
