@@ -5,7 +5,7 @@
 //!
 //! A compaction carries over only the records that `services/compaction/metadata.rs` lists.
 
-use everview_core::Position;
+use everview_core::{Position, Timestamp};
 use everview_protocol::definitions::{NO_APP, app_of};
 use everview_protocol::release::DefinitionsVersion;
 use serde::de::DeserializeOwned;
@@ -133,6 +133,25 @@ impl CompactionRecord {
     pub fn read(read_metadata: &mut MetadataReader<'_>) -> Result<Option<Self>, LogError> {
         read_metadata(Self::NAME)?.map(|text| parse_metadata(Self::NAME, &text)).transpose()
     }
+
+    /// Refuses a time at which the views of this log would show rows that never were.
+    pub fn check_time(self, found: Timestamp) -> Result<(), TimeBeforeCut> {
+        match self.complete_since.map(Timestamp::from_millis) {
+            Some(since) if found < since => Err(TimeBeforeCut { since, found }),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// The error for a time whose events a compaction may have dropped.
+#[derive(Debug, Clone, Copy, thiserror::Error)]
+#[error(
+    "expected a time from {since} on, found {found}: a compaction has dropped earlier events. Read its archive \
+     instead"
+)]
+pub struct TimeBeforeCut {
+    pub(crate) since: Timestamp,
+    found: Timestamp,
 }
 
 /// Reads the JSON of a metadata record.

@@ -306,8 +306,11 @@ impl Everview {
     ///
     /// # Errors
     ///
-    /// When the views cannot follow the log.
+    /// When the views cannot follow the log, or a compaction has dropped events of that time.
     pub fn seek_time(&mut self, time: Timestamp) -> Result<AtTime> {
+        if let Some(compaction) = self.node().compaction() {
+            compaction.check_time(time)?;
+        }
         let point = PointInTime::Time(time);
         let found =
             self.node().views.run_with_archive(move |it, archive| archive.find(point, it.log()));

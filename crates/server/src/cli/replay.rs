@@ -12,8 +12,9 @@ use std::{panic, thread};
 use everview_core::{
     AppendError, DefineError, DefineProblem, Definitions, Engine, FoldStage, Format, IngestStage,
     Limits, MappingError, Position, ReadError as QueryError, Reader, RefuseReason, SqlProblem,
-    TimeFormat,
+    TimeFormat, Timestamp,
 };
+use everview_node::log::metadata::{CompactionRecord, TimeBeforeCut};
 use everview_node::log::{CHOSEN, SourceLog, SqliteLog};
 use everview_node::views::{LogEngine, NotInLog, PointInTime};
 use everview_protocol::definitions::{self, DefinitionsError};
@@ -150,6 +151,8 @@ pub(crate) enum ReplayError {
     Query(#[from] QueryError),
     #[error("--at: {0}")]
     Position(#[from] NotInLog),
+    #[error("--at: {0}")]
+    Compacted(#[from] TimeBeforeCut),
     #[error("{file}: {error}")]
     Definitions { file: String, error: DefinitionsError },
     #[error("{file}: {error}")]
@@ -173,6 +176,7 @@ impl ReplayError {
             | Self::UnknownView { .. }
             | Self::SeveralViews { .. }
             | Self::Query(_)
+            | Self::Compacted(_)
             | Self::Position(_) => 2,
             Self::Definitions { .. } | Self::Define { .. } => 3,
         }
@@ -192,6 +196,9 @@ impl ReplayOptions {
 pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError> {
     let (_, definitions) = options.sources.definitions()?;
     let mut names = chosen_views(options, &definitions)?;
+    if let (Some(PointInTime::Time(time)), Some(folder)) = (options.at, options.sources.log()) {
+        check_time(folder, time)?;
+    }
     // Checkpoints pay only for several seeks.
     let limits = Limits { checkpoint_events: u32::MAX, ..Limits::default() };
     let goes_back = options.at.is_some() || options.selection.needs_history();
@@ -332,6 +339,14 @@ impl ReplaySources {
             Ok(views.join(reading.join().unwrap_or_else(|panic| panic::resume_unwind(panic))?))
         })
     }
+}
+
+/// Refuses a time before the complete history of the log in a folder.
+fn check_time(folder: &Path, time: Timestamp) -> Result<(), ReplayError> {
+    let record = SourceLog::open(folder)
+        .and_then(|log| CompactionRecord::read(&mut |name| log.metadata_record(name)))
+        .map_err(|error| ReplayError::Log { folder: folder.into(), problem: error.to_string() })?;
+    Ok(record.map_or(Ok(()), |record| record.check_time(time))?)
 }
 
 fn read_log(folder: &Path, engine: Engine) -> Result<Engine, ReplayError> {

@@ -33,7 +33,7 @@ use crate::writer::{AppendReceipt, AppendRequest, ClusterJob, Precondition};
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct EventsQuery {
-    /// The position or cursor to begin after.
+    /// The position or cursor to begin after. A compacted log takes only a cursor or 0.
     #[param(example = "0")]
     after: Option<String>,
     /// Only events of this stream.
@@ -108,7 +108,7 @@ async fn respond(
 ) -> Result<Response, Problem> {
     let resumed = headers.get(event_stream::LAST_EVENT_ID).and_then(|id| id.to_str().ok());
     let after = resumed.or(query.after.as_deref()).filter(|after| !after.is_empty());
-    let resume = resume(after)?;
+    let resume = resume(&node, after)?;
     let wanted = EventFilter {
         stream: query.stream,
         types: query.types.iter().flat_map(|types| types.split(',')).map(str::to_owned).collect(),
@@ -172,9 +172,20 @@ async fn respond(
 }
 
 /// Reads the cursor of a request.
-pub(crate) fn resume(after: Option<&str>) -> Result<Resume, Problem> {
+pub(crate) fn resume(node: &Node, after: Option<&str>) -> Result<Resume, Problem> {
     let invalid = |error: ResumeError| Problem::bad_request("cursor-invalid", error.to_string());
-    after.map_or_else(|| Ok(Resume::default()), |after| after.parse().map_err(invalid))
+    let Some(after) = after else { return Ok(Resume::default()) };
+    let resume: Resume = after.parse().map_err(invalid)?;
+    // A bare position may be one of the old log, and its consumer would skip events without noticing.
+    if node.compaction().is_some() && !after.contains('.') && Position::START < resume.position() {
+        let detail = format!(
+            "expected a cursor or 0, found the position {}, and a compaction has renumbered this log: begin at 0, \
+             then pass the header `everview-cursor` or the id of the last message",
+            resume.position().get()
+        );
+        return Err(Problem::bad_request("cursor-required", detail));
+    }
+    Ok(resume)
 }
 
 /// Returns the time between two heartbeats for the milliseconds that a request asks for.

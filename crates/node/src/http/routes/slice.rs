@@ -94,7 +94,7 @@ async fn respond(
     WithinScope(scope): WithinScope,
     counts: Option<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
-    let resume = events::resume(query.after.as_deref())?;
+    let resume = events::resume(&node, query.after.as_deref())?;
     let sum = query.sum.as_deref().map_or(Some(SliceSum::default()), SliceSum::parse);
     let sum = sum.ok_or_else(|| {
         Problem::bad_request("sum-invalid", "expected 32 hexadecimal digits as `sum`")

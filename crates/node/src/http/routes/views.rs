@@ -17,12 +17,14 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::http::Problem;
 use crate::http::middleware::authorization::{IsLimited, WithinScope};
+use crate::log::metadata::TimeBeforeCut;
 use crate::node::{Node, ResponseReservation};
 use crate::platform::quoting::{csv_header, quoted};
 use crate::reads::{self, RowsError, group_column};
 use crate::services::Services;
 use crate::slices::matches;
 use crate::views::{NotInLog, PastEngine, PastError, PointInTime, notices};
+use crate::writer::ClusterJob;
 use body::{RowsBody, find_within_memory};
 
 /// The number of rows that are returned without `limit`.
@@ -157,7 +159,8 @@ pub(super) async fn list(
             .for_limited(None));
     }
     let source = services.source_status().unwrap_or_default();
-    let of_source = source.problem.into_iter().chain(source.notices);
+    let of_source =
+        source.problem.into_iter().chain(source.notices).chain(services.compaction_advice());
     let slices = Arc::clone(&services.node.views.slices);
     // Asking for a slice makes the node keep an index, which a key for views alone does not need.
     let with_streams = scope.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());
@@ -259,6 +262,7 @@ struct RowsPage {
         )),
         (status = 404, description = "There is no such view"),
         (status = 409, description = "The key has a slice, and the node is one of two regions"),
+        (status = 410, description = "A compaction has dropped events of the time in `at`: see `complete_since`"),
         (status = 500, description = "The view has outgrown its budget"),
         (status = 503, description = "The views have stopped before the end of the log, as at a damaged event"),
         (status = 504, description = "The views did not reach the position within 10 s"),
@@ -286,6 +290,9 @@ pub(super) async fn read(
     };
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
     let at = at.map_err(|error| Problem::bad_request("moment-invalid", error.to_string()))?;
+    if let (Some(PointInTime::Time(time)), Some(compaction)) = (at, node.compaction()) {
+        compaction.check_time(time)?;
+    }
     let past_engine = PastEngine::for_caller(limited.0);
     // The advice comes from all rows of the view.
     let advised =
@@ -359,8 +366,21 @@ impl From<NotInLog> for Problem {
     }
 }
 
+impl From<TimeBeforeCut> for Problem {
+    fn from(error: TimeBeforeCut) -> Self {
+        Self::new(StatusCode::GONE, "history-compacted", error.to_string())
+            .with("complete_since", error.since.to_string())
+    }
+}
+
 /// Waits until the views have reached a position.
-async fn wait_for_position(node: &Node, position: Position) -> Result<(), Problem> {
+async fn wait_for_position(node: &Node, mut position: Position) -> Result<(), Problem> {
+    if node.compaction().is_some() && node.feed.head() < position {
+        // A receipt beyond the end of the log is from before the compaction, so the log has the effect of its write.
+        // Only the store knows that end, since another node may have given the receipt.
+        node.writer.in_cluster(ClusterJob::CatchUp).await?;
+        position = position.min(node.feed.head());
+    }
     let mut states = node.views.states();
     let reached = states.wait_for(|state| position <= state.position);
     match tokio::time::timeout(POSITION_TIMEOUT, reached).await {

@@ -9,6 +9,7 @@ use everview_core::{
 };
 use everview_protocol::definitions::DefinitionsError;
 
+use crate::log::metadata::TimeBeforeCut;
 use crate::node::{ReplaceError, TimeAhead};
 use crate::reads::RowsError;
 use crate::server::ServeError;
@@ -53,6 +54,9 @@ pub enum Error {
     /// An event is dated too far ahead.
     #[error(transparent)]
     Ahead(#[from] TimeAhead),
+    /// A time is before the complete history of a compacted log.
+    #[error(transparent)]
+    Compacted(#[from] TimeBeforeCut),
     /// A definitions file cannot be parsed.
     #[error(transparent)]
     Definitions(#[from] DefinitionsError),
