@@ -15,6 +15,12 @@ use crate::reactive::part;
 use crate::store::Store;
 use crate::zone::Zone;
 
+/// The beginnings of the reasons of jobs whose requests cannot be repeated. Journals store these texts, so they stay.
+const UNREPEATABLE: [&str; 2] = ["its request was sent, but", "its stored request was erased"];
+
+/// The beginning of the reason of a job whose idempotency window has passed.
+const EXPIRED: &str = "the outcome of its request is unknown";
+
 /// The parts of `GET /reactions` that the status lacks.
 #[derive(Default, Deserialize)]
 struct ReactionList {
@@ -44,6 +50,18 @@ struct ListedWork {
     attempts: Option<u64>,
     next_attempt: Option<String>,
     due: Option<String>,
+    request_id: Option<String>,
+}
+
+impl ListedWork {
+    fn has_reason(&self, beginning: &str) -> bool {
+        self.reason.as_ref().is_some_and(|reason| reason.starts_with(beginning))
+    }
+
+    /// Returns true if an operator has to look at the receiver. A retry of all jobs leaves such a one out.
+    fn needs_decision(&self) -> bool {
+        self.has_reason(EXPIRED) || UNREPEATABLE.iter().any(|reason| self.has_reason(reason))
+    }
 }
 
 fn as_json<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
@@ -74,12 +92,27 @@ pub(super) fn Reactions() -> impl IntoView {
             drawn.into_any()
         }
     };
-    view! { <section id="reactions" aria-label="Reactions"><h2>"Reactions"</h2>{part(all)}</section> }
+    view! { <section id="reactions" class="application-reactions" aria-label="Reactions"><h2>"Reactions"</h2>{part(all)}</section> }
 }
 
 /// Returns a button that posts to a route below `/reactions`.
 fn button(label: String, route: String, store: Store) -> AnyView {
     let post = move |_| store.order(format!("/reactions/{route}"));
+    view! { <button type="button" class="button" on:click=post>{label}</button> }.into_any()
+}
+
+/// Returns such a button for a step that cannot be undone. It asks first.
+fn confirming_button(
+    label: &'static str,
+    question: &'static str,
+    route: String,
+    store: Store,
+) -> AnyView {
+    let post = move |_| {
+        if window().confirm_with_message(question).unwrap_or(false) {
+            store.order(format!("/reactions/{route}"));
+        }
+    };
     view! { <button type="button" class="button" on:click=post>{label}</button> }.into_any()
 }
 
@@ -97,12 +130,14 @@ fn skipped_rows(count: u64, query: &str, store: Store) -> AnyView {
 
 fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> AnyView {
     let failed = status.failed + status.retrying;
+    let undecided = listed.work.iter().filter(|work| work.needs_decision()).count() as u64;
     let (tone, state) = match failed {
         _ if listed.is_paused => (Tone::Warn, "is paused"),
         _ if listed.pause.is_some() && listed.problem.is_none() => (Tone::Warn, "waits"),
         _ if status.is_stopped => (Tone::Crit, "has stopped"),
         0 if 0 < listed.skipped => (Tone::Warn, "has skipped rows"),
         0 => (Tone::Ok, "works"),
+        _ if failed <= undecided => (Tone::Warn, "needs a decision"),
         _ => (Tone::Warn, "is failing"),
     };
     let kind = if listed.post.as_ref().is_some_and(|url| !url.starts_with("rust:")) {
@@ -118,7 +153,7 @@ fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> An
     let facts: Vec<String> =
         receiver.into_iter().chain([counts]).chain(listed.problem).chain(listed.pause).collect();
     let query = format!("reaction={}", encode_uri_component(&status.name));
-    let retry = (store.may_operate() && 0 < failed)
+    let retry = (store.may_operate() && undecided < failed)
         .then(|| button(format!("Retry {}", status.name), format!("retry?{query}"), store));
     let verb = if listed.is_paused { "Resume" } else { "Pause" };
     let route = format!("{}?{query}", verb.to_ascii_lowercase());
@@ -139,22 +174,44 @@ fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> An
     .into_any()
 }
 
+fn work_buttons(work: &ListedWork, query: &str, store: Store) -> Vec<AnyView> {
+    let route = |verb: &str| format!("{verb}?{query}&work={}", work.id);
+    let mut buttons = Vec::new();
+    if work.has_reason(EXPIRED) {
+        let question =
+            "Send this request again? If the receiver has acted on it, it may act twice.";
+        buttons.push(confirming_button("Send again", question, route("retry"), store));
+    }
+    if work.needs_decision() {
+        let question = "Discard this job? Its outcome will not be recorded.";
+        buttons.push(confirming_button("Discard", question, route("discard"), store));
+    } else if matches!(&*work.state, "failed" | "retrying") {
+        buttons.push(button("Try now".into(), route("retry"), store));
+    }
+    buttons
+}
+
 fn work_row(work: ListedWork, query: &str, store: Store) -> AnyView {
+    let buttons = work_buttons(&work, query, store);
+    // The reason asks the operator to look for it at the receiver.
+    let request_id = work.needs_decision().then(|| work.request_id.unwrap_or(work.id));
     let next = work.next_attempt.or(work.due).filter(|_| work.state != "failed");
     let next = next
         .and_then(|time| time.parse::<Timestamp>().ok())
         .map(|it| Zone::of_page().date(it.millis()));
-    let has_failed = matches!(&*work.state, "failed" | "retrying");
     view! {
         <tr>
             <td><code>{work.row}</code></td>
             <td>{work.state}</td>
-            <td>{grouped(work.attempts.unwrap_or(0))}</td>
+            <td data-label="attempts">{grouped(work.attempts.unwrap_or(0))}</td>
             <td>
                 {next.map(|date| date.with_time() + " ")}
-                {has_failed.then(|| button("Try now".into(), format!("retry?{query}&work={}", work.id), store))}
+                {buttons}
             </td>
-            <td>{work.reason}</td>
+            <td>
+                {work.reason}
+                {request_id.map(|id| view! { <p class="hint">"Request id: "<code>{id}</code></p> })}
+            </td>
         </tr>
     }
     .into_any()
