@@ -73,6 +73,11 @@ export class JetStream {
     return `nats://${hosts(ports)}`;
   }
 
+  /** Returns the URL of a further log on the same servers. */
+  urlOf(name) {
+    return `${this.url(this.ports)}/${name}`;
+  }
+
   #ask(index, path) {
     return fetch(`http://127.0.0.1:${this.monitors[index]}${path}`, { signal: AbortSignal.timeout(1_000) });
   }
@@ -161,6 +166,11 @@ export class Postgres {
 
   url(ports) {
     return `postgres://everview@${hosts(ports)}/postgres`;
+  }
+
+  /** Returns the URL of a further log in the same database. */
+  urlOf(name) {
+    return `${this.url(this.ports)}?schema=${name}`;
   }
 
   /** Starts the replica. Cutting `replication` makes it lag. */

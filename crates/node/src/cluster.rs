@@ -166,6 +166,12 @@ impl SharedLog {
         Self { log: url.into(), ..Self::default() }
     }
 
+    /// Returns the settings for another log that has the same certificates and credentials.
+    #[doc(hidden)]
+    pub fn for_log(self, url: impl Into<String>) -> Self {
+        Self { log: url.into(), skipped: Vec::new(), ..self }
+    }
+
     /// Sets which nodes take writes.
     pub fn mode(self, mode: Mode) -> Self {
         Self { mode, ..self }

@@ -15,7 +15,7 @@ use tokio::sync::{oneshot, watch};
 use super::ServeError;
 use super::app_file::AppFile;
 use crate::log::metadata::{metadata_key, module_of, text_metadata};
-use crate::log::{CHOSEN, LAST_READ, LogError, LogKeys};
+use crate::log::{CHOSEN, EventLog as _, LAST_READ, LogError, LogKeys};
 use crate::node::{AuditAction, DefinitionsText, Node, Publication};
 use crate::platform::logging;
 use crate::platform::logging::printable;
@@ -61,6 +61,7 @@ impl ViewsFile {
         };
         let replaced = last.filter(|last| *last != text);
         let file = Self { path, text, module, replaced, folder: folder.into() };
+        let recorded = metadata_key(&text_metadata(&digest(&file.text)));
         let is_outdated = match (fs::read_to_string(folder.join(LAST_READ)), log) {
             _ if file.replaced.is_none() => false,
             (Ok(last), _) => last == digest(&file.text),
@@ -69,12 +70,14 @@ impl ViewsFile {
                 logging::warn!("{path} is not used, since only the shared log knows if it is old");
                 return Ok(None);
             }
-            // A new node often comes with the file that the cluster began with.
-            (Err(_), NodeLog::Shared(replica)) => replica.has_had_definitions(&file.text)?,
-            // So does a node whose log was restored.
-            (Err(_), NodeLog::Own(log)) => {
-                log.answer(&metadata_key(&text_metadata(&digest(&file.text))))?.is_some()
+            // A new node often comes with the file that the cluster began with. After a compaction or an import, only
+            // the record of that version is left.
+            (Err(_), NodeLog::Shared(replica)) => {
+                replica.copy.answer(&recorded)?.is_some()
+                    || replica.has_had_definitions(&file.text)?
             }
+            // So does a node whose log was restored.
+            (Err(_), NodeLog::Own(log)) => log.answer(&recorded)?.is_some(),
         };
         if !is_outdated {
             let last = file.replaced.as_deref().unwrap_or_default();

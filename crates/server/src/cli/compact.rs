@@ -1,10 +1,12 @@
 //! `everview compact`, and the options with which `everview serve` compacts regularly.
 
-use std::path::PathBuf;
+mod cluster;
+
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use everview_node::log::SqliteLog;
+use everview_node::log::{COPY, LogError, SqliteLog};
 use everview_node::platform::logging::eprint_line;
 use everview_node::services::compaction::{
     CompactCommand, CompactOutcome, CompactionCut, CompactionError, CompactionProgress,
@@ -14,8 +16,10 @@ use everview_node::{CompactionSchedule, Server};
 use everview_protocol::definitions::span;
 
 use super::budget::BudgetOption;
+use super::import::ImportError;
 use super::progress::{TaskBar, counted};
 use super::source::{self, SecretsOption};
+use super::store::StoreOptions;
 
 /// The options of `everview compact`.
 #[derive(Debug, clap::Args)]
@@ -24,15 +28,25 @@ use super::source::{self, SecretsOption};
   1  a log could not be read or written, or cannot be compacted
   2  the arguments are invalid for this log
   3  a view would change
-  4  the node of the old log is running: stop it, and run the same command again")]
+  4  a node of the old log is running: stop it, and run the same command again")]
 pub(crate) struct CompactOptions {
-    /// The data folder of the old log, or a backup; it is not changed
+    /// The data folder of the old log, or a backup. In a cluster, the data folder of any node
     #[arg(value_name = "FOLDER")]
     old: PathBuf,
 
     /// The data folder for the new log
     #[arg(long, value_name = "FOLDER", required_unless_present = "dry_run")]
     data: Option<PathBuf>,
+
+    /// In a cluster, the new schema or stream for the new log; --log names the old one
+    #[arg(
+        long,
+        value_name = "URL",
+        env = "EVERVIEW_TO_LOG",
+        hide_env_values = true,
+        requires = "log"
+    )]
+    to_log: Option<String>,
 
     /// Drop only events that are older than this, such as "90 days" or 2026-01-31T12:00:00Z. Without --drop, these
     /// are the replaced rows of a source's tables
@@ -76,36 +90,90 @@ pub(crate) struct CompactOptions {
     /// Show no progress
     #[arg(long, short)]
     quiet: bool,
+
+    #[command(flatten)]
+    store: StoreOptions,
+}
+
+/// Why the command has left no complete log.
+#[derive(Debug, thiserror::Error)]
+enum CompactCommandError {
+    #[error(transparent)]
+    Compaction(#[from] CompactionError),
+    #[error(transparent)]
+    Log(#[from] LogError),
+    #[error(transparent)]
+    Import(#[from] ImportError),
+    #[error("the folder for the new log: {0}")]
+    Folder(#[from] std::io::Error),
+    #[error(
+        "a node's copy may lack the last entries of its cluster: name the shared log with --log, and a new schema or \
+         stream with --to-log"
+    )]
+    StoresMissing,
+    #[error(
+        "the log of --to-log is in use: name a new schema or stream, and start its nodes afterwards"
+    )]
+    TargetInUse,
+    #[error("a node of the old log is running: stop all nodes, and run this command again")]
+    NodesRunning,
+    #[error(
+        "the old log has got entries that the new one lacks, so do not serve the new one. Keep all nodes stopped, \
+         and begin again with another --data and --to-log"
+    )]
+    OldLogChanged,
+}
+
+impl CompactCommandError {
+    /// Returns the exit code, as listed in the help.
+    const fn exit_code(&self) -> u8 {
+        match self {
+            Self::Compaction(error) if error.is_invalid_option() => 2,
+            Self::StoresMissing | Self::TargetInUse => 2,
+            Self::Compaction(CompactionError::ViewsWouldChange(_)) => 3,
+            Self::NodesRunning => 4,
+            Self::Import(error) => error.exit_code(),
+            _ => 1,
+        }
+    }
 }
 
 impl CompactOptions {
     pub(crate) fn run(&self, extend: fn(Server) -> Server) -> ExitCode {
-        match self.compact(extend) {
-            Ok((outcome, report)) => {
-                self.print(outcome, &report);
+        let target = self.data.as_deref().filter(|_| !self.dry_run);
+        let outcome = match (&self.to_log, target) {
+            (Some(url), Some(folder)) => self.compact_cluster(url, folder, extend),
+            (None, Some(_)) if self.store.is_given() => Err(CompactCommandError::StoresMissing),
+            _ => self.compact_into(target, extend),
+        };
+        match outcome {
+            Ok(outcome) => {
+                eprint_line(&format!("everview: {}", self.next_step(outcome)));
                 ExitCode::from(if outcome == CompactOutcome::Unfinished { 4 } else { 0 })
             }
             Err(error) => {
                 eprint_line(&format!("everview: {error}"));
-                ExitCode::from(match error {
-                    CompactionError::Options(_) | CompactionError::Keep(_) => 2,
-                    CompactionError::ViewsWouldChange(_) => 3,
-                    _ => 1,
-                })
+                ExitCode::from(error.exit_code())
             }
         }
     }
 
-    fn compact(
+    /// Writes the new log to a data folder, or makes a dry run, and prints the report.
+    fn compact_into(
         &self,
+        target: Option<&Path>,
         extend: fn(Server) -> Server,
-    ) -> Result<(CompactOutcome, CompactionReport), CompactionError> {
+    ) -> Result<CompactOutcome, CompactCommandError> {
         SqliteLog::check_complete(&self.old)?;
         let mut source = source::open(&self.old)?;
+        let is_copy = source.file.ancestors().nth(2).is_some_and(|folder| folder.ends_with(COPY));
+        if is_copy && target.is_some() && self.to_log.is_none() {
+            return Err(CompactCommandError::StoresMissing);
+        }
         if let Some(keys) = &self.log_keys {
             if !source.is_encrypted {
                 let problem = "the log is not encrypted: to encrypt it, restore it with --log-keys";
-                return Err(CompactionError::Options(problem.into()));
+                return Err(CompactionError::Options(problem.into()).into());
             }
             self.secrets.unlock(&mut source, keys)?;
         }
@@ -117,10 +185,13 @@ impl CompactOptions {
             }
             bar.show(done);
         });
-        let target = self.data.clone().filter(|_| !self.dry_run);
+        let target = target.map(PathBuf::from);
         let server =
             self.budget.bytes().into_iter().fold(Server::new(&self.old), Server::view_budget);
-        extend(server).compact(CompactCommand { source, rules: self.rules(), target, on_progress })
+        let command = CompactCommand { source, rules: self.rules(), target, on_progress };
+        let (outcome, report) = extend(server).compact(command)?;
+        self.print(&report);
+        Ok(outcome)
     }
 
     fn rules(&self) -> CompactionRules {
@@ -137,7 +208,7 @@ impl CompactOptions {
         rules
     }
 
-    fn print(&self, outcome: CompactOutcome, report: &CompactionReport) {
+    fn print(&self, report: &CompactionReport) {
         let say = |line: String| eprint_line(&format!("everview: {line}"));
         let events = |count| counted(count, "event", "events");
         say(format!(
@@ -161,18 +232,27 @@ impl CompactOptions {
         if !report.changed_views.is_empty() {
             say(format!("the rows of `{}` change, as allowed", report.changed_views.join("`, `")));
         }
+    }
+
+    fn next_step(&self, outcome: CompactOutcome) -> String {
         let old = self.old.display();
         let new = self.data.clone().unwrap_or_default();
-        say(match outcome {
-            CompactOutcome::DryRun => "this was a dry run, and nothing has changed".into(),
-            CompactOutcome::Unfinished => format!(
-                "a node is writing to {old}. Stop it, and run this command again to add the rest"
+        let new = new.display();
+        match (outcome, &self.to_log) {
+            (CompactOutcome::DryRun, _) => "this was a dry run, and nothing has changed".into(),
+            (CompactOutcome::Unfinished, None) => {
+                format!(
+                    "a node is writing to {old}. Stop it, and run this command again to add the rest"
+                )
+            }
+            (CompactOutcome::Unfinished, Some(_)) => CompactCommandError::NodesRunning.to_string(),
+            (CompactOutcome::Complete, None) => {
+                format!("serve the new log with --data {new}. The old one stays in {old}")
+            }
+            (CompactOutcome::Complete, Some(_)) => format!(
+                "start the nodes with the new URL as --log: one with --data {new}, the others with empty folders"
             ),
-            CompactOutcome::Complete => format!(
-                "serve the new log with --data {}. The old one stays in {old}",
-                new.display()
-            ),
-        });
+        }
     }
 }
 

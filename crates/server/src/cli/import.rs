@@ -31,7 +31,7 @@ use self::target::LogTarget;
 use super::replay::{FileOptions, ReplayError, ReplayOutcome};
 use super::serve::usual_folder;
 use super::source::{self, SecretsOption};
-use super::store::StoreOptions;
+use super::store::{OpenStore, StoreOptions};
 
 /// The maximum number of bytes that are written at once, apart from the rest of a transaction.
 /// Stores and proxies often take 1 MiB.
@@ -263,6 +263,17 @@ impl ImportOptions {
             None => LogTarget::in_folder(self.data.clone().unwrap_or_else(usual_folder), keys),
         }
     }
+}
+
+/// Fills a new shared log with a compacted one. Unlike an import, this does not count as a restore.
+pub(super) fn fill_store(
+    source: &SourceLog,
+    store: OpenStore,
+    is_quiet: bool,
+) -> Result<(), ImportError> {
+    let mut tally = ImportTally::new(is_quiet, ImportAnnouncer::new(false));
+    let done = log::move_lossless(source, &mut LogTarget::Store(store.into()), &mut tally);
+    tally.finish(done).map(drop)
 }
 
 /// Divides events into batches of at most [`BATCH_BYTES`] and the rest of a transaction.

@@ -21,8 +21,8 @@ const COMMANDS: [&str; 5] = ["backup", "restore", "import", "verify", "source"];
 const SHARED: [&str; 7] =
     ["data", "log", "log-keys", "log-subjects", "log-trust", "log-certificate", "log-credentials"];
 
-/// The variables that belong to no option.
-const OTHER_VARIABLES: [&str; 3] = ["KEY", "KEY_FILE", "TOKEN"];
+/// The variables that belong to no option of `serve`.
+const OTHER_VARIABLES: [&str; 4] = ["KEY", "KEY_FILE", "TOKEN", "TO_LOG"];
 
 const SOURCES: &str = "An option that is not given is taken from its variable, or else from the file \
                        of --config. EVERVIEW_…_FILE names a file with the value, as for a secret.";

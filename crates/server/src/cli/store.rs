@@ -51,6 +51,12 @@ impl StoreOptions {
         self.shared.is_some()
     }
 
+    /// Returns the same options for the log at another URL.
+    pub(super) fn for_log(&self, url: &str) -> Self {
+        let shared = self.shared.clone().map(|shared| shared.for_log(url));
+        Self { tls: self.tls.clone(), unguarded: self.unguarded, shared }
+    }
+
     /// Copies the shared log into a data folder, or else into a temporary one. Returns none if the
     /// options name no store.
     pub(super) fn open(

@@ -20,6 +20,11 @@ impl Replica {
         self.cluster.members().alive(Instant::now()).next().is_none()
     }
 
+    /// Returns the number of entries that the copy has. Every change of the shared log adds one.
+    pub const fn entries(&self) -> u64 {
+        self.mark.number
+    }
+
     /// Appends the change that `prepare` returns, if any. It is made again if another entry came first.
     fn import<T>(
         &mut self,

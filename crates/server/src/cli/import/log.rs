@@ -33,6 +33,30 @@ pub(super) struct LogImport {
     pub(super) pauses: bool,
 }
 
+/// What the reactions of a log that moves whole may have missed.
+#[derive(Clone, Copy)]
+enum MoveKind {
+    /// The source may have gone on since, so its open jobs may have been sent.
+    Restore { pauses: bool },
+    /// The source is known to have all that its nodes have written.
+    Lossless,
+}
+
+/// Moves the log of stopped nodes to a target that is empty, or has a beginning of it.
+pub(super) fn move_lossless(
+    source: &SourceLog,
+    target: &mut LogTarget,
+    tally: &mut ImportTally,
+) -> Result<(), ImportError> {
+    tally.bar.begin("events", Some(source.head.get()));
+    if compare(source, target, tally)? < target.log().head() {
+        return Err(ImportError::Arguments(
+            "the new log has other events: name a new schema or stream".into(),
+        ));
+    }
+    move_whole(source, target, MoveKind::Lossless, tally)
+}
+
 /// Imports events, receipts, metadata records, erasures and definitions.
 pub(super) fn import(
     source: &SourceLog,
@@ -44,7 +68,7 @@ pub(super) fn import(
     let shared = compare(source, target, tally)?;
     let head = target.log().head();
     if shared == head {
-        return move_whole(source, target, pauses, tally);
+        return move_whole(source, target, MoveKind::Restore { pauses }, tally);
     }
     if shared == Position::START && shared < source.head && !may_append {
         return Err(ImportError::Arguments(format!(
@@ -174,7 +198,7 @@ fn compare(
 fn move_whole(
     source: &SourceLog,
     target: &mut LogTarget,
-    pauses: bool,
+    kind: MoveKind,
     tally: &mut ImportTally,
 ) -> Result<(), ImportError> {
     let after = target.log().head();
@@ -222,8 +246,12 @@ fn move_whole(
     let is_changed = after == Position::START || 0 < tally.new + tally.receipts;
     // An interrupted import may have moved everything, and not yet begun its term.
     let begins_term = 0 < tally.new || target.log().history().epoch() <= source.history.epoch();
-    let is_restore =
-        (is_changed || begins_term) && !has_own_reactions && note_restore(target, pauses)?;
+    let is_restore = match kind {
+        MoveKind::Restore { pauses } => {
+            (is_changed || begins_term) && !has_own_reactions && note_restore(target, pauses)?
+        }
+        MoveKind::Lossless => false,
+    };
     match (definitions, target.definitions()?) {
         (Some((text, _)), Some(own)) if text == own => {}
         (Some((text, are_chosen)), own) if own.is_none() || are_chosen && is_changed => {
