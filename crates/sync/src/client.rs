@@ -293,13 +293,14 @@ impl Client {
         }
     }
 
-    /// Returns how far it has got while it loads the log, or is at least 1,000 events behind.
+    /// Returns how far it has got while it loads the log, also after a rewind, or is at least 1,000 events behind.
     pub fn progress(&self) -> Option<Progress> {
         let link = self.link()?;
         let loaded = link.received();
         let head = link.head;
         let total = match self.phase {
             Phase::Loading | Phase::Reloading => head.max(self.handshake.goal.unwrap_or_default()),
+            Phase::Following if link.is_refilling => head,
             Phase::Following if head.get().saturating_sub(loaded.get()) >= CATCH_UP_LAG => head,
             _ => return None,
         };

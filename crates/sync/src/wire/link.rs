@@ -128,6 +128,8 @@ pub struct Link {
     filtered: Option<FilteredLog>,
     /// The last position of the node's log, as a heartbeat or a chunk has reported it.
     pub(crate) head: Position,
+    /// True from a rewind of the whole log until the events up to the head have come again.
+    pub(crate) is_refilling: bool,
     /// The time since which events wait for the end of their chunk.
     chunk_since: Option<Timestamp>,
     /// The changes that wait for the end of their transaction.
@@ -194,6 +196,7 @@ impl Link {
             body: None,
             filtered: None,
             head: Position::START,
+            is_refilling: false,
             chunk_since: None,
             held: None,
             is_unconfirmed: false,

@@ -140,6 +140,25 @@ fn a_rewind_is_told_once_with_the_events_that_stay() {
 }
 
 #[test]
+fn a_client_catches_up_after_a_rewind_however_few_events_it_lacks() {
+    let head = |position| heartbeat(position, Digest::default(), PulseNotes::default());
+    let mut driver = Driver::following(&["http://a"], 1);
+    driver.more(&(event(1) + &event(2) + &head(2)));
+    driver.lose("/events");
+    driver.wait(1_000);
+    let rewind =
+        Frame::Rewind { epoch: Epoch::new(1), history: history(), position: Position::START };
+    driver.stream(&written(&rewind));
+
+    let is_catching_up = [head(2), event(1), event(2), head(3)].map(|text| {
+        driver.more(&text);
+        driver.client.progress().is_some()
+    });
+
+    assert_eq!(is_catching_up, [true, true, false, false]);
+}
+
+#[test]
 fn events_that_do_not_fit_their_head_are_refused() {
     let (head, events) = texts(&mut first_visit("http://a", ANN, &(event(1) + &event(2))));
     let [one, two] = [&events[0], &events[1]].map(String::clone);

@@ -65,6 +65,7 @@ impl Link {
         out: &mut Vec<LinkAction>,
     ) -> Result<(), EventError> {
         let session = Session(self.request);
+        self.is_refilling &= self.received() < self.head;
         let answer = match message {
             NodeMessage::Frame(Frame::Continue { epoch, history, mut event_id }, _) => {
                 // The event at the cursor may have left the slice, so the node does not name it.
@@ -77,6 +78,7 @@ impl Link {
             }
             NodeMessage::Frame(Frame::Rewind { epoch, history, position }, _) => {
                 self.history = history.clone();
+                self.is_refilling = self.filtered.is_none();
                 Answer::RewindTo { epoch, history, position }
             }
             NodeMessage::Frame(Frame::Event { lineage, position, json }, _) => {
