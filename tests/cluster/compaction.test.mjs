@@ -54,14 +54,14 @@ async function eventsOf(node) {
 const subjectsOf = async (node) => (await eventsOf(node)).map(({ subject }) => subject);
 
 /** Starts a node with tickets. It has its folder as `data`, and the option for its keys as `keys`. */
-async function desk(context, { views = VIEWS, isEncrypted = false, options = [] } = {}) {
+async function desk(context, { views = VIEWS, isEncrypted = false, ...parts } = {}) {
   const cluster = new Cluster();
   context.after(() => cluster.end());
   const keys = isEncrypted ? ["--log-keys", join(cluster.folder, "keys")] : [];
   if (isEncrypted) everview("log-key", keys[1]);
-  await cluster.start(new Disk(), { count: 1, rate: 0, options: [...keys, ...options] });
+  await cluster.start(new Disk(), { count: 1, rate: 0, options: keys });
   const [node] = cluster.nodes;
-  const body = `export default { views: ${JSON.stringify(views)}, deciders: [${DECIDER}] }`;
+  const body = `export default { ...${JSON.stringify({ views, ...parts })}, deciders: [${DECIDER}] }`;
   assert.equal((await node.ask("/app", { method: "PUT", body })).status, 202);
   return Object.assign(node, { data: join(cluster.folder, "A"), keys });
 }
@@ -115,6 +115,60 @@ test("the log stays if a view would change or an option is wrong", async (contex
   const may_change = ["sizes", "tickets", "total"];
   const { changed_views } = await compact(node, { keep: "SELECT subject FROM tickets WHERE size = 3", may_change });
   assert.deepEqual([changed_views, await subjectsOf(node)], [may_change, ["ticket-3"]]);
+});
+
+test("permissions and the view of a reaction gain no row, even if they may change", async (context) => {
+  const views = {
+    members: { key: "data.size", on: { Opened: { set: { team: "subject" } }, Closed: { delete: true } } },
+    jobs: { key: "position", on: { Noted: { set: { stream: "subject" } } } },
+  };
+  const slices = { streams: "SELECT stream, 'team' FROM jobs", members: "SELECT size, team FROM members" };
+  const node = await desk(context, {
+    views,
+    slices,
+    reactions: { r: { view: "jobs", command: "Close", stream: "stream" } },
+  });
+  await post(node, event("Opened", "team"), event("Closed", "ticket-1"), event("Noted", "note"));
+
+  const { views: refused, detail } = await compact(node, { may_change: ["members", "jobs", "slices.members"] });
+
+  assert.deepEqual(refused, ["jobs", "slices.members"]);
+  assert.match(detail, /may only lose rows/);
+});
+
+test("a recent rejection outlasts its old stream", async (context) => {
+  const node = await desk(context);
+  const close = () =>
+    node.ask("/commands/Close?stream=ticket-1", { headers: { ...AS_JSON, "idempotency-key": "k" }, body: {} });
+  await post(node, ...finished("ticket-1"));
+  await close();
+
+  assert.equal((await compact(node, { before: "1 day" })).dropped_streams, 1);
+
+  await post(node, event("Opened", "ticket-1"));
+  assert.equal((await close()).status, 422);
+});
+
+test("a backup from before a compaction is not merged, and no restore or import undoes a later erasure", async (context) => {
+  const node = await desk(context, { isEncrypted: true });
+  const backup = `${node.data}.backup`;
+  const secrets = `${node.keys[1]}.subjects`;
+  await post(node, ...finished("ticket-dropped"), event("Opened", "ticket-kept"));
+  everview("backup", backup, "--data", node.data);
+  cpSync(secrets, `${secrets}.old`);
+  await compact(node);
+  await node.ask("/erasures", { headers: AS_JSON, body: { streams: ["ticket-dropped", "ticket-kept"] } });
+  await node.kill();
+
+  assert.match(run("import", backup, "--data", node.data, ...node.keys).stderr, /a compaction lies between/);
+  everview("import", node.data, "--data", `${node.data}.moved`, ...node.keys);
+  await serve(node, `${node.data}.moved`);
+  assert.equal((await node.append("ticket-dropped", "again", {})).status, 410);
+  await node.kill();
+  cpSync(`${secrets}.old`, secrets);
+  everview("restore", backup, "--data", node.data, "--replace");
+  await serve(node, node.data);
+  assert.match((await subjectsOf(node)).join(""), /^(\$erased-\d+){3}$/);
 });
 
 test("under commands and reads, a node that compacts responds like its twin, and so does a client", async (context) => {

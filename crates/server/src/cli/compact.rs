@@ -130,7 +130,9 @@ impl CompactCommandError {
         match self {
             Self::Compaction(error) if error.is_invalid_option() => 2,
             Self::StoresMissing | Self::TargetInUse => 2,
-            Self::Compaction(CompactionError::ViewsWouldChange(_)) => 3,
+            Self::Compaction(
+                CompactionError::ViewsWouldChange(_) | CompactionError::ViewsWouldGainRows(_),
+            ) => 3,
             Self::NodesRunning => 4,
             Self::Import(error) => error.exit_code(),
             _ => 1,

@@ -61,8 +61,8 @@ pub(super) fn moment(
         && moment.position.get() < compaction.position
     {
         eprint_line(&format!(
-            "everview: note: the log was compacted at event {}. Up to there, it lacks the dropped events and the \
-             jobs of reactions. The archive of that compaction has both",
+            "everview: note: the log was compacted at event {}. Up to there, it lacks the dropped events, and has \
+             the jobs of reactions as they were at the compaction. Its archive has the exact past",
             compaction.position
         ));
     }

@@ -101,7 +101,7 @@ fn problem(error: &CompactionError) -> Problem {
         CompactionError::Options(_) | CompactionError::Keep(_) => {
             Problem::bad_request("compaction-invalid", detail)
         }
-        CompactionError::ViewsWouldChange(views) => {
+        CompactionError::ViewsWouldChange(views) | CompactionError::ViewsWouldGainRows(views) => {
             Problem::new(StatusCode::CONFLICT, "compaction-changes-views", detail)
                 .with("views", views.clone())
         }

@@ -12,6 +12,7 @@ use everview_cluster::History;
 use everview_core::Position;
 
 use super::bulk_load::build_index;
+use super::compaction::ancestry::origin_of;
 use super::definitions::StoredDefinitions;
 use super::dropped_streams;
 use super::encryption::LogKeys;
@@ -227,8 +228,8 @@ fn erasures_of_replaced(
 ) -> Result<Option<Tombstones>, LogError> {
     let replaced = SqliteReader::open(file)?;
     let origin = |log: &SqliteReader| {
-        let first = terms::read(&log.connection)?.0.terms().first().copied();
-        Ok::<_, LogError>((first, file::seal_of(&log.connection)?))
+        let history = terms::read(&log.connection)?.0;
+        Ok::<_, LogError>((origin_of(&history), file::seal_of(&log.connection)?))
     };
     if origin(&replaced)? != origin(backup)? {
         return Ok(None);

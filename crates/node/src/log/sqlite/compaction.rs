@@ -8,6 +8,7 @@
 //! FOLDER/archives/1/   a replaced log, as a data folder of its own
 //! ```
 
+pub(super) mod ancestry;
 mod new_log;
 mod old_log;
 mod plan;

@@ -167,7 +167,10 @@ impl SqliteLog {
         Ok(())
     }
 
-    fn last_of(&mut self, stream: Fingerprint) -> Result<(Position, StreamEnd), LogError> {
+    pub(super) fn last_of(
+        &mut self,
+        stream: Fingerprint,
+    ) -> Result<(Position, StreamEnd), LogError> {
         self.look_up(|log, file| {
             Ok(log.last(file, IndexColumn::Stream, stream)?.unwrap_or_default())
         })

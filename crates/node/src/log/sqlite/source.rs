@@ -145,6 +145,19 @@ impl SourceLog {
         Ok(Some(Tombstones(erased.map(|stream| (stream, known.slot())).collect())))
     }
 
+    /// Returns the erased streams that a log with all these events does not know, as a compaction leaves them.
+    pub fn erasures_without_events(&self, target: &mut SqliteLog) -> Result<Tombstones, LogError> {
+        let hidings = self.keys.as_ref().map_or(0, LogKeys::hidings);
+        let mut unknown = Tombstones::default();
+        for stream in self.tombstones.0.keys() {
+            let stream = target.name_of(*stream, hidings);
+            if target.last_of(stream)?.1.slot.is_none() {
+                unknown.0.insert(stream, None);
+            }
+        }
+        Ok(unknown)
+    }
+
     /// Returns an error unless the secrets belong to this log. Those of another log could pass for
     /// erasures.
     pub fn check_secrets(&self) -> Result<(), LogError> {

@@ -15,7 +15,8 @@ use super::compactor::{Compactor, counting};
 use super::{CompactionError, CompactionProgress, CompactionReport, CompactionRules};
 use crate::feed::cursor_at;
 use crate::log::compaction::{NewLog, OldLog, WORK_FOLDER, lock_folder};
-use crate::log::{COPY, LogError, SourceLog, SqliteLog};
+use crate::log::metadata::{RestoreRecord, metadata_key};
+use crate::log::{COPY, EventLog as _, LogError, MovedReceipt, SourceLog, SqliteLog};
 use crate::platform::os::FileLock;
 use crate::views::{MemoryBudget, NextViews, ViewArchive, ViewsHandle};
 
@@ -95,6 +96,9 @@ impl CompactCommand {
         };
         if is_stopped {
             compactor.finish(&mut new)?;
+            if matches!(source_lock, Some(None)) {
+                note_restore(&mut new)?;
+            }
             new.install(&target, &compactor.old)?;
             return Ok((CompactOutcome::Complete, compactor.report));
         }
@@ -110,6 +114,15 @@ fn lock_data_folder(file: &Path) -> Result<Option<FileLock>, LogError> {
     let file = file.canonicalize()?;
     let folder = file.ancestors().nth(2).filter(|_| file.ends_with("log/log.sqlite"));
     folder.map(lock_folder).transpose()
+}
+
+/// Tells the reactions of a compacted backup that its node may have gone on.
+fn note_restore(new: &mut NewLog) -> Result<(), LogError> {
+    let head = new.log.head();
+    let record =
+        RestoreRecord::new(head, false).for_log(&mut |name| new.log.answer(&metadata_key(name)))?;
+    let record = record.map(|(name, text)| MovedReceipt::metadata_record(&name, text, head));
+    new.log.write_receipts(record.as_slice())
 }
 
 /// Hashes all that a plan depends on. An erasure or a restore changes the cursor.

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use everview_core::{NewEvent, Position, Timestamp};
+use everview_protocol::definitions::reactions;
 use everview_protocol::definitions::sources::{self, SourceTable};
 use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
@@ -91,14 +92,21 @@ impl Compactor {
         })
     }
 
+    fn reaction_views(&self) -> Vec<String> {
+        let reactions = reactions::parse(&self.definitions).ok().flatten().unwrap_or_default();
+        reactions.into_iter().map(|reaction| reaction.view).collect()
+    }
+
     /// Decides which events are dropped, up to the position that the views of the old log have.
     pub(super) fn plan(
         &mut self,
         views: &ViewsHandle,
     ) -> Result<(CopyPlan, ViewSurvey), CompactionError> {
         let rules = self.rules.clone();
+        let reaction_views = self.reaction_views();
         let survey =
-            futures_executor::block_on(views.run_on_latest(move |it| ViewSurvey::of(it, &rules)))??;
+            views.run_on_latest(move |engine| ViewSurvey::of(engine, &rules, &reaction_views));
+        let survey = futures_executor::block_on(survey)??;
         if let Some(failure) = views.state().failure {
             return Err(CompactionError::ViewsUnknown(failure));
         }
@@ -115,7 +123,11 @@ impl Compactor {
             }
             let retention = retention_once_old(event, rules, tables, &survey);
             match event.time {
-                _ if matches!(retention, Retention::Keep | Retention::Exclude) => {
+                _ if matches!(
+                    retention,
+                    Retention::Keep | Retention::Share | Retention::Exclude
+                ) =>
+                {
                     return Ok(retention);
                 }
                 None => report.undated_events += 1,
@@ -185,8 +197,9 @@ impl Compactor {
         survey: &ViewSurvey,
     ) -> Result<(), CompactionError> {
         self.fold(new, views)?;
-        let groups = self.rules.groups.clone();
-        let guarded = views.read(move |engine| GuardedViews::of(engine, groups.as_ref()));
+        let rules = self.rules.clone();
+        let reaction_views = self.reaction_views();
+        let guarded = views.read(move |engine| GuardedViews::of(engine, &rules, &reaction_views));
         let guarded = guarded.ok_or(CompactionError::Outdated)?;
         self.report.changed_views = survey.guarded.compare(&guarded, &self.rules.may_change)?;
         Ok(())
@@ -221,11 +234,17 @@ fn retention_once_old(
     survey: &ViewSurvey,
 ) -> Retention {
     let stream = &event.subject;
-    let is_excluded = |groups: &GroupFilter| {
-        survey.of_groups.contains(stream) == matches!(groups, GroupFilter::Without(_))
-    };
-    if rules.groups.as_ref().is_some_and(is_excluded) {
-        return Retention::Exclude;
+    match &rules.groups {
+        Some(GroupFilter::Without(_)) if survey.of_groups.contains(stream) => {
+            return Retention::Exclude;
+        }
+        Some(GroupFilter::Only(_)) if !survey.of_groups.contains(stream) => {
+            return Retention::Exclude;
+        }
+        Some(GroupFilter::Only(_)) if !survey.exclusive.contains(stream) => {
+            return Retention::Share;
+        }
+        _ => {}
     }
     let table = stream.split_once('/').map(|(table, _)| table);
     if let Some(table) = table.filter(|table| tables.iter().any(|known| known.name == *table)) {

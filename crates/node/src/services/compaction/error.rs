@@ -19,6 +19,12 @@ pub enum CompactionError {
         .0.join("`, `")
     )]
     ViewsWouldChange(Vec<String>),
+    #[error(
+        "the log stays as it is, since `{}` would have rows that are new or changed. Permissions and the views \
+         of reactions may only lose rows: keep the streams that they need, and use no `position` in them",
+        .0.join("`, `")
+    )]
+    ViewsWouldGainRows(Vec<String>),
     #[error("the views cannot be compared: {0}")]
     ViewsUnknown(String),
     #[error("the views of the new log cannot be computed: {0}")]

@@ -23,12 +23,14 @@ pub(super) fn restate(
 ) -> Result<(), LogError> {
     let mut lasting = lasting_records(old, new, definitions)?;
     lasting.push((CompactionRecord::NAME.into(), json!(compaction).to_string()));
-    let mut progress = OpenWork::of(old)?.restated(&new.plan, new.log.history())?;
+    lasting.extend(OpenWork::of(old)?.restated(&new.plan, new.log.history())?);
+    let mut progress = Vec::new();
     for series in [SOURCE_CURSORS, SOURCE_STATES] {
         let last = series.last(&mut |name| old.metadata(name))?;
         progress.extend(last.map(|(_, text)| (series.name(1), text)));
     }
-    // A restore to before the head must not keep cursors that are beyond its own.
+    // After a restore to before the head, the source has to compare its tables again. The reactions still have to
+    // know what they have sent.
     for (records, position) in [(lasting, Position::START), (progress, new.log.head())] {
         let records = records
             .into_iter()

@@ -101,7 +101,10 @@ impl Services {
         }
         let mut result = result.map_err(Arc::new);
         if let CompactionMode::Switch { by, archives } = mode {
-            self.compaction.failure.send_replace(result.clone().err());
+            // A typo in a request must neither raise an alert nor end one.
+            if !result.as_ref().is_err_and(|error| error.is_invalid_option()) {
+                self.compaction.failure.send_replace(result.clone().err());
+            }
             match &mut result {
                 Ok(report) if report.archive.is_none() => {
                     logging::info!("the log has nothing to compact");

@@ -22,12 +22,15 @@ pub(super) struct ViewSurvey {
     pub(super) in_use: HashSet<String>,
     /// The streams that `GroupFilter::Only` keeps, or that `GroupFilter::Without` leaves out.
     pub(super) of_groups: HashSet<String>,
+    /// With `GroupFilter::Only`, the streams that no other group reads.
+    pub(super) exclusive: HashSet<String>,
 }
 
 impl ViewSurvey {
     pub(super) fn of(
         engine: &mut Engine,
         rules: &CompactionRules,
+        reaction_views: &[String],
     ) -> Result<Self, CompactionError> {
         let selected =
             rules.keep.as_ref().map(|query| selected_streams(engine, query)).transpose()?;
@@ -49,9 +52,15 @@ impl ViewSurvey {
             }
             None => HashSet::new(),
         };
+        let exclusive = match rules.groups.clone() {
+            Some(GroupFilter::Only(names)) => {
+                streams_of_groups(engine, &GroupFilter::Without(names), HashSet::new())?
+            }
+            _ => HashSet::new(),
+        };
         Ok(Self {
             head: engine.head(),
-            guarded: GuardedViews::of(engine, rules.groups.as_ref()),
+            guarded: GuardedViews::of(engine, rules, reaction_views),
             quarantined: basis
                 .quarantine()
                 .flat_map(|(_, events)| events)
@@ -59,6 +68,7 @@ impl ViewSurvey {
                 .collect(),
             in_use: selected.unwrap_or_else(|| streams_with_rows(engine, &rules.drop)),
             of_groups,
+            exclusive,
         })
     }
 }

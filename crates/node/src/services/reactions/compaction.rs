@@ -81,7 +81,7 @@ impl<'a> OpenWork<'a> {
 /// Gives a change the positions of the new log. Returns false for a job that belongs to the log of another group.
 fn renumber(change: &mut LedgerChange, plan: &CopyPlan) -> bool {
     let position = match change {
-        LedgerChange::Note(_, job) if !plan.keeps(job.position) => return false,
+        LedgerChange::Note(_, job) if !plan.takes_jobs_of(job.position) => return false,
         LedgerChange::Note(_, job) => &mut job.position,
         LedgerChange::Begin { cursor, .. } => cursor,
         LedgerChange::Census(Some(census)) => &mut census.named_by_position,

@@ -72,6 +72,14 @@ impl ReactionJournal {
                 self.change(&name, LedgerChange::Paused(true));
             }
         }
+        // A compacted log has its journal as of the compaction, also if it is restored to an earlier event.
+        let new = self.restores.records.iter().skip(self.restores.starts.len());
+        if let Some(head) = new.map(|record| record.position).min() {
+            let ahead = self.ledgers.iter().filter(|(_, it)| Some(head) < it.cursor);
+            for name in ahead.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+                self.change(&name, LedgerChange::Cursor(head));
+            }
+        }
         let RestoreGaps { records, starts } = &mut self.restores;
         starts.resize(records.len().max(starts.len()), self.time);
     }

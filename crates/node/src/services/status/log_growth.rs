@@ -85,7 +85,9 @@ impl Services {
         }
         if let Some(failure) = self.compaction.failure.borrow().as_deref() {
             status.compaction_failure = Some(failure.to_string());
-            if let CompactionError::ViewsWouldChange(views) = failure {
+            if let CompactionError::ViewsWouldChange(views)
+            | CompactionError::ViewsWouldGainRows(views) = failure
+            {
                 status.blocking_views.clone_from(views);
             }
         }

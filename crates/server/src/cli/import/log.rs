@@ -65,8 +65,16 @@ pub(super) fn import(
     tally: &mut ImportTally,
 ) -> Result<(), ImportError> {
     tally.bar.begin("events", Some(source.head.get()));
-    let shared = compare(source, target, tally)?;
     let head = target.log().head();
+    if Position::START < head && !may_append && source.is_compacted_apart_from(target.log()) {
+        return Err(ImportError::Arguments(
+            "a compaction lies between these two logs, so their positions do not match: import into an \
+             empty log, or use a backup from the same side of the compaction. With --append, the events \
+             that the target lacks follow its own, however old they are"
+                .into(),
+        ));
+    }
+    let shared = compare(source, target, tally)?;
     if shared == head {
         return move_whole(source, target, MoveKind::Restore { pauses }, tally);
     }
@@ -238,6 +246,8 @@ fn move_whole(
     let indexed = target.log().end_bulk_load();
     copied?;
     indexed?;
+    let without_events = source.erasures_without_events(target.log())?;
+    target.erase(&without_events)?;
     let others = move_receipts(source, target, None, tally)?;
     if 0 < others {
         let others = counted(others, "receipt or metadata record", "receipts and metadata records");

@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { closed, FUTURE, LOST, opened, PAST, release, Site, TASKS, told } from "./site.mjs";
 
 const old = (...events) => events.map((event) => ({ ...event, time: PAST }));
+const options = () => new Blob(['{"before": "1 day", "drop": ["*"]}'], { type: "application/json" });
 
 test("open jobs keep their ids, requests and reasons, and finished ones are not repeated", async (context) => {
   const site = await Site.open(context, ({ folder }) => {
@@ -25,7 +26,6 @@ test("open jobs keep their ids, requests and reasons, and finished ones are not 
   );
   await site.has("r", { done: 1, failed: 3, waiting: 1 });
   await site.server.post(...old(closed("left"), opened("lost", "2021-01-01T00:00:00Z")));
-  const options = () => new Blob(['{"before": "1 day", "drop": ["*"]}'], { type: "application/json" });
   await site.ask("POST", "/compactions/dry-run", options());
   const jobs = async () => (await site.has("r", { done: 1, failed: 3, skipped: 0 })).work;
   const before = await jobs();
@@ -49,4 +49,26 @@ test("open jobs keep their ids, requests and reasons, and finished ones are not 
   assert.deepEqual(sent("lost")[1], sent("lost")[0]);
   assert.equal(sent("later")[0][0], before.at(-1).id);
   assert.deepEqual([sent("done").length, (await told(site)).length], [1, 5]);
+});
+
+test("after a restore to before the compaction, reactions are paused and repeat nothing", async (context) => {
+  const site = await Site.open(context);
+  await site.define({ r: { at: "due", old: true } });
+  await site.server.post(...old(opened("dropped", FUTURE), closed("dropped")));
+  await site.server.post(opened("done", PAST), opened("later", FUTURE));
+  await site.server.post(opened("lost", FUTURE));
+  await site.has("r", { done: 1, waiting: 2 });
+  await site.ask("POST", "/compactions", options());
+  await site.server.kill();
+
+  site.server.run("backup", join(site.folder, "backup"));
+  site.server.run("restore", join(site.folder, "backup"), "--replace", "--until", "2");
+  await site.server.start();
+
+  await site.server.post(opened("new", PAST));
+  await site.has("r", { done: 1, waiting: 2, left: 1 });
+  await site.hasNotice(/paused/);
+  await site.ask("POST", "/reactions/resume");
+  await site.has("r", { done: 2, waiting: 1 });
+  assert.deepEqual(site.subjects, ["done", "new"]);
 });

@@ -10,12 +10,12 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::plan::parse;
-use super::{CopyPlan, OldLog, OnProgress};
+use super::{CopyPlan, OldLog, OnProgress, ancestry};
 use crate::log::sqlite::event::StoredEvent;
 use crate::log::sqlite::index::IndexColumn;
 use crate::log::sqlite::reader::PAGE;
 use crate::log::sqlite::rows::EventRow;
-use crate::log::sqlite::{dropped_streams, file, receipts};
+use crate::log::sqlite::{dropped_streams, file, receipts, terms};
 use crate::log::{
     BatchRows, EventLog as _, FileLocations, LogError, LogKeys, MovedReceipt, SqliteLog,
     Tombstones, epoch_of_clock, new_term,
@@ -96,8 +96,9 @@ impl NewLog {
 
     /// Begins a term whose epoch is above those of both logs, since clients follow only such a one.
     pub(crate) fn begin_term_after(&mut self, old: &OldLog) -> Result<Epoch, LogError> {
-        let latest = old.history()?.epoch().max(self.log.stored.epoch()).max(epoch_of_clock());
-        let term = new_term(latest, self.log.head())?;
+        let old = terms::read(&old.connection)?.0;
+        let latest = old.epoch().max(self.log.stored.epoch()).max(epoch_of_clock());
+        let term = ancestry::inheriting(new_term(latest, self.log.head())?, &old);
         self.log.begin(term).map(|()| term.epoch)
     }
 
@@ -179,7 +180,7 @@ impl NewLog {
         let hidings = keys.map_or(0, LogKeys::hidings);
         let mut batch = Vec::new();
         receipts::for_each_between(&old.connection, first, self.copied, |receipt| {
-            if let Some(text) = self.renumber_receipt(&receipt.text(keys)?) {
+            if let Some(text) = self.renumber_receipt(&receipt.text(keys)?, receipt.position) {
                 let position = Position::new(self.plan.new_position(receipt.position.get()));
                 batch.push(MovedReceipt { name: receipt.key, hidings, position, text });
             }
@@ -193,7 +194,7 @@ impl NewLog {
 
     /// Returns the receipt of a command for the new log. Returns none if it goes with a dropped stream, and for a
     /// metadata record, which only its text tells from a receipt.
-    fn renumber_receipt(&self, text: &str) -> Option<String> {
+    fn renumber_receipt(&self, text: &str, given_at: Position) -> Option<String> {
         // The refusal of an end user's command has no content.
         if text == "{}" {
             return Some(text.into());
@@ -216,7 +217,10 @@ impl NewLog {
             let epoch = self.log.stored.epoch().get();
             receipt
                 .extend(position.iter().map(|position| ("last".into(), json!([position, epoch]))));
-            named.push(position);
+            // A command without events may be recent although its stream is old. A later old event rules that out.
+            if position.is_some() || self.plan.drops_any_after(given_at.get()) {
+                named.push(position);
+            }
         }
         (named.is_empty() || named.iter().any(Option::is_some))
             .then(|| Value::from(receipt).to_string())

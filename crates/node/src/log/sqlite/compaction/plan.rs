@@ -17,6 +17,8 @@ use crate::log::{LogError, Record};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Retention {
     Keep,
+    /// It is kept, but another log has it too, and runs its jobs.
+    Share,
     /// Its stream belongs in another log.
     Exclude,
     /// It is dropped if all events of its stream may be.
@@ -32,6 +34,7 @@ pub(crate) enum Retention {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct CopyPlan {
     dropped: PositionSet,
+    shared: PositionSet,
     transaction_ends: PositionSet,
     /// The streams that are dropped whole, with the slots of their secrets.
     pub(super) dropped_streams: BTreeMap<Fingerprint, Option<u32>>,
@@ -86,6 +89,7 @@ impl CopyPlan {
         }
         match retention {
             Retention::Keep => {}
+            Retention::Share => self.shared.insert(position),
             Retention::Exclude => self.dropped.insert(position),
             Retention::DropWithStream => {
                 if stored.record.version == 1 {
@@ -151,6 +155,15 @@ impl CopyPlan {
 
     pub(crate) fn dropped_stream_count(&self) -> u64 {
         self.dropped_streams.len() as u64
+    }
+
+    pub(super) fn drops_any_after(&self, position: u64) -> bool {
+        self.dropped.count_up_to(position) < self.dropped_events()
+    }
+
+    /// Returns true if the jobs that an event has caused belong to the new log.
+    pub(crate) fn takes_jobs_of(&self, position: u64) -> bool {
+        self.keeps(position) && !self.shared.contains(position)
     }
 
     /// Returns true if the dropped events right after a kept one include the end of a transaction.
