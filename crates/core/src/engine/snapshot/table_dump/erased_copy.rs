@@ -11,16 +11,18 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::{BlobReader, FrozenTable};
-use crate::collections::paged::narrow;
+use crate::collections::hash_index::TOUCHED_TOGETHER;
+use crate::collections::paged::{PagedList, narrow};
 use crate::encoding::json::Json;
 use crate::engine::{Engine, EventBatch, RestoreError, RustCode, Timeline, ViewState};
 use crate::log::{DedupWindow, Log, LogSummary};
 use crate::projection::StreamCells;
 use crate::table::{Slot, UndoHistory};
+use crate::value::cell::Cell;
 use crate::{DefineError, Definitions, Epoch, NewEvent, Position, Row};
 
 /// The cells, and the bytes of new texts, after which a step copies no more rows.
-const STEP_CELLS: usize = 1 << 15;
+const STEP_CELLS: usize = 1 << 16;
 const STEP_BYTES: u64 = 1 << 20;
 
 /// The state of such a copy. It is made by [`ErasedCopy::begin`] and [`ErasedCopy::step`], once all
@@ -50,6 +52,8 @@ struct CopiedTable {
     origin: fn(&ErasedCopy) -> &Engine,
     table: FrozenTable,
     left_out: BTreeSet<Slot>,
+    /// The cell in the copy for the code of each text, or NULL until the text is copied.
+    copied_texts: PagedList<Cell>,
 }
 
 impl Engine {
@@ -159,7 +163,12 @@ impl ErasedCopy {
         let mut tables = Vec::new();
         let mut parts = Vec::new();
         let mut add = |origin: fn(&Self) -> &Engine, view, left_out| {
-            parts.push(CopiedTable { origin, table: FrozenTable::of(view), left_out });
+            parts.push(CopiedTable {
+                origin,
+                table: FrozenTable::of(view),
+                left_out,
+                copied_texts: PagedList::default(),
+            });
         };
         for view in self.source.views.all.iter().filter(|view| !view.is_derived()) {
             if let Some(refolded) = self.refolded.views.find(&view.name) {
@@ -204,6 +213,12 @@ impl ErasedCopy {
         let max_bytes = dictionary.computed() + STEP_BYTES;
         let mut cells = Vec::new();
         while *next < step_end && dictionary.computed() < max_bytes {
+            // Most new texts are keys, and each would wait for the memory of its hash slot.
+            if line.is_none() && next.is_multiple_of(TOUCHED_TOGETHER) {
+                let ahead = (*next..end).take(TOUCHED_TOGETHER);
+                let codes = ahead.filter_map(|slot| keys.get(slot)?.first()?.text_code());
+                dictionary.expect(codes.map(|code| texts.text_at(code)));
+            }
             let waiting = line.as_ref().map(|line| line[*next]);
             let slot = waiting.map_or(narrow(*next), |(slot, _)| slot);
             *next += 1;
@@ -212,7 +227,14 @@ impl ErasedCopy {
             };
             let key = keys.get(slot as usize).unwrap_or_default();
             cells.clear();
-            cells.extend(key.iter().chain(row).map(|cell| dictionary.cell_from(*cell, texts)));
+            cells.extend(key.iter().chain(row).map(|&cell| {
+                let Some(code) = cell.text_code() else { return dictionary.cell_from(cell, texts) };
+                let copied = part.copied_texts.covered(code);
+                if copied.is_null() {
+                    *copied = dictionary.cell_from(cell, texts);
+                }
+                *copied
+            }));
             let (key, row) = cells.split_at(key.len());
             let slot = table.slot(key);
             table.put(slot, Some(row), &mut |_| {});
