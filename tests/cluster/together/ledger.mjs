@@ -51,6 +51,25 @@ export class Ledger {
     this.head = log.length;
   }
 
+  /** Removes the events that a compaction has dropped from the history, and renumbers all positions. */
+  compact(isDropped) {
+    const dropped = this.history.filter(isDropped);
+    const renumbered = (old) => old - dropped.filter(({ position }) => position <= old).length;
+    this.history = this.history
+      .filter((event) => !isDropped(event))
+      .map((event, at) => ({ ...event, position: at + 1 }));
+    // An erased event is named after its position.
+    for (const event of this.history) if (event.subject.startsWith("$erased-")) event.id = `erased/${event.position}`;
+    this.past = new Model(this.history);
+    this.head = renumbered(this.head);
+    for (const write of this.writes.values()) write.after = renumbered(write.after);
+    this.releases = this.releases.map(({ version, from, to }) => ({
+      version,
+      from: renumbered(from),
+      to: renumbered(to),
+    }));
+  }
+
   versionsAt(position) {
     return this.releases.filter(({ from, to }) => from <= position && position <= to).map(({ version }) => version);
   }

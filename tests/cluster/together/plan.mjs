@@ -13,6 +13,7 @@ import { Dice } from "./dice.mjs";
 import * as alerts from "./steps/alerts.mjs";
 import * as backups from "./steps/backups.mjs";
 import * as batches from "./steps/batches.mjs";
+import * as compactions from "./steps/compactions.mjs";
 import * as damage from "./steps/damage.mjs";
 import * as devices from "./steps/devices.mjs";
 import * as erasures from "./steps/erasures.mjs";
@@ -40,6 +41,7 @@ const STEPS = {
   ...reactions,
   ...alerts,
   ...payments,
+  ...compactions,
 };
 
 const STORES = [

@@ -32,6 +32,8 @@ export class Wiretap {
     const kept = { address: String(address), asked: performance.now(), from: this.ledger.history.length, text: "" };
     const answer = await plainFetch(address, request);
     if (!answer.body) return answer;
+    // The log may have been compacted meanwhile.
+    kept.from = Math.min(kept.from, this.ledger.history.length);
     this.#answers.push(kept);
     this.hasSeenGzip ||= answer.headers.get("content-encoding") === "gzip";
     const transform = (bytes, passed) => {
@@ -41,6 +43,12 @@ export class Wiretap {
     };
     const tapped = new Response(answer.body.pipeThrough(new TransformStream({ transform })), answer);
     return Object.defineProperties(tapped, { url: { value: answer.url }, redirected: { value: answer.redirected } });
+  }
+
+  /** Drops what has come so far, since its heartbeats may have the positions from before a compaction. */
+  forgetPositions() {
+    this.drain();
+    for (const answer of this.#answers) answer.from = this.ledger.history.length;
   }
 
   /**
