@@ -1,0 +1,264 @@
+// The manual's procedures that give a cluster a new log: a compaction, and the move of a group of tenants.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
+
+import { listen } from "../../crates/wasm/npm/test/network.mjs";
+import { Cluster, everview } from "./cluster.mjs";
+import { until } from "./machine.mjs";
+import { JetStream, Postgres } from "./stores.mjs";
+import { token, writeAccess } from "./users.mjs";
+
+const { connect, init } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);
+await init();
+
+const STORES = { JetStream: () => new JetStream({ servers: 1 }), PostgreSQL: () => new Postgres() };
+const OLD = "2020-01-01T00:00:00Z";
+
+const application = (post, edition) => ({
+  views: {
+    members: { key: ["subject", "data.user"], on: { Joined: {} } },
+    tickets: {
+      key: "subject",
+      group: "team",
+      on: { Opened: { set: { team: "data.team", due: "data.due", edition } }, Closed: { delete: true } },
+    },
+    counts: { sql: "SELECT team, COUNT(*) AS n FROM tickets GROUP BY team", group: "team" },
+    shares: { key: ["subject", "data.team"], on: { Shared: {} } },
+    listed: { key: "subject", on: { Listed: {} } },
+  },
+  slices: {
+    members: "SELECT user, subject FROM members",
+    streams: "SELECT subject, team FROM tickets UNION SELECT subject, subject AS team FROM members",
+    readers: "SELECT subject, team FROM shares",
+    everyone: "SELECT subject FROM listed",
+  },
+  deciders: [{ source: "/desk", initial() {}, evolve() {}, decide: { Open: (_, data) => [{ type: "Opened", data }] } }],
+  // After a restore, the window makes each open job count as possibly sent.
+  reactions: { remind: { view: "tickets", at: "due", post, idempotency_window: "1 hour" } },
+});
+
+const ticket = (team) => ({ team, due: "2999-01-01T00:00:00Z" });
+const as = (user) => ({ authorization: `Bearer ${token(user)}` });
+const open = (node, user, stream, team) =>
+  node.ask(`/commands/Open?stream=${stream}`, {
+    body: ticket(team),
+    headers: { ...as(user), "idempotency-key": stream },
+  });
+
+/** Appends old events. Each is a type, a stream and data. */
+async function write(node, ...events) {
+  const body = events.map(([type, subject, data]) => ({
+    id: randomUUID(),
+    source: "/",
+    type,
+    subject,
+    data,
+    time: OLD,
+  }));
+  const { status, text, positions } = await node.ask("/events", {
+    body,
+    headers: { "content-type": "application/json" },
+  });
+  assert.equal(status, 201, text);
+  return positions.at(-1);
+}
+
+/** Waits until a node has so many open jobs, and returns them by their streams. */
+function jobsOf(node, count) {
+  return until(`there are ${count} jobs`, async () => {
+    const [{ work }] = (await node.ask("/reactions")).reactions;
+    assert.equal(work.length, count, JSON.stringify(work));
+    return Object.fromEntries(work.map(({ row, id, unconfirmed_since }) => [row.subject, { id, unconfirmed_since }]));
+  });
+}
+
+async function streamsOf(node) {
+  const lines = (await node.ask("/events")).text.trim().split("\n");
+  return [...new Set(lines.map((line) => JSON.parse(line).subject))].filter((name) => name[0] !== "$").sort();
+}
+
+/** Returns the events and rows of a user's slice, and the rows that the node gives that user. */
+async function seenBy(user, node) {
+  const live = await connect(node.url, { token: token(user) });
+  try {
+    const events = Array.from({ length: live.head }, (_, at) => live.event(at + 1));
+    const served = async (view) => (await node.ask(`/views/${view}`, { headers: as(user) })).rows;
+    return {
+      events: events.map(({ id, subject, data, version }) => ({ id, subject, data, version })),
+      rows: Object.keys(application().views).map((view) => live.rows(view).rows),
+      served: [await served("tickets"), await served("counts")],
+    };
+  } finally {
+    live.free();
+  }
+}
+
+class Desk extends Cluster {
+  /** Starts two nodes. Their file has the first edition, and a release has brought the second. */
+  async open(context, store, isEncrypted) {
+    const [receiver, close] = await listen((_, response) => response.end());
+    context.after(() => this.end().finally(close));
+    const module = (edition) => `export default (${application})("${receiver}", "${edition}")`;
+    const app = join(this.folder, "app.js");
+    writeFileSync(app, module(1));
+    this.keys = isEncrypted ? ["--log-keys", join(this.folder, "keys")] : [];
+    if (isEncrypted) everview("log-key", this.keys[1]);
+    const options = ["--app", app, "--access", writeAccess(this.folder), "--allow-webhook", new URL(receiver).host];
+    const headers = { authorization: `Bearer ${token("root", { role: "admin" })}` };
+    await this.start(store, { count: 2, rate: 0, options: [...options, ...this.keys], headers });
+    const [first] = this.nodes;
+    assert.equal((await first.ask("/app", { method: "PUT", body: module(2) })).status, 202);
+    await write(first, ["Joined", "acme", { user: "ann" }], ["Joined", "bolt", { user: "bob" }]);
+    assert.equal((await open(first, "ann", "ticket-a", "acme")).status, 200);
+    await until("it is released", async () => (await first.ask("/views/tickets")).rows[0].edition === 2);
+    await this.agree();
+    return this;
+  }
+
+  /** Runs a line of the shell in the cluster's folder, with the manual's variables. */
+  shell(line, variables) {
+    const { store, folder, keys } = this;
+    const urls = { OLD: store.url(store.ports), NEW: store.urlOf("next"), ACME: store.urlOf("acme") };
+    const script = `everview() { "$EVERVIEW" "$@" ${keys.join(" ")}; }\n${line}`;
+    const options = { cwd: folder, env: { ...process.env, ...urls, ...variables } };
+    return new Promise((resolve) => {
+      execFile("sh", ["-ec", script], options, (error, _, stderr) => resolve({ code: error?.code ?? 0, stderr }));
+    });
+  }
+
+  async expect(expected, pattern, ...command) {
+    const { code, stderr } = await this.shell(...command);
+    assert.equal(code, expected, stderr);
+    assert.match(stderr, pattern);
+  }
+
+  /** Starts a stopped node on another log and folder. */
+  async serve(node, log, folder) {
+    node.command[node.command.indexOf("--log") + 1] = this.store.urlOf(log);
+    node.command[node.command.indexOf("--data") + 1] = join(this.folder, folder);
+    await node.start();
+    await until(`${node.name} is ready`, async () => (await node.ask("/readyz")).status === 200);
+  }
+}
+
+/** Returns the commands with `--to-log` of a page of the manual, for the folder of the second node. */
+function documented(page) {
+  const text = readFileSync(join(import.meta.dirname, "../../docs/operate", page), "utf8");
+  return text
+    .match(/^everview compact .*--to-log.*/gm)
+    .join("\n")
+    .replaceAll("compact data ", "compact B ");
+}
+
+async function compactCluster(context, store, isEncrypted) {
+  const desk = await new Desk().open(context, store, isEncrypted);
+  const [first, second] = desk.nodes;
+  const command = documented("compaction.md");
+  await write(first, ...Array.from({ length: 50 }, (_, at) => ["Closed", `ticket-${at}`]), ["Noted", "secret"]);
+  if (isEncrypted) assert.equal((await first.ask("/streams/secret", { method: "DELETE" })).status, 200);
+  // The journal has this job, so the reaction has seen the events before it.
+  await open(first, "bob", "ticket-b", "bolt");
+  await jobsOf(second, 2);
+  const follower = await connect(first.url, { token: token("eve", { role: "viewer" }) });
+  context.after(() => follower.free());
+
+  await desk.expect(4, /stop all nodes/, command);
+  await second.kill();
+  const receipt = await write(first, ["Opened", "ticket-late", ticket("acme")]);
+  const jobs = await jobsOf(first, 3);
+  const before = await seenBy("ann", first);
+  await first.kill("SIGTERM");
+  await desk.expect(2, /may lack the last entries/, 'everview compact B --data alone --before "1 day"');
+  await desk.expect(2, /is in use/, command, { NEW: store.url(store.ports) });
+  await desk.expect(0, /drops 50 whole streams/, command);
+  await Promise.all([desk.serve(first, "next", "empty"), desk.serve(second, "next", "data.new")]);
+
+  for (const node of desk.nodes) {
+    assert.deepEqual(await seenBy("ann", node), before);
+    assert.deepEqual(await jobsOf(node, 3), jobs);
+    assert.equal((await open(node, "ann", "ticket-a", "acme")).version, 1);
+    assert.equal((await node.ask(`/views/tickets?after=${receipt}`)).rows.length, 3);
+    assert.equal((await node.ask(`/views/tickets?at=${OLD}`)).status, 410);
+    assert.equal((await node.ask("/events?after=1")).code, "cursor-required");
+  }
+  const after = await write(first, ["Closed", "ticket-late"]);
+  assert.equal((await second.ask(`/views/tickets?after=${after}`)).rows.length, 2);
+  await desk.agree([follower]);
+  if (!isEncrypted) return;
+  assert.equal((await first.append("secret", "again", {})).status, 410);
+  assert.equal((await first.ask("/streams/ticket-b", { method: "DELETE" })).status, 200);
+  assert.deepEqual(await streamsOf(second), ["acme", "bolt", "ticket-a", "ticket-late"]);
+}
+
+async function moveGroup(context, store, isEncrypted) {
+  const desk = await new Desk().open(context, store, isEncrypted);
+  const [first, second] = desk.nodes;
+  await open(first, "bob", "ticket-b", "bolt");
+  await write(
+    first,
+    ["Opened", "ticket-shared", ticket("bolt")],
+    ["Shared", "ticket-shared", { team: "acme" }],
+    ["Listed", "prices"],
+    ["Noted", "no-group"],
+  );
+  const jobs = await jobsOf(first, 3);
+  const before = [await seenBy("ann", first), await seenBy("bob", first)];
+  assert.deepEqual(
+    before.map(({ events }) => events.length),
+    [5, 5],
+  );
+  await Promise.all(desk.nodes.map((node) => node.kill("SIGTERM")));
+
+  await desk.expect(2, /no stream of the group `acne`/, "everview compact A --dry-run --only-group acne");
+  await desk.expect(0, /start the nodes/, documented("tenants.md"));
+  await Promise.all([desk.serve(first, "acme", "data.acme"), desk.serve(second, "next", "data.new")]);
+
+  assert.deepEqual([await seenBy("ann", first), await seenBy("bob", second)], before);
+  assert.deepEqual(await streamsOf(first), ["acme", "prices", "ticket-a", "ticket-shared"]);
+  assert.deepEqual(await streamsOf(second), ["bolt", "no-group", "prices", "ticket-b", "ticket-shared"]);
+  const { "ticket-a": moved, ...others } = jobs;
+  assert.deepEqual([await jobsOf(first, 1), await jobsOf(second, 2)], [{ "ticket-a": moved }, others]);
+  assert.equal((await open(first, "ann", "ticket-a", "acme")).version, 1);
+  assert.equal((await open(second, "bob", "ticket-b", "bolt")).version, 1);
+  assert.equal((await first.ask(`/views/tickets?at=${OLD}`)).status, 200);
+}
+
+describe("new logs", { concurrency: 3 }, () => {
+  for (const [index, [name, createStore]] of Object.entries(STORES).entries()) {
+    // The quick form has each procedure on both stores, and encrypted on one of them.
+    for (const isEncrypted of [false, true]) {
+      const title = `${name}, ${isEncrypted ? "encrypted" : "plain"}`;
+      const compacts = isEncrypted === (index === 0);
+      if (compacts || process.env.EVERVIEW_FULL) {
+        test(`${title}: the compaction of a copy that is behind loses nothing, and is no restore`, (context) =>
+          compactCluster(context, createStore(), isEncrypted));
+      }
+      if (!compacts || process.env.EVERVIEW_FULL) {
+        test(`${title}: after the move of a group, each user has the same slice and rows`, (context) =>
+          moveGroup(context, createStore(), isEncrypted));
+      }
+    }
+  }
+
+  test("a write to the old log after an interrupted run is not lost in silence", async (context) => {
+    const store = STORES.JetStream();
+    const desk = await new Desk().open(context, store, false);
+    const [first, second] = desk.nodes;
+    const command = documented("compaction.md");
+    await Promise.all([first.kill(), second.kill()]);
+    // A file in the place of the new copy ends the run after the compaction, and before the import.
+    await desk.expect(1, /the new log keeps/, `mkdir data.new; touch data.new/copy; ${command}`);
+    renameSync(join(desk.folder, "data.new/copy"), join(desk.folder, "obstacle"));
+    await first.start();
+    await write(first, ["Noted", "late"]);
+    await first.kill();
+
+    await desk.expect(1, /entries that the new one lacks/, command);
+  });
+});
