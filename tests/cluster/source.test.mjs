@@ -193,7 +193,7 @@ test("a commit that waits for a standby is not shown, and the node stands in for
   await same(team);
   await standbys("away");
   const deleting = team.sql("DELETE FROM issues");
-  await until("the source is behind", async () => (await team.source()).lag_ms > 1_000);
+  await team.says(/a commit waits for a synchronous standby/);
   assert.equal((await team.rows("issues")).length, 2);
   await standbys("");
   await deleting;

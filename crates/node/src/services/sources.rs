@@ -25,7 +25,7 @@ pub mod postgres;
 #[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "only that feature uses it"))]
 mod settings;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -52,6 +52,8 @@ pub(crate) struct SourceWatch {
     tables: watch::Sender<Arc<[SourceTable]>>,
     /// The status, while this node is the one that reads.
     own: watch::Sender<Option<SourceStatus>>,
+    /// The notices that the log does not store, by their topics.
+    warnings: watch::Sender<BTreeMap<&'static str, Vec<String>>>,
     wal: watch::Sender<WalSamples>,
     /// Asks for the next sample at once.
     sample_wanted: Notify,
@@ -81,6 +83,7 @@ impl SourceWatch {
             settings,
             tables: watch::Sender::default(),
             own: watch::Sender::default(),
+            warnings: watch::Sender::default(),
             wal: watch::Sender::default(),
             sample_wanted: Notify::new(),
             #[cfg(feature = "postgres")]
@@ -122,6 +125,18 @@ impl SourceWatch {
         self.own.send_if_modified(|own| own.as_mut().map(change).is_some());
     }
 
+    /// Replaces the notices of a topic, and logs the new ones.
+    #[cfg(feature = "postgres")]
+    fn warn(&self, topic: &'static str, notices: Vec<String>) {
+        self.warnings.send_modify(|warnings| {
+            let known = warnings.entry(topic).or_default();
+            for notice in notices.iter().filter(|notice| !known.contains(notice)) {
+                crate::platform::logging::warn!("{notice}");
+            }
+            *known = notices;
+        });
+    }
+
     /// Returns the status, if this node is the one that reads.
     pub(crate) fn own_status(&self) -> Option<SourceStatus> {
         let mut status = self.own.borrow().clone()?;
@@ -130,6 +145,7 @@ impl SourceWatch {
         let lag = lacking.map(|end| end.asked).or(wal.pending_since).map(|since| since.elapsed());
         status.lag_ms = lag.unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
         status.retained_bytes = wal.retained_bytes;
+        status.notices.extend(self.warnings.borrow().values().flatten().cloned());
         Some(status)
     }
 }

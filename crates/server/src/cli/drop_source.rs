@@ -34,12 +34,12 @@ impl SourceOptions {
         let Self { action: SourceAction::Drop, source, source_name, unguarded } = self;
         let mut source = source_name.into_iter().fold(Source::new(source), Source::name);
         source.is_unguarded = unguarded;
-        let mut has_dropped = false;
-        postgres::remove(&source, |what| {
-            eprint_line(&format!("everview: dropped {what}"));
-            has_dropped = true;
+        let mut has_found = false;
+        postgres::remove(&source, |sentence| {
+            eprint_line(&format!("everview: {sentence}"));
+            has_found = true;
         })?;
-        if !has_dropped {
+        if !has_found {
             eprint_line("everview: the database has no slot and no publication of this name");
         }
         Ok(())

@@ -211,6 +211,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "rules.test.mjs",
         "source.test.mjs",
         "source-events.test.mjs",
+        "source-harm.test.mjs",
         "source-pages.test.mjs",
         "source-reactions.test.mjs",
         "source-random.test.mjs",

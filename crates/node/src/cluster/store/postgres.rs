@@ -6,6 +6,7 @@ mod connection_string;
 mod hosts;
 mod login;
 mod pooler;
+mod source_address;
 mod tables;
 
 use std::time::Duration;
@@ -25,6 +26,8 @@ use super::{
 use crate::log::LogError;
 pub(super) use hosts::connect;
 pub(crate) use login::HostLogin;
+pub(crate) use pooler::refuse_pooler;
+pub(crate) use source_address::{SourceAddress, SourceHost};
 use tables::StoreSchema;
 
 const SETTINGS: &str = "

@@ -5,13 +5,16 @@
 
 mod array;
 mod batch;
+mod cancel;
 mod catalog;
 mod check;
 mod database;
 mod error;
 mod guard;
+mod hosting;
 mod login;
 mod monitor;
+mod old_slots;
 mod progress;
 mod proposal;
 mod publication;

@@ -12,7 +12,6 @@ use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_rustls::rustls::ClientConfig;
 
 use super::connection_string::{ConnectionParameters, PostgresHost, unsuitable};
-use crate::cluster::SharedLog;
 use crate::cluster::store::{
     CONNECT_TIMEOUT, StoreAddress, TlsRequirements, not_connected, reason,
 };
@@ -46,14 +45,6 @@ pub(crate) struct HostLogin {
 }
 
 impl HostLogin {
-    /// Returns the hosts of a database that is no store, so that only its URL names certificates.
-    pub(crate) fn of_source(url: &str, is_unguarded: bool) -> Result<Vec<Self>, LogError> {
-        let mut address = StoreAddress::new(&SharedLog::new(url), None, is_unguarded);
-        address.tls_options = ["?sslrootcert=FILE", "?sslcert=FILE&sslkey=FILE"];
-        let parameters = ConnectionParameters::read(url, |name| std::env::var(name).ok())?;
-        parameters.hosts()?.iter().map(|host| Self::new(&address, &parameters, host)).collect()
-    }
-
     pub(super) fn new(
         address: &StoreAddress,
         parameters: &ConnectionParameters,
@@ -168,6 +159,7 @@ fn encryption(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cluster::SharedLog;
 
     fn first_host(address: &str) -> (ConnectionParameters, PostgresHost) {
         let parameters = ConnectionParameters::read(address, |_| None).unwrap();

@@ -28,6 +28,13 @@ const TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Returns an error unless each connection to a host keeps a session of its own.
 pub(super) async fn check(login: &HostLogin) -> Result<(), LogError> {
+    let hint = "Nodes would not hear each other: use the direct address of PostgreSQL, or a pool in \
+                session mode";
+    refuse_pooler(login, hint).await
+}
+
+/// Makes that test, with a hint for another use of the host.
+pub(crate) async fn refuse_pooler(login: &HostLogin, hint: &str) -> Result<(), LogError> {
     let start = Instant::now();
     let (first, others) = select_ok([login.connect(), login.connect()].map(Box::pin)).await?;
     let second = timeout(TIMEOUT + start.elapsed(), try_join_all(others)).await;
@@ -37,11 +44,10 @@ pub(super) async fn check(login: &HostLogin) -> Result<(), LogError> {
     if join(keep_sessions(clients), try_join_all(connections)).await.0? {
         return Ok(());
     }
-    Err(unsuitable(
+    Err(unsuitable(format!(
         "expected a session of its own for each connection, found a pooler in transaction mode, \
-         such as PgBouncer with pool_mode = transaction or statement. Nodes would not hear each \
-         other: use the direct address of PostgreSQL, or a pool in session mode",
-    ))
+         such as PgBouncer with pool_mode = transaction or statement. {hint}"
+    )))
 }
 
 /// Returns false if a client changes its session, or gets that of another one.

@@ -267,7 +267,7 @@ impl OpenBatch {
 
     pub(super) async fn check_catalog(&mut self) -> Result<(), SourceError> {
         let Some(guard) = &mut self.guard else { return Ok(()) };
-        guard.check().await
+        guard.check(&self.services.source).await
     }
 
     /// Returns true if the views get all that has committed before the cursor.

@@ -3,7 +3,7 @@
 use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::definitions::sources::SourceTable;
 
-use super::database::SourceDatabase;
+use super::database::{SourceDatabase, address_of};
 use super::error::SourceError;
 use super::progress::{LatestRecord, SourceState};
 use super::replication::ReplicationConnection;
@@ -40,6 +40,7 @@ impl SourceCheck {
         source: &Source,
         definitions: &[SourceTable],
     ) -> Result<(), SourceError> {
+        self.notes.extend(address_of(source)?.refusals);
         let database = SourceDatabase::connect(source).await?;
         let server = &database.server;
         self.passed.push(format!(
@@ -48,6 +49,12 @@ impl SourceCheck {
         ));
         self.failures.extend(database.check_server().err());
         self.failures.extend(ReplicationConnection::connect(&database).await.err());
+        self.notes.extend(server.hosting.note().map(String::from));
+        for slot in database.slots_with_prefix().await? {
+            if !slot.is_active && slot.name != database.slot_name() {
+                self.notes.push(slot.notice(&database.host.name));
+            }
+        }
         let has_slot = database.slot().await?.is_some();
         let needed = if has_slot { 1 } else { 2 };
         if has_slot {
@@ -119,13 +126,37 @@ pub(crate) async fn check_draft(
     }
 }
 
-/// Drops the slot and the publications, and calls `dropped` for each that there was. The call blocks.
-pub fn remove(source: &Source, mut dropped: impl FnMut(String)) -> Result<(), SourceError> {
+/// Drops the source's slot on one host, and reports the idle ones of other databases. Without the log,
+/// nobody can tell whether those are another log's.
+async fn remove_slots(
+    server: &SourceDatabase,
+    report: &mut impl FnMut(String),
+) -> Result<(), SourceError> {
+    for slot in server.slots_with_prefix().await? {
+        if slot.name == server.slot_name() {
+            server.drop_slot(&slot.name).await?;
+            report(format!("dropped the slot {} at {}", slot.name, server.host.name));
+        } else if !slot.is_active {
+            report(slot.notice(&server.host.name));
+        }
+    }
+    Ok(())
+}
+
+/// Drops the slots on all hosts and the publications. `report` gets a sentence for each that there was,
+/// and for each that is left. The call blocks.
+pub fn remove(source: &Source, mut report: impl FnMut(String)) -> Result<(), SourceError> {
     block_on(async {
         let database = SourceDatabase::connect(source).await?;
-        if database.free_slot().await?.is_some() {
-            database.drop_slot().await?;
-            dropped(format!("the slot {}", database.slot_name()));
+        database.free_slot().await?;
+        remove_slots(&database, &mut report).await?;
+        for host in address_of(source)?.hosts.into_iter().filter(|it| it.name != database.host.name)
+        {
+            let name = host.name.clone();
+            match SourceDatabase::connect_to(host, source.prefix()).await {
+                Ok(server) => remove_slots(&server, &mut report).await?,
+                Err(error) => report(format!("{name} may still have a slot: {error}")),
+            }
         }
         let mut names = Vec::new();
         for name in database.publication_names() {
@@ -140,7 +171,9 @@ pub fn remove(source: &Source, mut dropped: impl FnMut(String)) -> Result<(), So
                 problem: "the publications belong to another role".into(),
                 sql,
             }),
-            result => result.map(|()| dropped(format!("the publications {}", names.join(", ")))),
+            result => {
+                result.map(|()| report(format!("dropped the publications {}", names.join(", "))))
+            }
         }
     })
 }

@@ -4,7 +4,7 @@
 //! catalogue is asked before each write. That is cheap, since only the versions of its rows are read.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde::Deserialize;
 use tokio::time::sleep;
@@ -12,6 +12,7 @@ use tokio::time::sleep;
 use super::database::SourceDatabase;
 use super::error::SourceError;
 use super::table::FollowedTable;
+use crate::services::sources::SourceWatch;
 
 const VERSIONS: &str = "
     WITH parts AS (SELECT $1::oid[]), objects AS (SELECT $2::oid[])
@@ -33,6 +34,11 @@ const VERSIONS: &str = "
 /// The backoffs while a commit is in the WAL but does not show yet, as when it waits for a standby.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(1);
 const MAX_BACKOFF: Duration = Duration::from_millis(200);
+
+/// The wait after which the status gives its cause.
+const SILENT_WAIT: Duration = Duration::from_secs(1);
+const STANDBY_PROBLEM: &str = "a commit waits for a synchronous standby, and is not shown before \
+    PostgreSQL shows it: start the standby, or take it out of synchronous_standby_names";
 
 pub(super) struct CatalogGuard {
     database: Arc<SourceDatabase>,
@@ -83,8 +89,10 @@ impl CatalogGuard {
     }
 
     /// Returns [`SourceError::Changed`] if there was DDL, up to and with the transactions so far.
-    pub(super) async fn check(&mut self) -> Result<(), SourceError> {
+    pub(super) async fn check(&mut self, watch: &SourceWatch) -> Result<(), SourceError> {
         let mut backoff = INITIAL_BACKOFF;
+        let start = Instant::now();
+        let mut is_reported = false;
         loop {
             let CatalogVersions { running, next, versions } = self.ask().await?;
             if versions != self.versions {
@@ -94,7 +102,13 @@ impl CatalogGuard {
             self.unchecked
                 .retain(|xid| 0 <= xid.wrapping_sub(next).cast_signed() || running.contains(xid));
             if self.unchecked.is_empty() {
+                if is_reported {
+                    watch.report(|status| status.problem = None);
+                }
                 return Ok(());
+            }
+            if SILENT_WAIT < start.elapsed() && !std::mem::replace(&mut is_reported, true) {
+                watch.report(|status| status.problem = Some(STANDBY_PROBLEM.into()));
             }
             sleep(backoff).await;
             backoff = MAX_BACKOFF.min(2 * backoff);

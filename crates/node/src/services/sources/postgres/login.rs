@@ -9,6 +9,7 @@ use postgres_protocol::authentication::md5_hash;
 use postgres_protocol::authentication::sasl::{self, ScramSha256};
 use postgres_protocol::message::backend::Message;
 use postgres_protocol::message::frontend;
+use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_postgres::Config;
@@ -45,6 +46,36 @@ pub(super) async fn log_in(
     Err(first_error.unwrap_or(SourceError::Unexpected("a login")))
 }
 
+/// Asks the server to cancel the command of another connection.
+pub(super) async fn send_cancel(
+    config: &Config,
+    mode: SslMode,
+    tls: &ClientConfig,
+    pid: i32,
+    secret: i32,
+) -> io::Result<()> {
+    let mut request = BytesMut::new();
+    frontend::cancel_request(pid, secret, &mut request);
+    let mut socket = open(config, mode, tls).await?.socket;
+    socket.write_all(&request).await?;
+    socket.shutdown().await
+}
+
+/// Applies the address's parameters for TCP, as `tokio-postgres` does for the other connections.
+fn configure(socket: &TcpStream, config: &Config) -> io::Result<()> {
+    socket.set_nodelay(true)?;
+    let socket = SockRef::from(socket);
+    #[cfg(target_os = "linux")]
+    socket.set_tcp_user_timeout(config.get_tcp_user_timeout().copied())?;
+    if !config.get_keepalives() {
+        return Ok(());
+    }
+    let mut probes = TcpKeepalive::new().with_time(config.get_keepalives_idle());
+    probes = config.get_keepalives_interval().into_iter().fold(probes, TcpKeepalive::with_interval);
+    probes = config.get_keepalives_retries().into_iter().fold(probes, TcpKeepalive::with_retries);
+    socket.set_tcp_keepalive(&probes)
+}
+
 async fn open(config: &Config, mode: SslMode, tls: &ClientConfig) -> io::Result<LoginChannel> {
     let ([host], &[port]) = (config.get_hosts(), config.get_ports()) else {
         return Err(io::Error::other("expected one host"));
@@ -59,7 +90,7 @@ async fn open(config: &Config, mode: SslMode, tls: &ClientConfig) -> io::Result<
     };
     let address = config.get_hostaddrs().first().map_or_else(|| name.clone(), ToString::to_string);
     let mut socket = TcpStream::connect((address, port)).await?;
-    socket.set_nodelay(true)?;
+    configure(&socket, config)?;
     let is_direct = config.get_ssl_negotiation() == SslNegotiation::Direct;
     if mode == SslMode::Disable || !is_direct && !offers_tls(&mut socket).await? {
         if mode == SslMode::Require {

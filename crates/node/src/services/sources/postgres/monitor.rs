@@ -22,6 +22,10 @@ const MAX_ENDS: usize = 4_096;
 
 const WAL_PAGE_BYTES: u64 = 8 << 10;
 
+const STANDBY_WAIT: &str = "
+    SELECT to_json(current_setting('synchronized_standby_slots', true))::text
+    FROM pg_stat_activity WHERE pid = $1::int AND wait_event = 'WaitForStandbyConfirmation'";
+
 /// The place at which the slot stands.
 #[derive(Debug, Clone, Copy)]
 struct StalledSlot {
@@ -64,6 +68,18 @@ async fn watch(
             // The flushed WAL may end within a record, which no stream reaches before the next commit.
             database.run("SELECT pg_current_xact_id()").await?;
         }
+        let reader = slot.and_then(|slot| slot.reader).filter(|_| !status.is_current());
+        let cause: Option<String> = match reader {
+            Some(pid) => database.ask(STANDBY_WAIT, &[&pid.to_string()]).await?,
+            None => None,
+        };
+        let notice = cause.map(|slots| {
+            format!(
+                "PostgreSQL sends no changes before the standbys in synchronized_standby_slots \
+                 ({slots}) have them: start these, or take them out of the setting"
+            )
+        });
+        services.source.warn("standby slots", notice.into_iter().collect());
         *standstill = slot.map(|ReplicationSlot { confirmed, .. }| {
             standstill
                 .filter(|it| it.confirmed == confirmed)
@@ -72,7 +88,7 @@ async fn watch(
         if slot.is_some_and(|slot| is_unread(&slot, &status))
             && standstill.is_some_and(|it| source.max_wal_bytes() < lsn.saturating_sub(it.since))
         {
-            database.drop_slot().await?;
+            database.drop_slot(&database.slot_name()).await?;
             logging::error!("the slot is dropped, since the WAL has grown beyond --source-max-wal");
         }
         sleep(MIN_SAMPLE_INTERVAL).await;

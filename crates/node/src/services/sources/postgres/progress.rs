@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::catalog::unfit;
 use super::error::SourceError;
+use super::old_slots::{OldSlot, SlotPlace};
 use super::table::TableNotices;
 use crate::log::LogError;
 use crate::log::metadata::MetadataSeries;
@@ -44,6 +45,11 @@ pub(super) struct SourceState {
     /// True if the log has lost its last changes, until the tables are copied again.
     #[serde(default)]
     pub(super) is_restored: bool,
+    /// The slot that the log reads. It is stored before the slot is made.
+    #[serde(default)]
+    pub(super) slot: Option<SlotPlace>,
+    #[serde(default)]
+    pub(super) old_slots: Vec<OldSlot>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -52,7 +52,7 @@ impl SourceSession {
         let lsn = slot.lsn;
         drop(slot);
         tokio::select! {
-            compared = self.compare(&snapshot, lsn) => compared,
+            compared = snapshot.cancel.during(Box::pin(self.compare(&snapshot, lsn))) => compared,
             Err(error) = make_way(&watcher, pid) => Err(error),
         }
     }

@@ -15,7 +15,8 @@ use tokio::time::{interval, timeout};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::fallible_iterator::FallibleIterator as _;
 
-use super::database::{LOGIN_TIMEOUT, RESPONSE_TIMEOUT, SETTINGS, SourceDatabase};
+use super::cancel::CancelKey;
+use super::database::{RESPONSE_TIMEOUT, SourceDatabase, login_timeout, settings};
 use super::error::SourceError;
 use super::login::log_in;
 
@@ -42,6 +43,7 @@ pub(super) struct ReplicationConnection {
     pub(super) sender: MessageSender,
     /// The process that serves it.
     pub(super) pid: i32,
+    secret: i32,
 }
 
 pub(super) struct MessageReceiver {
@@ -66,31 +68,34 @@ impl ReplicationConnection {
             receiver: MessageReceiver { socket, bytes: BytesMut::new() },
             sender: MessageSender(sender),
             pid: 0,
+            secret: 0,
         }
     }
 
     /// Connects to the host of another connection.
     pub(super) async fn connect(database: &SourceDatabase) -> Result<Self, SourceError> {
         let connecting = async {
-            let mut connection = log_in(&database.login).await?;
-            connection.run(SETTINGS).await?;
+            let mut connection = log_in(&database.host.login).await?;
+            connection.run(&settings(&database.host)).await?;
             connection.run(OWN_SETTINGS).await?;
             Ok::<_, SourceError>(connection)
         };
         let role = &database.server.role;
-        match timeout(LOGIN_TIMEOUT, connecting).await? {
-            Err(error) if error.is_denied() => Err(SourceError::MissingSql {
-                problem: format!("the role {role} may not replicate"),
-                sql: format!("ALTER ROLE {role} REPLICATION;"),
-            }),
+        match timeout(login_timeout(&database.host), connecting).await? {
+            Err(error) if error.is_denied() => Err(database.server.hosting.cannot_replicate(role)),
             other => other,
         }
     }
 
-    /// Returns the number that a primary shares with its replicas and physical backups.
-    pub(super) async fn system(&mut self) -> Result<String, SourceError> {
-        let values = timeout(RESPONSE_TIMEOUT, self.run("IDENTIFY_SYSTEM")).await??;
-        values.into_iter().next().ok_or(SourceError::Unexpected("its system identifier"))
+    pub(super) const fn cancel_key(&self) -> CancelKey {
+        CancelKey::Replication { pid: self.pid, secret: self.secret }
+    }
+
+    /// Returns the system identifier and the timeline.
+    pub(super) async fn identify(&mut self) -> Result<(String, i32), SourceError> {
+        let mut values = timeout(RESPONSE_TIMEOUT, self.run("IDENTIFY_SYSTEM")).await??.into_iter();
+        let identity = values.next().zip(values.next().and_then(|timeline| timeline.parse().ok()));
+        identity.ok_or(SourceError::Unexpected("its system identifier and timeline"))
     }
 
     /// Runs a command, and returns the values of its row. NULL is an empty text.
@@ -105,7 +110,10 @@ impl ReplicationConnection {
         loop {
             match self.receiver.message().await? {
                 Message::ReadyForQuery(_) => return Ok(values),
-                Message::BackendKeyData(key) => self.pid = key.process_id(),
+                Message::BackendKeyData(key) => {
+                    self.pid = key.process_id();
+                    self.secret = key.secret_key();
+                }
                 Message::DataRow(row) => {
                     let bytes =
                         row.ranges().map(|range| Ok(&row.buffer()[range.unwrap_or_default()]));

@@ -7,13 +7,14 @@ use std::sync::Arc;
 
 use everview_protocol::wire::SourcePhase;
 use pg_walstream::format_lsn;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use super::batch::OpenBatch;
-use super::database::SourceDatabase;
+use super::database::{SourceDatabase, address_of};
 use super::error::SourceError;
 use super::guard::CatalogGuard;
+use super::old_slots::{self, OldSlot};
 use super::progress::{TableState, WalCursor};
-use super::replication::ReplicationConnection;
 use super::slot::ReplicationSlot;
 use super::table::FollowedTable;
 use crate::platform::logging;
@@ -23,15 +24,37 @@ pub(super) struct SourceSession {
     pub(super) database: Arc<SourceDatabase>,
     pub(super) tables: Vec<FollowedTable>,
     pub(super) batch: OpenBatch,
+    /// The old slots that the log may forget.
+    pub(super) cleared_slots: UnboundedReceiver<OldSlot>,
 }
 
 /// Reads the source until something changes or fails.
 pub(super) async fn run(mut batch: OpenBatch) -> Result<Infallible, SourceError> {
     forget_unnamed(&mut batch).await?;
     let source = batch.services.source.settings.clone().ok_or(SourceError::NoDatabase)?;
-    let database = Arc::new(SourceDatabase::connect(&source).await?);
-    let mut session = SourceSession { database, tables: Vec::new(), batch };
-    session.prepare(&source).await?;
+    let services = Arc::clone(&batch.services);
+    services.source.warn("address", address_of(&source)?.refusals);
+    let mut database = SourceDatabase::connect(&source).await?;
+    if batch.definitions.is_empty() && batch.state.database.is_empty() {
+        return Err(SourceError::NoTables);
+    }
+    database.check_server()?;
+    database.identify().await?;
+    let database = Arc::new(database);
+    let (cleared, cleared_slots) = unbounded_channel();
+    let mut session =
+        SourceSession { database: Arc::clone(&database), tables: Vec::new(), batch, cleared_slots };
+    let prepared = session.prepare(&source).await;
+    let old = session.batch.state.old_slots.clone();
+    // A source that cannot go on drops no old slot, since its operator may want to go back.
+    prepared.inspect_err(|_| old_slots::report(&old, &services.source))?;
+    tokio::select! {
+        ended = Box::pin(follow(session)) => ended,
+        never = Box::pin(old_slots::clear(old, &database, &source, &services.source, cleared)) => Ok(never),
+    }
+}
+
+async fn follow(mut session: SourceSession) -> Result<Infallible, SourceError> {
     while session.batch.has_stale() {
         session.reconcile().await?;
     }
@@ -69,11 +92,8 @@ impl SourceSession {
     /// Checks the database, and gives it the publications and a slot that goes on at the cursor.
     async fn prepare(&mut self, source: &Source) -> Result<(), SourceError> {
         let definitions = self.batch.definitions.clone();
-        if definitions.is_empty() && self.batch.state.database.is_empty() {
-            return Err(SourceError::NoTables);
-        }
-        self.database.check_server()?;
-        self.identify(source).await?;
+        self.note_slot();
+        self.check_identity(source)?;
         // While another log reads the slot, the publications are that one's.
         let slot = self.database.free_slot().await?;
         self.database.unpublish(&definitions).await?;
@@ -118,9 +138,18 @@ impl SourceSession {
         }
     }
 
+    /// Remembers the slot of this session, and the one before if that is elsewhere.
+    fn note_slot(&mut self) {
+        let OpenBatch { state, cursor, .. } = &mut self.batch;
+        let place = self.database.slot_place();
+        state.old_slots.extend(state.slot.take().map(|last| last.leave(cursor.lsn)));
+        state.old_slots.retain(|old| !old.place.is(&place));
+        state.slot = Some(place);
+    }
+
     /// Refuses another database than the log has, since its rows would replace all others.
-    async fn identify(&mut self, source: &Source) -> Result<(), SourceError> {
-        let system = ReplicationConnection::connect(&self.database).await?.system().await?;
+    fn check_identity(&mut self, source: &Source) -> Result<(), SourceError> {
+        let system = &self.database.server.system;
         let found = format!("{system}/{}", self.database.server.database);
         let known = &self.batch.state.database;
         if !known.is_empty() && *known != found {
@@ -175,7 +204,7 @@ impl SourceSession {
             logging::warn!("the slot does not go on where the log ends, and is made anew");
         }
         if old.is_some() {
-            self.database.drop_slot().await?;
+            self.database.drop_slot(&self.database.slot_name()).await?;
         }
         if !self.database.server.has_wal_limit {
             logging::warn!("{}", self.database.wal_warning());

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
+use super::cancel::CancelOnDrop;
 use super::database::SourceDatabase;
 use super::error::SourceError;
 use super::replication::ReplicationConnection;
@@ -81,10 +82,9 @@ impl SourceDatabase {
         }
     }
 
-    /// Drops the slot. This fails while somebody reads it.
-    pub(super) async fn drop_slot(&self) -> Result<(), SourceError> {
-        self.ask("SELECT 'null' FROM pg_drop_replication_slot($1::name)", &[&self.slot_name()])
-            .await
+    /// Drops a slot. This fails while somebody reads it.
+    pub(super) async fn drop_slot(&self, name: &str) -> Result<(), SourceError> {
+        self.ask("SELECT 'null' FROM pg_drop_replication_slot($1::name)", &[name]).await
     }
 
     /// Creates the slot, and returns the LSN at which it begins.
@@ -108,8 +108,9 @@ impl SourceDatabase {
         let mut connection = ReplicationConnection::connect(self).await?;
         let pid = connection.pid.to_string();
         let command = format!("CREATE_REPLICATION_SLOT {slot}");
+        let cancel = CancelOnDrop::new(&self.host, connection.cancel_key());
         let values = {
-            let mut creating = pin!(connection.run(&command));
+            let mut creating = pin!(cancel.during(connection.run(&command)));
             loop {
                 if let Ok(values) = timeout(BLOCKER_POLL_INTERVAL, &mut creating).await {
                     break values?;

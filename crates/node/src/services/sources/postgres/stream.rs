@@ -162,6 +162,9 @@ impl SlotReader<'_> {
         let batch = &mut self.session.batch;
         batch.write_committed().await?;
         if self.transaction.is_none() {
+            while let Ok(cleared) = self.session.cleared_slots.try_recv() {
+                batch.state.old_slots.retain(|slot| *slot != cleared);
+            }
             batch.write_state().await?;
             let unstored = batch.cursor.lsn.saturating_sub(batch.stored_lsn());
             let retained = batch.services.source.wal.borrow().retained_bytes;
