@@ -212,6 +212,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "source.test.mjs",
         "source-events.test.mjs",
         "source-harm.test.mjs",
+        "source-migrations.test.mjs",
         "source-pages.test.mjs",
         "source-reactions.test.mjs",
         "source-random.test.mjs",

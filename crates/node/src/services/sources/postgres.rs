@@ -21,6 +21,7 @@ mod publication;
 mod reconcile;
 mod replication;
 mod session;
+mod shape;
 mod slot;
 mod stream;
 mod table;

@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::database::SourceDatabase;
 use super::error::SourceError;
+use super::shape::{PartShape, TableShape};
 use super::table::FollowedTable;
 use super::values::CatalogColumn;
 
@@ -28,13 +29,12 @@ pub(super) struct CatalogEntry {
     keys: Vec<Vec<BTreeSet<String>>>,
     /// A generated column of the replica identity.
     generated_identity: Option<String>,
-    /// Its partitions and files.
-    storage: String,
-    /// Its unique indexes. While one was replaced, two rows may have had one key.
-    indexes: Vec<u32>,
-    /// The labels and fields of its columns' types.
+    /// Its unique indexes, with the numbers of their columns.
+    indexes: Vec<(u32, Vec<i16>)>,
+    /// The versions of the fields of its columns' types, and of the labels within these.
     types: Vec<String>,
-    parts: Vec<u32>,
+    labels: BTreeSet<String>,
+    parts: Vec<PartShape>,
     objects: Vec<u32>,
     /// The table or a partition, if it has no replica identity.
     keyless: Option<String>,
@@ -97,25 +97,25 @@ impl SourceDatabase {
             return Err(unfit(definition, problem));
         }
         let names = chosen_columns(definition)?;
-        let columns: Vec<_> =
+        let columns: Vec<CatalogColumn> =
             names.iter().map(|name| entry.column(definition, name)).collect::<Result<_, _>>()?;
-        let shapes: Vec<_> = columns.iter().map(CatalogColumn::shape).collect();
-        let shape = json!([
-            self.server.timeline,
-            entry.storage,
-            entry.membership,
-            entry.indexes,
-            entry.types,
-            shapes
-        ])
-        .to_string();
+        let identity =
+            json!([self.server.timeline, entry.oid, entry.membership, entry.types, names]);
+        let key = &columns[..definition.key.len()];
+        let is_in_key = |number: &i16| key.iter().any(|column| column.shape.number == *number);
+        let key_indexes = entry.indexes.iter().filter(|(_, numbers)| numbers.iter().all(is_in_key));
         Ok(FollowedTable {
             definition: definition.clone(),
             parser: parser_of(definition)?,
-            shape: blake3::hash(shape.as_bytes()).to_hex()[..16].into(),
             missing_grants: entry.missing_grants(&self.server.role),
             oid: entry.oid,
-            parts: entry.parts,
+            shape: TableShape {
+                identity: blake3::hash(identity.to_string().as_bytes()).to_hex()[..16].into(),
+                parts: entry.parts,
+                key_indexes: key_indexes.map(|(oid, _)| *oid).collect(),
+                labels: entry.labels,
+                columns: columns.iter().map(|column| column.shape).collect(),
+            },
             objects: entry.objects,
             is_own: entry.is_own,
             is_published: entry.membership.is_some(),
@@ -138,7 +138,7 @@ impl SourceDatabase {
         Ok(tables)
     }
 
-    /// Returns [`SourceError::Changed`] if the rows of a table may have changed without a message.
+    /// Returns [`SourceError::Changed`] if a table has another shape now.
     pub(super) async fn check_unchanged(&self, table: &FollowedTable) -> Result<(), SourceError> {
         match self.table(&table.definition).await {
             Ok(now) if now.shape == table.shape => Ok(()),

@@ -6,9 +6,9 @@ WITH RECURSIVE root AS (
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
     WHERE relname = $2::name AND (nspname = $1::name OR $1 = '' AND pg_table_is_visible(c.oid))
 ), tree (oid, attached) AS (
-    SELECT oid, '' FROM root
+    SELECT oid, NULL::int8 FROM root
     UNION ALL
-    SELECT inhrelid, i.xmin::text FROM tree JOIN pg_inherits i ON inhparent = tree.oid
+    SELECT inhrelid, i.xmin::text::int8 FROM tree JOIN pg_inherits i ON inhparent = tree.oid
 ), parts AS (
     SELECT c.oid, attached, relkind, relfilenode, relpersistence, relreplident,
         -- The sets of columns that are unique, and that an update sends with their old values.
@@ -24,7 +24,7 @@ WITH RECURSIVE root AS (
                  ELSE relreplident = 'f' END) AS keys
     FROM tree JOIN pg_class c USING (oid)
 ), chosen AS (
-    SELECT a.*, a.xmin::text AS version FROM root JOIN pg_attribute a ON attrelid = root.oid
+    SELECT a.*, a.xmin::text::int8 AS version FROM root JOIN pg_attribute a ON attrelid = root.oid
     WHERE attnum > 0 AND NOT attisdropped AND $3::jsonb ? attname::text
 ), types (attnum, oid, arrays, step) AS (
     -- Leads through domains and arrays to the type of the single values.
@@ -41,12 +41,12 @@ WITH RECURSIVE root AS (
         || ARRAY(SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0)
         || ARRAY(SELECT rngsubtype FROM pg_range WHERE t.oid IN (rngtypid, rngmultitypid)))
     FROM inner_types JOIN pg_type t USING (oid)
-), type_parts (owner, part) AS (
+), type_parts (owner, part, may_grow) AS (
     -- These can change the texts of values without a change of any row.
-    SELECT enumtypid, concat(e.oid, ' ', e.xmin)
+    SELECT enumtypid, concat(e.oid, ' ', e.xmin), enumtypid IN (SELECT oid FROM types)
     FROM inner_types t JOIN pg_enum e ON enumtypid = t.oid
     UNION ALL
-    SELECT attrelid, concat(attnum, ' ', a.xmin)
+    SELECT attrelid, concat(attnum, ' ', a.xmin), false
     FROM inner_types JOIN pg_type USING (oid) JOIN pg_attribute a ON attrelid = typrelid AND attnum > 0
 )
 SELECT json_build_object(
@@ -69,12 +69,28 @@ SELECT json_build_object(
         SELECT min(attname::text) FROM parts JOIN pg_attribute ON attrelid = parts.oid
         WHERE attgenerated <> '' AND NOT attisdropped
             AND (relreplident = 'f' OR keys -> 0 ? attname::text)),
-    'storage', (
-        SELECT string_agg(concat_ws(' ', oid, attached, relfilenode), ',' ORDER BY oid) FROM parts),
+    'parts', (
+        SELECT json_agg(json_build_object(
+            'oid', oid::int8,
+            'attached', attached,
+            'file', relfilenode::int8,
+            -- ATTACH alters every column, so none is from the command that made the system columns.
+            'began_empty', attached IS NOT NULL AND relfilenode IN (0, oid) AND EXISTS (
+                SELECT FROM pg_attribute own JOIN pg_attribute ctid USING (attrelid)
+                WHERE attrelid = parts.oid AND own.attnum > 0 AND own.attinhcount > 0
+                    AND ctid.attnum = -1 AND own.xmin = ctid.xmin AND own.cmin = ctid.cmin)
+        ) ORDER BY oid) FROM parts),
+    -- A constraint keeps its OID when its index is rebuilt.
     'indexes', ARRAY(
-        SELECT indexrelid::int8 FROM pg_index WHERE indrelid = root.oid AND indisunique ORDER BY 1),
-    'types', ARRAY(SELECT part FROM type_parts ORDER BY owner, part),
-    'parts', ARRAY(SELECT oid::int8 FROM parts),
+        SELECT json_build_array(
+            coalesce((SELECT min(oid) FROM pg_constraint
+                WHERE conrelid = root.oid AND conindid = indexrelid AND contype IN ('p', 'u')),
+                indexrelid)::int8,
+            (indkey::int2[])[0:indnkeyatts - 1])
+        FROM pg_index
+        WHERE indrelid = root.oid AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL),
+    'types', ARRAY(SELECT part FROM type_parts WHERE NOT may_grow ORDER BY owner, part),
+    'labels', ARRAY(SELECT part FROM type_parts WHERE may_grow),
     'objects', (ARRAY[root.oid, relnamespace] || ARRAY(SELECT DISTINCT owner FROM type_parts))::int8[],
     'keyless', (SELECT min(oid::regclass::text) FROM parts WHERE keys = '[]'),
     'membership', (
@@ -84,8 +100,15 @@ SELECT json_build_object(
     'columns', (
         SELECT coalesce(json_agg(json_build_object(
             'name', attname,
-            'version', concat(chosen.attnum, ' ', version),
-            'type_oid', atttypid::int8,
+            'shape', json_build_object(
+                'number', chosen.attnum,
+                'version', version,
+                'place', (SELECT count(*) FROM pg_attribute a
+                    WHERE a.attrelid = root.oid AND a.attnum BETWEEN 1 AND chosen.attnum - 1
+                        AND NOT a.attisdropped AND a.attgenerated = ''),
+                'type_oid', atttypid::int8),
+            'labels', ARRAY(
+                SELECT enumlabel FROM pg_enum WHERE enumtypid = base.oid ORDER BY enumsortorder),
             'value_oid', base.oid::int8,
             'arrays', arrays,
             'delimiter', (SELECT typdelim FROM pg_type WHERE oid = base.oid),

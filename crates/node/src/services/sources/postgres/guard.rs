@@ -72,7 +72,7 @@ impl CatalogGuard {
     ) -> Result<Self, SourceError> {
         let mut guard = Self {
             database,
-            parts: array(tables.iter().flat_map(|table| &table.parts)),
+            parts: array(tables.iter().flat_map(|table| table.shape.part_oids())),
             objects: array(tables.iter().flat_map(|table| &table.objects)),
             versions: String::new(),
             unchecked: Vec::new(),

@@ -10,6 +10,7 @@ use serde_json::json;
 use super::catalog::unfit;
 use super::error::SourceError;
 use super::old_slots::{OldSlot, SlotPlace};
+use super::shape::TableShape;
 use super::table::TableNotices;
 use crate::log::LogError;
 use crate::log::metadata::MetadataSeries;
@@ -55,8 +56,10 @@ pub(super) struct SourceState {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct TableState {
     pub(super) key: Vec<String>,
-    /// The shape in which the log has its rows; none while it is stale.
-    pub(super) shape: Option<String>,
+    /// A shape that it had at the cursor or before; none while it is stale. Earlier releases have stored
+    /// a digest under `shape`. Each release compares the table if it misses its own field.
+    #[serde(rename = "catalog")]
+    pub(super) shape: Option<TableShape>,
     /// True once its first copy is complete. A restored log makes that of a plain table again.
     pub(super) is_copied: bool,
     pub(super) notices: TableNotices,

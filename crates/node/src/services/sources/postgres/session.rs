@@ -224,13 +224,26 @@ impl SourceSession {
         self.batch.write().await
     }
 
-    /// Goes on with these tables. Those with another shape than in the log are stale.
-    pub(super) fn adopt(&mut self, tables: Vec<FollowedTable>) -> Result<(), SourceError> {
-        for FollowedTable { definition, shape, .. } in &tables {
+    /// Notes that the cursor has passed all DDL that led to the present shapes.
+    pub(super) fn settle_shapes(&mut self) {
+        for table in &self.tables {
+            if let Some(known) = &mut self.batch.state_of(table).shape {
+                known.clone_from(&table.shape);
+            }
+        }
+    }
+
+    /// Goes on with these tables. Those whose rows may have changed without a message are stale.
+    pub(super) fn adopt(&mut self, mut tables: Vec<FollowedTable>) -> Result<(), SourceError> {
+        for FollowedTable { definition, shape, columns, .. } in &mut tables {
             let new = || TableState { key: definition.key.clone(), ..TableState::default() };
             let state = self.batch.state.tables.entry(definition.name.clone()).or_insert_with(new);
             state.check_key(definition)?;
-            state.shape.take_if(|known| known != shape);
+            state.shape.take_if(|known| !shape.continues(known));
+            for column in columns {
+                column.fixed_place =
+                    state.shape.as_ref().and_then(|it| column.shape.place_since(it));
+            }
         }
         self.tables = tables;
         Ok(())

@@ -62,6 +62,7 @@ struct SlotReader<'a> {
 
 struct SourceTransaction {
     commit: CommitRecord,
+    xid: u32,
     /// The number of its changes so far.
     changes: u64,
     /// The key of the application's command, and the number of events that are named after it.
@@ -199,6 +200,8 @@ impl SlotReader<'_> {
             self.session.batch.services.source.report(|status| status.lsn = lsn);
         }
         if has_caught_up {
+            self.session.settle_shapes();
+            self.session.batch.write_state().await?;
             logging::info!("the source is followed");
             self.session.enter(SourcePhase::Following);
         }
@@ -230,6 +233,7 @@ impl SlotReader<'_> {
                 self.pass(lsn).await?;
                 self.transaction = Some(SourceTransaction {
                     commit: CommitRecord { lsn, time },
+                    xid,
                     changes: 0,
                     key: None,
                 });
@@ -311,8 +315,7 @@ impl SlotReader<'_> {
         }
         let mut events: Vec<NewEvent> = Vec::new();
         for table in tables.iter_mut().filter(|table| table.oid == relation) {
-            // A partition that came and went has taken its rows with it.
-            if described.is_some_and(|part| !table.parts.contains(&part)) {
+            if described.is_some_and(|part| !table.shape.keeps_rows_in(part, transaction.xid)) {
                 batch.state_of(table).shape = None;
             }
             events.extend(change.events(table, columns, batch).await?);

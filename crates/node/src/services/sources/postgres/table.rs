@@ -8,6 +8,7 @@ use everview_core::{EventParser, NewEvent, RefuseReason, Value, quote_name};
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::error::SourceError;
+use super::shape::TableShape;
 use super::values::{CatalogColumn, ConversionLoss, json_in};
 use crate::views::source_of;
 
@@ -18,16 +19,13 @@ const MAX_NAME_BYTES: usize = 8 << 10;
 pub(super) struct FollowedTable {
     pub(super) definition: SourceTable,
     pub(super) oid: u32,
-    /// The OIDs of itself and its partitions.
-    pub(super) parts: Vec<u32>,
     /// The OIDs of itself, its schema, and the enums and composites in its columns.
     pub(super) objects: Vec<u32>,
     /// Its name with the schema, as SQL writes it.
     pub(super) sql_name: String,
     /// The columns that are read, those of the key first.
     pub(super) columns: Vec<CatalogColumn>,
-    /// A digest of everything that can change its rows without a message in the stream.
-    pub(super) shape: String,
+    pub(super) shape: TableShape,
     pub(super) is_own: bool,
     pub(super) is_published: bool,
     /// The statements after which the role may read it.

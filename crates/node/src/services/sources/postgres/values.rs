@@ -3,10 +3,10 @@
 use everview_core::json::{Json, MAX_DEPTH, quote};
 use everview_core::{Decimal, Timestamp};
 use serde::Deserialize;
-use serde_json::json;
 use tokio_postgres::types::Type;
 
 use super::array;
+use super::shape::ColumnShape;
 
 /// The levels of JSON that may be around a value: those of the event, the row and arrays.
 const OUTER_LEVELS: usize = 16;
@@ -19,9 +19,12 @@ const PLACES: usize = 18;
 #[derive(Debug, Clone, Deserialize)]
 pub(super) struct CatalogColumn {
     pub(super) name: String,
-    /// Its number, and the transaction that has altered it last.
-    version: String,
-    pub(super) type_oid: u32,
+    pub(super) shape: ColumnShape,
+    /// Its index in all changes after the cursor, if that is known. These may have another name for it.
+    #[serde(skip)]
+    pub(super) fixed_place: Option<usize>,
+    /// The labels of its enum in their order, if it has one.
+    pub(super) labels: Vec<String>,
     #[serde(rename = "value_oid")]
     kind: ValueKind,
     /// The number of array types around its values.
@@ -77,9 +80,20 @@ pub(super) enum ConversionLoss {
 }
 
 impl CatalogColumn {
-    /// Returns everything whose change gives rows other values.
-    pub(super) fn shape(&self) -> serde_json::Value {
-        json!([self.name, self.version, self.type_oid])
+    /// Returns true if a value has a label that was renamed since.
+    pub(super) fn has_old_label(&self, text: &str) -> bool {
+        !self.labels.is_empty() && self.has_old_label_within(self.arrays, text)
+    }
+
+    fn has_old_label_within(&self, arrays: u8, text: &str) -> bool {
+        if arrays == 0 {
+            return self.labels.iter().all(|label| label != text);
+        }
+        let mut has_old = false;
+        array::write(text, self.delimiter, &mut String::new(), &mut |element, _| {
+            has_old |= self.has_old_label_within(arrays - 1, element);
+        });
+        has_old
     }
 
     pub(super) const fn is_array(&self) -> bool {

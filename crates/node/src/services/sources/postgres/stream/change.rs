@@ -63,6 +63,12 @@ impl SentChange<'_> {
         for (cell, before) in new.iter_mut().flatten().zip(old.iter().flatten()) {
             *cell = cell.or(before.filter(|before| matches!(before, SourceCell::Text(_))));
         }
+        let mut values = new.iter().flatten().zip(&table.columns);
+        if values.any(
+            |it| matches!(it, (Some(SourceCell::Text(text)), column) if column.has_old_label(text)),
+        ) {
+            batch.state_of(table).shape = None;
+        }
         let notices = &mut batch.state_of(table).notices;
         let key = new.as_ref().and_then(|new| table.key(&or_null(new), notices));
         let old_key = old.map_or_else(|| key.clone(), |old| table.key(&or_null(&old), notices));
@@ -100,11 +106,12 @@ impl SentChange<'_> {
 fn places(table: &FollowedTable, sent: &[ColumnInfo]) -> Option<Vec<usize>> {
     let key_length = table.definition.key.len();
     let places = table.columns.iter().enumerate().map(|(index, column)| {
-        sent.iter().position(|it| {
-            *it.name == column.name
-                && (it.type_id == column.type_oid || table.is_outbox() && !column.is_array())
-                && (key_length <= index || it.is_key())
-        })
+        let place =
+            column.fixed_place.or_else(|| sent.iter().position(|it| *it.name == column.name))?;
+        let found = sent.get(place)?;
+        let has_type =
+            column.shape.has_type(found.type_id) || table.is_outbox() && !column.is_array();
+        (has_type && (key_length <= index || found.is_key())).then_some(place)
     });
     places.collect()
 }
