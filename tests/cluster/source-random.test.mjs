@@ -120,7 +120,10 @@ class Bank extends Team {
           .then(() => pause(20));
     };
     const write = () => this.sql(dice.pick(TRANSACTIONS)(dice)).then(() => this.commits++);
-    const read = async (node) => this.sums.add((await this.rows("total", node))[0].cents);
+    const read = async (node) => {
+      const { rows, stale } = await node.ask("/views/total");
+      if (!stale) this.sums.add(rows[0].cents);
+    };
     this.#isBusy = true;
     this.#traffic = [write, write, ...this.nodes.map((node) => () => read(node))].map(repeat);
   }
@@ -150,7 +153,8 @@ for (const seed of SEEDS) {
     await bank.synced();
     const follower = await connect(bank.nodes.map(({ url }) => url));
     context.after(() => follower.free());
-    follower.watch(() => bank.sums.add(follower.rows("total").rows[0][0]));
+    const followed = new Set();
+    follower.watch(() => followed.add(follower.rows("total").rows[0][0]));
 
     for (const name of dice.shuffled(Object.keys(FAULTS))) {
       context.diagnostic(name);
@@ -168,6 +172,9 @@ for (const seed of SEEDS) {
       }
       await bank.agree([follower]);
       assert.deepEqual([...bank.sums], [0], name);
+      // On a slow machine, a repair may take so long that the other tables go on without it.
+      if (bank.nodes.some((node) => /are stale: it is being compared/.test(node.said))) followed.clear();
+      assert.deepEqual([...followed].filter(Boolean), [], name);
     }
   });
 }

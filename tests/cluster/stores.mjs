@@ -135,6 +135,7 @@ export class JetStream {
 
 /** A primary, and an asynchronous replica once `addReplica` is called. */
 export class Postgres {
+  initOptions = [];
   #frozen = [];
 
   constructor(...settings) {
@@ -148,7 +149,7 @@ export class Postgres {
     this.options = { cwd: this.folder, ...(process.getuid() === 0 && { uid: 65534, gid: 65534 }) };
     if (this.options.uid) chownSync(this.folder, this.options.uid, this.options.gid);
     this.ports = [await freePort(), await freePort()];
-    this.run("initdb", "--no-sync", "--auth=trust", "--username=everview", "primary");
+    this.run("initdb", "--no-sync", "--auth=trust", "--username=everview", ...this.initOptions, "primary");
     this.machines = ["primary", "replica"].map((data, index) => {
       const command = [join(process.env.POSTGRES, "postgres"), "-D", data, "-h", "127.0.0.1", "-p", this.ports[index], "-k", ""];
       return new Machine([...command, ...this.settings], /ready to accept/, this.options);

@@ -21,7 +21,7 @@ pub(crate) const ROW_WORK: usize = 32;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Stale {
-    /// The view that has quarantined an event, or cannot compute a row.
+    /// The view that has quarantined an event, cannot compute a row, or lacks changes of its source.
     pub view: String,
     /// The quarantined event, if it is a table view.
     pub event: Option<Position>,
@@ -36,6 +36,7 @@ impl fmt::Display for Stale {
         match (self.event, &self.error) {
             (Some(event), _) => write!(f, "has quarantined event {event}"),
             (_, Some(error)) if !f.alternate() => write!(f, "cannot compute a row ({error})"),
+            (None, None) => f.write_str("lacks changes of its source"),
             _ => f.write_str("cannot compute a row"),
         }
     }

@@ -50,7 +50,7 @@ use everview_protocol::wire::{MemberRole, NodeHeartbeat, PulseNotes};
 use tokio::sync::watch;
 
 use crate::cluster::Cluster;
-use crate::feed::{CommitFeed, CommitPublisher, LogChange, TransactionHold};
+use crate::feed::{CommitFeed, CommitPublisher, LogChange, StaleTablesRecord, TransactionHold};
 use crate::log::{EventLog, FollowerHistories, LogError, LogKeys, ReaderPool};
 use crate::platform::metrics::Metrics;
 use crate::reads::SharedLists;
@@ -169,6 +169,8 @@ impl Node {
             keys.as_ref(),
             budget,
         );
+        let stale_record = StaleTablesRecord::of(log);
+        archive.stale_tables.clone_from(&stale_record.isolated);
         archive.ahead = Some(log.reader()?);
         if region.is_some() {
             archive.keep_all();
@@ -181,7 +183,8 @@ impl Node {
         })?;
         let metrics = Metrics::default();
         let recent = Arc::default();
-        let publisher = publisher(hold, Arc::clone(&feed), views.clone(), Arc::clone(&recent));
+        let publisher = publisher(hold, Arc::clone(&feed), views.clone(), Arc::clone(&recent))
+            .after(stale_record);
         let writing = WriterSetup {
             recent,
             metrics: metrics.clone(),
@@ -349,6 +352,7 @@ fn publisher(
     CommitPublisher::new(hold, move |change| match change {
         LogChange::Appended(commit) => feed.publish(&commit, || views.fold(&commit)),
         LogChange::Released(last) => feed.skip_to(last, || views.fold_log(last)),
+        LogChange::StaleTables(tables) => views.set_stale_tables(tables),
         LogChange::Term(histories) => {
             views.begin_term(histories.of_log.clone());
             feed.begin(histories);

@@ -107,9 +107,6 @@ impl NodeHooks for Services {
     }
 
     fn is_source_current(&self) -> Option<bool> {
-        if !self.source.has_tables() {
-            return None;
-        }
-        self.source_status().map(|status| status.is_current())
+        self.source.has_tables().then(|| !self.is_source_late() && !self.has_stale_tables())
     }
 }

@@ -49,6 +49,7 @@ mod scans;
 pub(crate) mod slice_relations;
 mod snapshot;
 mod spill;
+mod stale_tables;
 mod streams;
 mod usage;
 mod views_thread;
@@ -63,7 +64,7 @@ use everview_core::{AtTime, Engine, Found, Position, Progress, ReadError};
 use everview_protocol::release::DryRun;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 
-use crate::feed::Commit;
+use crate::feed::{Commit, StaleTables};
 use crate::log::LogError;
 use crate::slices::{ClosingCause, Slices};
 pub use admission::FullBudget;
@@ -134,6 +135,7 @@ enum ViewsMessage {
     NextLog(Box<dyn FnOnce(&mut ViewsThread) + Send>),
     /// A term has begun, and the log has this history now.
     Term(History),
+    StaleTables(StaleTables),
     /// The views may be others now, at the same position.
     Defined,
     ReactionMemory(ReactionMemory),
@@ -173,6 +175,8 @@ pub(crate) struct ViewsHandle {
     /// A permit for each byte that further commits may take in the queue.
     queue_bytes: Arc<Semaphore>,
     pub(crate) slices: Arc<Slices>,
+    /// The stale tables of the source, as the next task finds them.
+    pub(crate) stale_tables: watch::Sender<StaleTables>,
     /// The types from and to which each upcaster in Rust converts.
     pub(crate) rust_upcasters: Arc<[(String, String)]>,
 }
@@ -190,6 +194,7 @@ impl ViewsHandle {
         let (report, outcome) = mpsc::channel();
         let slices = Arc::<Slices>::default();
         let shared = Arc::clone(&slices);
+        let stale_tables = watch::Sender::new(archive.stale_tables.clone());
         let run = move || {
             let engine = match make() {
                 Ok(engine) => engine,
@@ -210,7 +215,7 @@ impl ViewsHandle {
         // Nothing is sent here. The channel closes when the views are current.
         let _ = begun.recv_timeout(START_TIMEOUT);
         let queue_bytes = Arc::new(Semaphore::new(MAX_WAITING_BYTES));
-        Ok((Self { messages, state, queue_bytes, slices, rust_upcasters }, thread))
+        Ok((Self { messages, state, queue_bytes, slices, stale_tables, rust_upcasters }, thread))
     }
 
     /// Runs a closure on an engine with all events, which must end with its playhead at the head.
@@ -365,6 +370,13 @@ impl ViewsHandle {
     pub(crate) fn rewrite(&self, history: History, head: Position, erased: BTreeSet<String>) {
         // If the thread has ended, the node is stopping.
         let _ = self.messages.send(ViewsMessage::Rewritten { history, head, erased });
+    }
+
+    /// Makes the views of these tables stale, after the commits so far.
+    pub(crate) fn set_stale_tables(&self, tables: StaleTables) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(ViewsMessage::StaleTables(tables.clone()));
+        self.stale_tables.send_replace(tables);
     }
 
     /// Labels later snapshots with this history.

@@ -352,7 +352,7 @@ fn of_database(source: &SourceStatus) -> Option<HealthClause> {
             "being copied",
             " from the database",
         ),
-        _ if !source.is_current() => {
+        _ if !source.is_current() || source.problem.is_some() => {
             HealthClause::new(Severity::Warning, "The views are ", "behind", " the database")
         }
         _ if source.notices.is_empty() => return None,

@@ -283,6 +283,7 @@ impl ViewSet {
             bytes: 0,
             failure: None,
             is_outdated: false,
+            is_behind: false,
         });
         Ok(())
     }

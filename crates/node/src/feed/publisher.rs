@@ -10,7 +10,7 @@ use std::sync::Arc;
 use everview_core::Position;
 use tokio::sync::watch;
 
-use super::Commit;
+use super::{Commit, StaleTables, StaleTablesRecord};
 use crate::log::metadata::{PARTS, metadata_key};
 use crate::log::{Draft, EventLog, FollowerHistories, LogError};
 use crate::platform::logging;
@@ -22,6 +22,8 @@ pub(crate) enum LogChange {
     /// Events up to this position count now, and have to be read from the log. They were held back, or
     /// are too large to keep in memory.
     Released(Position),
+    /// The log lacks changes of these tables of its source, and of no others.
+    StaleTables(StaleTables),
     /// A term has begun, and the log has these histories now.
     Term(FollowerHistories),
     /// A compacted log with these histories and this head has replaced the old one. The views know that already.
@@ -84,11 +86,41 @@ impl TransactionHold {
 pub(crate) struct CommitPublisher {
     send: Box<dyn FnMut(LogChange) + Send>,
     hold: watch::Sender<TransactionHold>,
+    stale_record: StaleTablesRecord,
+    /// The tables that were sent as stale.
+    stale_tables: StaleTables,
 }
 
 impl CommitPublisher {
     pub(crate) fn new(hold: TransactionHold, send: impl FnMut(LogChange) + Send + 'static) -> Self {
-        Self { send: Box::new(send), hold: watch::Sender::new(hold) }
+        Self {
+            send: Box::new(send),
+            hold: watch::Sender::new(hold),
+            stale_record: StaleTablesRecord::default(),
+            stale_tables: StaleTables::new(),
+        }
+    }
+
+    /// Begins with the record that the views have begun with.
+    pub(crate) fn after(self, stale_record: StaleTablesRecord) -> Self {
+        Self { stale_tables: stale_record.isolated.clone(), stale_record, ..self }
+    }
+
+    /// A table is stale before the events that come with its record.
+    fn add_stale_tables(&mut self, record: StaleTablesRecord) {
+        if !record.isolated.is_empty() {
+            self.stale_tables.extend(record.isolated.clone());
+            (self.send)(LogChange::StaleTables(self.stale_tables.clone()));
+        }
+        self.stale_record = record;
+    }
+
+    /// A table is repaired only after the views have got the events of its repair.
+    fn remove_repaired_tables(&mut self) {
+        if self.stale_tables != self.stale_record.isolated && !self.hold.borrow().is_on() {
+            self.stale_tables.clone_from(&self.stale_record.isolated);
+            (self.send)(LogChange::StaleTables(self.stale_tables.clone()));
+        }
     }
 
     pub(crate) fn holds(&self) -> watch::Receiver<TransactionHold> {
@@ -97,6 +129,9 @@ impl CommitPublisher {
 
     /// Takes the group that the log ends with.
     pub(crate) fn appended(&mut self, log: &mut dyn EventLog, events: Vec<Draft>, spans: Spans) {
+        if let Some(record) = successors(self.stale_record.next(log), |it| it.next(log)).last() {
+            self.add_stale_tables(record);
+        }
         let before = *self.hold.borrow();
         // An import of a log brings several of these metadata records at once.
         if let Some(hold) = successors(before.next(log), |hold| hold.next(log)).last() {
@@ -114,6 +149,7 @@ impl CommitPublisher {
             let after = Position::new(log.head().get() - events.len() as u64);
             (self.send)(LogChange::Appended(Arc::new(Commit::new(after, term, events, spans))));
         }
+        self.remove_repaired_tables();
     }
 
     pub(crate) fn begin_term(&mut self, log: &dyn EventLog) {
@@ -122,6 +158,7 @@ impl CommitPublisher {
 
     /// Takes a compacted log.
     pub(crate) fn replaced(&mut self, log: &dyn EventLog) {
+        self.stale_record.renumber();
         (self.send)(LogChange::Replaced(FollowerHistories::of(log), log.head()));
         self.hold.send_replace(TransactionHold::default());
     }
@@ -132,6 +169,7 @@ impl CommitPublisher {
         log: &mut dyn EventLog,
         erased: impl IntoIterator<Item = String>,
     ) {
+        self.add_stale_tables(StaleTablesRecord::of(log));
         let hold = TransactionHold::of(log);
         (self.send)(LogChange::Rewritten {
             histories: FollowerHistories::of(log),
@@ -139,5 +177,6 @@ impl CommitPublisher {
             erased: erased.into_iter().collect(),
         });
         self.hold.send_replace(hold);
+        self.remove_repaired_tables();
     }
 }

@@ -15,6 +15,8 @@
 //!
 //! - A source has one repair, which also serves for `TRUNCATE`: it compares a table with the log
 //!   and appends the differences. So no cause of missed changes needs a recovery of its own.
+//! - No table holds back the others for long. One that is unfit or slow to repair is *isolated*: the
+//!   log goes on without it, and its views are stale on every node.
 //! - The cursor is a numbered metadata record, committed in the same batch as its events. The log
 //!   accepts each number once, so a deposed node writes nothing.
 //! - A session with the database keeps nothing that the log lacks. After an error or a change of a
@@ -44,6 +46,17 @@ const SYNC_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// How often a request checks whether another node has reported its progress.
 const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The reason of an isolated table that needs no operator. It is stored.
+const BEING_COMPARED: &str = "it is being compared with the log";
+
+/// The tables whose latest changes a caller needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SyncScope {
+    AllTables,
+    /// Not the isolated ones, since the caller relies on no stale row.
+    FollowedTables,
+}
 
 /// A node's knowledge of its source.
 #[derive(Debug)]
@@ -160,7 +173,27 @@ impl Services {
             status
         };
         let known = || self.source.own_status().or_else(|| self.source_of_others());
-        self.source.is_wanted().then(|| known().unwrap_or_else(unread))
+        let mut status = self.source.is_wanted().then(|| known().unwrap_or_else(unread))?;
+        for (place, reason) in &*self.node.views.stale_tables.borrow() {
+            let sentence = format!("{place}: {reason}");
+            if *status.problem.get_or_insert_with(|| sentence.clone()) != sentence {
+                status.notices.push(sentence);
+            }
+        }
+        Some(status)
+    }
+
+    /// Returns true if even the tables that are not isolated lack changes.
+    pub(super) fn is_source_late(&self) -> bool {
+        self.source.has_tables() && self.source_status().is_some_and(|it| !it.is_current())
+    }
+
+    pub(super) fn has_unfit_tables(&self) -> bool {
+        self.node.views.stale_tables.borrow().values().any(|reason| reason != BEING_COMPARED)
+    }
+
+    pub(super) fn has_stale_tables(&self) -> bool {
+        !self.node.views.stale_tables.borrow().is_empty()
     }
 
     /// Returns a sentence if writes wait for the rest of a transaction that is not coming now.
@@ -172,7 +205,7 @@ impl Services {
 
     /// Waits until this node has every transaction that the database has committed so far. Returns
     /// false if that takes long.
-    pub(crate) async fn sync_with_source(&self) -> bool {
+    pub(crate) async fn sync_with_source(&self, scope: SyncScope) -> bool {
         if !self.source.has_tables() {
             return true;
         }
@@ -184,10 +217,15 @@ impl Services {
             let end = wal.wait_for(is_new).await.ok()?.ends.back()?.lsn;
             let has_end = |it: SourceStatus| it.phase == SourcePhase::Following && end <= it.lsn;
             let mut own = self.source.own.subscribe();
-            while !self.source_status().is_none_or(has_end) {
+            loop {
+                if self.source_status().is_none_or(has_end) {
+                    self.node.writer.in_cluster(ClusterJob::CatchUp).await.ok()?;
+                    if scope == SyncScope::FollowedTables || !self.has_stale_tables() {
+                        return Some(());
+                    }
+                }
                 let _ = timeout(SYNC_POLL_INTERVAL, own.changed()).await;
             }
-            self.node.writer.in_cluster(ClusterJob::CatchUp).await.ok()
         };
         timeout(SYNC_TIMEOUT, synced).await == Ok(Some(()))
     }

@@ -69,6 +69,7 @@ impl StalePermission {
         };
         let hint = match cause.event {
             Some(_) => "change the view or add an upcaster, so that the event is folded",
+            None if cause.error.is_none() => "`source` in /status says why",
             None => "correct the view, or the data with another event",
         };
         format!("{cause}, so permissions are closed, such as that of {name} in {group}: {hint}")

@@ -25,7 +25,8 @@ use super::replay_engine::{CATCHING_UP, ReplayEngine};
 use super::scans::PendingScans;
 use super::slice_relations::SliceRelations;
 use super::{
-    FoldError, RangeScans, RewoundViews, ViewArchive, ViewsMessage, ViewsState, WholeTask, snapshot,
+    FoldError, RangeScans, RewoundViews, ViewArchive, ViewsMessage, ViewsState, WholeTask,
+    snapshot, stale_tables,
 };
 use crate::log::ERASED_STREAM;
 use crate::platform::logging;
@@ -293,6 +294,7 @@ impl ViewsThread {
             ViewsMessage::Commit(..) => {}
             ViewsMessage::MoreInLog(last) => self.read_log(last),
             ViewsMessage::Term(history) => self.archive.set_history(history),
+            ViewsMessage::StaleTables(tables) => self.archive.stale_tables = tables,
             ViewsMessage::Defined => self.state.send_modify(|_| {}),
             ViewsMessage::ReactionMemory(memory) => {
                 self.archive.reaction_memory = memory;
@@ -366,6 +368,11 @@ impl ViewsThread {
     /// Views that cannot go on do not know the latest permissions, so they open nothing.
     fn update_slices(&mut self) {
         let engine = &mut self.current.folded.engine;
+        // New definitions and a new engine begin without these marks.
+        if stale_tables::mark(engine, &self.archive.stale_tables) {
+            self.relations.mark_stale();
+            self.state.send_modify(|_| {});
+        }
         if self.state.borrow().failure.is_some() {
             self.relations.forget(engine);
         } else if let Err(problem) = self.relations.update(engine, &mut self.archive) {

@@ -203,7 +203,7 @@ fn wait_if_quarantined<T>(
     lookup_result: Result<T, LookupError>,
 ) -> Result<Result<T, LookupError>, NotYet> {
     match lookup_result {
-        Err(LookupError::Stale { cause, .. }) if cause.event.is_some() => {
+        Err(LookupError::Stale { cause, .. }) if cause.error.is_none() => {
             Err(NotYet::Stale(*cause))
         }
         other => Ok(other),

@@ -231,16 +231,19 @@ pub(super) fn view(
 /// its database, and a table may be empty. A log with only the events of a node itself, such as its
 /// audit, says nothing about names.
 pub fn unmatched(engine: &Engine) -> Vec<Unmatched> {
-    let is_of_table = |name: &str| {
-        matches!(engine.definitions().view(name), Some(ViewDefinition::Table(table))
-            if table.on.first().is_some_and(|(types, _)| *types == written_types(name)))
-    };
     if engine.log().types().all(|(name, count)| count == 0 || name.starts_with(AUDIT_TYPE)) {
         return Vec::new();
     }
     let mut all = engine.unmatched();
-    all.retain(|unmatched| !is_of_table(&unmatched.view));
+    all.retain(|unmatched| !is_table_view(engine, &unmatched.view));
     all
+}
+
+/// Returns true if a view is the one that one of `[tables]` becomes.
+#[doc(hidden)]
+pub fn is_table_view(engine: &Engine, name: &str) -> bool {
+    matches!(engine.definitions().view(name), Some(ViewDefinition::Table(table))
+        if table.on.first().is_some_and(|(types, _)| *types == written_types(name)))
 }
 
 fn written_types(name: &str) -> String {

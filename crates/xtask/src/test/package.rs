@@ -216,6 +216,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "source-pages.test.mjs",
         "source-reactions.test.mjs",
         "source-random.test.mjs",
+        "source-stale.test.mjs",
         "start.test.mjs",
         "transactions.test.mjs",
         "update.test.mjs",

@@ -19,7 +19,26 @@ use crate::value::cell::{Cell, Dictionary};
 use crate::{Position, Stale, StaleRow, Value};
 pub use candidates::StreamReader;
 
+/// The maximum number of keys of a view that is behind whose rows are listed one by one. A pattern for
+/// all rows costs nothing, but makes all rows of a `UNION` with other views stale.
+const MAX_LISTED_KEYS: Slot = 10_000;
+
 impl Engine {
+    /// Names the table views for which the log lacks events, so that all their rows are stale. Returns
+    /// true if these are other views than before.
+    #[doc(hidden)]
+    pub fn set_behind(&mut self, names: &[alloc::string::String]) -> bool {
+        let mut has_changed = false;
+        for view in &mut self.views.all {
+            let is_behind = !view.is_derived() && names.contains(&view.name);
+            has_changed |= core::mem::replace(&mut view.is_behind, is_behind) != is_behind;
+        }
+        if has_changed {
+            self.views.stale_cache.clear();
+        }
+        has_changed
+    }
+
     /// Returns the reason if the row with a key is stale at the playhead, or may be missing: if it
     /// could differ once all quarantined events are folded and all rows can be computed.
     pub fn stale_row(&self, view: &str, key: &[Value]) -> Option<Stale> {
@@ -102,6 +121,16 @@ impl Engine {
             let source_results = source_results.collect();
             let own = DataflowView { name: view.definition(), table: &view.table };
             rows = (interpreter.stale)(query, own, wanted, source_results, search);
+        } else if view.is_behind {
+            let table = &view.table;
+            rows = view.everything(view.cause(None));
+            if table.slots() <= MAX_LISTED_KEYS && known(&wanted.key).is_none() {
+                let any = rows.swap_remove(0);
+                for (slot, _, cells) in table.rows() {
+                    let cells = search.pattern(cells.unwrap_or_default());
+                    rows.push(any.with(search.pattern(table.key(slot)), cells));
+                }
+            }
         } else {
             for quarantined in view.quarantined_keys(wanted, search.dictionary) {
                 let Some(effect) = quarantined.effect_at(self.position()) else { continue };
@@ -126,7 +155,7 @@ impl ViewState {
     fn has_failure(&self) -> bool {
         match &self.fold {
             FoldStrategy::Query { query, .. } => query.errors().next().is_some(),
-            _ => !self.table.quarantine_effects.keys.is_empty(),
+            _ => self.is_behind || !self.table.quarantine_effects.keys.is_empty(),
         }
     }
 

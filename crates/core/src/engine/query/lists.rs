@@ -150,7 +150,7 @@ impl Engine {
     }
 
     fn count_stale_of_list(&mut self, list: &LiveList) -> Result<usize, ReadError> {
-        if !self.has_quarantined_keys() {
+        if !self.has_stale_tables() {
             return Ok(0);
         }
         let selection = self.subscriptions.lists.get(list)?.selection.clone();

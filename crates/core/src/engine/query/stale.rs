@@ -61,7 +61,7 @@ impl Engine {
     /// assert_eq!(Engine::default().count_stale(&Selection::new("revenue")), 0);
     /// ```
     pub fn count_stale(&self, selection: &Selection) -> usize {
-        let counted = self.has_quarantined_keys().then(|| self.counted_rows(selection));
+        let counted = self.has_stale_tables().then(|| self.counted_rows(selection));
         let Some(counted) = counted.flatten() else { return 0 };
         let count = self.cached_count(counted);
         let Some((_, groups)) = &selection.within else { return count.total };
@@ -76,8 +76,11 @@ impl Engine {
         numbers.len()
     }
 
-    pub(super) fn has_quarantined_keys(&self) -> bool {
-        self.views.all.iter().any(|view| !view.table.quarantine_effects.keys.is_empty())
+    pub(super) fn has_stale_tables(&self) -> bool {
+        self.views
+            .all
+            .iter()
+            .any(|view| view.is_behind || !view.table.quarantine_effects.keys.is_empty())
     }
 
     fn counted_rows(&self, selection: &Selection) -> Option<CountedRows> {

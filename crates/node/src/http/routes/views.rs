@@ -22,6 +22,7 @@ use crate::node::{Node, ResponseReservation};
 use crate::platform::quoting::{csv_header, quoted};
 use crate::reads::{self, RowsError, group_column};
 use crate::services::Services;
+use crate::services::sources::SyncScope;
 use crate::slices::matches;
 use crate::views::{NotInLog, PastEngine, PastError, PointInTime, notices};
 use crate::writer::ClusterJob;
@@ -153,7 +154,7 @@ pub(super) async fn list(
     Query(query): Query<ViewListQuery>,
     WithinScope(scope): WithinScope,
 ) -> Result<Response, Problem> {
-    if query.source == Some(true) && !services.sync_with_source().await {
+    if query.source == Some(true) && !services.sync_with_source(SyncScope::AllTables).await {
         let detail = "the node lacks the latest changes of its database: /status says why";
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "source-behind", detail)
             .for_limited(None));

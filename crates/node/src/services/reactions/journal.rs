@@ -252,7 +252,7 @@ impl ReactionJournal {
             Some(if is_restored { PauseReason::Restore } else { PauseReason::Operator })
         } else if self.imports.running(now).next().is_some() {
             Some(PauseReason::Import)
-        } else if !ledger.open.is_empty() && services.node.is_source_current() == Some(false) {
+        } else if !ledger.open.is_empty() && services.is_source_late() {
             Some(PauseReason::Source)
         } else {
             None

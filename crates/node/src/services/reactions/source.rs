@@ -8,6 +8,7 @@ use tokio::time::sleep;
 
 use crate::platform::clock;
 use crate::services::Services;
+use crate::services::sources::SyncScope;
 
 const SYNC_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -27,7 +28,10 @@ impl Services {
         loop {
             let start = clock::now().millis();
             let is_needed = self.source.has_tables() && self.reactions.summary().is_working;
-            if is_needed && self.sync_with_source().await && self.node.views.catch_up().await {
+            if is_needed
+                && self.sync_with_source(SyncScope::FollowedTables).await
+                && self.node.views.catch_up().await
+            {
                 self.reactions.synced_until.store(start, Ordering::Relaxed);
                 self.reactions.changed.notify_one();
             }

@@ -1,15 +1,18 @@
 //! Reads `PostgreSQL` by logical replication.
 //!
 //! There is one repair. A table whose changes may be incomplete is *stale*, and is reconciled: it is
-//! read in a snapshot, and what differs from the log is appended. Until then, nothing new is shown.
+//! read in a snapshot, and what differs from the log is appended. Meanwhile nothing new is shown,
+//! until the table is *isolated*. Then the others go on, and it is reconciled beside the stream.
 
 mod array;
 mod batch;
 mod cancel;
 mod catalog;
 mod check;
+mod compare;
 mod database;
 mod error;
+mod fitness;
 mod guard;
 mod hosting;
 mod login;
@@ -23,6 +26,7 @@ mod replication;
 mod session;
 mod shape;
 mod slot;
+mod snapshot;
 mod stream;
 mod table;
 mod values;

@@ -125,9 +125,11 @@ fn register_source(services: &Services, registry: &mut Registry) {
     let help = "Time for which the log has lacked a change of the database";
     registry.register_with_unit("source_lag", help, Unit::Seconds, lag);
     let help = "1 if the views have the latest changes of the database";
-    registry.register("source_current", help, gauge(source.is_current().into()));
-    let help = "1 while the source waits for an operator";
-    registry.register("source_stopped", help, gauge((source.phase == SourcePhase::Stopped).into()));
+    let is_current = source.is_current() && !services.has_stale_tables();
+    registry.register("source_current", help, gauge(is_current.into()));
+    let help = "1 while the source or one of its tables waits for an operator";
+    let is_stopped = source.phase == SourcePhase::Stopped || services.has_unfit_tables();
+    registry.register("source_stopped", help, gauge(is_stopped.into()));
     let help = "Reasons why views differ from their tables";
     registry.register("source_notices", help, gauge(source.notices.len() as u64));
     let retained = Gauge::<f64, AtomicU64>::default();

@@ -13,6 +13,7 @@ use super::progress::{LatestRecord, SourceState, TableState, WalCursor};
 use super::table::{FollowedTable, SourceCell};
 use crate::log::metadata::{SOURCE_CURSORS, SOURCE_STATES};
 use crate::log::{LogError, LogReader, Record, is_reserved};
+use crate::platform::logging;
 use crate::services::Services;
 use crate::services::reactions::{ImportStage, ImportStep};
 use crate::views::source_of;
@@ -29,7 +30,7 @@ pub(super) struct OpenBatch {
     pub(super) services: Arc<Services>,
     pub(super) definitions: Arc<[SourceTable]>,
     pub(super) reader: Box<dyn LogReader>,
-    /// None while the tables are brought to a snapshot, which has its own catalogue.
+    /// None while the tables are brought to a snapshot, which no later DDL concerns.
     pub(super) guard: Option<CatalogGuard>,
     /// The maximum number of bytes of a row.
     pub(super) max_row_bytes: usize,
@@ -105,8 +106,50 @@ impl OpenBatch {
         self.state.tables.get(name).is_none_or(|state| state.shape.is_none())
     }
 
+    /// Returns true if a stale table holds back the others.
     pub(super) fn has_stale(&self) -> bool {
-        self.definitions.iter().any(|definition| self.is_stale(&definition.name))
+        self.definitions.iter().any(|it| self.is_stale(&it.name) && !self.is_isolated(it))
+    }
+
+    pub(super) fn is_isolated(&self, definition: &SourceTable) -> bool {
+        !self.state.isolated.is_empty() && self.state.isolated.contains_key(&definition.place())
+    }
+
+    /// Makes a table stale by itself.
+    pub(super) fn isolate(&mut self, definition: &SourceTable, reason: &str) {
+        if let Some(state) = self.state.tables.get_mut(&definition.name) {
+            state.shape = None;
+        }
+        let place = definition.place();
+        if self.state.isolated.get(&place).is_none_or(|known| known != reason) {
+            logging::warn!("the views of {place} are stale: {reason}");
+            self.state.isolated.insert(place, reason.into());
+        }
+    }
+
+    /// Writes the isolated tables, and drops the rest of what a session has learnt before it failed. That
+    /// may be about the wrong database.
+    pub(super) async fn write_isolated(&mut self) -> Result<(), SourceError> {
+        let learnt = std::mem::replace(&mut self.state, self.stored_state.value.clone());
+        self.state.isolated = learnt.isolated;
+        for definition in &*self.definitions {
+            if self.is_isolated(definition)
+                && let Some(state) = self.state.tables.get_mut(&definition.name)
+            {
+                state.shape = None;
+            }
+        }
+        self.write_state().await?;
+        self.state.old_slots = learnt.old_slots;
+        Ok(())
+    }
+
+    /// Writes everything, and shows it unless a table or a part of a transaction holds it back.
+    pub(super) async fn release(&mut self) -> Result<(), SourceError> {
+        if self.cursor.changes == 0 {
+            self.commit(self.cursor);
+        }
+        self.write().await
     }
 
     pub(super) fn unwritten(&self) -> impl Iterator<Item = &NewEvent> {

@@ -47,6 +47,7 @@ const SERVER: &str = "
         'version', current_setting('server_version_num')::int / 10000,
         'hosting', coalesce((SELECT min(rolname::text) FROM pg_roles WHERE rolname IN
             ('rds_replication', 'cloudsqlsuperuser', 'supabase_admin', 'neon_superuser')), 'none'),
+        'has_raw_bytes', current_setting('server_encoding') = 'SQL_ASCII',
         'is_standby', pg_is_in_recovery(),
         'database', current_database(),
         'database_oid', (SELECT oid::int8 FROM pg_database WHERE datname = current_database()),
@@ -73,6 +74,8 @@ pub(super) struct ServerFacts {
     pub(super) timeline: i32,
     pub(super) hosting: HostingService,
     pub(super) is_standby: bool,
+    /// True if the database stores texts without checking their encoding.
+    pub(super) has_raw_bytes: bool,
     pub(super) database: String,
     pub(super) database_oid: u32,
     /// The name of the node's role, as SQL writes it.

@@ -69,6 +69,25 @@ impl SourceError {
         }
     }
 
+    /// Returns its text without the place of a table.
+    pub(super) fn reason(&self) -> String {
+        match self {
+            Self::Table { problem, .. } => problem.clone(),
+            other => other.to_string(),
+        }
+    }
+
+    /// Returns true if a stream would end with this error at the same place each time.
+    pub(super) fn is_in_wal(&self) -> bool {
+        match self {
+            // A bad value, a missing publication or file, a limit of the program, or corrupt data.
+            Self::Refused { code, .. } => ["22", "0A", "42704", "58P01", "54", "XX"]
+                .iter()
+                .any(|it| code.code().starts_with(it)),
+            other => matches!(other, Self::Unexpected(_)),
+        }
+    }
+
     pub(super) fn is_denied(&self) -> bool {
         matches!(self, Self::Refused { code, .. } if *code == SqlState::INSUFFICIENT_PRIVILEGE)
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use everview_core::Timestamp;
 use everview_protocol::definitions::sources::SourceTable;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -12,6 +13,7 @@ use super::error::SourceError;
 use super::old_slots::{OldSlot, SlotPlace};
 use super::shape::TableShape;
 use super::table::TableNotices;
+use crate::feed::StaleTables;
 use crate::log::LogError;
 use crate::log::metadata::MetadataSeries;
 use crate::writer::Writer;
@@ -34,6 +36,15 @@ pub(super) struct CommitRecord {
     pub(super) time: i64,
 }
 
+impl CommitRecord {
+    /// The year 2000, in microseconds since 1970.
+    const EPOCH: i64 = 946_684_800_000_000;
+
+    pub(super) fn timestamp(self) -> Timestamp {
+        Timestamp::from_micros(self.time.saturating_add(Self::EPOCH))
+    }
+}
+
 /// The database and its tables. It is stored when it changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct SourceState {
@@ -51,6 +62,9 @@ pub(super) struct SourceState {
     pub(super) slot: Option<SlotPlace>,
     #[serde(default)]
     pub(super) old_slots: Vec<OldSlot>,
+    /// The stale tables for which the others do not wait. Every node reads this field.
+    #[serde(default)]
+    pub(super) isolated: StaleTables,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -59,7 +59,12 @@ impl SourceDatabase {
     }
 
     /// Takes the tables out of the publications that are no longer named, or whose updates fail there.
-    pub(super) async fn unpublish(&self, definitions: &[SourceTable]) -> Result<(), SourceError> {
+    /// Returns a notice for each of the latter that only another role can take out.
+    pub(super) async fn unpublish(
+        &self,
+        definitions: &[SourceTable],
+    ) -> Result<Vec<String>, SourceError> {
+        let mut notices = Vec::new();
         for name in self.publication_names() {
             let Some(publication) = self.publication(&name).await? else { continue };
             let mut entries = Vec::new();
@@ -72,14 +77,12 @@ impl SourceDatabase {
                 match entries.iter().find(|(named, _)| named == oid) {
                     Some((_, None)) => {}
                     _ if publication.is_own => self.run(&sql).await?,
-                    Some((_, Some(harm))) => {
-                        return Err(SourceError::MissingSql { problem: harm.clone(), sql });
-                    }
+                    Some((_, Some(harm))) => notices.push(format!("{harm}. Run: {sql}")),
                     None => logging::warn!("{table} is published, but not read. Run: {sql}"),
                 }
             }
         }
-        Ok(())
+        Ok(notices)
     }
 
     /// Returns the statements after which the publications have these tables. If the role may not run

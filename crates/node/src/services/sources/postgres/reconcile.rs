@@ -1,220 +1,243 @@
-//! Reads stale tables in a snapshot, and appends what differs from the log.
+//! Brings stale tables back to the stream.
+//!
+//! A repair first holds back all tables, so that a migration shows as one transaction. If that takes
+//! long, its tables are isolated and the stream goes on. Their changes after the snapshot are then
+//! deferred until their rows are compared. Only memory has these, since the next session starts anew.
 
-use std::collections::BTreeSet;
-use std::convert::Infallible;
-use std::pin::pin;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
-use everview_core::json::Json;
-use everview_core::{Key, NewEvent, Position, Value};
 use everview_protocol::wire::SourcePhase;
-use futures_util::TryStreamExt as _;
-use postgres_protocol::escape::escape_literal;
-use tokio::time::sleep;
-use tokio_postgres::SimpleQueryMessage;
+use tokio::time::{Instant, sleep_until};
 
-use super::batch::{OpenBatch, is_deletion};
-use super::catalog::unfit;
-use super::database::SourceDatabase;
+use super::compare::TableComparison;
 use super::error::SourceError;
-use super::progress::WalCursor;
+use super::progress::CommitRecord;
 use super::session::SourceSession;
-use super::table::{FollowedTable, SourceCell};
-use crate::platform::{clock, logging};
+use super::snapshot::{SnapshotReader, SnapshotStep};
+use super::stream::RowChange;
+use super::worker::{MAX_BACKOFF, MIN_BACKOFF};
 use crate::services::reactions::{ImportStage, ImportStep};
-use crate::views::source_of;
-use crate::writer::WriteError;
+use crate::services::sources::BEING_COMPARED;
 
-/// How often a copy asks whether it keeps somebody waiting.
-const WAITER_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How long tables wait for the repair of another one.
+const MAX_HOLD: Duration = Duration::from_secs(3);
 
-const WAITER: &str = "
-    SELECT min(pid)::text FROM pg_locks
-    WHERE NOT granted AND locktype = 'relation' AND $1::int = ANY (pg_blocking_pids(pid))";
+const MAX_DEFERRED_BYTES: usize = 64 << 20;
 
-/// The number of events that are read from the log at a time, and of rows between two reports.
-const PAGE: usize = 1_000;
+/// The repair of some tables from one snapshot. A table is an index into those of the session.
+pub(super) struct TableRepair {
+    reader: SnapshotReader,
+    started: Instant,
+    /// The LSN of the snapshot, once there is one.
+    lsn: Option<u64>,
+    remaining: VecDeque<usize>,
+    /// That of the first remaining table.
+    comparison: Option<TableComparison>,
+    compared: Vec<usize>,
+    deferred: Vec<(usize, CommitRecord, RowChange<'static>)>,
+    deferred_bytes: usize,
+    /// For some tables, the last commit with a change that is lost. The snapshot has to include it.
+    missed: BTreeMap<usize, u64>,
+    /// True if the tables change too fast to be repaired beside the stream.
+    is_outrun: bool,
+}
+
+impl TableRepair {
+    pub(super) fn miss(&mut self, table: usize, commit: CommitRecord) {
+        self.missed.insert(table, commit.lsn);
+    }
+
+    pub(super) fn defer(&mut self, table: usize, commit: CommitRecord, change: RowChange<'_>) {
+        if !self.remaining.contains(&table) || self.lsn.is_some_and(|lsn| commit.lsn < lsn) {
+            return;
+        }
+        self.deferred_bytes += change.bytes();
+        self.deferred.push((table, commit, change.into_owned()));
+        if MAX_DEFERRED_BYTES < self.deferred_bytes {
+            self.missed.extend(self.deferred.drain(..).map(|(table, ..)| (table, commit.lsn)));
+            self.deferred_bytes = 0;
+            self.is_outrun = self.lsn.is_some();
+        }
+    }
+
+    /// Waits for the next step. Rows wait until the stream has reached their snapshot.
+    pub(super) async fn next(&mut self, cursor: u64) -> SnapshotStep {
+        if self.lsn.is_some_and(|lsn| cursor < lsn) {
+            return std::future::pending().await;
+        }
+        self.reader.next().await
+    }
+}
 
 impl SourceSession {
-    /// Brings all tables to one moment of the database, as a single transaction.
+    /// Returns true if the stream has to wait for [`SourceSession::reconcile`].
+    pub(super) fn needs_hold(&self) -> bool {
+        self.batch.has_stale() || self.repair.as_ref().is_some_and(|repair| repair.is_outrun)
+    }
+
+    fn has_current_table(&self) -> bool {
+        self.tables.iter().any(|table| !self.batch.is_stale(table.name()))
+    }
+
+    /// Begins to repair the stale tables, unless a repair is running.
+    pub(super) fn begin_repair(&mut self) {
+        if self.repair.is_some() {
+            return;
+        }
+        let started = Instant::now();
+        self.retries.retain(|_, due| started < *due);
+        let is_due = |index: &usize| {
+            self.batch.is_stale(self.tables[*index].name()) && !self.retries.contains_key(index)
+        };
+        let mut due: Vec<_> = (0..self.tables.len()).filter(is_due).collect();
+        if due.is_empty() {
+            return;
+        }
+        due.sort_by_key(|index| self.batch.is_isolated(&self.tables[*index].definition));
+        let as_hex = self.database.server.has_raw_bytes;
+        let queries = due.iter().map(|index| self.tables[*index].select(as_hex)).collect();
+        let services = Arc::clone(&self.batch.services);
+        self.repair = Some(TableRepair {
+            reader: SnapshotReader::start(Arc::clone(&self.database), services, queries),
+            started,
+            lsn: None,
+            remaining: due.into(),
+            comparison: None,
+            compared: Vec::new(),
+            deferred: Vec::new(),
+            deferred_bytes: 0,
+            missed: BTreeMap::new(),
+            is_outrun: false,
+        });
+    }
+
+    /// Brings all tables to one moment of the database as a single transaction, or isolates the slow ones.
     pub(super) async fn reconcile(&mut self) -> Result<(), SourceError> {
         self.enter(SourcePhase::Copying);
-        let snapshot = self.database.another().await?;
-        let watcher = self.database.another().await?;
-        let pid = snapshot.ask("SELECT pg_backend_pid()::text", &[]).await?;
-        let slot = self.database.export_snapshot(&self.batch.services.source).await?;
-        let name = escape_literal(&slot.snapshot);
-        snapshot
-            .run(&format!(
-                "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT {name}"
-            ))
-            .await?;
-        let lsn = slot.lsn;
-        drop(slot);
-        tokio::select! {
-            compared = snapshot.cancel.during(Box::pin(self.compare(&snapshot, lsn))) => compared,
-            Err(error) = make_way(&watcher, pid) => Err(error),
-        }
-    }
-
-    async fn compare(&mut self, snapshot: &SourceDatabase, lsn: u64) -> Result<(), SourceError> {
-        self.adopt(snapshot.tables(&self.batch.definitions).await?)?;
-        let mut locked = BTreeSet::new();
-        for table in self.tables.iter().filter(|table| self.batch.is_stale(table.name())) {
-            // A table that is rewritten after the snapshot looks empty in it. This locks it against that.
-            snapshot.run(&format!("{} LIMIT 0", table.select())).await?;
-            self.database.check_unchanged(table).await?;
-            if !table.is_published {
-                return Err(SourceError::Changed);
+        let is_outrun = self.repair.take().is_some_and(|repair| repair.is_outrun);
+        self.begin_repair();
+        let deadline = Instant::now() + MAX_HOLD;
+        let mut guard = None;
+        while is_outrun || self.batch.has_stale() {
+            let may_isolate = !is_outrun && self.has_current_table();
+            let Some(repair) = &mut self.repair else { break };
+            let step = tokio::select! {
+                biased;
+                () = sleep_until(deadline), if may_isolate => {
+                    for index in &repair.remaining {
+                        self.batch.isolate(&self.tables[*index].definition, BEING_COMPARED);
+                    }
+                    self.finish_compared().await?;
+                    break;
+                }
+                step = repair.reader.next() => step,
+            };
+            let opened = if let SnapshotStep::Opened(lsn) = step { Some(lsn) } else { None };
+            self.take_step(step).await?;
+            if opened.is_some() {
+                guard = self.batch.guard.take();
+                self.stream(opened).await?;
             }
-            locked.insert(table.name().to_owned());
         }
-        self.stream(Some(lsn)).await?;
-        let Self { tables, batch, .. } = self;
-        for table in tables.iter_mut().filter(|table| locked.contains(table.name())) {
-            logging::info!(table = table.name(), "a table of the source is compared with the log");
-            copy(table, snapshot, batch).await?;
-        }
-        let mut has_first_copy = false;
-        for table in tables.iter().filter(|table| locked.contains(table.name())) {
-            let state = batch.state_of(table);
-            state.shape = Some(table.shape.clone());
-            has_first_copy |= !std::mem::replace(&mut state.is_copied, true);
-        }
-        let is_restored = std::mem::take(&mut batch.state.is_restored);
-        batch.commit(WalCursor { changes: 0, ..batch.cursor });
-        batch.write().await?;
-        if has_first_copy {
-            batch
-                .services
-                .announce_import(&ImportStep::of_copy(ImportStage::End, is_restored))
-                .await?;
-        }
+        self.batch.guard = self.batch.guard.take().or(guard);
         Ok(())
     }
-}
 
-/// Fails when DDL waits for the process of a copy. All queries of the application would queue behind it.
-async fn make_way(database: &SourceDatabase, pid: i32) -> Result<Infallible, SourceError> {
-    loop {
-        sleep(WAITER_POLL_INTERVAL).await;
-        if let Some(waiter) = database.ask(WAITER, &[&pid.to_string()]).await? {
-            return Err(SourceError::InTheWay(waiter));
-        }
-    }
-}
-
-async fn copy(
-    table: &mut FollowedTable,
-    snapshot: &SourceDatabase,
-    batch: &mut OpenBatch,
-) -> Result<(), SourceError> {
-    let time = clock::now();
-    let is_first = !batch.state_of(table).is_copied;
-    let mut unseen = BTreeSet::new();
-    if !table.has_events() {
-        unseen = keys_in_log(table, batch).await?;
-        batch.state_of(table).notices.clear();
-    }
-    let mut rows = pin!(snapshot.client.simple_query_raw(&table.select()).await?);
-    let mut count = 0;
-    while let Some(message) = rows.try_next().await? {
-        let SimpleQueryMessage::Row(row) = message else { continue };
-        count += 1;
-        if count % PAGE == 0 {
-            batch.services.source.report(|status| status.copied_rows += PAGE as u64);
-        }
-        let cell =
-            |index| row.try_get(index).map(|text| text.map_or(SourceCell::Null, SourceCell::Text));
-        let cells: Vec<_> = (0..table.columns.len()).map(cell).collect::<Result<_, _>>()?;
-        let event = if table.has_events() {
-            batch.event_in(table, &cells)
-        } else {
-            difference(table, &cells, &mut unseen, batch)?
+    /// Advances the repair. A table that cannot be read is isolated, and tried again later.
+    pub(super) async fn take_step(&mut self, step: SnapshotStep) -> Result<(), SourceError> {
+        let Err(error) = self.advance(step).await else { return Ok(()) };
+        let is_of_table = matches!(
+            error,
+            SourceError::Table { .. } | SourceError::Refused { .. } | SourceError::InTheWay(_)
+        );
+        let Some(repair) = self.repair.take().filter(|_| is_of_table) else { return Err(error) };
+        let has_others = self.has_current_table()
+            || !error.may_pass() && self.retries.len() + 1 < self.tables.len();
+        let Some(&failed) = repair.remaining.front().filter(|_| has_others) else {
+            return Err(error);
         };
-        let Some(event) = event else { continue };
-        let mut event = batch.complete(event, time);
-        if is_first {
-            // A follower keeps a whole transaction in memory, and a history has no bound.
-            event.is_end =
-                table.has_events() && batch.state.tables.values().all(|it| !it.is_copied);
-            batch.add_history(event).await?;
-        } else {
-            batch.add(vec![event]).await?;
-        }
+        // A copy that fails for good must not keep the database busy.
+        let backoff = if error.may_pass() { MIN_BACKOFF } else { 10 * repair.started.elapsed() };
+        drop(repair);
+        // The table is not to blame if the database has gone, or if DDL has overtaken the snapshot.
+        self.database.check_unchanged(&self.tables[failed]).await?;
+        self.retries.insert(failed, Instant::now() + backoff.clamp(MIN_BACKOFF, MAX_BACKOFF));
+        self.batch.isolate(&self.tables[failed].definition, &error.reason());
+        self.batch.release().await
     }
-    for key in unseen {
-        let event = batch.complete(table.deletion(&key), time);
-        batch.add(vec![event]).await?;
-    }
-    Ok(())
-}
 
-/// Returns the event that a row needs, unless the log has it as it is.
-fn difference(
-    table: &FollowedTable,
-    cells: &[SourceCell<'_>],
-    unseen: &mut BTreeSet<Key>,
-    batch: &mut OpenBatch,
-) -> Result<Option<NewEvent>, SourceError> {
-    let max_bytes = batch.max_row_bytes;
-    let notices = &mut batch.state_of(table).notices;
-    let Some(key) = table.key(cells, notices) else { return Ok(None) };
-    let stream = table.stream(&key);
-    let data = table.row(cells, max_bytes, notices);
-    if !unseen.remove(&key[..]) {
-        return Ok(Some(table.change("inserted", stream, data)));
+    async fn advance(&mut self, step: SnapshotStep) -> Result<(), SourceError> {
+        let Self { repair: Some(repair), tables, batch, .. } = self else { return Ok(()) };
+        let table = &mut tables[repair.remaining[0]];
+        match step {
+            SnapshotStep::Failed(error) => Err(error),
+            SnapshotStep::Opened(lsn) => {
+                repair.lsn = Some(lsn);
+                batch.check_catalog().await
+            }
+            SnapshotStep::Rows(rows) => {
+                let comparison = match &mut repair.comparison {
+                    Some(comparison) => comparison,
+                    none => none.insert(TableComparison::begin(table, batch).await?),
+                };
+                comparison.add(table, &rows, batch).await?;
+                if !batch.has_stale() {
+                    batch.commit(batch.cursor);
+                }
+                Ok(())
+            }
+            SnapshotStep::EndOfTable => {
+                if let Some(comparison) = repair.comparison.take() {
+                    comparison.end(table, batch).await?;
+                }
+                repair.compared.extend(repair.remaining.pop_front());
+                if repair.remaining.iter().all(|it| batch.is_isolated(&tables[*it].definition)) {
+                    self.finish_compared().await?;
+                }
+                Ok(())
+            }
+        }
     }
-    let is_same = batch.last_row(&stream)?.is_some_and(|last| last == data);
-    Ok((!is_same).then(|| table.change("updated", stream, data)))
-}
 
-/// Returns the keys of a table's rows: those of its view, changed by the events that it lacks.
-async fn keys_in_log(
-    table: &FollowedTable,
-    batch: &mut OpenBatch,
-) -> Result<BTreeSet<Key>, SourceError> {
-    let (mut after, mut keys) = keys_in_view(table, batch).await?;
-    let source = source_of(table.name());
-    let mut take = |event: &NewEvent| {
-        let data =
-            Some(event).filter(|it| it.source == source).and_then(|it| Json::parse(&it.data).ok());
-        let key = table.definition.key.iter().map(|name| Value::from_json(data?.get(name)?));
-        match key.collect::<Option<Key>>() {
-            Some(key) if is_deletion(event) => _ = keys.remove(&key),
-            key => keys.extend(key),
+    /// Brings the compared tables from the snapshot to the cursor, and writes that they are current.
+    async fn finish_compared(&mut self) -> Result<(), SourceError> {
+        let Self { repair: Some(repair), tables, batch, .. } = self else { return Ok(()) };
+        let is_later = |lsn: u64| repair.lsn.is_none_or(|snapshot| snapshot <= lsn);
+        let mut repaired = Vec::new();
+        let mut has_first_copy = false;
+        for index in std::mem::take(&mut repair.compared) {
+            let table = &mut tables[index];
+            has_first_copy |= !std::mem::replace(&mut batch.state_of(table).is_copied, true);
+            let mut is_whole = !repair.missed.get(&index).copied().is_some_and(is_later);
+            for (_, commit, change) in repair.deferred.extract_if(.., |(it, ..)| *it == index) {
+                repair.deferred_bytes -= change.bytes();
+                if is_whole && is_later(commit.lsn) {
+                    let mut events = Vec::new();
+                    is_whole = change.add_events(table, batch, &mut events).await?;
+                    let events =
+                        events.into_iter().map(|it| batch.complete(it, commit.timestamp()));
+                    let events = events.collect();
+                    batch.add(events).await?;
+                }
+            }
+            repaired.extend(is_whole.then_some(index));
         }
-    };
-    loop {
-        let records = batch.reader.read(after, PAGE)?;
-        let Some(last) = records.last() else { break };
-        after = last.position;
-        for record in records.iter().filter(|record| record.json.contains(&source)) {
-            take(&record.stored_event()?);
+        // Adding events may write the state, so this comes after the last of them.
+        for table in repaired.into_iter().map(|index| &tables[index]) {
+            batch.state_of(table).shape = Some(table.shape.clone());
+            batch.state.isolated.remove(&table.definition.place());
         }
-        tokio::task::yield_now().await;
+        let is_restored = batch.state.is_restored;
+        let has_all = tables.iter().all(|table| batch.state_of(table).is_copied);
+        batch.state.is_restored &= !has_all;
+        batch.release().await?;
+        if has_first_copy {
+            let end = ImportStep::of_copy(ImportStage::End, is_restored);
+            batch.services.announce_import(&end).await?;
+        }
+        self.repair.take_if(|repair| repair.remaining.is_empty());
+        Ok(())
     }
-    batch.unwritten().for_each(take);
-    Ok(keys)
-}
-
-async fn keys_in_view(
-    table: &FollowedTable,
-    batch: &OpenBatch,
-) -> Result<(Position, BTreeSet<Key>), SourceError> {
-    let views = &batch.services.node.views;
-    while views.catch_up().await {
-        let name = table.name().to_owned();
-        let found = views.run_on_latest(move |engine| {
-            let view = engine.view(&name).filter(|view| view.failure().is_none());
-            let keys = || Some(view?.keyed(0, usize::MAX).map(|(key, _)| key).collect());
-            engine.building().is_none().then(|| (engine.position(), keys()))
-        });
-        match found.await.map_err(|_| WriteError::Stopped)? {
-            Some((position, Some(keys))) => return Ok((position, keys)),
-            Some((_, None)) => break,
-            None => {}
-        }
-    }
-    Err(unfit(&table.definition, "its view has failed, so it cannot be compared: /views says why"))
 }

@@ -78,6 +78,10 @@ impl ReplicationConnection {
             let mut connection = log_in(&database.host.login).await?;
             connection.run(&settings(&database.host)).await?;
             connection.run(OWN_SETTINGS).await?;
+            if database.server.has_raw_bytes {
+                // The server would end the stream at a bad byte, even in a column that is not read.
+                connection.run("SET client_encoding = SQL_ASCII").await?;
+            }
             Ok::<_, SourceError>(connection)
         };
         let role = &database.server.role;

@@ -2,9 +2,12 @@
 //!
 //! A session keeps nothing that the log does not have, so every change of a table simply ends it.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::time::Instant;
 
+use everview_protocol::definitions::sources::SourceTable;
 use everview_protocol::wire::SourcePhase;
 use pg_walstream::format_lsn;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
@@ -14,7 +17,8 @@ use super::database::{SourceDatabase, address_of};
 use super::error::SourceError;
 use super::guard::CatalogGuard;
 use super::old_slots::{self, OldSlot};
-use super::progress::{TableState, WalCursor};
+use super::progress::WalCursor;
+use super::reconcile::TableRepair;
 use super::slot::ReplicationSlot;
 use super::table::FollowedTable;
 use crate::platform::logging;
@@ -23,6 +27,12 @@ use crate::services::sources::Source;
 pub(super) struct SourceSession {
     pub(super) database: Arc<SourceDatabase>,
     pub(super) tables: Vec<FollowedTable>,
+    /// The other tables of the definitions, each with the reason why it cannot be followed.
+    pub(super) unfit: Vec<(SourceTable, String)>,
+    pub(super) fitness_checked: Instant,
+    pub(super) repair: Option<TableRepair>,
+    /// When the tables whose repair has failed are tried again, by their indexes.
+    pub(super) retries: BTreeMap<usize, tokio::time::Instant>,
     pub(super) batch: OpenBatch,
     /// The old slots that the log may forget.
     pub(super) cleared_slots: UnboundedReceiver<OldSlot>,
@@ -42,8 +52,16 @@ pub(super) async fn run(mut batch: OpenBatch) -> Result<Infallible, SourceError>
     database.identify().await?;
     let database = Arc::new(database);
     let (cleared, cleared_slots) = unbounded_channel();
-    let mut session =
-        SourceSession { database: Arc::clone(&database), tables: Vec::new(), batch, cleared_slots };
+    let mut session = SourceSession {
+        database: Arc::clone(&database),
+        tables: Vec::new(),
+        unfit: Vec::new(),
+        fitness_checked: Instant::now(),
+        repair: None,
+        retries: BTreeMap::new(),
+        batch,
+        cleared_slots,
+    };
     let prepared = session.prepare(&source).await;
     let old = session.batch.state.old_slots.clone();
     // A source that cannot go on drops no old slot, since its operator may want to go back.
@@ -55,16 +73,16 @@ pub(super) async fn run(mut batch: OpenBatch) -> Result<Infallible, SourceError>
 }
 
 async fn follow(mut session: SourceSession) -> Result<Infallible, SourceError> {
-    while session.batch.has_stale() {
-        session.reconcile().await?;
-    }
-    session.enter(SourcePhase::CatchingUp);
     session.batch.guard =
         Some(CatalogGuard::new(Arc::clone(&session.database), &session.tables).await?);
-    session.stream(None).await?;
-    // The next session finds the stale table in the log.
-    session.batch.write().await?;
-    Err(SourceError::Changed)
+    loop {
+        while session.needs_hold() {
+            Box::pin(session.reconcile()).await?;
+        }
+        session.enter(SourcePhase::CatchingUp);
+        Box::pin(session.stream(None)).await?;
+        session.batch.write().await?;
+    }
 }
 
 /// Makes the tables stale that the definitions no longer name, since their changes are not read.
@@ -72,6 +90,7 @@ async fn forget_unnamed(batch: &mut OpenBatch) -> Result<(), SourceError> {
     for (name, state) in &mut batch.state.tables {
         state.shape.take_if(|_| batch.definitions.iter().all(|it| it.name != *name));
     }
+    batch.state.isolated.retain(|place, _| batch.definitions.iter().any(|it| it.place() == *place));
     if batch.definitions.is_empty() && batch.services.node.writer.hold.borrow().is_on() {
         logging::warn!("a transaction of the source stays incomplete, since no table is named");
         batch.cursor.changes = 0;
@@ -96,15 +115,20 @@ impl SourceSession {
         self.check_identity(source)?;
         // While another log reads the slot, the publications are that one's.
         let slot = self.database.free_slot().await?;
-        self.database.unpublish(&definitions).await?;
+        let harmful = self.database.unpublish(&definitions).await?;
+        self.batch.services.source.warn("publications", harmful);
         if definitions.is_empty() {
             return Err(SourceError::NoTables);
         }
-        self.adopt(self.database.tables(&definitions).await?)?;
+        self.adopt_tables().await?;
         let sql = self.database.publishing_sql(&self.tables).await?;
         if !sql.is_empty() {
             self.check_outboxes(source, |table| !table.is_published)?;
             self.database.run(&sql).await?;
+            self.adopt_tables().await?;
+        }
+        if self.tables.iter().any(|table| !table.is_published) {
+            return Err(SourceError::Changed);
         }
         let mut publications = Vec::new();
         for name in self.database.publication_names() {
@@ -231,21 +255,5 @@ impl SourceSession {
                 known.clone_from(&table.shape);
             }
         }
-    }
-
-    /// Goes on with these tables. Those whose rows may have changed without a message are stale.
-    pub(super) fn adopt(&mut self, mut tables: Vec<FollowedTable>) -> Result<(), SourceError> {
-        for FollowedTable { definition, shape, columns, .. } in &mut tables {
-            let new = || TableState { key: definition.key.clone(), ..TableState::default() };
-            let state = self.batch.state.tables.entry(definition.name.clone()).or_insert_with(new);
-            state.check_key(definition)?;
-            state.shape.take_if(|known| !shape.continues(known));
-            for column in columns {
-                column.fixed_place =
-                    state.shape.as_ref().and_then(|it| column.shape.place_since(it));
-            }
-        }
-        self.tables = tables;
-        Ok(())
     }
 }

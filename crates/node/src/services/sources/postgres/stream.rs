@@ -3,22 +3,23 @@
 mod change;
 
 use std::collections::HashMap;
-use std::pin::pin;
 use std::time::{Duration, Instant};
 
-use everview_core::{NewEvent, Timestamp};
+use everview_core::NewEvent;
 use everview_protocol::wire::SourcePhase;
 use futures_util::FutureExt as _;
 use pg_walstream::{ColumnInfo, LogicalReplicationMessage as Message, LogicalReplicationParser};
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::time::timeout_at;
 
 use super::database::RESPONSE_TIMEOUT;
 use super::error::SourceError;
 use super::progress::{CommitRecord, WalCursor};
 use super::replication::{MessageReceiver, ReplicationConnection, WalMessage};
 use super::session::SourceSession;
+use super::snapshot::SnapshotStep;
 use crate::platform::logging;
+pub(super) use change::RowChange;
 use change::SentChange;
 
 /// The longest time for which the catalogue is not asked. DDL is in the WAL before it shows there.
@@ -34,9 +35,6 @@ const RETAINING_SAVE_INTERVAL: Duration = Duration::from_secs(5);
 /// The prefix of the messages in which an application names its command.
 const KEY_PREFIX: &str = "everview";
 const MAX_KEY_BYTES: usize = 255;
-
-/// The year 2000, in microseconds since 1970.
-const POSTGRES_EPOCH: i64 = 946_684_800_000_000;
 
 struct SlotReader<'a> {
     session: &'a mut SourceSession,
@@ -70,7 +68,8 @@ struct SourceTransaction {
 }
 
 impl SourceSession {
-    /// Collects the transactions before an LSN. Without one, it writes them until a table is stale.
+    /// Collects the transactions before an LSN. Without one, it writes them until a stale table
+    /// holds back the others, and repairs isolated tables in between.
     pub(super) async fn stream(&mut self, until: Option<u64>) -> Result<(), SourceError> {
         self.database.free_slot().await?;
         let mut connection = ReplicationConnection::connect(&self.database).await?;
@@ -98,26 +97,64 @@ impl SourceSession {
             Err(error) = connection.sender.confirm(to_confirm) => Err(error),
         }
     }
+
+    /// Makes a table stale, since the log lacks a change of a transaction.
+    fn miss(&mut self, index: usize, commit: CommitRecord) {
+        self.batch.state_of(&self.tables[index]).shape = None;
+        if let Some(repair) = &mut self.repair {
+            repair.miss(index, commit);
+        }
+    }
+
+    /// Adds the events of a change, or leaves it to a repair. Returns false if it cannot be understood.
+    async fn route(
+        &mut self,
+        index: usize,
+        commit: CommitRecord,
+        change: Option<RowChange<'_>>,
+        events: &mut Vec<NewEvent>,
+    ) -> Result<bool, SourceError> {
+        let table = &mut self.tables[index];
+        let is_isolated = self.batch.is_isolated(&table.definition);
+        let state = self.batch.state_of(table);
+        let Some(change) = change else {
+            if table.is_outbox() && state.is_copied {
+                state
+                    .notices
+                    .insert("rows that lacked a column are missing if they were deleted".into());
+            }
+            return Ok(false);
+        };
+        // The copy brings the events of a stale table in their order, but not those of an outbox.
+        let waits_for_copy = is_isolated || table.has_events() && state.shape.is_none();
+        if state.is_copied && (table.is_outbox() || !waits_for_copy) {
+            return change.add_events(table, &mut self.batch, events).await;
+        }
+        if let Some(repair) = &mut self.repair {
+            repair.defer(index, commit, change);
+        }
+        Ok(true)
+    }
 }
 
 impl SlotReader<'_> {
     async fn read(mut self, mut receiver: MessageReceiver) -> Result<(), SourceError> {
         let mut parser = LogicalReplicationParser::with_protocol_version(1);
         while !self.is_done() {
-            let message = if let Some(message) = receiver.next().now_or_never() {
-                message?
-            } else {
-                self.wait(&mut receiver).await?
+            if let Some(step) = self.next_step().now_or_never() {
+                self.session.take_step(step).await?;
+            }
+            let message = match receiver.next().now_or_never() {
+                Some(message) => message,
+                None => self.wait(&mut receiver).await?,
             };
-            match message {
+            match self.or_give_up(message).await? {
                 WalMessage::Change(bytes) => {
                     let parsed = parser.parse_wal_message_bytes(bytes);
-                    self.take(
-                        parsed
-                            .map_err(|_| SourceError::Unexpected("a message of pgoutput"))?
-                            .message,
-                    )
-                    .await?;
+                    let parsed =
+                        parsed.map_err(|_| SourceError::Unexpected("a message of pgoutput"));
+                    let message = self.or_give_up(parsed).await?.message;
+                    self.take(message).await?;
                 }
                 WalMessage::Keepalive { lsn, wants_reply } if self.transaction.is_none() => {
                     self.pass(lsn).await?;
@@ -134,14 +171,38 @@ impl SlotReader<'_> {
         Ok(())
     }
 
-    /// Waits for the next message, and settles before that and for each sample of the WAL.
-    async fn wait(&mut self, receiver: &mut MessageReceiver) -> Result<WalMessage, SourceError> {
+    /// Gives up a slot that no session could read any further, so that the next one compares the tables.
+    async fn or_give_up<T>(&mut self, received: Result<T, SourceError>) -> Result<T, SourceError> {
+        if received.as_ref().is_err_and(SourceError::is_in_wal) {
+            self.session.batch.write_committed().await?;
+            self.session.give_up_slot().await?;
+        }
+        received
+    }
+
+    /// Waits for the next step of a repair, which may only come between two transactions.
+    async fn next_step(&mut self) -> SnapshotStep {
+        let is_free = self.until.is_none() && self.transaction.is_none() && !self.is_repeating;
+        match &mut self.session.repair {
+            Some(repair) if is_free => repair.next(self.session.batch.cursor.lsn).await,
+            _ => std::future::pending().await,
+        }
+    }
+
+    /// Waits for the next message, and settles before that and for each sample of the WAL. The inner
+    /// error is that of the stream.
+    async fn wait(
+        &mut self,
+        receiver: &mut MessageReceiver,
+    ) -> Result<Result<WalMessage, SourceError>, SourceError> {
         let mut samples = self.session.batch.services.source.wal.subscribe();
-        let mut next = pin!(timeout(RESPONSE_TIMEOUT, receiver.next()));
+        let deadline = Instant::now() + RESPONSE_TIMEOUT;
         loop {
             self.settle().await?;
             tokio::select! {
-                message = &mut next => return message?,
+                biased;
+                message = timeout_at(deadline.into(), receiver.next()) => return Ok(message?),
+                step = self.next_step() => self.session.take_step(step).await?,
                 _ = samples.changed() => {}
             }
         }
@@ -151,7 +212,7 @@ impl SlotReader<'_> {
         let batch = &self.session.batch;
         match self.until {
             Some(until) => !self.is_repeating && until <= batch.cursor.lsn,
-            None => self.transaction.is_none() && batch.has_stale(),
+            None => self.transaction.is_none() && self.session.needs_hold(),
         }
     }
 
@@ -182,7 +243,7 @@ impl SlotReader<'_> {
         if *self.confirmed.borrow() != batch.stored_lsn() {
             self.confirmed.send_replace(batch.stored_lsn());
         }
-        if batch.is_shown() { self.report().await } else { Ok(()) }
+        if self.until.is_none() && batch.is_shown() { self.report().await } else { Ok(()) }
     }
 
     /// Reports how far the views equal the tables. Only the catalogue shows that no DDL was missed, so
@@ -195,6 +256,8 @@ impl SlotReader<'_> {
             watch.wal.borrow().ends.iter().any(|end| self.reported < end.lsn && end.lsn <= lsn);
         if has_caught_up || has_sample || CATALOG_POLL_INTERVAL <= self.catalog_asked.elapsed() {
             self.session.batch.check_catalog().await?;
+            self.session.check_fitness().await?;
+            self.session.begin_repair();
             self.catalog_asked = Instant::now();
             self.reported = lsn;
             self.session.batch.services.source.report(|status| status.lsn = lsn);
@@ -278,9 +341,12 @@ impl SlotReader<'_> {
                 .await?;
             }
             Message::Truncate { relation_ids, .. } => {
-                let SourceSession { tables, batch, .. } = &mut *self.session;
-                for table in tables.iter().filter(|table| relation_ids.contains(&table.oid)) {
-                    batch.state_of(table).shape = None;
+                let transaction = self.transaction.as_ref();
+                let commit = transaction.ok_or(SourceError::Unexpected("a transaction"))?.commit;
+                for index in 0..self.session.tables.len() {
+                    if relation_ids.contains(&self.session.tables[index].oid) {
+                        self.session.miss(index, commit);
+                    }
                 }
             }
             Message::Message { prefix, content, .. } if prefix == KEY_PREFIX => {
@@ -304,23 +370,30 @@ impl SlotReader<'_> {
     }
 
     async fn change(&mut self, relation: u32, change: SentChange<'_>) -> Result<(), SourceError> {
-        let SourceSession { tables, batch, .. } = &mut *self.session;
+        let session = &mut *self.session;
         let transaction =
             self.transaction.as_mut().ok_or(SourceError::Unexpected("a transaction"))?;
         let columns = self.relations.get(&relation).ok_or(SourceError::Unexpected("a relation"))?;
         let described = self.described.take();
         transaction.changes += 1;
-        if transaction.changes <= batch.cursor.changes {
+        if transaction.changes <= session.batch.cursor.changes {
             return Ok(());
         }
         let mut events: Vec<NewEvent> = Vec::new();
-        for table in tables.iter_mut().filter(|table| table.oid == relation) {
-            if described.is_some_and(|part| !table.shape.keeps_rows_in(part, transaction.xid)) {
-                batch.state_of(table).shape = None;
+        let SourceTransaction { commit, xid, .. } = *transaction;
+        for index in 0..session.tables.len() {
+            let table = &session.tables[index];
+            if table.oid != relation || table.has_events() && !change.is_insert {
+                continue;
             }
-            events.extend(change.events(table, columns, batch).await?);
+            let may_vanish = described.is_some_and(|part| !table.shape.keeps_rows_in(part, xid));
+            let change = change.of_table(table, columns);
+            if !session.route(index, commit, change, &mut events).await? || may_vanish {
+                session.miss(index, commit);
+            }
         }
-        let time = Timestamp::from_micros(transaction.commit.time.saturating_add(POSTGRES_EPOCH));
+        let batch = &mut session.batch;
+        let time = commit.timestamp();
         let mut events: Vec<_> =
             events.into_iter().map(|event| batch.complete(event, time)).collect();
         if let Some((key, count)) = &mut transaction.key {

@@ -42,6 +42,14 @@ pub(super) enum SourceCell<'a> {
     Text(&'a str),
     /// The value in the row's last event.
     Kept(Json<'a>),
+    /// Bytes that are not UTF-8.
+    Unreadable,
+}
+
+impl<'a> SourceCell<'a> {
+    pub(super) fn of_bytes(bytes: &'a [u8]) -> Self {
+        str::from_utf8(bytes).map_or(Self::Unreadable, Self::Text)
+    }
 }
 
 /// The reasons why the events of a table differ from its rows.
@@ -68,9 +76,15 @@ impl FollowedTable {
         Err(SourceError::MissingSql { problem, sql: self.missing_grants.join(" ") })
     }
 
-    /// Returns the query for all its rows.
-    pub(super) fn select(&self) -> String {
-        let columns: Vec<_> = self.columns.iter().map(|column| quote_name(&column.name)).collect();
+    /// Returns the query for all its rows. With `as_hex`, the server checks the encoding of no value.
+    pub(super) fn select(&self, as_hex: bool) -> String {
+        let value = |column: &CatalogColumn| match quote_name(&column.name) {
+            name if as_hex => format!(
+                "CASE num_nulls({name}) WHEN 0 THEN encode(convert_to(concat({name}), 'SQL_ASCII'), 'hex') END"
+            ),
+            name => name,
+        };
+        let columns: Vec<_> = self.columns.iter().map(value).collect();
         let order = self.definition.layout.iter().flat_map(|layout| &layout.order);
         let order: Vec<_> = order.map(|column| quote_name(column)).collect();
         let sorted = if order.is_empty() { "" } else { "ORDER BY" };
@@ -101,6 +115,10 @@ impl FollowedTable {
             let start = json.len();
             match cell {
                 SourceCell::Null => json.push_str("null"),
+                SourceCell::Unreadable => {
+                    json.push_str("null");
+                    note(column, ConversionLoss::Encoding);
+                }
                 SourceCell::Kept(value) => json.push_str(value.text()),
                 SourceCell::Text(text) => {
                     if let Some(loss) = column.write(text, &mut json) {

@@ -1,7 +1,7 @@
 //! Turns the texts of `PostgreSQL` into JSON, alike for the copy and the stream.
 
 use everview_core::json::{Json, MAX_DEPTH, quote};
-use everview_core::{Decimal, Timestamp};
+use everview_core::{Decimal, Timestamp, Value};
 use serde::Deserialize;
 use tokio_postgres::types::Type;
 
@@ -77,6 +77,8 @@ pub(super) enum ConversionLoss {
     Json,
     #[error("values that are too large for an event, which became NULL")]
     TooLarge,
+    #[error("texts that are not UTF-8, which became NULL")]
+    Encoding,
 }
 
 impl CatalogColumn {
@@ -134,7 +136,14 @@ impl ValueKind {
                 text.parse::<Decimal>().map_err(|_| ConversionLoss::Number)?;
                 out.push_str(text);
             }
-            Self::Json => json_in(text).ok_or(ConversionLoss::Json)?.write_compact(out),
+            Self::Json => {
+                let json = json_in(text).ok_or(ConversionLoss::Json)?;
+                // The view would quarantine the event, and the row would keep its old values.
+                if !json.text().starts_with(['{', '[', '"']) && Value::from_json(json).is_none() {
+                    return Err(ConversionLoss::Number);
+                }
+                json.write_compact(out);
+            }
             Self::Date if text.len() != "2026-01-02".len() => return Err(ConversionLoss::Time),
             Self::Time => {
                 let utc = text.trim_end_matches("+00").replacen(' ', "T", 1) + "Z";

@@ -22,8 +22,8 @@ use crate::writer::WriteError;
 const ROLE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The usual backoff after an error, and the longest.
-const MIN_BACKOFF: Duration = Duration::from_secs(1);
-const MAX_BACKOFF: Duration = Duration::from_mins(1);
+pub(super) const MIN_BACKOFF: Duration = Duration::from_secs(1);
+pub(super) const MAX_BACKOFF: Duration = Duration::from_mins(1);
 
 /// The maximum number of bytes of a row, so that its event stays below the 16 MiB that followers read.
 const MAX_ROW_BYTES: usize = 15 << 20;

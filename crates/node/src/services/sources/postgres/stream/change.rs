@@ -1,5 +1,7 @@
 //! The events for an insert, an update or a delete.
 
+use std::borrow::Cow;
+
 use everview_core::NewEvent;
 use everview_core::json::Json;
 use pg_walstream::{ColumnInfo, TupleData};
@@ -19,47 +21,78 @@ pub(super) struct SentChange<'a> {
 /// The values of a table's columns. The server leaves out large ones that have not changed.
 type SentRow<'a> = Vec<Option<SourceCell<'a>>>;
 
-impl SentChange<'_> {
-    /// Returns its events. If it cannot be understood, the table is stale instead.
-    pub(super) async fn events(
-        self,
-        table: &mut FollowedTable,
-        sent: &[ColumnInfo],
-        batch: &mut OpenBatch,
-    ) -> Result<Vec<NewEvent>, SourceError> {
-        let state = batch.state_of(table);
-        // The copy brings the events of a stale table in their order, but not those of an outbox.
-        let waits_for_copy = state.shape.is_none() && !table.is_outbox();
-        if !state.is_copied || table.has_events() && (waits_for_copy || !self.is_insert) {
-            return Ok(Vec::new());
-        }
-        let Some(places) = places(table, sent) else {
-            state.shape = None;
-            if table.is_outbox() {
-                state
-                    .notices
-                    .insert("rows that lacked a column are missing if they were deleted".into());
-            }
-            return Ok(Vec::new());
-        };
-        let old = self.old.map(|tuple| cells(tuple, &places)).transpose()?;
-        let new = self.new.map(|tuple| cells(tuple, &places)).transpose()?;
-        if table.has_events() {
-            return Ok(new
-                .and_then(|new| batch.event_in(table, &or_null(&new)))
-                .into_iter()
-                .collect());
-        }
-        self.row_events(table, old, new, batch).await
-    }
+/// A change with only the columns that a table reads.
+#[derive(Debug)]
+pub(in crate::services::sources::postgres) struct RowChange<'a> {
+    old: Option<Vec<SentValue<'a>>>,
+    new: Option<Vec<SentValue<'a>>>,
+    is_insert: bool,
+}
 
-    async fn row_events<'a>(
+#[derive(Debug)]
+enum SentValue<'a> {
+    Unchanged,
+    Null,
+    Text(Cow<'a, [u8]>),
+}
+
+impl<'a> SentChange<'a> {
+    /// Returns the values of a table's columns, if it had these columns at that time.
+    pub(super) fn of_table(
         self,
         table: &FollowedTable,
-        old: Option<SentRow<'a>>,
-        mut new: Option<SentRow<'a>>,
+        sent: &[ColumnInfo],
+    ) -> Option<RowChange<'a>> {
+        let places = places(table, sent)?;
+        let values = |tuple: Option<&'a TupleData>| {
+            let Some(tuple) = tuple else { return Some(None) };
+            let value = |place: &usize| match tuple.get_column(*place)? {
+                value if value.is_unchanged() => Some(SentValue::Unchanged),
+                value if value.is_null() => Some(SentValue::Null),
+                value => Some(SentValue::Text(value.as_bytes().into())),
+            };
+            places.iter().map(value).collect::<Option<_>>().map(Some)
+        };
+        Some(RowChange {
+            old: values(self.old)?,
+            new: values(self.new)?,
+            is_insert: self.is_insert,
+        })
+    }
+}
+
+impl RowChange<'_> {
+    /// Returns the memory that it takes once it is owned, roughly.
+    pub(in crate::services::sources::postgres) fn bytes(&self) -> usize {
+        let bytes = |value: &SentValue<'_>| {
+            size_of_val(value) + if let SentValue::Text(text) = value { text.len() } else { 0 }
+        };
+        size_of::<Self>() + self.old.iter().chain(&self.new).flatten().map(bytes).sum::<usize>()
+    }
+
+    pub(in crate::services::sources::postgres) fn into_owned(self) -> RowChange<'static> {
+        let value = |value: SentValue<'_>| match value {
+            SentValue::Unchanged => SentValue::Unchanged,
+            SentValue::Null => SentValue::Null,
+            SentValue::Text(text) => SentValue::Text(text.into_owned().into()),
+        };
+        let [old, new] =
+            [self.old, self.new].map(|row| Some(row?.into_iter().map(value).collect()));
+        RowChange { old, new, is_insert: self.is_insert }
+    }
+
+    /// Adds its events. Returns false if the table has to be compared, since they are not all of it.
+    pub(in crate::services::sources::postgres) async fn add_events(
+        &self,
+        table: &mut FollowedTable,
         batch: &mut OpenBatch,
-    ) -> Result<Vec<NewEvent>, SourceError> {
+        events: &mut Vec<NewEvent>,
+    ) -> Result<bool, SourceError> {
+        let [old, mut new] = [&self.old, &self.new].map(|row| row.as_deref().map(cells));
+        if table.has_events() {
+            events.extend(new.and_then(|new| batch.event_in(table, &or_null(&new))));
+            return Ok(true);
+        }
         for (cell, before) in new.iter_mut().flatten().zip(old.iter().flatten()) {
             *cell = cell.or(before.filter(|before| matches!(before, SourceCell::Text(_))));
         }
@@ -67,7 +100,7 @@ impl SentChange<'_> {
         if values.any(
             |it| matches!(it, (Some(SourceCell::Text(text)), column) if column.has_old_label(text)),
         ) {
-            batch.state_of(table).shape = None;
+            return Ok(false);
         }
         let notices = &mut batch.state_of(table).notices;
         let key = new.as_ref().and_then(|new| table.key(&or_null(new), notices));
@@ -75,12 +108,8 @@ impl SentChange<'_> {
         let stream = key.map(|key| table.stream(&key));
         let old_stream = old_key.as_ref().map(|key| table.stream(key));
         let is_update = !self.is_insert && stream == old_stream;
-        let mut events: Vec<_> = old_key
-            .filter(|_| stream != old_stream)
-            .map(|key| table.deletion(&key))
-            .into_iter()
-            .collect();
-        let (Some(new), Some(stream)) = (new, stream) else { return Ok(events) };
+        events.extend(old_key.filter(|_| stream != old_stream).map(|key| table.deletion(&key)));
+        let (Some(new), Some(stream)) = (new, stream) else { return Ok(true) };
         let last = match old_stream.filter(|_| !self.is_insert) {
             Some(old_stream) => batch.last_row(&old_stream)?,
             None => None,
@@ -89,16 +118,13 @@ impl SentChange<'_> {
         let filled =
             new.iter().zip(&table.columns).map(|(cell, it)| cell.or_else(|| kept(&it.name)));
         let Some(filled) = filled.collect::<Option<Vec<_>>>() else {
-            if !batch.services.node.writer.is_erased(stream).await? {
-                batch.state_of(table).shape = None;
-            }
-            return Ok(events);
+            return Ok(batch.services.node.writer.is_erased(stream).await?);
         };
         let data = table.row(&filled, batch.max_row_bytes, &mut batch.state_of(table).notices);
         if !is_update || last.as_ref() != Some(&data) {
             events.push(table.change(if is_update { "updated" } else { "inserted" }, stream, data));
         }
-        Ok(events)
+        Ok(true)
     }
 }
 
@@ -116,13 +142,13 @@ fn places(table: &FollowedTable, sent: &[ColumnInfo]) -> Option<Vec<usize>> {
     places.collect()
 }
 
-fn cells<'a>(tuple: &'a TupleData, places: &[usize]) -> Result<SentRow<'a>, SourceError> {
-    let cell = |place: &usize| match tuple.get_column(*place)? {
-        value if value.is_unchanged() => Some(None),
-        value if value.is_null() => Some(Some(SourceCell::Null)),
-        value => Some(Some(SourceCell::Text(str::from_utf8(value.as_bytes()).ok()?))),
-    };
-    places.iter().map(cell).collect::<Option<_>>().ok_or(SourceError::Unexpected("a row in UTF-8"))
+fn cells<'a>(values: &'a [SentValue<'_>]) -> SentRow<'a> {
+    let cells = values.iter().map(|value| match value {
+        SentValue::Unchanged => None,
+        SentValue::Null => Some(SourceCell::Null),
+        SentValue::Text(bytes) => Some(SourceCell::of_bytes(bytes)),
+    });
+    cells.collect()
 }
 
 fn or_null<'a>(row: &SentRow<'a>) -> Vec<SourceCell<'a>> {

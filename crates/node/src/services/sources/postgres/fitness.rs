@@ -1,0 +1,95 @@
+//! Sorts the tables into those that can be followed, and those that are isolated until they fit again.
+
+use std::slice;
+use std::time::{Duration, Instant};
+
+use everview_protocol::definitions::sources::SourceTable;
+
+use super::error::SourceError;
+use super::progress::TableState;
+use super::session::SourceSession;
+use super::table::FollowedTable;
+
+/// How often an unfit table is looked at. The guard cannot watch one that does not exist.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+impl SourceSession {
+    /// Returns a table as it is now, or the reason why it is unfit.
+    async fn examine(
+        &self,
+        definition: &SourceTable,
+    ) -> Result<Result<FollowedTable, String>, SourceError> {
+        let known = self.batch.state.tables.get(&definition.name);
+        let examined = async {
+            known.map(|state| state.check_key(definition)).transpose()?;
+            let table = self.database.table(definition).await?;
+            table.check_grants()?;
+            // Before the publications exist, one error has the statements for all tables.
+            if !table.is_published && !self.batch.state.publications.is_empty() {
+                self.database.publishing_sql(slice::from_ref(&table)).await?;
+            }
+            Ok(table)
+        };
+        match examined.await {
+            Err(error @ (SourceError::Table { .. } | SourceError::MissingSql { .. })) => {
+                Ok(Err(error.reason()))
+            }
+            other => other.map(Ok),
+        }
+    }
+
+    /// Takes the tables as they are now. Those whose rows may have changed without a message are stale.
+    pub(super) async fn adopt_tables(&mut self) -> Result<(), SourceError> {
+        self.tables.clear();
+        self.unfit.clear();
+        for definition in &*self.batch.definitions.clone() {
+            match self.examine(definition).await? {
+                Ok(table) => self.adopt(table),
+                Err(reason) => {
+                    self.batch.isolate(definition, &reason);
+                    self.unfit.push((definition.clone(), reason));
+                }
+            }
+        }
+        // Only the slot has the deleted rows of an outbox, so the stream must not pass them.
+        let is_needed = |definition: &SourceTable| {
+            self.tables.is_empty()
+                || definition.layout.as_ref().is_some_and(|layout| layout.is_outbox)
+                    && self.batch.state.tables.get(&definition.name).is_some_and(|it| it.is_copied)
+        };
+        let Some((definition, reason)) = self.unfit.iter().find(|(it, _)| is_needed(it)) else {
+            return Ok(());
+        };
+        let error = super::catalog::unfit(definition, reason);
+        self.batch.write_isolated().await?;
+        Err(error)
+    }
+
+    fn adopt(&mut self, mut table: FollowedTable) {
+        let FollowedTable { definition, shape, columns, .. } = &mut table;
+        let new = || TableState { key: definition.key.clone(), ..TableState::default() };
+        let state = self.batch.state.tables.entry(definition.name.clone()).or_insert_with(new);
+        state.shape.take_if(|known| !shape.continues(known));
+        for column in columns {
+            column.fixed_place = state.shape.as_ref().and_then(|it| column.shape.place_since(it));
+        }
+        if let Some(reason) = self.batch.state.isolated.get_mut(&definition.place()) {
+            *reason = crate::services::sources::BEING_COMPARED.into();
+        }
+        self.tables.push(table);
+    }
+
+    /// Returns [`SourceError::Changed`] if an unfit table fits now, or has another fault.
+    pub(super) async fn check_fitness(&mut self) -> Result<(), SourceError> {
+        if self.fitness_checked.elapsed() < POLL_INTERVAL {
+            return Ok(());
+        }
+        for (definition, reason) in &self.unfit {
+            if self.examine(definition).await?.err().as_ref() != Some(reason) {
+                return Err(SourceError::Changed);
+            }
+        }
+        self.fitness_checked = Instant::now();
+        Ok(())
+    }
+}

@@ -1,0 +1,97 @@
+// A table that is unfit or being repaired is stale by itself, and the others go on.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { until } from "./machine.mjs";
+import { large, Team } from "./source.mjs";
+import { JetStream } from "./stores.mjs";
+import { token, writeAccess } from "./users.mjs";
+
+const SCHEMA = `CREATE TABLE members (person text PRIMARY KEY, project text);
+  CREATE TABLE issues (id int PRIMARY KEY, project text); CREATE TABLE notes (id int PRIMARY KEY, n int, body text);
+  INSERT INTO members VALUES ('ann', 'site'), ('bob', 'site'); INSERT INTO issues VALUES (1, 'site');
+  INSERT INTO notes VALUES (1, 0, ${large(9)})`;
+const VIEWS = `tables.members = { key = "person", columns = ["project"] }
+  tables.issues = { key = "id", columns = ["project"], group = "project" }
+  tables.notes = { key = "id", columns = ["n", "body"] }
+  slices.members = "SELECT person, project FROM members"
+  slices.streams = "SELECT 'issues/' || id AS stream, project FROM issues"`;
+
+const as = (...claims) => ({ authorization: `Bearer ${token(...claims)}` });
+const isStale = async (node, view) => (await node.ask(`/views/${view}`)).stale > 0;
+const seenBy = async (node, user) =>
+  (await (await fetch(`${node.url}/views/issues`, { headers: as(user) })).json()).rows?.length ?? 0;
+
+test("on every node, an unfit table closes its own permissions and no others", async (context) => {
+  const team = await new Team().open(context, SCHEMA);
+  const options = ["--access", writeAccess(team.folder)];
+  await team.serve(VIEWS, { store: new JetStream({ servers: 1 }), options, headers: as("root", { role: "admin" }) });
+  await team.synced();
+  await team.sql("ALTER TABLE notes RENAME TO gone; UPDATE gone SET n = 1; DELETE FROM members WHERE person = 'bob'");
+  for (const node of team.nodes) {
+    await until("the member is removed", async () => (await team.rows("members", node)).length === 1);
+    assert.deepEqual([await seenBy(node, "ann"), await seenBy(node, "bob")], [1, 0]);
+    assert.deepEqual([await isStale(node, "notes"), await isStale(node, "issues")], [true, false]);
+  }
+  await team.sql("ALTER TABLE members RENAME TO away; INSERT INTO issues VALUES (2, 'site')");
+  await team.says(/has no table `members`/);
+  await team.nodes[1].kill();
+  await team.nodes[1].start();
+  for (const node of team.nodes) {
+    await until("the issue arrives", async () => (await team.rows("issues", node)).length === 2);
+    assert.equal(await seenBy(node, "ann"), 0);
+    assert.match((await node.ask("/metrics")).text, /source_current 0.*source_stopped 1/s);
+  }
+  await team.sql("ALTER TABLE gone RENAME TO notes; ALTER TABLE away RENAME TO members");
+  for (const node of team.nodes) {
+    await team.equals("notes", "TABLE notes", node);
+    assert.deepEqual([await seenBy(node, "ann"), await isStale(node, "notes")], [2, false]);
+  }
+});
+
+test("a slow repair runs beside the stream, and loses none of the changes meanwhile", async (context) => {
+  const team = await new Team().open(context, `${SCHEMA}; INSERT INTO notes SELECT generate_series(2, 5000), 0`);
+  const node = await team.serve(VIEWS);
+  await team.synced();
+  // A compacted log numbers the records of stale tables anew.
+  const compacted = await node.ask("/compactions", {
+    headers: { "content-type": "application/json" },
+    body: { before: new Date() },
+    signal: null,
+  });
+  assert.ok(compacted.status < 300, compacted.text);
+  await team.synced();
+  const open = await team.pool.connect();
+  await open.query("BEGIN; CREATE TABLE nightly ()");
+  await team.sql(
+    "ALTER TABLE notes ALTER n TYPE int USING n + 1, ALTER body TYPE text USING body || '!'; DELETE FROM members",
+  );
+  await until("the members are removed", async () => (await team.rows("members")).length === 0);
+  assert.ok(await isStale(node, "notes"));
+  await open.query("COMMIT");
+  for (let id = 2; await isStale(node, "notes"); id += 2)
+    await team.sql(`UPDATE notes SET n = n + 1 WHERE id IN (1, 5000 - ${id}); UPDATE notes SET id = -id WHERE id = ${id};
+      DELETE FROM notes WHERE id = ${id + 1}`);
+  await team.equals("notes", "TABLE notes");
+});
+
+for (const encoding of ["SQL_ASCII", "WIN1252"]) {
+  test(`${encoding}: no value stops the source or freezes a row`, async (context) => {
+    const team = new Team();
+    team.database.initOptions = ["--locale=C", `--encoding=${encoding}`];
+    await team.open(
+      context,
+      "CREATE TABLE a (id int PRIMARY KEY, t text, j jsonb); CREATE TABLE b (id int PRIMARY KEY)",
+    );
+    await team.serve('tables.a = { key = "id", columns = ["t", "j"] }\ntables.b = { key = "id", columns = [] }');
+    await team.synced();
+    await team.sql(String.raw`INSERT INTO a VALUES (1, E'\201', '1e400'), (2, 'é', NULL); INSERT INTO b VALUES (1)`);
+    await until("the other table goes on", async () => (await team.rows("b")).length === 1);
+    await team.says(/tables.a: .*UTF/);
+    await team.sql("ALTER TABLE a ALTER t TYPE text USING t || '!'");
+    if (encoding === "SQL_ASCII") await team.equals("a", "SELECT id, CASE id WHEN 2 THEN t END AS t, NULL AS j FROM a");
+    await team.sql("UPDATE a SET t = 'good', j = '1' WHERE id = 1");
+    await team.equals("a", "TABLE a");
+  });
+}
