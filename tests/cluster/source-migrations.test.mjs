@@ -54,3 +54,35 @@ test("a table is compared only if its values can have changed", async (context) 
   await node.start();
   await same();
 });
+
+test("columns are renamed and dropped, and a key changes its type, without an operator", async (context) => {
+  const team = await new Team().open(
+    context,
+    `CREATE TABLE issues (id int PRIMARY KEY, title text, points int, hidden_at date);
+    INSERT INTO issues VALUES (1, 'a', 1, NULL), (2, 'b', 2, now())`,
+  );
+  const node = await team.serve(`tables.issues = { key = "id", columns = ["title", "points", "hidden_at"] }
+    views.open = { key = "subject", on = { "issues.inserted" = {}, "issues.deleted".delete = true } }
+    views.shown.sql = "SELECT id FROM issues WHERE hidden_at IS NULL"
+    slices.streams = "SELECT 'issues/' || id AS stream, 'all' AS team FROM shown"
+    views.titles.sql = "SELECT id, title, points FROM issues"`);
+  await team.synced();
+  await node.kill();
+  await team.sql(`UPDATE issues SET title = 'c' WHERE id = 1; ALTER TABLE issues RENAME title TO name;
+    ALTER TABLE issues RENAME id TO number; ALTER TABLE issues ADD extra text DEFAULT 'secret'; INSERT INTO issues VALUES (3, 'd')`);
+  const before = comparisons(node);
+  await node.start();
+  await team.equals("titles", "SELECT number AS id, name AS title, points FROM issues");
+  assert.ok(comparisons(node) <= before);
+  await team.sql(
+    "ALTER TABLE issues DROP points, ALTER number TYPE text; UPDATE issues SET name = 'e' WHERE number = '2'",
+  );
+  await team.equals("titles", "SELECT number AS id, name AS title, NULL AS points FROM issues");
+  await team.equals("open", "SELECT 'issues/' || number AS subject FROM issues");
+  await team.says(/`points` was dropped/);
+  assert.doesNotMatch(JSON.stringify(await team.events()), /secret/);
+
+  await team.sql("ALTER TABLE issues DROP hidden_at");
+  await team.says(/no column `hidden_at`, which permissions may need in `shown`/);
+  assert.equal((await team.rows("shown")).length, 2);
+});

@@ -58,9 +58,9 @@ for (const [name, setup] of Object.entries(setups)) {
     const due = Date.now() + 5_000;
     await team.sql("INSERT INTO unpaid VALUES (2, $1), (3, $1)", [new Date(due)]);
     await reports((it) => it.waiting === 2);
-    await team.sql("ALTER TABLE unpaid RENAME due TO gone; DELETE FROM unpaid WHERE id = 2");
+    await team.sql("ALTER TABLE unpaid RENAME TO gone; DELETE FROM gone WHERE id = 2");
     await reports((it) => due + 500 < Date.now() && /latest changes/.test(it.pause));
-    await team.sql("ALTER TABLE unpaid RENAME gone TO due");
+    await team.sql("ALTER TABLE gone RENAME TO unpaid");
 
     await reports((it) => it.done === 1 && it.left === 1);
     assert.deepEqual(posts, ["/expire 3"]);

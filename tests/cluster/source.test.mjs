@@ -142,11 +142,14 @@ test("DDL that sends no message is noticed", async (context) => {
     await team.sql(statement);
     await same(team);
   }
-  await team.sql("ALTER TABLE issues DROP points");
-  assert.equal((await team.says(/tables.issues: public.issues has no column `points`/)).phase, "stopped");
+  await team.sql("ALTER TABLE issues DROP points; ALTER TABLE issues RENAME TO gone");
+  await team.says(/tables.issues: the database has no table `issues`/);
+  await until("the source has stopped", async () => (await team.source()).phase === "stopped");
   assert.equal((await fetch(`${node.url}/views/issues`)).headers.get("everview-source"), "behind");
   assert.match((await node.ask("/metrics")).text, /everview_source_stopped 1/);
-  await team.sql("ALTER TABLE issues ADD points int DEFAULT 7, ADD more int DEFAULT 8");
+  await team.sql(
+    "ALTER TABLE gone RENAME TO issues; ALTER TABLE issues ADD points int DEFAULT 7, ADD more int DEFAULT 8",
+  );
   await team.define(VIEWS.replace('"points"', '"points", "more"'));
   await team.equals("issues", "SELECT id, title, points, more FROM issues");
 });

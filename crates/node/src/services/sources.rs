@@ -63,6 +63,7 @@ pub(crate) enum SyncScope {
 pub(crate) struct SourceWatch {
     settings: Option<Source>,
     tables: watch::Sender<Arc<[SourceTable]>>,
+    definitions_text: watch::Sender<String>,
     /// The status, while this node is the one that reads.
     own: watch::Sender<Option<SourceStatus>>,
     /// The notices that the log does not store, by their topics.
@@ -95,6 +96,7 @@ impl SourceWatch {
         let watch = Self {
             settings,
             tables: watch::Sender::default(),
+            definitions_text: watch::Sender::default(),
             own: watch::Sender::default(),
             warnings: watch::Sender::default(),
             wal: watch::Sender::default(),
@@ -108,6 +110,7 @@ impl SourceWatch {
 
     /// Takes the tables of definitions that the node has accepted.
     pub(crate) fn define(&self, text: &str) {
+        self.definitions_text.send_replace(text.into());
         let tables: Arc<[_]> = sources::parse(text).unwrap_or_default().into();
         if self.owns_tables() && *self.tables.borrow() != tables {
             // The views of the new tables are not current, also before the worker notices them.

@@ -6,6 +6,7 @@
 
 mod array;
 mod batch;
+mod bindings;
 mod cancel;
 mod catalog;
 mod check;
@@ -30,6 +31,7 @@ mod snapshot;
 mod stream;
 mod table;
 mod values;
+mod view_texts;
 mod worker;
 
 pub use check::remove;

@@ -321,8 +321,8 @@ impl OpenBatch {
     fn report_notices(&self) {
         let mut all = Vec::new();
         for definition in &*self.definitions {
-            let notices =
-                self.state.tables.get(&definition.name).into_iter().flat_map(|it| &it.notices);
+            let Some(state) = self.state.tables.get(&definition.name) else { continue };
+            let notices = state.notices.iter().cloned().chain(state.bindings.notices());
             all.extend(notices.map(|notice| format!("{}: {notice}", definition.place())));
         }
         self.services.source.report(|status| status.notices = all);

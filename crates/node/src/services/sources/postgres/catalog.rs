@@ -7,7 +7,8 @@ use everview_protocol::definitions::sources::SourceTable;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::database::SourceDatabase;
+use super::bindings::ColumnBindings;
+use super::database::{ServerFacts, SourceDatabase};
 use super::error::SourceError;
 use super::shape::{PartShape, TableShape};
 use super::table::FollowedTable;
@@ -40,6 +41,8 @@ pub(super) struct CatalogEntry {
     keyless: Option<String>,
     /// Its entry in the publication.
     membership: Option<String>,
+    /// The number and the name of every column.
+    all_columns: Vec<(i16, String)>,
     columns: Vec<CatalogColumn>,
 }
 
@@ -65,13 +68,21 @@ pub(super) fn chosen_columns(definition: &SourceTable) -> Result<Vec<String>, So
     Ok(all)
 }
 
+/// Returns false for a column that names or orders rows or events.
+fn is_only_data(definition: &SourceTable, name: &String) -> Result<bool, SourceError> {
+    let mut without_data = definition.clone();
+    without_data.columns.clear();
+    Ok(!chosen_columns(&without_data)?.contains(name))
+}
+
 impl SourceDatabase {
     pub(super) async fn entry(
         &self,
         definition: &SourceTable,
+        columns: &[&str],
     ) -> Result<Option<CatalogEntry>, SourceError> {
         let (schema, name) = definition.table.split_once('.').unwrap_or(("", &definition.table));
-        let columns = json!(chosen_columns(definition)?).to_string();
+        let columns = json!(columns).to_string();
         let publication = self.publication_of(definition);
         self.ask(include_str!("catalog.sql"), &[schema, name, &columns, &publication]).await
     }
@@ -80,8 +91,11 @@ impl SourceDatabase {
     pub(super) async fn table(
         &self,
         definition: &SourceTable,
+        known: &ColumnBindings,
     ) -> Result<FollowedTable, SourceError> {
-        let Some(entry) = self.entry(definition).await? else {
+        let names = chosen_columns(definition)?;
+        let expected: Vec<_> = names.iter().map(|name| known.name_of(name)).collect();
+        let Some(entry) = self.entry(definition, &expected).await? else {
             return Err(unfit(
                 definition,
                 format!(
@@ -91,14 +105,22 @@ impl SourceDatabase {
                 ),
             ));
         };
-        if let Some(problem) =
-            entry.harm(definition, self.server.version).or_else(|| entry.wrong_key(definition))
+        let ServerFacts { system, timeline, database_oid, .. } = &self.server;
+        let origin = format!("{system}/{timeline}/{database_oid}/{}", entry.oid);
+        let bindings = known.next(origin, &names, &entry.all_columns);
+        if names.iter().map(|name| bindings.name_of(name)).ne(expected) {
+            return Box::pin(self.table(definition, &bindings)).await;
+        }
+        if let Some(problem) = entry
+            .harm(definition, self.server.version)
+            .or_else(|| entry.wrong_key(definition, &bindings))
         {
             return Err(unfit(definition, problem));
         }
-        let names = chosen_columns(definition)?;
-        let columns: Vec<CatalogColumn> =
-            names.iter().map(|name| entry.column(definition, name)).collect::<Result<_, _>>()?;
+        let columns: Vec<CatalogColumn> = names
+            .iter()
+            .map(|name| entry.column(definition, &bindings, name))
+            .collect::<Result<_, _>>()?;
         let identity =
             json!([self.server.timeline, entry.oid, entry.membership, entry.types, names]);
         let key = &columns[..definition.key.len()];
@@ -121,26 +143,13 @@ impl SourceDatabase {
             is_published: entry.membership.is_some(),
             sql_name: entry.name,
             columns,
+            bindings,
         })
-    }
-
-    /// Returns all tables as they are now, if they can be followed and read.
-    pub(super) async fn tables(
-        &self,
-        definitions: &[SourceTable],
-    ) -> Result<Vec<FollowedTable>, SourceError> {
-        let mut tables = Vec::new();
-        for definition in definitions {
-            let table = self.table(definition).await?;
-            table.check_grants()?;
-            tables.push(table);
-        }
-        Ok(tables)
     }
 
     /// Returns [`SourceError::Changed`] if a table has another shape now.
     pub(super) async fn check_unchanged(&self, table: &FollowedTable) -> Result<(), SourceError> {
-        match self.table(&table.definition).await {
+        match self.table(&table.definition, &table.bindings).await {
             Ok(now) if now.shape == table.shape => Ok(()),
             // The next session takes such a table out of the publication.
             Ok(_) | Err(SourceError::Table { .. }) => Err(SourceError::Changed),
@@ -172,8 +181,8 @@ impl CatalogEntry {
         }
     }
 
-    fn wrong_key(&self, definition: &SourceTable) -> Option<String> {
-        let key = definition.key.iter().cloned().collect();
+    fn wrong_key(&self, definition: &SourceTable, bindings: &ColumnBindings) -> Option<String> {
+        let key = definition.key.iter().map(|name| bindings.name_of(name).to_owned()).collect();
         let others =
             self.keys.iter().find(|keys| definition.layout.is_none() && !keys.contains(&key))?;
         Some(format!(
@@ -187,9 +196,14 @@ impl CatalogEntry {
     fn column(
         &self,
         definition: &SourceTable,
+        bindings: &ColumnBindings,
         name: &String,
     ) -> Result<CatalogColumn, SourceError> {
-        let problem = match self.columns.iter().find(|column| column.name == *name) {
+        let problem = match self.columns.iter().find(|column| column.name == bindings.name_of(name))
+        {
+            None if bindings.is_dropped(name) && is_only_data(definition, name)? => {
+                return Ok(CatalogColumn::dropped(name));
+            }
             None => format!("{} has no column `{name}`", self.name),
             Some(column) if column.is_generated => format!(
                 "PostgreSQL does not send the generated column `{name}`: compute it in a view"
@@ -197,7 +211,7 @@ impl CatalogEntry {
             Some(column) if column.is_nested() && definition.key.contains(name) => {
                 format!("expected single values in the key, found arrays or JSON in `{name}`")
             }
-            Some(column) => return Ok(column.clone()),
+            Some(column) => return Ok(column.named(name)),
         };
         Err(unfit(definition, problem))
     }

@@ -97,6 +97,9 @@ SELECT json_build_object(
         SELECT concat(r.oid, ' ', p.xmin)
         FROM pg_publication p JOIN pg_publication_rel r ON prpubid = p.oid
         WHERE pubname = $4::name AND prrelid = root.oid),
+    'all_columns', ARRAY(
+        SELECT json_build_array(attnum, attname) FROM pg_attribute
+        WHERE attrelid = root.oid AND attnum > 0 AND NOT attisdropped),
     'columns', (
         SELECT coalesce(json_agg(json_build_object(
             'name', attname,

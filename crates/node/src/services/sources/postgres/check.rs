@@ -3,6 +3,7 @@
 use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::definitions::sources::SourceTable;
 
+use super::bindings::ColumnBindings;
 use super::database::{SourceDatabase, address_of};
 use super::error::SourceError;
 use super::progress::{LatestRecord, SourceState};
@@ -75,7 +76,7 @@ impl SourceCheck {
         }
         let mut tables = Vec::new();
         for definition in definitions {
-            match database.table(definition).await {
+            match database.table(definition, &ColumnBindings::default()).await {
                 Ok(table) => {
                     self.passed.push(format!("{} fits {}", definition.place(), table.sql_name));
                     self.failures.extend(table.check_grants().err());
@@ -109,7 +110,13 @@ pub(crate) async fn check_draft(
             state.tables.get(&table.name).map(|known| known.check_key(table)).transpose()?;
         }
         let database = SourceDatabase::connect(source).await?;
-        database.publishing_sql(&database.tables(&tables).await?).await
+        let mut found = Vec::new();
+        for definition in &tables {
+            let table = database.table(definition, &state.bindings_of(definition)).await?;
+            table.check_grants()?;
+            found.push(table);
+        }
+        database.publishing_sql(&found).await
     };
     match checked.await {
         Err(SourceError::Table { place, problem }) => {

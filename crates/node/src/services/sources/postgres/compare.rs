@@ -1,6 +1,6 @@
 //! Compares the rows of one table with the log, and collects the events for what differs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::json::Json;
 use everview_core::{Key, NewEvent, Position, Timestamp, Value};
@@ -19,8 +19,9 @@ const PAGE: usize = 1_000;
 
 pub(super) struct TableComparison {
     time: Timestamp,
-    /// The keys of the log that no row has had so far.
-    unseen: BTreeSet<Key>,
+    /// The keys of the log that no row has had so far, by their streams. A stream has several if the key
+    /// has changed its type.
+    unseen: BTreeMap<String, Vec<Key>>,
 }
 
 impl TableComparison {
@@ -29,9 +30,11 @@ impl TableComparison {
         batch: &mut OpenBatch,
     ) -> Result<Self, SourceError> {
         logging::info!(table = table.name(), "a table of the source is compared with the log");
-        let mut unseen = BTreeSet::new();
+        let mut unseen: BTreeMap<_, Vec<_>> = BTreeMap::new();
         if !table.has_events() {
-            unseen = keys_in_log(table, batch).await?;
+            for key in keys_in_log(table, batch).await? {
+                unseen.entry(table.stream(&key)).or_insert_with(|| Vec::with_capacity(1)).push(key);
+            }
             batch.state_of(table).notices.clear();
         }
         Ok(Self { time: clock::now(), unseen })
@@ -51,7 +54,7 @@ impl TableComparison {
             let event = if table.has_events() {
                 batch.event_in(table, &cells)
             } else {
-                difference(table, &cells, &mut self.unseen, batch)?
+                self.difference(table, &cells, batch).await?
             };
             let Some(event) = event else { continue };
             let mut event = batch.complete(event, self.time);
@@ -73,31 +76,43 @@ impl TableComparison {
         table: &FollowedTable,
         batch: &mut OpenBatch,
     ) -> Result<(), SourceError> {
-        for key in self.unseen {
-            let event = batch.complete(table.deletion(&key), self.time);
+        self.delete(table, self.unseen.values().flatten(), batch).await
+    }
+
+    async fn delete(
+        &self,
+        table: &FollowedTable,
+        keys: impl IntoIterator<Item = &Key>,
+        batch: &mut OpenBatch,
+    ) -> Result<(), SourceError> {
+        for key in keys {
+            let event = batch.complete(table.deletion(key), self.time);
             batch.add(vec![event]).await?;
         }
         Ok(())
     }
-}
 
-/// Returns the event that a row needs, unless the log has it as it is.
-fn difference(
-    table: &FollowedTable,
-    cells: &[SourceCell<'_>],
-    unseen: &mut BTreeSet<Key>,
-    batch: &mut OpenBatch,
-) -> Result<Option<NewEvent>, SourceError> {
-    let max_bytes = batch.max_row_bytes;
-    let notices = &mut batch.state_of(table).notices;
-    let Some(key) = table.key(cells, notices) else { return Ok(None) };
-    let stream = table.stream(&key);
-    let data = table.row(cells, max_bytes, notices);
-    if !unseen.remove(&key[..]) {
-        return Ok(Some(table.change("inserted", stream, data)));
+    /// Returns the event that a row needs, unless the log has it as it is.
+    async fn difference(
+        &mut self,
+        table: &FollowedTable,
+        cells: &[SourceCell<'_>],
+        batch: &mut OpenBatch,
+    ) -> Result<Option<NewEvent>, SourceError> {
+        let max_bytes = batch.max_row_bytes;
+        let notices = &mut batch.state_of(table).notices;
+        let Some(key) = table.key(cells, notices) else { return Ok(None) };
+        let stream = table.stream(&key);
+        let data = table.row(cells, max_bytes, notices);
+        let known = self.unseen.remove(&stream).unwrap_or_default();
+        if !matches!(&known[..], [only] if only[..].cmp(&key).is_eq()) {
+            // The stream of a row must not end with the deletion of its former key.
+            self.delete(table, &known, batch).await?;
+            return Ok(Some(table.change("inserted", stream, data)));
+        }
+        let is_same = batch.last_row(&stream)?.is_some_and(|last| last == data);
+        Ok((!is_same).then(|| table.change("updated", stream, data)))
     }
-    let is_same = batch.last_row(&stream)?.is_some_and(|last| last == data);
-    Ok((!is_same).then(|| table.change("updated", stream, data)))
 }
 
 /// Returns the keys of a table's rows: those of its view, changed by the events that it lacks.

@@ -5,10 +5,12 @@ use std::time::{Duration, Instant};
 
 use everview_protocol::definitions::sources::SourceTable;
 
+use super::catalog::unfit;
 use super::error::SourceError;
 use super::progress::TableState;
 use super::session::SourceSession;
 use super::table::FollowedTable;
+use super::view_texts::ViewTexts;
 
 /// How often an unfit table is looked at. The guard cannot watch one that does not exist.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -22,7 +24,9 @@ impl SourceSession {
         let known = self.batch.state.tables.get(&definition.name);
         let examined = async {
             known.map(|state| state.check_key(definition)).transpose()?;
-            let table = self.database.table(definition).await?;
+            let table =
+                self.database.table(definition, &self.batch.state.bindings_of(definition)).await?;
+            self.check_dropped(&table)?;
             table.check_grants()?;
             // Before the publications exist, one error has the statements for all tables.
             if !table.is_published && !self.batch.state.publications.is_empty() {
@@ -36,6 +40,21 @@ impl SourceSession {
             }
             other => other.map(Ok),
         }
+    }
+
+    /// Refuses a NULL in place of a column that permissions read, since it may grant what the value denied.
+    fn check_dropped(&self, table: &FollowedTable) -> Result<(), SourceError> {
+        for column in table.columns.iter().filter(|column| column.is_dropped()) {
+            if let Some(view) = self.views.permission_reading(&table.definition, &column.name) {
+                let problem = format!(
+                    "{} has no column `{}`, which permissions may need in `{view}`: restore it, or \
+                     remove it from the definitions",
+                    table.sql_name, column.name
+                );
+                return Err(unfit(&table.definition, problem));
+            }
+        }
+        Ok(())
     }
 
     /// Takes the tables as they are now. Those whose rows may have changed without a message are stale.
@@ -60,16 +79,17 @@ impl SourceSession {
         let Some((definition, reason)) = self.unfit.iter().find(|(it, _)| is_needed(it)) else {
             return Ok(());
         };
-        let error = super::catalog::unfit(definition, reason);
+        let error = unfit(definition, reason);
         self.batch.write_isolated().await?;
         Err(error)
     }
 
     fn adopt(&mut self, mut table: FollowedTable) {
-        let FollowedTable { definition, shape, columns, .. } = &mut table;
+        let FollowedTable { definition, shape, columns, bindings, .. } = &mut table;
         let new = || TableState { key: definition.key.clone(), ..TableState::default() };
         let state = self.batch.state.tables.entry(definition.name.clone()).or_insert_with(new);
         state.shape.take_if(|known| !shape.continues(known));
+        state.bindings.clone_from(bindings);
         for column in columns {
             column.fixed_place = state.shape.as_ref().and_then(|it| column.shape.place_since(it));
         }
@@ -79,8 +99,14 @@ impl SourceSession {
         self.tables.push(table);
     }
 
-    /// Returns [`SourceError::Changed`] if an unfit table fits now, or has another fault.
+    /// Returns [`SourceError::Changed`] if a table has another fault than before, or none.
     pub(super) async fn check_fitness(&mut self) -> Result<(), SourceError> {
+        if self.definitions_text.has_changed().unwrap_or(false) {
+            self.views = ViewTexts::of(&self.definitions_text.borrow_and_update());
+            if self.tables.iter().any(|table| self.check_dropped(table).is_err()) {
+                return Err(SourceError::Changed);
+            }
+        }
         if self.fitness_checked.elapsed() < POLL_INTERVAL {
             return Ok(());
         }

@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::bindings::ColumnBindings;
 use super::catalog::unfit;
 use super::error::SourceError;
 use super::old_slots::{OldSlot, SlotPlace};
@@ -77,6 +78,14 @@ pub(super) struct TableState {
     /// True once its first copy is complete. A restored log makes that of a plain table again.
     pub(super) is_copied: bool,
     pub(super) notices: TableNotices,
+    #[serde(default)]
+    pub(super) bindings: ColumnBindings,
+}
+
+impl SourceState {
+    pub(super) fn bindings_of(&self, definition: &SourceTable) -> ColumnBindings {
+        self.tables.get(&definition.name).map(|it| it.bindings.clone()).unwrap_or_default()
+    }
 }
 
 impl TableState {

@@ -4,6 +4,7 @@ use everview_protocol::definitions::sources::{self, EventLayout};
 use serde::Deserialize;
 use toml::Value;
 
+use super::bindings::ColumnBindings;
 use super::catalog::chosen_columns;
 use super::database::SourceDatabase;
 use super::error::SourceError;
@@ -42,7 +43,7 @@ impl SourceDatabase {
             let parsed = sources::parse(&text)
                 .map_err(|_| SourceError::Unexpected("the name of a table"))?;
             for definition in parsed {
-                match self.table(&definition).await {
+                match self.table(&definition, &ColumnBindings::default()).await {
                     Ok(_) => lines.extend(text.lines().map(String::from)),
                     Err(error @ SourceError::Table { .. }) => lines.push(format!("# {error}")),
                     Err(error) => return Err(error),

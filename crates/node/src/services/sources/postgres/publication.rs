@@ -69,7 +69,7 @@ impl SourceDatabase {
             let Some(publication) = self.publication(&name).await? else { continue };
             let mut entries = Vec::new();
             for definition in definitions.iter().filter(|it| self.publication_of(it) == name) {
-                let entry = self.entry(definition).await?;
+                let entry = self.entry(definition, &[]).await?;
                 entries.extend(entry.map(|it| (it.oid, it.harm(definition, self.server.version))));
             }
             for (oid, table) in &publication.tables {

@@ -11,6 +11,7 @@ use everview_protocol::definitions::sources::SourceTable;
 use everview_protocol::wire::SourcePhase;
 use pg_walstream::format_lsn;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+use tokio::sync::watch;
 
 use super::batch::OpenBatch;
 use super::database::{SourceDatabase, address_of};
@@ -21,6 +22,7 @@ use super::progress::WalCursor;
 use super::reconcile::TableRepair;
 use super::slot::ReplicationSlot;
 use super::table::FollowedTable;
+use super::view_texts::ViewTexts;
 use crate::platform::logging;
 use crate::services::sources::Source;
 
@@ -30,6 +32,8 @@ pub(super) struct SourceSession {
     /// The other tables of the definitions, each with the reason why it cannot be followed.
     pub(super) unfit: Vec<(SourceTable, String)>,
     pub(super) fitness_checked: Instant,
+    pub(super) definitions_text: watch::Receiver<String>,
+    pub(super) views: ViewTexts,
     pub(super) repair: Option<TableRepair>,
     /// When the tables whose repair has failed are tried again, by their indexes.
     pub(super) retries: BTreeMap<usize, tokio::time::Instant>,
@@ -52,11 +56,15 @@ pub(super) async fn run(mut batch: OpenBatch) -> Result<Infallible, SourceError>
     database.identify().await?;
     let database = Arc::new(database);
     let (cleared, cleared_slots) = unbounded_channel();
+    let mut definitions_text = services.source.definitions_text.subscribe();
+    let views = ViewTexts::of(&definitions_text.borrow_and_update());
     let mut session = SourceSession {
         database: Arc::clone(&database),
         tables: Vec::new(),
         unfit: Vec::new(),
         fitness_checked: Instant::now(),
+        definitions_text,
+        views,
         repair: None,
         retries: BTreeMap::new(),
         batch,

@@ -7,6 +7,7 @@ use everview_core::json::{Json, quote};
 use everview_core::{EventParser, NewEvent, RefuseReason, Value, quote_name};
 use everview_protocol::definitions::sources::SourceTable;
 
+use super::bindings::ColumnBindings;
 use super::error::SourceError;
 use super::shape::TableShape;
 use super::values::{CatalogColumn, ConversionLoss, json_in};
@@ -25,6 +26,7 @@ pub(super) struct FollowedTable {
     pub(super) sql_name: String,
     /// The columns that are read, those of the key first.
     pub(super) columns: Vec<CatalogColumn>,
+    pub(super) bindings: ColumnBindings,
     pub(super) shape: TableShape,
     pub(super) is_own: bool,
     pub(super) is_published: bool,
@@ -78,7 +80,8 @@ impl FollowedTable {
 
     /// Returns the query for all its rows. With `as_hex`, the server checks the encoding of no value.
     pub(super) fn select(&self, as_hex: bool) -> String {
-        let value = |column: &CatalogColumn| match quote_name(&column.name) {
+        let value = |column: &CatalogColumn| match quote_name(self.bindings.name_of(&column.name)) {
+            _ if column.is_dropped() => "NULL".into(),
             name if as_hex => format!(
                 "CASE num_nulls({name}) WHEN 0 THEN encode(convert_to(concat({name}), 'SQL_ASCII'), 'hex') END"
             ),
@@ -86,7 +89,7 @@ impl FollowedTable {
         };
         let columns: Vec<_> = self.columns.iter().map(value).collect();
         let order = self.definition.layout.iter().flat_map(|layout| &layout.order);
-        let order: Vec<_> = order.map(|column| quote_name(column)).collect();
+        let order: Vec<_> = order.map(|column| quote_name(self.bindings.name_of(column))).collect();
         let sorted = if order.is_empty() { "" } else { "ORDER BY" };
         format!(
             "SELECT {} FROM {} {sorted} {}",

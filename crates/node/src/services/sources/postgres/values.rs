@@ -16,7 +16,7 @@ const DIGITS: usize = 38;
 const PLACES: usize = 18;
 
 /// A column as `catalog.sql` describes it.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Default, Deserialize)]
 pub(super) struct CatalogColumn {
     pub(super) name: String,
     pub(super) shape: ColumnShape,
@@ -34,7 +34,7 @@ pub(super) struct CatalogColumn {
     pub(super) is_readable: bool,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "u32")]
 enum ValueKind {
     Boolean,
@@ -42,6 +42,7 @@ enum ValueKind {
     Json,
     Date,
     Time,
+    #[default]
     Text,
 }
 
@@ -82,6 +83,20 @@ pub(super) enum ConversionLoss {
 }
 
 impl CatalogColumn {
+    pub(super) fn dropped(name: &str) -> Self {
+        Self::default().named(name)
+    }
+
+    /// Returns it under its name in the definitions.
+    pub(super) fn named(&self, name: &str) -> Self {
+        Self { name: name.into(), ..self.clone() }
+    }
+
+    /// The columns of a table are numbered from 1.
+    pub(super) const fn is_dropped(&self) -> bool {
+        self.shape.number == 0
+    }
+
     /// Returns true if a value has a label that was renamed since.
     pub(super) fn has_old_label(&self, text: &str) -> bool {
         !self.labels.is_empty() && self.has_old_label_within(self.arrays, text)

@@ -46,10 +46,13 @@ impl<'a> SentChange<'a> {
         let places = places(table, sent)?;
         let values = |tuple: Option<&'a TupleData>| {
             let Some(tuple) = tuple else { return Some(None) };
-            let value = |place: &usize| match tuple.get_column(*place)? {
-                value if value.is_unchanged() => Some(SentValue::Unchanged),
-                value if value.is_null() => Some(SentValue::Null),
-                value => Some(SentValue::Text(value.as_bytes().into())),
+            let value = |place: &Option<usize>| {
+                let Some(place) = place else { return Some(SentValue::Null) };
+                Some(match tuple.get_column(*place)? {
+                    value if value.is_unchanged() => SentValue::Unchanged,
+                    value if value.is_null() => SentValue::Null,
+                    value => SentValue::Text(value.as_bytes().into()),
+                })
             };
             places.iter().map(value).collect::<Option<_>>().map(Some)
         };
@@ -129,15 +132,19 @@ impl RowChange<'_> {
 }
 
 /// Returns the places of a table's columns among those that are sent, if it had them at that time.
-fn places(table: &FollowedTable, sent: &[ColumnInfo]) -> Option<Vec<usize>> {
+/// A dropped column has none.
+fn places(table: &FollowedTable, sent: &[ColumnInfo]) -> Option<Vec<Option<usize>>> {
     let key_length = table.definition.key.len();
     let places = table.columns.iter().enumerate().map(|(index, column)| {
-        let place =
-            column.fixed_place.or_else(|| sent.iter().position(|it| *it.name == column.name))?;
+        if column.is_dropped() {
+            return Some(None);
+        }
+        let name = table.bindings.name_of(&column.name);
+        let place = column.fixed_place.or_else(|| sent.iter().position(|it| *it.name == *name))?;
         let found = sent.get(place)?;
         let has_type =
             column.shape.has_type(found.type_id) || table.is_outbox() && !column.is_array();
-        (has_type && (key_length <= index || found.is_key())).then_some(place)
+        (has_type && (key_length <= index || found.is_key())).then_some(Some(place))
     });
     places.collect()
 }
