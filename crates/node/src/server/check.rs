@@ -213,7 +213,7 @@ impl Server {
 #[cfg(feature = "postgres")]
 fn check_source(source: Option<&Source>, definitions: &str, report: &mut CheckReport) {
     let Some(tables) = report.unless_failed(sources::parse(definitions)) else { return };
-    let found = postgres::check(source, &tables);
+    let found = postgres::check(source, &tables, definitions);
     report.0.extend(found.passed.into_iter().map(CheckResult::Passed));
     report.0.extend(found.notes.into_iter().map(CheckResult::Note));
     report.0.extend(found.failures.iter().map(|error| CheckResult::Failed(error.to_string())));

@@ -8,14 +8,15 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use everview_core::{
-    Clause, Engine, Mapping, TableDefinition, Unmatched, ViewDefinition, quote_name,
+    Clause, Engine, Mapping, TableDefinition, Unmatched, Value, ViewDefinition, quote_name,
+    sql_literal,
 };
 
 use super::DefinitionsError;
 use super::tree::{self, KnownFields, TreeNode, UnplacedError};
 use crate::wire::AUDIT_TYPE;
 
-pub(super) const TABLE: [&str; 5] = ["key", "columns", "table", "indexes", "group"];
+pub(super) const TABLE: [&str; 6] = ["key", "columns", "table", "indexes", "group", "json"];
 const EVENTS: [&str; 6] = ["layout", "map", "columns", "order", "tenant", "table"];
 
 /// A table of the database.
@@ -162,6 +163,11 @@ fn read(file: &TreeNode<'_>) -> Result<Vec<SourceTable>, UnplacedError> {
             let key = names(fields, "key")?;
             let mut columns = names(fields, "columns")?;
             columns.retain(|column| !key.contains(column));
+            if let Some(other) = names(fields, "json")?.iter().find(|it| !columns.contains(it)) {
+                return Err(wrong(&format!(
+                    "expected only names of `columns` in `json`, found `{other}`: list it there too"
+                )));
+            }
             let table = fields.text("table")?.unwrap_or_else(|| name.into());
             let layout = (part == "events").then(|| layout(node, fields)).transpose()?;
             all.push(SourceTable { name: name.into(), table, key, columns, layout });
@@ -215,10 +221,16 @@ pub(super) fn view(
     for column in fields.need("key")?.one_or_list()? {
         table.key.push(field(&column));
     }
+    let nested = names(fields, "json")?;
     let mut written = Clause::default();
     for column in fields.need("columns")?.one_or_list()? {
-        let value = field(&column);
+        let mut value = field(&column);
         if !table.key.contains(&value) {
+            if nested.contains(&column) {
+                // `data.NAME` would not tell the string "[1]" from a list.
+                value = ["json(nullif(data -> ", &sql_literal(&Value::text(&column)), ", 'null'))"]
+                    .concat();
+            }
             written.set.push((column, value));
         }
     }

@@ -217,6 +217,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "source-reactions.test.mjs",
         "source-random.test.mjs",
         "source-stale.test.mjs",
+        "source-types.test.mjs",
         "start.test.mjs",
         "transactions.test.mjs",
         "update.test.mjs",

@@ -16,10 +16,12 @@ use super::views::BuildProgress;
 use crate::http::middleware::authorization::{CallerName, IsLimited, NoOperator};
 use crate::http::middleware::preconditions::precondition;
 use crate::http::{Problem, to_its_end};
-use crate::node::{Node, Publication, ReplaceError, for_viewers, hides_parts};
+use crate::node::{Publication, ReplaceError, for_viewers, hides_parts};
 use crate::platform::logging;
 use crate::rules::{AppModule, RulesError};
 use crate::services::Services;
+#[cfg(feature = "postgres")]
+use crate::services::sources::postgres::with_column_types;
 use crate::writer::WriteError;
 
 /// How long a request waits for its views, so that it can tell whether they could be built.
@@ -37,6 +39,11 @@ pub(super) struct DefinitionsQuery {
     #[serde(default)]
     #[param(example = true)]
     original: bool,
+    /// True to declare the types that the columns of plain tables have in the database. Such a text is for
+    /// generating the types of a program, and has no version.
+    #[serde(default)]
+    #[param(example = false)]
+    types: bool,
 }
 
 /// The parts of definitions that were sent as JSON.
@@ -62,12 +69,16 @@ pub(super) struct DefinitionsFile {
     responses((status = 200, description = "The definitions, in TOML or JSON. `ETag` is their version", content((String = "application/toml"), (DefinitionsFile = "application/json"))))
 )]
 pub(crate) async fn definitions(
-    State(node): State<Arc<Node>>,
-    Query(DefinitionsQuery { original }): Query<DefinitionsQuery>,
+    State(services): State<Arc<Services>>,
+    Query(DefinitionsQuery { original, types }): Query<DefinitionsQuery>,
     IsLimited(is_limited): IsLimited,
     NoOperator(is_no_operator): NoOperator,
 ) -> Response {
-    let (text, version) = node.versioned_definitions(original, is_limited).await;
+    let (text, version) = services.node.versioned_definitions(original && !types, is_limited).await;
+    #[cfg(feature = "postgres")]
+    if types && let Some(typed) = with_column_types(&services, &text).await {
+        return as_file(typed, None);
+    }
     as_file(if original && is_no_operator { for_viewers(text) } else { text }, version)
 }
 

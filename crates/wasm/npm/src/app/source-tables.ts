@@ -12,6 +12,8 @@ export interface SourceTable {
   columns: readonly string[];
   /** Its name in the database, such as `billing.invoices`, if that is another one. */
   table?: string | undefined;
+  /** The columns whose arrays and JSON reach programs as values, and not as strings. */
+  json?: readonly string[] | undefined;
   indexes?: readonly Names[] | undefined;
   /** The column with the group that may read a row. */
   group?: string | undefined;

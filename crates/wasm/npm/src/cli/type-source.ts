@@ -28,7 +28,7 @@ const TIMEOUT_MS = 30_000;
 /** Reads a node, a module or a definitions file. `out` is the file that will have the types. */
 export async function readTypeSource(source: string, out: string): Promise<TypeSource> {
   if (/^https?:\/\//.test(source)) {
-    const [text, listed] = await Promise.all([get(source, "definitions"), get(source, "commands")]);
+    const [text, listed] = await Promise.all([get(source, "definitions?types=true"), get(source, "commands")]);
     return { definitions: definitionsOf(text), commands: JSON.parse(listed).commands };
   }
   const path = resolve(source);

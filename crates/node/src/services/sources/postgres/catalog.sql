@@ -113,6 +113,16 @@ SELECT json_build_object(
             'labels', ARRAY(
                 SELECT enumlabel FROM pg_enum WHERE enumtypid = base.oid ORDER BY enumsortorder),
             'value_oid', base.oid::int8,
+            'type_name', format_type(base.oid, NULL),
+            'collation', (
+                SELECT CASE WHEN NOT collisdeterministic THEN 'loose'
+                    WHEN coalesce(place ->> 'colliculocale', place ->> 'colllocale', place ->> 'collcollate',
+                        place ->> 'daticulocale', place ->> 'datlocale', place ->> 'datcollate')
+                        !~* '^(C|POSIX|C[.]UTF-?8|PG_UNICODE_FAST)$' THEN 'linguistic' END
+                -- The columns with the locale differ between releases.
+                FROM pg_collation c, pg_database d,
+                    LATERAL (SELECT CASE collprovider WHEN 'd' THEN to_jsonb(d) ELSE to_jsonb(c) END) l (place)
+                WHERE c.oid = attcollation AND datname = current_database()),
             'arrays', arrays,
             'delimiter', (SELECT typdelim FROM pg_type WHERE oid = base.oid),
             'is_generated', attgenerated <> '',

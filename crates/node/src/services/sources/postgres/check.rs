@@ -6,8 +6,10 @@ use everview_protocol::definitions::sources::SourceTable;
 use super::bindings::ColumnBindings;
 use super::database::{SourceDatabase, address_of};
 use super::error::SourceError;
+use super::meaning;
 use super::progress::{LatestRecord, SourceState};
 use super::replication::ReplicationConnection;
+use super::view_texts::ViewTexts;
 use crate::cluster::store::block_on;
 use crate::log::metadata::SOURCE_STATES;
 use crate::platform::logging;
@@ -25,10 +27,14 @@ pub(crate) struct SourceCheck {
 }
 
 /// Returns what a node would find, without changing anything. The call blocks.
-pub(crate) fn check(source: Option<&Source>, definitions: &[SourceTable]) -> SourceCheck {
+pub(crate) fn check(
+    source: Option<&Source>,
+    definitions: &[SourceTable],
+    text: &str,
+) -> SourceCheck {
     let mut found = SourceCheck::default();
     let last_error = match source {
-        Some(source) => block_on(found.examine(source, definitions)).err(),
+        Some(source) => block_on(found.examine(source, definitions, text)).err(),
         None => (!definitions.is_empty()).then_some(SourceError::NoDatabase),
     };
     found.failures.extend(last_error);
@@ -40,6 +46,7 @@ impl SourceCheck {
         &mut self,
         source: &Source,
         definitions: &[SourceTable],
+        text: &str,
     ) -> Result<(), SourceError> {
         self.notes.extend(address_of(source)?.refusals);
         let database = SourceDatabase::connect(source).await?;
@@ -85,6 +92,7 @@ impl SourceCheck {
                 Err(error) => self.failures.push(error),
             }
         }
+        self.notes.extend(meaning::notices(&ViewTexts::of(text), &tables));
         let sql = database.publishing_sql(&tables).await?;
         if !sql.is_empty() {
             self.notes.push(format!("the node will run: {sql}"));

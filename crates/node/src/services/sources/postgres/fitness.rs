@@ -7,6 +7,7 @@ use everview_protocol::definitions::sources::SourceTable;
 
 use super::catalog::unfit;
 use super::error::SourceError;
+use super::meaning;
 use super::progress::TableState;
 use super::session::SourceSession;
 use super::table::FollowedTable;
@@ -70,6 +71,7 @@ impl SourceSession {
                 }
             }
         }
+        self.report_meanings();
         // Only the slot has the deleted rows of an outbox, so the stream must not pass them.
         let is_needed = |definition: &SourceTable| {
             self.tables.is_empty()
@@ -84,12 +86,19 @@ impl SourceSession {
         Err(error)
     }
 
+    fn report_meanings(&self) {
+        self.batch.services.source.warn("meanings", meaning::notices(&self.views, &self.tables));
+    }
+
     fn adopt(&mut self, mut table: FollowedTable) {
         let FollowedTable { definition, shape, columns, bindings, .. } = &mut table;
         let new = || TableState { key: definition.key.clone(), ..TableState::default() };
         let state = self.batch.state.tables.entry(definition.name.clone()).or_insert_with(new);
         state.shape.take_if(|known| !shape.continues(known));
         state.bindings.clone_from(bindings);
+        let types =
+            columns.iter().filter_map(|it| Some((it.name.clone(), it.view_type()?.name().into())));
+        state.types = types.collect();
         for column in columns {
             column.fixed_place = state.shape.as_ref().and_then(|it| column.shape.place_since(it));
         }
@@ -103,6 +112,7 @@ impl SourceSession {
     pub(super) async fn check_fitness(&mut self) -> Result<(), SourceError> {
         if self.definitions_text.has_changed().unwrap_or(false) {
             self.views = ViewTexts::of(&self.definitions_text.borrow_and_update());
+            self.report_meanings();
             if self.tables.iter().any(|table| self.check_dropped(table).is_err()) {
                 return Err(SourceError::Changed);
             }

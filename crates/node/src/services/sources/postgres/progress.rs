@@ -80,6 +80,9 @@ pub(super) struct TableState {
     pub(super) notices: TableNotices,
     #[serde(default)]
     pub(super) bindings: ColumnBindings,
+    /// The names of the types that its columns have in its view.
+    #[serde(default)]
+    pub(super) types: BTreeMap<String, String>,
 }
 
 impl SourceState {

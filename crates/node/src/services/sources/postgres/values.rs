@@ -1,7 +1,7 @@
 //! Turns the texts of `PostgreSQL` into JSON, alike for the copy and the stream.
 
 use everview_core::json::{Json, MAX_DEPTH, quote};
-use everview_core::{Decimal, Timestamp, Value};
+use everview_core::{ColumnType, Decimal, Timestamp, Value};
 use serde::Deserialize;
 use tokio_postgres::types::Type;
 
@@ -27,6 +27,10 @@ pub(super) struct CatalogColumn {
     pub(super) labels: Vec<String>,
     #[serde(rename = "value_oid")]
     kind: ValueKind,
+    /// The type of its single values, as SQL writes it.
+    pub(super) type_name: String,
+    /// None unless texts are compared otherwise than by their code points.
+    pub(super) collation: Option<TextCollation>,
     /// The number of array types around its values.
     arrays: u8,
     delimiter: char,
@@ -44,6 +48,14 @@ enum ValueKind {
     Time,
     #[default]
     Text,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum TextCollation {
+    Linguistic,
+    /// Different texts may also be equal.
+    Loose,
 }
 
 impl From<u32> for ValueKind {
@@ -115,6 +127,23 @@ impl CatalogColumn {
 
     pub(super) const fn is_array(&self) -> bool {
         0 < self.arrays
+    }
+
+    /// Returns the type of its values in a view, if they have one.
+    pub(super) fn view_type(&self) -> Option<ColumnType> {
+        Some(match self.kind {
+            _ if self.is_array() => ColumnType::Text,
+            ValueKind::Json => return None,
+            ValueKind::Boolean => ColumnType::Boolean,
+            ValueKind::Number
+                if matches!(&*self.type_name, "smallint" | "integer" | "bigint" | "oid") =>
+            {
+                ColumnType::Integer
+            }
+            ValueKind::Number => ColumnType::Decimal,
+            ValueKind::Time => ColumnType::Time,
+            ValueKind::Date | ValueKind::Text => ColumnType::Text,
+        })
     }
 
     pub(super) fn is_nested(&self) -> bool {

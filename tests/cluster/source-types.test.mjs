@@ -1,0 +1,102 @@
+// Views over the columns of a source, against what PostgreSQL answers to the same SQL.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
+
+import { Team } from "./source.mjs";
+import { Dice } from "./together/dice.mjs";
+
+/** Types that need no notice. */
+const PLAIN = {
+  int: ["9", "10", "-1"],
+  numeric: ["1.50", "1.5", "10", "9"],
+  float8: ["0.1", "1e10", "-0", "0"],
+  'text COLLATE "C"': ["a", "B", "é", "a "],
+  date: ["2026-01-02", "0999-12-31", "2026-10-01"],
+  timestamptz: [
+    "2026-01-02 03:04:05+00",
+    "2026-01-02 03:04:05.000001+00",
+    "2026-01-02 04:04:05+01",
+    "2026-01-02 03:04:05.1+00",
+  ],
+  timestamp: ["2026-01-02 03:04:05", "2026-01-02 03:04:05.0001", "2026-01-02"],
+};
+const OTHERS = {
+  rating: ["PG-13", "G", "NC-17", "R"],
+  float4: ["0.1", "2"],
+  'text COLLATE "und-x-icu"': ["a", "B", "é", "z"],
+  citext: ["a", "A", "B"],
+  "char(3)": ["a", "a ", "b"],
+  uuid: ["A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11", "00eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"],
+  interval: ["1 day", "24 hours", "10 days", "2 days"],
+  time: ["9:00", "10:00:00.5"],
+  timetz: ["10:00+02", "09:00+00"],
+  inet: ["192.0.2.9", "192.0.2.10"],
+  money: ["9", "10"],
+  bytea: ["a", "ab"],
+  "int[]": ["{9}", "{10}", "{9,1}"],
+  int4range: ["[9,10]", "[10,12)"],
+  jsonb: ['{"a":1.0}', '{"a":1}', "[9]", "[10]"],
+};
+
+const queries = (table, constant) => [
+  `SELECT id FROM ${table} WHERE v = ${constant}`,
+  `SELECT id FROM ${table} WHERE id > 0 AND ${constant} <= v`,
+  `SELECT id FROM ${table} ORDER BY v DESC, id`,
+  `SELECT id, v FROM ${table} ORDER BY 2, 1`,
+  `SELECT id FROM (SELECT id, v AS w FROM ${table}) AS s ORDER BY w, id`,
+  `SELECT rank() OVER (ORDER BY v) * 100 + id AS id FROM ${table} ORDER BY 1`,
+  `SELECT count(DISTINCT v) AS id FROM ${table}`,
+  `SELECT min(id) AS id FROM ${table} GROUP BY v ORDER BY 1`,
+  `SELECT count(*) AS id FROM ${table} a JOIN ${table} b ON a.v = b.v`,
+  `SELECT id, v FROM ${table} WHERE v IS NOT NULL ORDER BY id`,
+];
+
+test("a view has the rows that PostgreSQL has, or a notice", async (context) => {
+  const dice = new Dice("types");
+  const team = await new Team().open(
+    context,
+    "CREATE EXTENSION citext; CREATE TYPE rating AS ENUM ('G', 'PG-13', 'R', 'NC-17')",
+  );
+  const definitions = { tables: {}, views: {} };
+  const cases = [];
+  for (const [index, [type, values]] of Object.entries({ ...PLAIN, ...OTHERS }).entries()) {
+    const table = `t${index}`;
+    const rows = dice.shuffled([...values, ...values]).map((value, at) => `(${at + 1}, '${value}')`);
+    await team.sql(`CREATE TABLE ${table} (id int PRIMARY KEY, v ${type}); INSERT INTO ${table} VALUES ${rows}`);
+    definitions.tables[table] = { key: "id", columns: ["v"] };
+    for (const sql of queries(table, /^(int|numeric|float.)$/.test(type) ? values[0] : `'${values[0]}'`)) {
+      const view = `q${cases.length}`;
+      definitions.views[view] = { sql };
+      cases.push({ view, type, sql });
+    }
+  }
+  await team.serve(JSON.stringify(definitions));
+  await team.synced();
+
+  const notices = (await team.source()).notices.join();
+  const ids = (rows) => rows.map(({ id }) => Number(id));
+  const faults = [];
+  for (const { view, type, sql } of cases) {
+    const isTold = notices.includes(`\`${view}\``);
+    if (isTold && (type in PLAIN || /NOT NULL/.test(sql))) faults.push(`needless notice, ${type}: ${sql}`);
+    if (!isTold && !isDeepStrictEqual(ids(await team.rows(view)), ids(await team.sql(sql))))
+      faults.push(`${type}: ${sql}`);
+  }
+  assert.deepEqual(faults, []);
+});
+
+test("arrays and JSON are values if a table asks for it, and the columns have their types", async (context) => {
+  const team = await new Team().open(
+    context,
+    `CREATE TABLE a (id int PRIMARY KEY, done bool, tags text[], "it's.j" jsonb, old int[]);
+    INSERT INTO a VALUES (1, true, '{x}', '"[1]"', '{1}'), (2, NULL, NULL, '{"a":[1]}', NULL)`,
+  );
+  const node =
+    await team.serve(`tables.a = { key = "id", columns = ["done", "tags", "it's.j", "old"], json = ["tags", "it's.j"] }
+    views.untagged.sql = "SELECT id FROM a WHERE tags IS NULL"`);
+  await team.equals("a", `SELECT id, done, tags, "it's.j", to_json(old)::text AS old FROM a`);
+  await team.equals("untagged", "SELECT id FROM a WHERE tags IS NULL");
+  assert.match((await node.ask("/definitions?types=true")).text, /id.*"integer".*done.*"boolean"/s);
+});
