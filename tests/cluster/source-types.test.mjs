@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
-import { Team } from "./source.mjs";
+import { large, Team } from "./source.mjs";
 import { Dice } from "./together/dice.mjs";
 
 /** Types that need no notice. */
@@ -99,4 +99,35 @@ test("arrays and JSON are values if a table asks for it, and the columns have th
   await team.equals("a", `SELECT id, done, tags, "it's.j", to_json(old)::text AS old FROM a`);
   await team.equals("untagged", "SELECT id FROM a WHERE tags IS NULL");
   assert.match((await node.ask("/definitions?types=true")).text, /id.*"integer".*done.*"boolean"/s);
+});
+
+test("only rows that meet `where` reach the log, and a slice names them by a column", async (context) => {
+  const dice = new Dice("where");
+  const team = await new Team().open(
+    context,
+    `CREATE TABLE files (folder text, id serial, n int, body text, PRIMARY KEY (folder, id));
+    INSERT INTO files (folder, n, body) SELECT 'a/b', g, CASE g WHEN 1 THEN ${large(9)} END FROM generate_series(0, 9) g`,
+  );
+  const views = (where, stream) => `slices.streams = "SELECT ${stream}, folder FROM files"
+    tables.files = { key = ["folder", "id"], columns = ["n", "body"], stream = "stream", where = "${where}" }`;
+  const same = (where) => team.equals("files", `SELECT *, 'files/a%2Fb/' || id AS stream FROM files WHERE ${where}`);
+  const node = await team.serve(views("n % 2 = 0", "'files/' || folder || '/' || id AS name"));
+  const notices = async () => (await node.ask("/views")).notices.join();
+  await same("n % 2 = 0");
+  assert.match(await notices(), /streams that do not exist: 5/);
+  for (let round = 0; round < 20; round += 1) {
+    const change = dice.pick(["n = n + 1", "n = n + 2", "id = DEFAULT", "id = DEFAULT, n = n + 1"]);
+    await team.sql(`UPDATE files SET ${change} WHERE id % 3 = ${dice.below(3)};
+      INSERT INTO files (folder, n) VALUES ('a/b', nullif(${dice.below(4)}, 0)); DELETE FROM files WHERE id = ${round + 9}`);
+    await same("n % 2 = 0");
+  }
+  const shown = new Set();
+  for (const { type, subject, data } of await team.events()) {
+    assert.equal(shown.delete(subject), type !== "files.inserted");
+    if (type !== "files.deleted") assert.ok(shown.add(subject) && data.n % 2 === 0);
+  }
+  await team.define(views("n > 3", "stream"));
+  await same("n > 3");
+  assert.doesNotMatch(await notices(), /do not exist/);
+  assert.match(team.check(views("size > 3", "stream")).stdout, /failed.*`where`.*size/);
 });

@@ -65,6 +65,30 @@ impl ViewsNotice {
     }
 }
 
+/// Each row of a source has a stream. So if permissions come from such rows alone, or name the streams of
+/// a table, a stream without events is a name that was built wrongly.
+fn missing_streams(engine: &Engine, slices: &Slices) -> Option<ViewsNotice> {
+    let is_table = |name: &str| sources::is_table_view(engine, name);
+    engine.views().map(View::name).find(|name| is_table(name))?;
+    let basis = engine.basis(&[slices::STREAMS, slices::READERS, slices::EVERYONE]);
+    let has_only_tables = basis
+        .names()
+        .filter_map(|name| engine.view(name))
+        .all(|it| it.is_derived() || is_table(it.name()));
+    let state = slices.state();
+    let mut missing = state.index.as_ref()?.empty_streams().filter(|stream| {
+        has_only_tables || stream.split_once('/').is_some_and(|(table, _)| is_table(table))
+    });
+    let first = missing.next()?;
+    let line = "slices name streams that do not exist";
+    let text = format!(
+        "{line}: {}, such as `{first}`. To name the rows of a table, give it `stream = \"stream\"` \
+         and select that column",
+        1 + missing.count()
+    );
+    Some(ViewsNotice { name: line.into(), text, line: format!("{line}: see /views") })
+}
+
 fn found(engine: &Engine, slices: &Slices, ambiguities: &[VersionAmbiguity]) -> Vec<ViewsNotice> {
     let refused = engine.build_error().map(|error| {
         let text = format!("the new definitions were not applied: {error}");
@@ -113,7 +137,12 @@ fn found(engine: &Engine, slices: &Slices, ambiguities: &[VersionAmbiguity]) -> 
     let closed = closed.map(|(name, text)| ViewsNotice { name, text, line: line.into() });
     let ambiguous = ambiguities.iter().filter(|it| it.occurs_in(engine.log()));
     let ambiguous = ambiguous.map(|it| ViewsNotice::plain(it.notice.clone(), it.notice.clone()));
-    let first = refused.into_iter().chain(closed).chain(differing).chain(ambiguous);
+    let first = refused
+        .into_iter()
+        .chain(closed)
+        .chain(missing_streams(engine, slices))
+        .chain(differing)
+        .chain(ambiguous);
     first.chain(warnings).chain(unmatched).chain(left_out).chain(stale).take(MAX_NOTICES).collect()
 }
 

@@ -16,7 +16,8 @@ use super::DefinitionsError;
 use super::tree::{self, KnownFields, TreeNode, UnplacedError};
 use crate::wire::AUDIT_TYPE;
 
-pub(super) const TABLE: [&str; 6] = ["key", "columns", "table", "indexes", "group", "json"];
+pub(super) const TABLE: [&str; 8] =
+    ["key", "columns", "table", "indexes", "group", "json", "stream", "where"];
 const EVENTS: [&str; 6] = ["layout", "map", "columns", "order", "tenant", "table"];
 
 /// A table of the database.
@@ -33,6 +34,8 @@ pub struct SourceTable {
     pub columns: Vec<String>,
     /// The meaning of the columns, if each row is an event.
     pub layout: Option<EventLayout>,
+    /// The condition in SQL without which a row does not reach the log.
+    pub condition: Option<String>,
 }
 
 /// The places of an event's parts in a row.
@@ -168,9 +171,17 @@ fn read(file: &TreeNode<'_>) -> Result<Vec<SourceTable>, UnplacedError> {
                     "expected only names of `columns` in `json`, found `{other}`: list it there too"
                 )));
             }
+            if let Some(taken) =
+                fields.text("stream")?.filter(|it| key.contains(it) || columns.contains(it))
+            {
+                return Err(wrong(&format!(
+                    "expected the name of a new column as `stream`, found `{taken}`: choose another one"
+                )));
+            }
+            let condition = fields.text("where")?;
             let table = fields.text("table")?.unwrap_or_else(|| name.into());
             let layout = (part == "events").then(|| layout(node, fields)).transpose()?;
-            all.push(SourceTable { name: name.into(), table, key, columns, layout });
+            all.push(SourceTable { name: name.into(), table, key, columns, layout, condition });
         }
     }
     Ok(all)
@@ -233,6 +244,9 @@ pub(super) fn view(
             }
             written.set.push((column, value));
         }
+    }
+    if let Some(column) = fields.text("stream")? {
+        written.set.push((column, "subject".into()));
     }
     table.on.push((written_types(name), written));
     table.on.push((name.to_owned() + ".deleted", Clause { delete: true, ..Clause::default() }));

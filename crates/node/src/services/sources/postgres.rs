@@ -26,6 +26,7 @@ mod proposal;
 mod publication;
 mod reconcile;
 mod replication;
+mod row_filter;
 mod session;
 mod shape;
 mod slot;

@@ -84,6 +84,13 @@ impl SliceIndex {
         Some(&mut self.streams[number]).filter(|stream| stream.lacks_version)
     }
 
+    /// Returns the streams that relations name, and that have no event.
+    pub(crate) fn empty_streams(&self) -> impl Iterator<Item = &str> {
+        let streams =
+            self.streams.iter().filter(|it| it.has_rows && !it.lacks_version && it.version == 0);
+        streams.map(|stream| &*stream.name)
+    }
+
     /// Returns the streams that have got rows and still lack their versions.
     pub(crate) fn take_entering(&mut self) -> Vec<Arc<str>> {
         let streams = take(&mut self.entering).into_iter().map(|number| &self.streams[number]);

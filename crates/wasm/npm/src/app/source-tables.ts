@@ -14,6 +14,10 @@ export interface SourceTable {
   table?: string | undefined;
   /** The columns whose arrays and JSON reach programs as values, and not as strings. */
   json?: readonly string[] | undefined;
+  /** The name of a further column with each row's stream, for permissions. */
+  stream?: string | undefined;
+  /** A condition in SQL on the listed columns. Other rows do not reach the log. */
+  where?: string | undefined;
   indexes?: readonly Names[] | undefined;
   /** The column with the group that may read a row. */
   group?: string | undefined;
@@ -41,7 +45,9 @@ export type WithTables<Views, Tables> = [Tables] extends [undefined]
     ? ([Views] extends [object] ? Views : unknown) & {
         [Name in keyof Tables]: {
           key: readonly Each<Tables[Name]["key"]>[];
-          columns: Tables[Name]["columns"];
+          columns: Tables[Name] extends { stream: infer Stream extends string }
+            ? readonly [...Tables[Name]["columns"], Stream]
+            : Tables[Name]["columns"];
         };
       }
     : Views;

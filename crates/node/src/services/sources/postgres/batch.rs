@@ -10,6 +10,7 @@ use everview_protocol::definitions::sources::SourceTable;
 use super::error::SourceError;
 use super::guard::CatalogGuard;
 use super::progress::{LatestRecord, SourceState, TableState, WalCursor};
+use super::row_filter::RowFilter;
 use super::table::{FollowedTable, SourceCell};
 use crate::log::metadata::{SOURCE_CURSORS, SOURCE_STATES};
 use crate::log::{LogError, LogReader, Record, is_reserved};
@@ -29,6 +30,8 @@ const ENVELOPE_BYTES: usize = 250;
 pub(super) struct OpenBatch {
     pub(super) services: Arc<Services>,
     pub(super) definitions: Arc<[SourceTable]>,
+    /// Those of the tables that have a `where`, by their names.
+    pub(super) filters: HashMap<String, RowFilter>,
     pub(super) reader: Box<dyn LogReader>,
     /// None while the tables are brought to a snapshot, which no later DDL concerns.
     pub(super) guard: Option<CatalogGuard>,
@@ -89,6 +92,7 @@ impl OpenBatch {
             epoch,
             history: None,
             guard: None,
+            filters: HashMap::new(),
         };
         batch.report_notices();
         Ok(batch)
@@ -168,6 +172,16 @@ impl OpenBatch {
                 .transpose()?,
         };
         Ok(last.filter(|it| it.subject == stream && !is_deletion(it)).map(|event| event.data))
+    }
+
+    /// Returns true if a row belongs into the log, or none if that depends on a value that is not known.
+    pub(super) fn admits<'a>(
+        &mut self,
+        table: &FollowedTable,
+        cells: impl Iterator<Item = Option<SourceCell<'a>>>,
+    ) -> Option<bool> {
+        let Some(filter) = self.filters.get_mut(table.name()) else { return Some(true) };
+        filter.admits(table, cells, &mut self.state.tables.get_mut(table.name())?.notices)
     }
 
     /// Returns the event that a row of an event table is. It is renamed if it would pass for another's.

@@ -10,6 +10,7 @@ use serde_json::json;
 use super::bindings::ColumnBindings;
 use super::database::{ServerFacts, SourceDatabase};
 use super::error::SourceError;
+use super::row_filter::RowFilter;
 use super::shape::{PartShape, TableShape};
 use super::table::FollowedTable;
 use super::values::CatalogColumn;
@@ -121,12 +122,18 @@ impl SourceDatabase {
             .iter()
             .map(|name| entry.column(definition, &bindings, name))
             .collect::<Result<_, _>>()?;
-        let identity =
-            json!([self.server.timeline, entry.oid, entry.membership, entry.types, names]);
+        let identity = json!([
+            self.server.timeline,
+            entry.oid,
+            entry.membership,
+            entry.types,
+            names,
+            definition.condition
+        ]);
         let key = &columns[..definition.key.len()];
         let is_in_key = |number: &i16| key.iter().any(|column| column.shape.number == *number);
         let key_indexes = entry.indexes.iter().filter(|(_, numbers)| numbers.iter().all(is_in_key));
-        Ok(FollowedTable {
+        let table = FollowedTable {
             definition: definition.clone(),
             parser: parser_of(definition)?,
             missing_grants: entry.missing_grants(&self.server.role),
@@ -144,7 +151,9 @@ impl SourceDatabase {
             sql_name: entry.name,
             columns,
             bindings,
-        })
+        };
+        RowFilter::of(&table)?;
+        Ok(table)
     }
 
     /// Returns [`SourceError::Changed`] if a table has another shape now.

@@ -99,6 +99,9 @@ impl TableComparison {
         cells: &[SourceCell<'_>],
         batch: &mut OpenBatch,
     ) -> Result<Option<NewEvent>, SourceError> {
+        if batch.admits(table, cells.iter().copied().map(Some)) != Some(true) {
+            return Ok(None);
+        }
         let max_bytes = batch.max_row_bytes;
         let notices = &mut batch.state_of(table).notices;
         let Some(key) = table.key(cells, notices) else { return Ok(None) };

@@ -9,6 +9,7 @@ use super::catalog::unfit;
 use super::error::SourceError;
 use super::meaning;
 use super::progress::TableState;
+use super::row_filter::RowFilter;
 use super::session::SourceSession;
 use super::table::FollowedTable;
 use super::view_texts::ViewTexts;
@@ -64,7 +65,12 @@ impl SourceSession {
         self.unfit.clear();
         for definition in &*self.batch.definitions.clone() {
             match self.examine(definition).await? {
-                Ok(table) => self.adopt(table),
+                Ok(table) => {
+                    self.batch
+                        .filters
+                        .extend(RowFilter::of(&table)?.map(|it| (table.name().into(), it)));
+                    self.adopt(table);
+                }
                 Err(reason) => {
                     self.batch.isolate(definition, &reason);
                     self.unfit.push((definition.clone(), reason));

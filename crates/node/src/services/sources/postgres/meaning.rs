@@ -211,6 +211,13 @@ fn is_odd_uuid(token: &str) -> bool {
     })
 }
 
+/// Returns how some SQL treats a column otherwise than `PostgreSQL`, if it may.
+pub(super) fn difference_in(tokens: &[String], column: &CatalogColumn) -> Option<String> {
+    let difference = TypeDifference::of(column)?;
+    let mut names = BTreeSet::from([column.name.to_lowercase()]);
+    difference.matters_in(tokens, &mut names).then(|| difference.describe(column))
+}
+
 /// Returns a sentence for each view and column with which `PostgreSQL` may give other rows.
 pub(super) fn notices(views: &ViewTexts, tables: &[FollowedTable]) -> Vec<String> {
     let mut all = Vec::new();

@@ -110,16 +110,24 @@ impl RowChange<'_> {
         let old_key = old.map_or_else(|| key.clone(), |old| table.key(&or_null(&old), notices));
         let stream = key.map(|key| table.stream(&key));
         let old_stream = old_key.as_ref().map(|key| table.stream(key));
-        let is_update = !self.is_insert && stream == old_stream;
-        events.extend(old_key.filter(|_| stream != old_stream).map(|key| table.deletion(&key)));
-        let (Some(new), Some(stream)) = (new, stream) else { return Ok(true) };
-        let last = match old_stream.filter(|_| !self.is_insert) {
-            Some(old_stream) => batch.last_row(&old_stream)?,
-            None => None,
-        };
+        let is_filtered = table.definition.condition.is_some();
+        let last =
+            match old_stream.as_ref().filter(|_| !self.is_insert && (is_filtered || new.is_some()))
+            {
+                Some(old_stream) => batch.last_row(old_stream)?,
+                None => None,
+            };
         let kept = |name: &str| Json::parse(last.as_deref()?).ok()?.get(name).map(SourceCell::Kept);
-        let filled =
-            new.iter().zip(&table.columns).map(|(cell, it)| cell.or_else(|| kept(&it.name)));
+        let filled = new
+            .iter()
+            .flatten()
+            .zip(&table.columns)
+            .map(|(cell, it)| cell.or_else(|| kept(&it.name)));
+        let stream = stream.filter(|_| batch.admits(table, filled.clone()) != Some(false));
+        let was_in_log = !self.is_insert && (!is_filtered || last.is_some());
+        let is_update = was_in_log && stream == old_stream;
+        events.extend(old_key.filter(|_| was_in_log && !is_update).map(|key| table.deletion(&key)));
+        let Some(stream) = stream else { return Ok(true) };
         let Some(filled) = filled.collect::<Option<Vec<_>>>() else {
             return Ok(batch.services.node.writer.is_erased(stream).await?);
         };

@@ -1,0 +1,100 @@
+//! Evaluates the `where` of a table, with the engine that evaluates views.
+//!
+//! A row filter in the publication would make the application's updates fail, unless it read only the key.
+
+use everview_core::{Engine, Epoch, NewEvent, quote_name, sql_enclosed};
+use everview_protocol::definitions;
+use serde_json::{Map, json};
+
+use super::catalog::unfit;
+use super::error::SourceError;
+use super::meaning;
+use super::table::{FollowedTable, SourceCell, TableNotices};
+use super::view_texts::tokens;
+
+/// No table has this name, since it has a space.
+const MATCHES: &str = "matching rows";
+
+/// The bytes of rows after which the engine is replaced, since it keeps every event.
+const MAX_HISTORY_BYTES: usize = 256 << 10;
+
+pub(super) struct RowFilter {
+    blank: Engine,
+    /// Its table has one row, the last that was tested.
+    engine: Engine,
+    history_bytes: usize,
+    /// True for each column that the condition names.
+    is_read: Vec<bool>,
+}
+
+impl RowFilter {
+    /// Returns the filter of a table, if it has one.
+    pub(super) fn of(table: &FollowedTable) -> Result<Option<Self>, SourceError> {
+        let Some(condition) = &table.definition.condition else { return Ok(None) };
+        let wrong = |problem: String| unfit(&table.definition, format!("`where` {problem}"));
+        let invalid = |error: &dyn std::fmt::Display| {
+            wrong(format!("has to be a condition on `key` and `columns`: {error}"))
+        };
+        let condition = sql_enclosed(condition).ok_or_else(|| invalid(&"a `)` has no `(`"))?;
+        let words = tokens(&format!("WHERE {}", &condition[1..condition.len() - 1]));
+        if words.iter().any(|word| word == "select") {
+            return Err(invalid(&"found a subquery"));
+        }
+        let mut is_read = Vec::new();
+        let mut set = Map::new();
+        for column in &table.columns {
+            let is_named = words.contains(&column.name.to_lowercase());
+            if is_named && column.is_dropped() {
+                return Err(wrong(format!(
+                    "reads the dropped column `{}`: restore it",
+                    column.name
+                )));
+            }
+            meaning::difference_in(&words, column).map_or(Ok(()), |problem| Err(wrong(problem)))?;
+            set.insert(column.name.clone(), format!("data.{}", quote_name(&column.name)).into());
+            is_read.push(is_named);
+        }
+        let sql = format!("SELECT 1 AS one FROM {} WHERE {condition}", quote_name(table.name()));
+        let views = json!({ "views": {
+            table.name(): { "key": "1", "on": { "*": { "set": set } } },
+            MATCHES: { "sql": sql },
+        }});
+        let mut blank = Engine::default();
+        let parsed = definitions::parse(&views.to_string()).map_err(|error| invalid(&error))?;
+        blank.define(&parsed).map_err(|error| invalid(&error))?;
+        Ok(Some(Self { engine: blank.clone(), blank, history_bytes: 0, is_read }))
+    }
+
+    /// Returns true if a row meets the condition, or none if that needs a value that is not known.
+    pub(super) fn admits<'a>(
+        &mut self,
+        table: &FollowedTable,
+        cells: impl Iterator<Item = Option<SourceCell<'a>>>,
+        notices: &mut TableNotices,
+    ) -> Option<bool> {
+        let read = cells
+            .zip(&self.is_read)
+            .map(|(cell, is_read)| if *is_read { cell } else { Some(SourceCell::Null) });
+        let data = table.row(&read.collect::<Option<Vec<_>>>()?, usize::MAX, notices);
+        if MAX_HISTORY_BYTES < self.history_bytes {
+            self.engine.clone_from(&self.blank);
+            self.history_bytes = 0;
+        }
+        self.history_bytes += data.len();
+        let id = self.history_bytes.to_string();
+        let event = NewEvent { id, ..table.change("updated", table.name().into(), data) };
+        let is_appended = self.engine.append(Epoch::default(), &event).is_ok();
+        self.engine.seek(self.engine.head());
+        let matches = self.engine.view(MATCHES)?;
+        if is_appended
+            && self.engine.quarantined(table.name()) == 0
+            && matches.errors().next().is_none()
+        {
+            return Some(!matches.is_empty());
+        }
+        // Later rows would wait behind a quarantined one.
+        self.history_bytes = usize::MAX;
+        notices.insert("rows were left out, since `where` cannot be computed for them".into());
+        Some(false)
+    }
+}
