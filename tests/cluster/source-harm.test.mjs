@@ -97,3 +97,22 @@ test("a statement that the node gives up ends in the server", async (context) =>
   await open.query("COMMIT");
   await team.equals("orders", "TABLE orders");
 });
+
+test("the proposal can be pasted, and publishes no secret", async (context) => {
+  const team = await new Team().open(
+    context,
+    `CREATE SCHEMA auth; CREATE TABLE auth_users (id int PRIMARY KEY); CREATE TABLE "订单" (id int PRIMARY KEY);
+    CREATE TABLE "two\nlines" (a int); CREATE TABLE api_token (key text PRIMARY KEY); INSERT INTO api_token VALUES ('hidden');
+    CREATE TABLE auth.users (id int PRIMARY KEY, encrypted_password text, "pinHash" text, shipping jsonb);
+    INSERT INTO auth.users VALUES (1, 'hidden', 'hidden', '{"to":"Oslo"}'); ALTER TABLE auth.users ENABLE ROW LEVEL SECURITY`,
+  );
+  const proposal = team
+    .check("[views]")
+    .stdout.match(/^ {8}.*/gm)
+    .join("\n");
+  assert.match(proposal, /like secrets: \["encrypted_password", "pinHash"\]\s+# its row security/);
+  await team.serve(proposal);
+  await team.equals("auth_users_", "SELECT id, shipping FROM auth.users");
+  await team.equals("订单", 'TABLE "订单"');
+  assert.doesNotMatch(JSON.stringify(await team.events()), /hidden/);
+});

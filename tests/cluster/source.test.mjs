@@ -255,7 +255,8 @@ test("the proposal and the SQL of --check are all that a role needs, also with T
       ?.join("\n"),
   );
   assert.match(proposal, /# tables.keyless: expected a primary key/);
-  const views = proposal.replace(', "secret"', "");
+  assert.match(proposal, /issues is left out, since the role may not publish it/);
+  const views = proposal.replace(/# (?=\[|\w+ = )/g, "");
 
   const { status, stdout } = team.check(views, url);
   assert.equal(status, 1);
