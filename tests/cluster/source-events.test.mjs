@@ -120,3 +120,19 @@ test("an outbox cannot write the rows of a table, and loses nothing to it", asyn
 
   assert.deepEqual(brief(await team.events()), ["outbox/orders/1 outbox.orders.updated 1"]);
 });
+
+test("rows that their store has flagged are no events", async (context) => {
+  const insert = `INSERT INTO mt_events (is_archived, is_skipped)
+    VALUES (false, false), (true, false), (false, true), (false, NULL)`;
+  const team = await new Team().open(
+    context,
+    `CREATE TABLE mt_events (seq_id serial, id uuid DEFAULT gen_random_uuid(), stream_id text DEFAULT 's', data jsonb DEFAULT '{}',
+      type text DEFAULT 't', timestamp timestamptz DEFAULT now(), tenant_id text, is_archived bool, is_skipped bool); ${insert}`,
+  );
+  await team.serve('events.mt_events.layout = "marten"\nviews.ids = { key = "id", on.t = {} }');
+  await team.synced();
+  await team.sql(insert);
+  await team.equals("ids", "SELECT id FROM mt_events WHERE (is_archived OR is_skipped) IS NOT TRUE");
+  await team.sql("UPDATE mt_events SET is_skipped = true WHERE seq_id = 1");
+  await team.says(/`is_skipped` after the log took them, and still count: 1,/);
+});

@@ -56,6 +56,11 @@ pub fn table_of<'a>(event: &NewEvent, tables: &'a [SourceTable]) -> Option<&'a s
     })
 }
 
+/// Returns the name of the metadata record which shows that an event is in the log under the id of a command.
+fn alias_of(source: &str, id: &str) -> String {
+    format!("sources/id/{source}/{id}")
+}
+
 impl Writer {
     /// Writes a batch as a group of its own. Events of erased streams are left out.
     pub(crate) async fn write_batch(
@@ -73,6 +78,19 @@ impl Writer {
     /// Returns the position of the last event, also if it is held back.
     pub(crate) async fn head(&self) -> Result<Position, WriteError> {
         self.read_only(|_, log| log.head()).await
+    }
+
+    /// Returns true if the log has the event that a row of an event table is.
+    pub(crate) async fn has_source_event(
+        &self,
+        source: String,
+        id: String,
+    ) -> Result<bool, WriteError> {
+        let has = self.read_only(move |_, log| -> Result<bool, LogError> {
+            Ok(log.find(&source, &id)?.is_some()
+                || metadata::read(log, &alias_of(&source, &id))?.is_some())
+        });
+        Ok(has.await??)
     }
 
     pub(crate) async fn is_erased(&self, stream: String) -> Result<bool, WriteError> {
@@ -168,8 +186,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         differing: &mut BTreeSet<String>,
     ) -> Result<(), LogError> {
         let version = group.version(&event.subject, self.log.as_mut())? + 1;
-        // This metadata record shows that the event is in the log under the id of a command.
-        let alias = may_repeat.then(|| format!("sources/id/{}/{}", event.source, event.id));
+        let alias = may_repeat.then(|| alias_of(&event.source, &event.id));
         if let Some(alias) = &alias {
             if let Some(known) = self.known(group, &event.source, &event.id)? {
                 // A row without a time gets that of its commit or of the copy.

@@ -52,6 +52,8 @@ pub struct EventLayout {
     pub default_tenants: &'static [&'static str],
     /// A column, and the value that it has in the rows that are events.
     pub only: Option<(&'static str, &'static str)>,
+    /// The columns that are true in the rows that their store no longer reads. A table may lack them.
+    pub flags: &'static [&'static str],
     /// True if rows are deleted, so that a copy cannot make up for missed ones.
     pub is_outbox: bool,
 }
@@ -74,12 +76,14 @@ impl EventLayout {
                 tenant: Some("partition".into()),
                 default_tenants: &["emt:default", "global"],
                 only: Some(("message_kind", "E")),
+                flags: &["is_archived"],
                 ..Self::new("message_id", "message_type", "stream_id", "message_data")
                     .with_history("created", "global_position")
             },
             "marten" => Self {
                 tenant: Some("tenant_id".into()),
                 default_tenants: &["*DEFAULT*"],
+                flags: &["is_archived", "is_skipped"],
                 ..Self::new("id", "type", "stream_id", "data").with_history("timestamp", "seq_id")
             },
             "message-db" => Self::new("id", "type", "stream_name", "data")

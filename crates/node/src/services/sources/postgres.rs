@@ -29,6 +29,7 @@ mod replication;
 mod row_filter;
 mod session;
 mod shape;
+mod skipped_events;
 mod slot;
 mod snapshot;
 mod stream;

@@ -96,7 +96,8 @@ impl SourceDatabase {
     ) -> Result<FollowedTable, SourceError> {
         let names = chosen_columns(definition)?;
         let expected: Vec<_> = names.iter().map(|name| known.name_of(name)).collect();
-        let Some(entry) = self.entry(definition, &expected).await? else {
+        let flags = definition.layout.as_ref().map_or(&[][..], |layout| layout.flags);
+        let Some(mut entry) = self.entry(definition, &[&expected, flags].concat()).await? else {
             return Err(unfit(
                 definition,
                 format!(
@@ -118,10 +119,20 @@ impl SourceDatabase {
         {
             return Err(unfit(definition, problem));
         }
-        let columns: Vec<CatalogColumn> = names
+        let mut columns: Vec<CatalogColumn> = names
             .iter()
             .map(|name| entry.column(definition, &bindings, name))
             .collect::<Result<_, _>>()?;
+        // A role with only the grants that earlier releases asked for goes on without the flags.
+        let is_flag =
+            |it: &mut CatalogColumn| flags.contains(&&*it.name) && !names.contains(&it.name);
+        let (readable, closed): (Vec<_>, Vec<_>) = entry
+            .columns
+            .extract_if(.., is_flag)
+            .filter(|it| !it.is_generated)
+            .partition(|it| it.is_readable);
+        columns.extend(readable);
+        let names: Vec<_> = columns.iter().map(|column| &column.name).collect();
         let identity = json!([
             self.server.timeline,
             entry.oid,
@@ -137,6 +148,7 @@ impl SourceDatabase {
             definition: definition.clone(),
             parser: parser_of(definition)?,
             missing_grants: entry.missing_grants(&self.server.role),
+            closed_flags: closed.into_iter().map(|column| column.name).collect(),
             oid: entry.oid,
             shape: TableShape {
                 identity: blake3::hash(identity.to_string().as_bytes()).to_hex()[..16].into(),

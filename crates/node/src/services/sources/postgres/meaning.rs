@@ -221,6 +221,12 @@ pub(super) fn difference_in(tokens: &[String], column: &CatalogColumn) -> Option
 /// Returns a sentence for each view and column with which `PostgreSQL` may give other rows.
 pub(super) fn notices(views: &ViewTexts, tables: &[FollowedTable]) -> Vec<String> {
     let mut all = Vec::new();
+    for table in tables {
+        all.extend(table.closed_flags.iter().map(|flag| {
+            let place = table.definition.place();
+            format!("{place}: rows with `{flag}` count as events, until the role is granted SELECT on that column")
+        }));
+    }
     for table in tables.iter().filter(|table| !table.has_events()) {
         let readers = views.readers_of(&table.definition);
         for column in &table.columns {

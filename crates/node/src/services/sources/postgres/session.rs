@@ -20,6 +20,7 @@ use super::guard::CatalogGuard;
 use super::old_slots::{self, OldSlot};
 use super::progress::WalCursor;
 use super::reconcile::TableRepair;
+use super::skipped_events::{self, SkippedEventSearch};
 use super::slot::ReplicationSlot;
 use super::table::FollowedTable;
 use super::view_texts::ViewTexts;
@@ -74,9 +75,11 @@ pub(super) async fn run(mut batch: OpenBatch) -> Result<Infallible, SourceError>
     let old = session.batch.state.old_slots.clone();
     // A source that cannot go on drops no old slot, since its operator may want to go back.
     prepared.inspect_err(|_| old_slots::report(&old, &services.source))?;
+    let searches = session.tables.iter().filter_map(SkippedEventSearch::of).collect();
     tokio::select! {
         ended = Box::pin(follow(session)) => ended,
         never = Box::pin(old_slots::clear(old, &database, &source, &services.source, cleared)) => Ok(never),
+        never = Box::pin(skipped_events::report(searches, &database, &services)) => Ok(never),
     }
 }
 

@@ -32,6 +32,8 @@ pub(super) struct FollowedTable {
     pub(super) is_published: bool,
     /// The statements after which the role may read it.
     pub(super) missing_grants: Vec<String>,
+    /// The flags of its layout that the role may not read.
+    pub(super) closed_flags: Vec<String>,
     /// The reader of its rows, if they are events.
     pub(super) parser: Option<EventParser>,
 }
@@ -220,7 +222,9 @@ impl FollowedTable {
             Some(SourceCell::Text(text)) => Some(*text),
             _ => None,
         };
-        if layout.only.is_some_and(|(column, value)| text(column) != Some(value)) {
+        if layout.only.is_some_and(|(column, value)| text(column) != Some(value))
+            || layout.flags.iter().any(|flag| text(flag) == Some("t"))
+        {
             return None;
         }
         let tenant = layout.tenant.as_deref().and_then(text);
