@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
+import { until } from "./machine.mjs";
 import { large, Team } from "./source.mjs";
 import { Dice } from "./together/dice.mjs";
 
@@ -85,6 +86,68 @@ test("a view has the rows that PostgreSQL has, or a notice", async (context) => 
       faults.push(`${type}: ${sql}`);
   }
   assert.deepEqual(faults, []);
+});
+
+const ENUM_QUERIES = [
+  ...queries("films", "'PG-13'").map((sql) => sql.replaceAll("FROM films", "FROM rated")),
+  "SELECT id FROM films WHERE v BETWEEN 'PG-13' AND 'R'",
+  "SELECT id FROM films ORDER BY v NULLS LAST, id LIMIT 7",
+  'SELECT id FROM rated ORDER BY v::text COLLATE "C", id',
+  "SELECT id FROM films WHERE coalesce(v, 'G') < CASE WHEN id % 2 = 0 THEN w ELSE 'R' END",
+  "SELECT id, greatest(v, w, 'PG-13') AS most, least(v, w) AS least FROM rated",
+  "SELECT w, min(v) AS least, max(v) FILTER (WHERE id > 9) AS most FROM films GROUP BY w ORDER BY w",
+  "SELECT id % 7 AS n FROM films GROUP BY 1 HAVING max(v) > 'PG-13' ORDER BY max(v) DESC, 1",
+  "SELECT json_agg(DISTINCT w) AS labels FROM films",
+  "SELECT DISTINCT w FROM films ORDER BY w DESC",
+  "SELECT id, v FROM rated UNION ALL SELECT id, w FROM films ORDER BY v, id",
+  "SELECT v FROM rated UNION SELECT w FROM films ORDER BY 1",
+  "SELECT a.id, count(*) AS n FROM films a JOIN films b ON a.v < b.w GROUP BY a.id ORDER BY 1",
+  "SELECT id FROM films WHERE v = (SELECT max(w) FROM films)",
+  "SELECT id FROM films a WHERE EXISTS (SELECT 1 FROM films b WHERE b.id % 9 = a.id % 9 AND b.v > a.v)",
+  "SELECT id, (SELECT count(*) FROM films b WHERE b.w <= a.v) AS n FROM films a",
+  "SELECT id, lag(v) OVER (ORDER BY id) > 'PG-13' AS follows_adult FROM films ORDER BY id",
+  "SELECT string_agg(id::text, ',' ORDER BY v DESC, w, id) AS ids FROM rated",
+  "SELECT string_agg(id::text, ',') AS ids FROM (SELECT id, w FROM films ORDER BY w, id) AS sorted",
+  "SELECT percentile_disc(0.3) WITHIN GROUP (ORDER BY v) AS v FROM films",
+];
+
+test("the proposal gives enums their order in views, queries and `where`", async (context) => {
+  const dice = new Dice("enums");
+  const label = () => dice.pick(["'G'", "'PG-13'", "'R'", "'NC-17'", "'1''st'"]);
+  const rows = Array.from({ length: 30 }, (_, id) => `(${id}, ${id % 5 ? label() : "NULL"}, ${label()})`);
+  const rated = "SELECT * FROM films WHERE v IS NOT NULL";
+  const team = await new Team().open(
+    context,
+    `CREATE TYPE rating AS ENUM ('G', 'PG-13', 'R', 'NC-17', '1''st');
+    CREATE TABLE films (id int, v rating, w rating, PRIMARY KEY (id, w));
+    INSERT INTO films VALUES ${rows}; CREATE VIEW rated AS ${rated}`,
+  );
+  const table = team
+    .check("[views]")
+    .stdout.match(/(key|columns|enums\.\w) = .*/g)
+    .join("\n");
+  const views = ENUM_QUERIES.map((sql, at) => `views.q${at}.sql = ${JSON.stringify(sql)}`).join("\n");
+  const definitions = `${views}\nviews.rated.sql = "${rated}"\n[tables.films]\n${table}`;
+  const node = await team.serve(definitions);
+  const texts = (found) => found.map((row) => Object.values(row).map(String));
+  const assertSame = async (found, sql) =>
+    assert.deepEqual(texts(found), texts(await team.sql(/ORDER BY/.test(sql) ? sql : `${sql} ORDER BY 1`)), sql);
+  const query = (parameters) => node.ask(`/views/films?${new URLSearchParams(parameters)}`);
+
+  for (let round = 0; round < 3; round += 1) {
+    await team.sql(`UPDATE films SET v = ${label()} WHERE id % 4 = ${round}`);
+    await team.synced();
+    for (const [at, sql] of ENUM_QUERIES.entries()) await assertSame(await team.rows(`q${at}`), sql);
+  }
+  const { rows: found } = await query({ where: "w >= 'R'", order: "w DESC, id" });
+  await assertSame(found, "SELECT id, w, v FROM films WHERE w >= 'R' ORDER BY w DESC, id");
+  assert.match((await query({ where: "v > 'PG13'" })).text, /expected a label of the enum/);
+  assert.deepEqual((await team.source()).notices, []);
+
+  await team.sql("ALTER TYPE rating ADD VALUE 'PG' BEFORE 'PG-13'");
+  await until("a notice has the new line", async () => /enums.v = ."G", "PG",/.test((await team.source()).notices));
+  await team.define(`${definitions.replaceAll('"G",', '"G", "PG",')}\nwhere = "v <= 'R'"`);
+  await team.equals("films", "SELECT id, w, v FROM films WHERE v <= 'R'");
 });
 
 test("arrays and JSON are values if a table asks for it, and the columns have their types", async (context) => {

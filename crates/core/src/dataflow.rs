@@ -47,7 +47,7 @@ use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use crate::sql::{EvalScope, EvaluateError, Expr, JsonNesting};
+use crate::sql::{EnumLabels, EvalScope, EvaluateError, Expr, JsonNesting};
 use crate::table::{ChangedRow, Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Key, OverBudget};
@@ -60,7 +60,7 @@ use join::{JoinOperator, JoinState};
 pub(crate) use moves::MovedRows;
 use result::{ResultItems, ResultRows, ResultState};
 pub(crate) use stale::DataflowView;
-pub(crate) use top_k::TopKSortKey;
+pub(crate) use top_k::{SortCollation, TopKSortKey};
 use unnest::Unnest;
 
 /// The source of a value in an expression of a query.
@@ -80,6 +80,8 @@ pub(crate) struct Dataflow {
     inputs: Vec<(usize, usize)>,
     /// The extent to which each column is JSON.
     pub(crate) nesting: Vec<JsonNesting>,
+    /// The labels of each column that is an enum.
+    pub(crate) enums: Vec<Option<EnumLabels>>,
     /// See [`SourceShape::identity`].
     pub(crate) identity: u64,
     result: ResultRows,

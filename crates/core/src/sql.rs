@@ -31,6 +31,7 @@ mod parser;
 pub(crate) use ast::aggregate::{
     ListAggregate, ListForm, Percentile, PercentileChoice, VarianceKind,
 };
+pub(crate) use ast::enum_labels::EnumLabels;
 pub(crate) use ast::expr::{Aggregation, Expr, Leaf, Operator, PathStep, QualifiedName, SortTerm};
 pub(crate) use ast::function::{CastType, Function};
 pub(crate) use ast::json::JsonFunction;

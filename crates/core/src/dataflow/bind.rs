@@ -5,6 +5,7 @@
 //! uses no statistics of rows, so every engine makes the same plan.
 
 mod conditions;
+mod enums;
 mod identity;
 mod join;
 mod join_order;
@@ -26,8 +27,8 @@ use super::window_fn::WindowOperator;
 use super::{Dataflow, Operand, ResultPlan, SelectBranch, Unnest};
 use crate::Value;
 use crate::sql::{
-    Expr, FromItem, JsonNesting, Leaf, PathStep, Select, SortTerm, SourceKind, SqlError,
-    SqlProblem, Statement, first_window_fn,
+    EnumLabels, Expr, FromItem, JsonNesting, Leaf, PathStep, Select, SortTerm, SourceKind,
+    SqlError, SqlProblem, Statement, first_window_fn,
 };
 use crate::value::cell::Dictionary;
 use join::WrittenJoins;
@@ -48,6 +49,8 @@ pub(crate) struct SourceShape<'a> {
     pub(crate) identity: u64,
     /// The extent to which the first columns are JSON. The others are plain.
     pub(crate) nesting: &'a [JsonNesting],
+    /// The labels of each of the first columns that is an enum.
+    pub(crate) enums: &'a [Option<EnumLabels>],
     /// The columns that it is sorted by before its keys, or none if it is sorted by more.
     pub(crate) order: Option<&'a [TopKSortKey]>,
 }
@@ -88,10 +91,16 @@ pub(crate) fn bind(
         }
     }
     let columns = bound[0].columns.clone();
+    let mut enums = vec![None; columns.len()];
+    for (one, select) in bound.iter_mut().zip(&statement.selects) {
+        for (all, own) in enums.iter_mut().zip(&mut one.enums) {
+            *all = EnumLabels::common(all.take(), own.take(), select.offset)?;
+        }
+    }
     let terms = if bound.len() == 1 {
         core::mem::take(&mut bound[0].terms)
     } else {
-        column_terms(statement, &columns)?
+        column_terms(statement, &columns, &enums)?
     };
     let skipped = statement.skipped;
     let limit = statement.limit.map(|limit| limit.saturating_add(skipped));
@@ -122,6 +131,7 @@ pub(crate) fn bind(
             branches,
             inputs,
             nesting,
+            enums,
             identity,
             result,
             errors,
@@ -159,11 +169,17 @@ fn number(branches: &mut [SelectBranch], dictionary: &mut Dictionary) {
 }
 
 /// Returns the columns by which a UNION ALL is sorted.
-fn column_terms(statement: &Statement, columns: &[String]) -> Result<Vec<TopKSortKey>, SqlError> {
+fn column_terms(
+    statement: &Statement,
+    columns: &[String],
+    enums: &[Option<EnumLabels>],
+) -> Result<Vec<TopKSortKey>, SqlError> {
     let term = |term: &SortTerm| {
+        let key = |column| {
+            TopKSortKey::new(column, term.is_downwards, EnumLabels::of_column(enums, column))
+        };
         if let Expr::Literal(number) = &term.expr {
-            let column = numbered(number, columns.len(), term.offset)?;
-            return Ok(TopKSortKey::new(column, term.is_downwards));
+            return numbered(number, columns.len(), term.offset).map(key);
         }
         let Expr::Leaf(Leaf::Name(name)) = &term.expr else {
             let construct = "anything but a column in ORDER BY after UNION ALL";
@@ -173,8 +189,7 @@ fn column_terms(statement: &Statement, columns: &[String]) -> Result<Vec<TopKSor
             [PathStep::Field(field)] => names::find(columns, field),
             _ => None,
         };
-        let column = column.ok_or_else(|| SqlError::unknown_column(name, columns))?;
-        Ok(TopKSortKey::new(column, term.is_downwards))
+        column.map(key).ok_or_else(|| SqlError::unknown_column(name, columns))
     };
     statement.order.iter().map(term).collect()
 }
@@ -199,6 +214,7 @@ struct BoundSelect {
     branch: SelectBranch,
     columns: Vec<String>,
     nesting: Vec<JsonNesting>,
+    enums: Vec<Option<EnumLabels>>,
     identity: u64,
     qualify: Option<TopK>,
     window_fns: Option<WindowOperator>,
@@ -212,13 +228,14 @@ fn bind_select(
     is_first: bool,
     dictionary: &mut Dictionary,
 ) -> Result<BoundSelect, SqlError> {
-    let mut names = SelectNames::new(inputs(select, shapes)?, dictionary, select.offset);
+    let mut names = SelectNames::new(inputs(select, shapes)?, dictionary, select);
     names.learn(shapes);
     let joins = WrittenJoins::bind(select, &mut names)?;
     let (columns, items) = names.items(select, is_first)?;
     let items =
         items.iter().map(|item| names.marked(select, item)).collect::<Result<Vec<_>, _>>()?;
     let nesting = names.nestings(select, &items);
+    let enums = items.iter().map(|item| names.enum_labels(item)).collect();
     names.aliases = Some((columns.clone(), items.clone()));
     let filter = select.filter.as_ref().map(|filter| names.scalar(filter)).transpose()?;
     if select.is_distinct || select.is_grouped() {
@@ -282,7 +299,7 @@ fn bind_select(
         stage: 0,
     };
     joins.finish(&mut branch, shapes);
-    Ok(BoundSelect { branch, columns, nesting, identity, qualify, window_fns, terms })
+    Ok(BoundSelect { branch, columns, nesting, enums, identity, qualify, window_fns, terms })
 }
 
 fn inputs<'a>(
@@ -308,6 +325,7 @@ fn inputs<'a>(
             is_helper,
             merged,
             identity: shape.identity,
+            enums: shape.enums,
         });
         start += shape.columns.len();
     }
@@ -324,35 +342,35 @@ struct WideRowPlan<'a> {
 impl WideRowPlan<'_> {
     fn terms(&mut self, order: &[SortTerm]) -> Result<Vec<TopKSortKey>, SqlError> {
         let mut terms = Vec::new();
-        for SortTerm { expr, is_downwards, offset, nulls } in order {
-            let expr = match expr {
+        for term in order {
+            let (expr, labels) = if let Expr::Literal(number) = &term.expr {
                 // The first expressions are the columns of the result.
-                Expr::Literal(number) => {
-                    let columns = self.names.aliases.as_ref().map_or(0, |(names, _)| names.len());
-                    self.exprs[numbered(number, columns, *offset)?].clone()
-                }
-                _ => self.names.over_row(&self.names.resolve_alias(expr))?,
+                let items = self.names.aliases.as_ref().map_or(&[][..], |(_, items)| items);
+                let column = numbered(number, items.len(), term.offset)?;
+                (self.exprs[column].clone(), self.names.enum_labels(&items[column]))
+            } else {
+                let expr = self.names.resolve_alias(&term.expr);
+                (self.names.over_row(&expr)?, self.names.enum_labels(&expr))
             };
-            self.sort_by(expr, *is_downwards, nulls.is_some(), &mut terms);
+            self.sort_by(expr, labels, term, &mut terms);
         }
         Ok(terms)
     }
 
-    /// Adds the terms for an expression to sort by. `has_other_nulls` is true if NULL is not the
-    /// least value.
+    /// Adds the sort keys for a term, whose expression is bound.
     fn sort_by(
         &mut self,
         expr: Expr<Operand>,
-        is_downwards: bool,
-        has_other_nulls: bool,
+        labels: Option<EnumLabels>,
+        term: &SortTerm,
         terms: &mut Vec<TopKSortKey>,
     ) {
-        if has_other_nulls {
+        if term.nulls.is_some() {
             // `… IS NULL` is sorted by first: false comes before true.
             let column = self.column(Expr::IsNull(Box::new(expr.clone())));
-            terms.push(TopKSortKey::new(column, is_downwards));
+            terms.push(TopKSortKey::new(column, term.is_downwards, None));
         }
-        terms.push(TopKSortKey::new(self.column(expr), is_downwards));
+        terms.push(TopKSortKey::new(self.column(expr), term.is_downwards, labels));
     }
 
     /// Returns the index of an expression. Adds the expression if it is new.

@@ -9,21 +9,43 @@ use hashbrown::HashMap;
 
 use crate::collections::paged::PagedRows;
 use crate::collections::sorted_list::{SortedList, SortedPlace};
+use crate::sql::EnumLabels;
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
+use crate::value::collation;
 
 /// A column of a result row to sort by, and the direction.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TopKSortKey {
     pub(crate) column: usize,
     pub(crate) is_downwards: bool,
-    /// True if a query sorts its texts as a dictionary does. A derived view computes a column for that.
-    pub(crate) is_collated: bool,
+    /// The order of its texts, unless it is that of code points.
+    pub(crate) collation: Option<SortCollation>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum SortCollation {
+    /// The order of a dictionary. Only queries have it; a derived view computes a column for that.
+    Unicode,
+    Enum(EnumLabels),
 }
 
 impl TopKSortKey {
-    pub(crate) const fn new(column: usize, is_downwards: bool) -> Self {
-        Self { column, is_downwards, is_collated: false }
+    pub(crate) fn new(column: usize, is_downwards: bool, labels: Option<EnumLabels>) -> Self {
+        Self { column, is_downwards, collation: labels.map(SortCollation::Enum) }
+    }
+
+    /// Compares two cells of its column.
+    #[inline]
+    pub(crate) fn compare(&self, a: Cell, b: Cell, dictionary: &Dictionary) -> Ordering {
+        let upwards = match &self.collation {
+            None => dictionary.compare(a, b),
+            Some(order) => dictionary.collate(a, b, &|a, b| match order {
+                SortCollation::Unicode => collation::compare(a, b),
+                SortCollation::Enum(labels) => (labels.rank(a), a).cmp(&(labels.rank(b), b)),
+            }),
+        };
+        if self.is_downwards { upwards.reverse() } else { upwards }
     }
 }
 
@@ -288,9 +310,9 @@ impl TopK {
     #[inline]
     fn by_terms(&self, a: &[Cell], b: &[Cell], sort_context: SortContext<'_>) -> Ordering {
         for term in &self.terms {
-            let order = sort_context.dictionary.compare(a[term.column], b[term.column]);
+            let order = term.compare(a[term.column], b[term.column], sort_context.dictionary);
             if order.is_ne() {
-                return if term.is_downwards { order.reverse() } else { order };
+                return order;
             }
         }
         Ordering::Equal

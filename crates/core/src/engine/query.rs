@@ -215,6 +215,7 @@ impl Engine {
                 key_columns: 0,
                 identity: 0,
                 nesting: &nesting,
+                enums: source.enums,
                 order: order.as_deref(),
             };
             let (query, names) = bind_aggregates(aggregates, shape, dictionary)?;
@@ -545,6 +546,7 @@ impl ViewState {
             table: &self.table,
             key_columns: self.key_columns,
             query: self.fold.query(),
+            enums: self.fold.enums(),
             indexes: &mut self.indexes,
             references: &mut self.references,
         }

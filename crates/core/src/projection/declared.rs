@@ -22,7 +22,7 @@ use alloc::vec::Vec;
 
 use super::{EventScope, ProjectError};
 use crate::ColumnType;
-use crate::sql::{JsonNesting, QualifiedName};
+use crate::sql::{EnumLabels, JsonNesting, QualifiedName};
 use crate::table::{ChangeRecorder, Table};
 use crate::value::cell::Cell;
 pub(crate) use flat::FlatData;
@@ -36,17 +36,19 @@ pub(crate) use trace::TracedCell;
 /// A compiled table view.
 #[derive(Debug, Clone)]
 pub(crate) struct DeclaredProjection {
-    key: Vec<KeyPart>,
+    key: Box<[KeyPart]>,
     each: Option<EachClause>,
     pub(crate) columns: Vec<String>,
     pub(crate) key_columns: usize,
     /// The types of the columns, where they are declared or can be inferred.
     pub(crate) types: Box<[Option<ColumnType>]>,
     pub(crate) nesting: Box<[JsonNesting]>,
+    /// The labels of each column that is an enum.
+    pub(crate) enums: Box<[Option<EnumLabels>]>,
     /// The values of a new row.
     defaults: Box<[Cell]>,
     /// The clauses.
-    changes: Vec<CompiledClause>,
+    changes: Box<[CompiledClause]>,
     /// The clauses that apply to each event type with its own entry, by their indexes.
     plans: Vec<(String, Vec<usize>)>,
     /// The clauses that apply to events of all other types.

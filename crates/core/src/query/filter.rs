@@ -10,7 +10,7 @@ use super::interval::{IntervalSet, is_open_for_texts};
 use crate::collections::sort;
 use crate::dataflow::{Operand, RowScope};
 use crate::sql::{
-    EvaluateError, Expr, Function, Leaf, Operator, PathStep, QualifiedName, SqlError,
+    EnumLabels, EvaluateError, Expr, Function, Leaf, Operator, PathStep, QualifiedName, SqlError,
 };
 use crate::value::cell::{Cell, Dictionary};
 pub(super) use crate::value::collation::has_only_ascii_cases;
@@ -63,6 +63,7 @@ impl QueryFilter {
         selection: &Selection,
         view: &str,
         columns: &[String],
+        enums: &[Option<EnumLabels>],
         dictionary: &mut Dictionary,
     ) -> Result<Self, SqlError> {
         let mut filter = Self::default();
@@ -75,7 +76,15 @@ impl QueryFilter {
             filter.add_among(column, values, dictionary);
         }
         if let Some(text) = &selection.read.filter {
-            filter.add_sql(text, view, columns, dictionary)?;
+            let labels = |name: &QualifiedName| {
+                EnumLabels::of_column(enums, column(name, view, columns).ok()?)
+            };
+            filter.add_sql(
+                &sql::parse_expr(text)?.in_enum_order(&labels)?,
+                view,
+                columns,
+                dictionary,
+            )?;
         }
         let contains =
             |text: &String| FilterPart { test: RowTest::Contains(text.clone()), on: None };
@@ -93,12 +102,11 @@ impl QueryFilter {
 
     fn add_sql(
         &mut self,
-        text: &str,
+        parsed: &Expr<Leaf>,
         view: &str,
         columns: &[String],
         dictionary: &mut Dictionary,
     ) -> Result<(), SqlError> {
-        let parsed = sql::parse_expr(text)?;
         let bound = parsed.try_map(&mut |node| match node {
             Expr::Literal(value) => Ok(Some(Expr::Leaf(Operand::Constant(dictionary.cell(value))))),
             Expr::Leaf(Leaf::Name(name)) => {

@@ -107,7 +107,7 @@ impl IndexRequest<'_> {
         is_single: fn(&IntervalSet) -> bool,
     ) -> bool {
         let ReadOrder::Terms(terms) = self.order else { return false };
-        if terms.iter().any(|term| term.is_collated) {
+        if terms.iter().any(|term| term.collation.is_some()) {
             return false;
         }
         let mut terms = terms.as_slice();

@@ -18,8 +18,8 @@ use super::interval::IntervalSet;
 use super::plan::{Access, Explain, IndexMatch, IndexRequest, ReadOrder};
 use super::{ReadError, Selection};
 use crate::collections::sort;
-use crate::dataflow::{Dataflow, TopKSortKey};
-use crate::sql::{Expr, Function, Leaf, SortTerm, SqlError, parse_order};
+use crate::dataflow::{Dataflow, SortCollation, TopKSortKey};
+use crate::sql::{EnumLabels, Expr, Function, Leaf, SortTerm, SqlError, parse_order};
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, EvaluateError, Key, Position};
@@ -37,6 +37,7 @@ pub(crate) struct ReadSource<'a> {
     /// The number of columns that show the key. They are the first ones.
     pub(crate) key_columns: usize,
     pub(crate) query: Option<&'a Dataflow>,
+    pub(crate) enums: &'a [Option<EnumLabels>],
     pub(crate) indexes: &'a mut [SecondaryIndex],
     pub(crate) references: &'a mut ReferenceCache,
 }
@@ -98,12 +99,10 @@ impl CompiledQuery {
         let read = &selection.read;
         let columns = &source.table.columns;
         let place = |place| move |problem| ReadError::Sql { place, problem };
-        let filter = QueryFilter::new(selection, source.name, columns, dictionary)
+        let filter = QueryFilter::new(selection, source.name, columns, source.enums, dictionary)
             .map_err(place("where"))?;
         let order = match (&read.order, source.query.filter(|query| query.ordered().is_some())) {
-            (Some(text), _) => {
-                ReadOrder::Terms(terms(text, source.name, columns).map_err(place("order by"))?)
-            }
+            (Some(text), _) => ReadOrder::Terms(terms(text, source).map_err(place("order by"))?),
             (None, Some(query)) => {
                 query.terms().map_or(ReadOrder::View, |terms| ReadOrder::Terms(terms.to_vec()))
             }
@@ -116,6 +115,9 @@ impl CompiledQuery {
         {
             identity.push(u8::from(part.is_some()));
             crate::Value::encode_text(part.map_or(&[], String::as_bytes), &mut identity);
+        }
+        for labels in source.enums.iter().flatten() {
+            identity.extend_from_slice(labels.as_bytes());
         }
         let sort_terms = match &order {
             ReadOrder::Terms(terms) => terms.clone(),
@@ -512,7 +514,7 @@ impl QueryRun<'_> {
 }
 
 /// Parses the terms of an ORDER BY.
-fn terms(text: &str, view: &str, columns: &[String]) -> Result<Vec<TopKSortKey>, SqlError> {
+fn terms(text: &str, source: &ReadSource<'_>) -> Result<Vec<TopKSortKey>, SqlError> {
     let term = |SortTerm { expr, is_downwards, offset, nulls }| {
         if let Some(offset) = nulls {
             return Err(SqlError::unsupported("NULLS; write it in a SELECT", offset));
@@ -525,7 +527,13 @@ fn terms(text: &str, view: &str, columns: &[String]) -> Result<Vec<TopKSortKey>,
             let construct = "sorting by what is no column; write it in a SELECT";
             return Err(SqlError::unsupported(construct, offset));
         };
-        Ok(TopKSortKey { column: filter::column(name, view, columns)?, is_downwards, is_collated })
+        let column = filter::column(name, source.name, &source.table.columns)?;
+        let mut key =
+            TopKSortKey::new(column, is_downwards, EnumLabels::of_column(source.enums, column));
+        if is_collated {
+            key.collation = Some(SortCollation::Unicode);
+        }
+        Ok(key)
     };
     parse_order(text)?.into_iter().map(term).collect()
 }

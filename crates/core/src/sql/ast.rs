@@ -5,6 +5,7 @@
 //! There is no node for a subquery, because the parser rewrites each into a join.
 
 pub(super) mod aggregate;
+pub(super) mod enum_labels;
 pub(super) mod expr;
 pub(super) mod function;
 pub(super) mod json;

@@ -15,7 +15,6 @@ use core::cmp::Ordering;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use super::collation;
 use super::interner::{Interner, hash};
 use super::time::{TEXT_BYTES, moment};
 use crate::value::number_of;
@@ -492,10 +491,16 @@ impl Dictionary {
         }
     }
 
-    /// Returns the order of two values, with texts in the order of a dictionary.
-    pub(crate) fn collate(&self, a: Cell, b: Cell) -> Ordering {
+    /// Returns the order of two values, with another order for texts.
+    #[inline(never)]
+    pub(crate) fn collate(
+        &self,
+        a: Cell,
+        b: Cell,
+        of_texts: &dyn Fn(&str, &str) -> Ordering,
+    ) -> Ordering {
         if a.is_text() && b.is_text() {
-            self.with_texts(a, b, collation::compare)
+            self.with_texts(a, b, of_texts)
         } else {
             self.compare(a, b)
         }

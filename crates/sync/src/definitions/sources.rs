@@ -16,8 +16,8 @@ use super::DefinitionsError;
 use super::tree::{self, KnownFields, TreeNode, UnplacedError};
 use crate::wire::AUDIT_TYPE;
 
-pub(super) const TABLE: [&str; 8] =
-    ["key", "columns", "table", "indexes", "group", "json", "stream", "where"];
+pub(super) const TABLE: [&str; 9] =
+    ["key", "columns", "table", "indexes", "group", "json", "enums", "stream", "where"];
 const EVENTS: [&str; 6] = ["layout", "map", "columns", "order", "tenant", "table"];
 
 /// A table of the database.
@@ -36,6 +36,8 @@ pub struct SourceTable {
     pub layout: Option<EventLayout>,
     /// The condition in SQL without which a row does not reach the log.
     pub condition: Option<String>,
+    /// The columns that are enums, each with its labels in their order.
+    pub enums: Vec<(String, Vec<String>)>,
 }
 
 /// The places of an event's parts in a row.
@@ -59,6 +61,11 @@ pub struct EventLayout {
 }
 
 impl SourceTable {
+    /// Returns the expression that reads a column from the event of a row.
+    pub fn column_value(&self, column: &str) -> String {
+        column_value(column, &self.enums)
+    }
+
     /// Returns its place in the file, such as `tables.issues`.
     pub fn place(&self) -> String {
         format!("{}.{}", if self.layout.is_some() { "events" } else { "tables" }, self.name)
@@ -182,10 +189,26 @@ fn read(file: &TreeNode<'_>) -> Result<Vec<SourceTable>, UnplacedError> {
                     "expected the name of a new column as `stream`, found `{taken}`: choose another one"
                 )));
             }
+            let enums = enums(fields)?;
+            if let Some((other, _)) =
+                enums.iter().find(|(it, _)| !key.contains(it) && !columns.contains(it))
+            {
+                return Err(wrong(&format!(
+                    "expected only names of `columns` in `enums`, found `{other}`: list it there too"
+                )));
+            }
             let condition = fields.text("where")?;
             let table = fields.text("table")?.unwrap_or_else(|| name.into());
             let layout = (part == "events").then(|| layout(node, fields)).transpose()?;
-            all.push(SourceTable { name: name.into(), table, key, columns, layout, condition });
+            all.push(SourceTable {
+                name: name.into(),
+                table,
+                key,
+                columns,
+                layout,
+                condition,
+                enums,
+            });
         }
     }
     Ok(all)
@@ -193,6 +216,26 @@ fn read(file: &TreeNode<'_>) -> Result<Vec<SourceTable>, UnplacedError> {
 
 fn names(fields: KnownFields<'_, '_>, field: &str) -> Result<Vec<String>, UnplacedError> {
     fields.get(field).map_or(Ok(Vec::new()), TreeNode::one_or_list)
+}
+
+fn enums(fields: KnownFields<'_, '_>) -> Result<Vec<(String, Vec<String>)>, UnplacedError> {
+    let mut all = Vec::new();
+    if let Some(node) = fields.get("enums") {
+        for (column, labels) in node.entries()? {
+            all.push((column.into(), labels.one_or_list()?));
+        }
+    }
+    Ok(all)
+}
+
+fn column_value(column: &str, enums: &[(String, Vec<String>)]) -> String {
+    let mut value = ["data.", &quote_name(column)].concat();
+    let Some((_, labels)) = enums.iter().find(|(name, _)| name == column) else { return value };
+    for label in labels {
+        value += ", ";
+        value += &sql_literal(&Value::text(label));
+    }
+    ["enum(", &value, ")"].concat()
 }
 
 fn layout(node: &TreeNode<'_>, fields: KnownFields<'_, '_>) -> Result<EventLayout, UnplacedError> {
@@ -231,7 +274,8 @@ pub(super) fn view(
     name: &str,
     fields: KnownFields<'_, '_>,
 ) -> Result<ViewDefinition, UnplacedError> {
-    let field = |column: &str| ["data.", &quote_name(column)].concat();
+    let enums = enums(fields)?;
+    let field = |column: &str| column_value(column, &enums);
     let mut table = TableDefinition::default();
     for column in fields.need("key")?.one_or_list()? {
         table.key.push(field(&column));

@@ -9,8 +9,8 @@ use crate::Value;
 use crate::dataflow::aggregate::AggregateStates;
 use crate::dataflow::{Operand, TopKSortKey};
 use crate::sql::{
-    Aggregation, Expr, Function, HIDDEN, JsonNesting, Leaf, MAX_COLUMNS, OF_EACH, PathStep,
-    QualifiedName, Select, SelectItem, SqlError, SqlProblem, too_many_columns,
+    Aggregation, EnumLabels, Expr, Function, HIDDEN, JsonNesting, Leaf, MAX_COLUMNS, OF_EACH,
+    PathStep, QualifiedName, Select, SelectItem, SqlError, SqlProblem, too_many_columns,
 };
 use crate::value::cell::Dictionary;
 
@@ -27,6 +27,7 @@ pub(super) struct SelectInput<'a> {
     pub(super) merged: Vec<usize>,
     /// See [`super::SourceShape::identity`].
     pub(super) identity: u64,
+    pub(super) enums: &'a [Option<EnumLabels>],
 }
 
 impl SelectInput<'_> {
@@ -40,8 +41,7 @@ impl SelectInput<'_> {
 pub(super) struct SelectNames<'a> {
     pub(super) inputs: Vec<SelectInput<'a>>,
     dictionary: &'a mut Dictionary,
-    /// The position of the SELECT in the text.
-    offset: usize,
+    pub(super) select: &'a Select,
     /// The names and expressions of the result's columns, once names can refer to them.
     pub(super) aliases: Option<(Vec<String>, Vec<Expr<Leaf>>)>,
     /// The expressions to group by, if the SELECT has groups.
@@ -59,7 +59,7 @@ impl<'a> SelectNames<'a> {
     pub(super) fn new(
         inputs: Vec<SelectInput<'a>>,
         dictionary: &'a mut Dictionary,
-        offset: usize,
+        select: &'a Select,
     ) -> Self {
         let aliases = None;
         let group = None;
@@ -67,7 +67,7 @@ impl<'a> SelectNames<'a> {
         Self {
             inputs,
             dictionary,
-            offset,
+            select,
             aliases,
             group,
             aggregates,
@@ -163,7 +163,7 @@ impl<'a> SelectNames<'a> {
         }
     }
 
-    fn alias(&self, name: &QualifiedName) -> Option<&Expr<Leaf>> {
+    pub(super) fn alias(&self, name: &QualifiedName) -> Option<&Expr<Leaf>> {
         let (columns, exprs) = self.aliases.as_ref()?;
         let [PathStep::Field(field)] = name.steps.as_slice() else { return None };
         Some(&exprs[find(columns, field)?])
@@ -232,7 +232,7 @@ impl<'a> SelectNames<'a> {
                 .any(|other| find(other.columns, name).is_some_and(|column| other.is_plain(column)))
         };
         let shared = input.columns.iter().filter(is_shared);
-        shared.map(|name| QualifiedName::of(vec![name.clone()], self.offset)).collect()
+        shared.map(|name| QualifiedName::of(vec![name.clone()], self.select.offset)).collect()
     }
 
     /// Returns the value of a column that is named without its view.
@@ -283,7 +283,7 @@ impl<'a> SelectNames<'a> {
 
     /// Binds an expression over a row of the sources.
     pub(super) fn scalar(&mut self, expr: &Expr<Leaf>) -> Result<Expr<Operand>, SqlError> {
-        expr.try_map(&mut |node| match node {
+        self.in_enum_order(expr)?.try_map(&mut |node| match node {
             Expr::Literal(value) => Ok(Some(self.constant(value))),
             Expr::Leaf(Leaf::Name(name)) => self.resolve(name, Self::scalar).map(Some),
             Expr::Leaf(Leaf::Aggregate(_, _, offset)) => {
@@ -310,12 +310,7 @@ impl<'a> SelectNames<'a> {
 
     /// Returns the position of the first name or aggregate in an expression.
     fn place(&self, expr: &Expr<Leaf>) -> usize {
-        let mut place = None;
-        expr.for_each_leaf(&mut |leaf| {
-            let (Leaf::Name(QualifiedName { offset, .. }) | Leaf::Aggregate(_, _, offset)) = leaf;
-            place = place.or(Some(*offset));
-        });
-        place.unwrap_or(self.offset)
+        expr.offset().unwrap_or(self.select.offset)
     }
 
     /// Binds an expression over the rows that form the result: groups, or rows of the sources.
@@ -325,7 +320,7 @@ impl<'a> SelectNames<'a> {
 
     /// Binds an expression over the keys of a group followed by its aggregates.
     fn grouped(&mut self, expr: &Expr<Leaf>) -> Result<Expr<Operand>, SqlError> {
-        expr.try_map(&mut |node| {
+        self.in_enum_order(expr)?.try_map(&mut |node| {
             if let Expr::Leaf(Leaf::Aggregate(aggregate, argument, _)) = node {
                 return self.aggregate(*aggregate, argument.as_deref()).map(Some);
             }
@@ -367,9 +362,10 @@ impl<'a> SelectNames<'a> {
         mut aggregate: Aggregation,
         argument: Option<&Expr<Leaf>>,
     ) -> Result<Expr<Operand>, SqlError> {
+        let labels = argument.and_then(|entry| self.listed_labels(entry));
         let mut argument = argument.map(|argument| self.scalar(argument)).transpose()?;
         if let (Aggregation::List(list), Some(entry)) = (&mut aggregate, &mut argument) {
-            self.sort_as_source(list, entry, self.offset)?;
+            self.sort_by_default(list, entry, labels)?;
         }
         let keys = self.group.as_ref().map_or(0, Vec::len);
         Ok(Expr::Leaf(Operand::Column(keys + self.aggregates.add_measure(aggregate, argument))))

@@ -4,11 +4,11 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::{SelectNames, SourceShape};
-use crate::dataflow::Operand;
 use crate::dataflow::unnest::Unnest;
+use crate::dataflow::{Operand, SortCollation};
 use crate::sql::{
-    Expr, Function, JsonFunction, JsonNesting, Leaf, ListAggregate, QualifiedName, Select,
-    SqlError, VALUE_AS_JSON, WindowFunction,
+    EnumLabels, Expr, Function, JsonFunction, JsonNesting, Leaf, ListAggregate, QualifiedName,
+    Select, SqlError, VALUE_AS_JSON, WindowFunction,
 };
 
 impl<'a> SelectNames<'a> {
@@ -122,28 +122,37 @@ impl<'a> SelectNames<'a> {
         Some(Expr::Call(*function, arguments))
     }
 
-    /// Gives a list without ORDER BY the order of the first source, if that has one.
-    pub(super) fn sort_as_source(
+    /// Gives a list without ORDER BY the order of the first source, if that has one. With DISTINCT, it
+    /// has the order of its values, which may have `labels`.
+    pub(super) fn sort_by_default(
         &self,
         list: &mut ListAggregate,
         argument: &mut Expr<Operand>,
-        offset: usize,
+        labels: Option<EnumLabels>,
     ) -> Result<(), SqlError> {
         let entry = match argument {
-            Expr::Case(filter, _) => return self.sort_as_source(list, &mut filter[0].1, offset),
-            Expr::Call(_, entry) if entry.len() == ListAggregate::VALUES && !list.is_distinct => {
-                entry
-            }
+            Expr::Case(filter, _) => return self.sort_by_default(list, &mut filter[0].1, labels),
+            Expr::Call(_, entry) if entry.len() == ListAggregate::VALUES => entry,
             _ => return Ok(()),
         };
+        if list.is_distinct {
+            if let Some(labels) = labels {
+                entry.push(labels.call(Function::EnumKey, entry[0].clone()));
+            }
+            return Ok(());
+        }
         let Some(terms) = self.order.filter(|terms| terms.len() <= ListAggregate::MAX_TERMS) else {
             let construct = "a list without ORDER BY over rows that are not sorted by their columns \
                              alone; write ORDER BY inside the aggregate";
-            return Err(SqlError::unsupported(construct, offset));
+            return Err(SqlError::unsupported(construct, self.select.offset));
         };
         for (number, term) in terms.iter().enumerate() {
             list.downwards |= u64::from(term.is_downwards) << number;
-            entry.push(Expr::Leaf(Operand::Column(term.column)));
+            let column = Expr::Leaf(Operand::Column(term.column));
+            entry.push(match &term.collation {
+                Some(SortCollation::Enum(labels)) => labels.call(Function::EnumKey, column),
+                _ => column,
+            });
         }
         Ok(())
     }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use super::{Operand, SqlError, TopK, WideRowPlan, WindowOperator};
 use crate::dataflow::top_k::TopKSortKey;
 use crate::dataflow::window_fn::WindowColumn;
-use crate::sql::{Expr, Leaf, Select, WindowCall, first_window_fn};
+use crate::sql::{Aggregation, Expr, Leaf, Select, WindowCall, WindowFunction, first_window_fn};
 
 /// The number of the first function's value, until the width of a row is known.
 const VALUES: usize = 1 << 30;
@@ -23,8 +23,14 @@ pub(super) fn bind(
     let mut bound = Vec::new();
     for (number, call) in select.window_fns.iter().enumerate() {
         let argument = call.argument.as_ref().map(|argument| {
+            if let WindowFunction::Aggregate(Aggregation::Min | Aggregation::Max) = call.function
+                && wide.names.enum_labels(argument).is_some()
+            {
+                let construct = "MIN or MAX of an enum with OVER; write FIRST_VALUE with ORDER BY";
+                return Err(SqlError::unsupported(construct, call.offset));
+            }
             let argument = wide.names.over_row(argument)?;
-            Ok::<_, SqlError>(wide.column(argument))
+            Ok(wide.column(argument))
         });
         let WindowCall { function, frame, .. } = *call;
         let is_it = |item: &Expr<Leaf>| matches!(item, Expr::Leaf(Leaf::Name(name)) if name.over() == Some(call.number));
@@ -73,7 +79,7 @@ fn order(wide: &mut WideRowPlan<'_>, call: &WindowCall) -> Result<Vec<TopKSortKe
     let mut terms = Vec::new();
     for term in &call.order {
         let expr = wide.names.over_row(&term.expr)?;
-        wide.sort_by(expr, term.is_downwards, term.nulls.is_some(), &mut terms);
+        wide.sort_by(expr, wide.names.enum_labels(&term.expr), term, &mut terms);
     }
     Ok(terms)
 }
@@ -84,7 +90,7 @@ fn over_values(
     select: &Select,
     item: &Expr<Leaf>,
 ) -> Result<Expr<Operand>, SqlError> {
-    item.try_map(&mut |node| {
+    wide.names.in_enum_order(item)?.try_map(&mut |node| {
         if let Expr::Leaf(Leaf::Name(name)) = node
             && let Some(number) = name.over()
         {

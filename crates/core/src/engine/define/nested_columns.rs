@@ -1,4 +1,4 @@
-//! Finds out which columns hold objects and lists.
+//! Finds out which columns hold objects and lists, and which are enums.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -7,8 +7,20 @@ use crate::Columns;
 use crate::dataflow::SourceShape;
 use crate::engine::{Engine, FoldStrategy, View, ViewState};
 use crate::query::bind_aggregates;
-use crate::sql::JsonNesting;
+use crate::sql::{EnumLabels, JsonNesting};
 use crate::value::cell::Dictionary;
+
+impl FoldStrategy {
+    /// Returns the labels of each column that is an enum.
+    pub(crate) fn enums(&self) -> &[Option<EnumLabels>] {
+        match self {
+            Self::Declared(declared) => &declared.enums,
+            Self::Query { query, .. } => &query.enums,
+            Self::Copied(shape) => &shape.enums,
+            Self::Projector(_) | Self::Batched(_) => &[],
+        }
+    }
+}
 
 impl ViewState {
     pub(crate) fn nesting(&self) -> &[JsonNesting] {
@@ -47,7 +59,15 @@ impl ViewState {
             _ if key_columns < u64::BITS as usize => (1 << key_columns) - 1,
             _ => 0,
         };
-        SourceShape { columns, key_width, key_columns, identity, nesting: self.nesting(), order }
+        SourceShape {
+            columns,
+            key_width,
+            key_columns,
+            identity,
+            nesting: self.nesting(),
+            enums: self.fold.enums(),
+            order,
+        }
     }
 }
 

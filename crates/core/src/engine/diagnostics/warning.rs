@@ -181,7 +181,9 @@ impl Engine {
         views.iter().filter_map(move |source| {
             let mut names = source.table.columns.iter();
             let column = names.position(|name| name.eq_ignore_ascii_case(column))?;
-            Some(self.first_values(source, column).collect())
+            // The labels of an enum have their own order, also if they are digits.
+            let is_enum = source.fold.enums().get(column).is_some_and(Option::is_some);
+            (!is_enum).then(|| self.first_values(source, column).collect())
         })
     }
 

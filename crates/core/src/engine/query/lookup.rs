@@ -119,6 +119,7 @@ impl Engine {
             table: &state.table,
             key_columns: state.key_columns,
             query: state.fold.query(),
+            enums: state.fold.enums(),
             indexes: &mut [],
             references: &mut ReferenceCache::default(),
         };

@@ -1,3 +1,4 @@
+mod enums;
 mod laws;
 mod lists;
 mod selects;

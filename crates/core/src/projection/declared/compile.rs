@@ -17,7 +17,7 @@ use super::plan::{
 };
 use super::{DeclaredProjection, EachClause, KeyPart};
 use crate::projection::PathTree;
-use crate::sql::{Expr, JsonNesting, Leaf, QualifiedName, parse_expr};
+use crate::sql::{EnumLabels, Expr, JsonNesting, Leaf, QualifiedName, SqlError, parse_expr};
 use crate::value::cell::Dictionary;
 use crate::{Append, Clause, ColumnType, DefineError, DefineProblem, TableDefinition};
 use columns::TableColumns;
@@ -36,6 +36,7 @@ impl DeclaredProjection {
             paths,
             dictionary,
             item_paths: definition.each.is_some().then(Vec::new),
+            enums: Vec::new(),
         };
         let slot = definition.each.as_ref().map(|each| compiler.each(each)).transpose()?;
         if definition.key.is_empty() {
@@ -47,6 +48,7 @@ impl DeclaredProjection {
             .map(|text| compiler.parse("key", text))
             .collect::<Result<Vec<_>, _>>()?;
         let mut columns = TableColumns::find(&compiler, definition, &parsed)?;
+        columns.find_enums(&mut compiler, definition, &parsed);
         columns.describe(&mut compiler, definition)?;
         let mut key = Vec::new();
         for (part, (expr, column)) in parsed.iter().zip(&columns.key).enumerate() {
@@ -79,14 +81,15 @@ impl DeclaredProjection {
         let columns = names;
         let flat = Vec::new();
         Ok(Self {
-            key,
+            key: key.into(),
             each,
             columns,
             key_columns,
             types,
             nesting,
+            enums: compiler.enums.into(),
             defaults,
-            changes,
+            changes: changes.into(),
             plans,
             any,
             flat,
@@ -150,6 +153,8 @@ struct ViewCompiler<'a> {
     dictionary: &'a mut Dictionary,
     /// The paths into an array element, if the definition has `each`.
     item_paths: Option<Vec<QualifiedName>>,
+    /// The labels of each column that is an enum.
+    enums: Vec<Option<EnumLabels>>,
 }
 
 impl ViewCompiler<'_> {
@@ -213,6 +218,13 @@ impl ViewCompiler<'_> {
                     matches!(source, ClauseOperand::Column(read) if written.contains(read));
             });
             let column = columns.index(column);
+            if matches!(action, ColumnAction::Max | ColumnAction::Min)
+                && (self.enums[column].is_some()
+                    || parsed.enum_labels(&|name| self.labels_of(name, &columns.names)).is_some())
+            {
+                let construct = "max or min of an enum; write set with greatest or least";
+                return Err(self.error(&place, SqlError::unsupported(construct, 0)));
+            }
             let kind = InferredType::of(&expr, self.dictionary).after(action);
             columns.kinds[column] = columns.kinds[column].or(kind);
             let nesting = parsed.nesting(&|_| JsonNesting::Plain);

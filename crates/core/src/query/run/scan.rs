@@ -198,16 +198,10 @@ pub(in crate::query) fn compare(
     keys: (&[Cell], &[Cell]),
     dictionary: &Dictionary,
 ) -> Ordering {
-    let by_term =
-        terms.iter().enumerate().map(|(at, TopKSortKey { is_downwards, is_collated, .. })| {
-            let (one, other) = term(at);
-            let upwards = if *is_collated {
-                dictionary.collate(one, other)
-            } else {
-                dictionary.compare(one, other)
-            };
-            if *is_downwards { upwards.reverse() } else { upwards }
-        });
+    let by_term = terms.iter().enumerate().map(|(at, sort_key)| {
+        let (one, other) = term(at);
+        sort_key.compare(one, other, dictionary)
+    });
     let by_key = keys.0.iter().zip(keys.1).map(|(one, other)| dictionary.compare(*one, *other));
     by_term.chain(by_key).find(|is| is.is_ne()).unwrap_or(Ordering::Equal)
 }

@@ -256,6 +256,16 @@ impl Expr<Leaf> {
         found
     }
 
+    /// Returns the position of its first name or aggregate in the text.
+    pub(crate) fn offset(&self) -> Option<usize> {
+        let mut first = None;
+        self.for_each_leaf(&mut |leaf| {
+            let (Leaf::Name(QualifiedName { offset, .. }) | Leaf::Aggregate(_, _, offset)) = leaf;
+            first = first.or(Some(*offset));
+        });
+        first
+    }
+
     /// Calls `see` with each node, also with those in the arguments of aggregates.
     pub(crate) fn for_each_node(&self, see: &mut dyn FnMut(&Self)) {
         let _ = self.try_map::<Leaf, SqlError>(&mut |node| {

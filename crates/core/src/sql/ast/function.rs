@@ -27,6 +27,12 @@ pub(crate) enum Function {
     DateTime,
     DateTrunc(DatePart),
     EndsWith,
+    /// Returns its first argument, and gives it the order of the labels in the second.
+    Enum,
+    /// The text by which a label is sorted.
+    EnumKey,
+    /// The label in such a text.
+    EnumLabel,
     Floor,
     Greatest,
     /// The starts of the windows that contain a moment. Only GROUP BY may use it.
@@ -177,6 +183,7 @@ impl Function {
             Self::DateTime => "datetime",
             Self::DateTrunc(_) => "date_trunc",
             Self::EndsWith => "ends_with",
+            Self::Enum | Self::EnumKey | Self::EnumLabel => "enum",
             Self::Floor => "floor",
             Self::Greatest => "greatest",
             Self::Hop { .. } => "hop",

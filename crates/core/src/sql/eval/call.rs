@@ -7,6 +7,7 @@ use core::fmt::Write as _;
 use super::error::EvaluateError;
 use super::operator::{compare, order};
 use crate::Value;
+use crate::sql::ast::enum_labels::EnumLabels;
 use crate::sql::ast::function::Function;
 use crate::value::cell::{Cell, Dictionary};
 use crate::value::{amount_of, collation};
@@ -115,6 +116,7 @@ impl Function {
                 Value::Text(text) => Value::text(&collation::sort_key(text)),
                 other => other.clone(),
             },
+            Self::Enum | Self::EnumKey | Self::EnumLabel => EnumLabels::evaluate(self, &values),
             Self::Member | Self::Part => self.of_json(&values[0], &values[1])?,
             _ => self.of_texts(&values)?,
         })

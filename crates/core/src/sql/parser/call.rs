@@ -9,6 +9,7 @@ use super::state::Parser;
 use super::unsupported::no_function;
 use super::zone::zoned;
 use crate::Value;
+use crate::sql::ast::enum_labels::EnumLabels;
 use crate::sql::ast::expr::{Aggregation, Expr, Leaf};
 use crate::sql::ast::function::Function;
 use crate::sql::ast::json::JsonFunction;
@@ -32,6 +33,7 @@ impl Parser<'_> {
             "sum" => self.aggregate(Aggregation::Sum, offset),
             name @ ("min" | "max") => self.extreme(name == "min", offset),
             "cast" => self.cast(),
+            "enum" => self.enum_call(offset),
             "extract" => self.extract(),
             "position" => self.position(),
             "substr" | "substring" => self.substring(offset),
@@ -110,6 +112,16 @@ impl Parser<'_> {
             return Ok(Expr::Call(json.over(&arguments, &|_| JsonNesting::Plain), arguments));
         }
         Ok(Expr::Call(function, arguments))
+    }
+
+    #[inline(never)]
+    fn enum_call(&mut self, offset: usize) -> Result<Expr<Leaf>, SqlError> {
+        let mut arguments = self.list()?;
+        let value = arguments.remove(0);
+        let construct = "enum in this form; write a value and 1 to 9999 labels in quotes";
+        let labels = EnumLabels::listed(&arguments)
+            .ok_or_else(|| SqlError::unsupported(construct, offset))?;
+        Ok(labels.call(Function::Enum, value))
     }
 
     fn arguments<const N: usize>(

@@ -8,7 +8,7 @@ use alloc::{format, vec};
 use super::{invalid, undefined};
 use crate::dataflow::TopKSortKey;
 use crate::engine::{FoldStrategy, ViewSet};
-use crate::sql::{JsonNesting, changed_view};
+use crate::sql::{EnumLabels, JsonNesting, changed_view};
 use crate::table::{EventCursor, RowCursor, Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Log, Position, ReadError, SqlError};
@@ -23,6 +23,7 @@ const PASSED_ROWS: usize = 2_048;
 #[derive(Debug, Clone)]
 pub(in crate::engine) struct CopiedShape {
     pub(in crate::engine) nesting: Vec<JsonNesting>,
+    pub(in crate::engine) enums: Vec<Option<EnumLabels>>,
     pub(in crate::engine) order: Option<Vec<TopKSortKey>>,
     pub(in crate::engine) identity: u64,
 }
@@ -59,7 +60,12 @@ impl CopiedSource {
         let original = &engine.all[view];
         let shape = original.shape();
         let mut columns = shape.columns.to_vec();
-        let mut copied = CopiedShape { nesting: shape.nesting.to_vec(), order: None, identity: 0 };
+        let mut copied = CopiedShape {
+            nesting: shape.nesting.to_vec(),
+            enums: shape.enums.to_vec(),
+            order: None,
+            identity: 0,
+        };
         let mut key_width = shape.key_width;
         let mut key_columns = 0;
         let cursor = if changed.is_some() {

@@ -8,7 +8,8 @@ use super::ViewCompiler;
 use crate::log::event::EventField;
 use crate::projection::declared::plan::ClauseOperand;
 use crate::sql::{
-    EvalScope, EvaluateError, Expr, Function, Leaf, Operator, PathStep, QualifiedName, SqlError,
+    EnumLabels, EvalScope, EvaluateError, Expr, Function, Leaf, Operator, PathStep, QualifiedName,
+    SqlError,
 };
 use crate::value::cell::{Cell, Dictionary};
 use crate::{ColumnType, DefineError, USER_ATTRIBUTE};
@@ -31,30 +32,42 @@ impl ViewCompiler<'_> {
         expr: &Expr<Leaf>,
         columns: Option<&[String]>,
     ) -> Result<Expr<ClauseOperand>, DefineError> {
-        let bound = expr.try_map(&mut |node| match node {
-            Expr::Literal(value) => {
-                Ok(Some(Expr::Leaf(ClauseOperand::Constant(self.dictionary.cell(value)))))
-            }
-            Expr::Leaf(Leaf::Name(name)) => {
-                self.source(name, columns).map(|source| Some(Expr::Leaf(source)))
-            }
-            Expr::Leaf(Leaf::Aggregate(_, _, offset)) => {
-                Err(SqlError::unsupported("an aggregate in a table view", *offset))
-            }
-            Expr::Call(Function::Hop { .. }, arguments) => {
-                Err(SqlError::unsupported("hop in a table view", first_name(arguments)))
-            }
-            Expr::Binary(Operator::Subtract, a, b) => match with_hyphen(a, b, columns) {
-                Some(error) => Err(error),
-                None => Ok(None),
-            },
-            _ => Ok(None),
-        });
+        let ordered = expr.in_enum_order(&|name| self.labels_of(name, columns?));
+        let bound =
+            ordered.map_err(|error| self.error(place, error))?.try_map(&mut |node| match node {
+                Expr::Literal(value) => {
+                    Ok(Some(Expr::Leaf(ClauseOperand::Constant(self.dictionary.cell(value)))))
+                }
+                Expr::Leaf(Leaf::Name(name)) => {
+                    self.source(name, columns).map(|source| Some(Expr::Leaf(source)))
+                }
+                Expr::Leaf(Leaf::Aggregate(_, _, offset)) => {
+                    Err(SqlError::unsupported("an aggregate in a table view", *offset))
+                }
+                Expr::Call(Function::Hop { .. }, _) => {
+                    Err(SqlError::unsupported("hop in a table view", node.offset().unwrap_or(0)))
+                }
+                Expr::Binary(Operator::Subtract, a, b) => match with_hyphen(a, b, columns) {
+                    Some(error) => Err(error),
+                    None => Ok(None),
+                },
+                _ => Ok(None),
+            });
         let bound = bound.map_err(|error| self.error(place, error))?;
         Ok(match constant(&bound, self.dictionary) {
             Some(Ok(cell)) => Expr::Leaf(ClauseOperand::Constant(cell)),
             Some(Err(_)) | None => bound,
         })
+    }
+
+    /// Returns the labels of the column that a name means, if that is an enum.
+    pub(super) fn labels_of(&self, name: &QualifiedName, columns: &[String]) -> Option<EnumLabels> {
+        let column = match name.steps.as_slice() {
+            [PathStep::Field(column)] if EventField::find(column).is_none() => column,
+            [_, PathStep::Field(column)] if is_first(name, "previous") => column,
+            _ => return None,
+        };
+        EnumLabels::of_column(&self.enums, columns.iter().position(|known| known == column)?)
     }
 
     fn source(
@@ -147,18 +160,6 @@ fn with_hyphen(a: &Expr<Leaf>, b: &Expr<Leaf>, columns: Option<&[String]>) -> Op
          difference)"
     );
     Some(SqlError::unsupported(construct, a.offset))
-}
-
-/// Returns the position of the first name in the arguments of a function.
-fn first_name(arguments: &[Expr<Leaf>]) -> usize {
-    let mut first = None;
-    for argument in arguments {
-        argument.for_each_leaf(&mut |leaf| {
-            let (Leaf::Name(QualifiedName { offset, .. }) | Leaf::Aggregate(_, _, offset)) = leaf;
-            first = first.or(Some(*offset));
-        });
-    }
-    first.unwrap_or(0)
 }
 
 /// Returns the value of a constant expression, or `None` if the expression reads anything.

@@ -7,7 +7,9 @@ use alloc::vec::Vec;
 use super::{ViewCompiler, assignments, bind};
 use crate::collections::sort;
 use crate::projection::declared::column::{InferredType, admit};
-use crate::sql::{Expr, JsonNesting, Leaf, MAX_COLUMNS, PathStep, QualifiedName};
+use crate::sql::{
+    Expr, Function, JsonNesting, Leaf, MAX_COLUMNS, PathStep, QualifiedName, parse_expr,
+};
 use crate::value::cell::Cell;
 use crate::{ColumnDefinition, ColumnType, DefineError, DefineProblem, TableDefinition};
 
@@ -87,6 +89,38 @@ impl TableColumns {
         Ok(columns)
     }
 
+    /// Finds the labels of each column that is an enum. The first expression that has any decides.
+    pub(super) fn find_enums(
+        &self,
+        compiler: &mut ViewCompiler<'_>,
+        definition: &TableDefinition,
+        key: &[Expr<Leaf>],
+    ) {
+        compiler.enums = alloc::vec![None; self.names.len()];
+        for (part, column) in key.iter().zip(&self.key) {
+            if let Some(column) = *column {
+                compiler.enums[column] = part.enum_labels(&|_| None);
+            }
+        }
+        // A column may copy one whose labels come in a later clause.
+        let mut has_found = true;
+        while core::mem::take(&mut has_found) {
+            for (_, clause) in &definition.on {
+                for (column, text) in &clause.set {
+                    // An invalid expression is reported when its clause is compiled.
+                    let Ok(value) = parse_expr(text) else { continue };
+                    let labels = value.enum_labels(&|name| compiler.labels_of(name, &self.names));
+                    if labels.is_some()
+                        && let unknown @ None = &mut compiler.enums[self.index(column)]
+                    {
+                        *unknown = labels;
+                        has_found = true;
+                    }
+                }
+            }
+        }
+    }
+
     /// Takes over the types and defaults in the definition.
     pub(super) fn describe(
         &mut self,
@@ -134,14 +168,19 @@ impl TableColumns {
 /// Names the parts of the key. A part that reads a field is named after it. Any other is called
 /// `key`, with a number if there are several parts.
 fn key_names(key: &[Expr<Leaf>]) -> Vec<String> {
-    let name = |(index, expr): (usize, &Expr<Leaf>)| match expr {
-        Expr::Leaf(Leaf::Name(QualifiedName { steps, .. })) => match steps.last() {
-            Some(PathStep::Field(field)) => field.clone(),
-            _ => unnamed(index, key.len()),
-        },
-        _ => unnamed(index, key.len()),
-    };
+    let name = |(index, expr)| field_of(expr).unwrap_or_else(|| unnamed(index, key.len()));
     key.iter().enumerate().map(name).collect()
+}
+
+fn field_of(expr: &Expr<Leaf>) -> Option<String> {
+    match expr {
+        Expr::Leaf(Leaf::Name(QualifiedName { steps, .. })) => match steps.last()? {
+            PathStep::Field(field) => Some(field.clone()),
+            PathStep::Element(_) => None,
+        },
+        Expr::Call(Function::Enum, arguments) => field_of(&arguments[0]),
+        _ => None,
+    }
 }
 
 fn unnamed(index: usize, parts: usize) -> String {

@@ -139,7 +139,7 @@ impl SourceDatabase {
             entry.membership,
             entry.types,
             names,
-            definition.condition
+            definition.condition.as_ref().map(|condition| (condition, &definition.enums))
         ]);
         let key = &columns[..definition.key.len()];
         let is_in_key = |number: &i16| key.iter().any(|column| column.shape.number == *number);

@@ -3,9 +3,8 @@
 //! Views have most values as texts. A type counts as different unless it is known to behave like its text.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
-use everview_core::{Value, sql_literal, sql_name};
+use everview_protocol::definitions::sources::SourceTable;
 
 use super::table::FollowedTable;
 use super::values::{CatalogColumn, TextCollation};
@@ -92,13 +91,17 @@ impl ClauseItem<'_> {
 }
 
 impl TypeDifference {
-    fn of(column: &CatalogColumn) -> Option<Self> {
+    /// `declared` has the labels that the SQL knows for the column.
+    fn of(column: &CatalogColumn, declared: &[String]) -> Option<Self> {
+        let rank = |label| declared.iter().position(|it| it == label).unwrap_or(usize::MAX);
         match &*column.type_name {
             _ if column.is_dropped() => None,
             _ if column.is_nested() || column.collation == Some(TextCollation::Loose) => {
                 Some(Self::Equality)
             }
-            _ if !column.labels.is_empty() => (!column.labels.is_sorted()).then_some(Self::Order),
+            _ if !column.labels.is_empty() => {
+                (!column.labels.iter().is_sorted_by_key(|it| (rank(it), it))).then_some(Self::Order)
+            }
             "text" | "character varying" | "name" => column.collation.map(|_| Self::Order),
             "boolean"
             | "smallint"
@@ -184,14 +187,10 @@ impl TypeDifference {
             Self::Order if labels.is_empty() => {
                 "texts are ordered as with COLLATE \"C\", not by the column's collation. COLLATE unicode comes closer".into()
             }
-            Self::Order => {
-                let mut sql = format!("CASE {}", sql_name(name));
-                for (rank, label) in labels.iter().enumerate() {
-                    // Writing to a `String` cannot fail.
-                    let _ = write!(sql, " WHEN {} THEN {rank}", sql_literal(&Value::text(label)));
-                }
-                format!("labels are ordered by their spelling. For the enum's order, use {sql} END")
-            }
+            Self::Order => format!(
+                "give the table {}. Clauses that read its events need enum(…)",
+                column.enum_line()
+            ),
             Self::Equality => {
                 "values are compared as they are written. Compare a part of them, or a \
                                column of a plain type"
@@ -203,6 +202,10 @@ impl TypeDifference {
     }
 }
 
+fn declared_labels<'a>(table: &'a SourceTable, column: &CatalogColumn) -> &'a [String] {
+    table.enums.iter().find(|(name, _)| *name == column.name).map_or(&[], |(_, labels)| labels)
+}
+
 fn is_odd_uuid(token: &str) -> bool {
     token.strip_prefix('\'').is_some_and(|text| {
         text.chars().filter(char::is_ascii_hexdigit).count() == 32
@@ -212,8 +215,12 @@ fn is_odd_uuid(token: &str) -> bool {
 }
 
 /// Returns how some SQL treats a column otherwise than `PostgreSQL`, if it may.
-pub(super) fn difference_in(tokens: &[String], column: &CatalogColumn) -> Option<String> {
-    let difference = TypeDifference::of(column)?;
+pub(super) fn difference_in(
+    tokens: &[String],
+    table: &SourceTable,
+    column: &CatalogColumn,
+) -> Option<String> {
+    let difference = TypeDifference::of(column, declared_labels(table, column))?;
     let mut names = BTreeSet::from([column.name.to_lowercase()]);
     difference.matters_in(tokens, &mut names).then(|| difference.describe(column))
 }
@@ -229,9 +236,21 @@ pub(super) fn notices(views: &ViewTexts, tables: &[FollowedTable]) -> Vec<String
     }
     for table in tables.iter().filter(|table| !table.has_events()) {
         let readers = views.readers_of(&table.definition);
+        let event_readers = views.event_readers_of(&table.definition);
         for column in &table.columns {
-            let Some(difference) = TypeDifference::of(column) else { continue };
-            let differing = difference.views_among(&readers, &column.name);
+            let declared = declared_labels(&table.definition, column);
+            let differs_in_rows = TypeDifference::of(column, declared).is_some();
+            if differs_in_rows && !declared.is_empty() && !column.labels.is_empty() {
+                let place = table.definition.place();
+                all.push(format!(
+                    "{place}: the enum has another order in PostgreSQL: write {}",
+                    column.enum_line()
+                ));
+            }
+            let Some(difference) = TypeDifference::of(column, &[]) else { continue };
+            // Events have only the labels, so the views that read them do not know the order.
+            let unaware = if declared.is_empty() { &readers } else { &event_readers };
+            let differing = difference.views_among(unaware, &column.name);
             all.extend(differing.into_iter().map(|view| {
                 format!(
                     "{}: the view `{}` {}",

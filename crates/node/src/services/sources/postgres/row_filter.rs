@@ -50,8 +50,9 @@ impl RowFilter {
                     column.name
                 )));
             }
-            meaning::difference_in(&words, column).map_or(Ok(()), |problem| Err(wrong(problem)))?;
-            set.insert(column.name.clone(), format!("data.{}", quote_name(&column.name)).into());
+            meaning::difference_in(&words, &table.definition, column)
+                .map_or(Ok(()), |problem| Err(wrong(problem)))?;
+            set.insert(column.name.clone(), table.definition.column_value(&column.name).into());
             is_read.push(is_named);
         }
         let sql = format!("SELECT 1 AS one FROM {} WHERE {condition}", quote_name(table.name()));

@@ -72,6 +72,14 @@ impl ViewText {
         self.event_types.is_none() && self.tokens.contains(&name.to_lowercase())
     }
 
+    fn reads_events_of(&self, table: &SourceTable) -> bool {
+        self.event_types.iter().flatten().any(|it| {
+            table.layout.is_some()
+                || it == "*"
+                || it.rsplit_once('.').is_some_and(|(name, _)| name == table.name)
+        })
+    }
+
     fn may_read(&self, column: &str) -> bool {
         let takes_all = |pair: &[String]| match [&*pair[0], &*pair[1]] {
             ["select" | "distinct" | "all" | "," | "." | ")", "*"] | ["natural", _] => true,
@@ -123,18 +131,18 @@ impl ViewTexts {
 
     /// Returns the views that depend on a table, apart from its own.
     pub(super) fn readers_of(&self, table: &SourceTable) -> Vec<&ViewText> {
-        let has_events = table.layout.is_some();
-        let is_own = |it: &String| {
-            has_events
-                || it == "*"
-                || it.rsplit_once('.').is_some_and(|(name, _)| name == table.name)
-        };
-        let mut readers = self.closure(
-            |view| view.event_types.iter().flatten().any(is_own),
-            |from, to| to.reads_view(&from.name),
-        );
-        readers.retain(|view| has_events || view.name != table.name);
+        let mut readers =
+            self.closure(|view| view.reads_events_of(table), |from, to| to.reads_view(&from.name));
+        readers.retain(|view| table.layout.is_some() || view.name != table.name);
         readers
+    }
+
+    /// Returns the views that depend on the events of a table through clauses without `enum(…)`.
+    pub(super) fn event_readers_of(&self, table: &SourceTable) -> Vec<&ViewText> {
+        self.closure(
+            |view| view.reads_events_of(table) && view.tokens.iter().all(|it| it != "enum"),
+            |from, to| to.reads_view(&from.name),
+        )
     }
 
     /// Returns a view through which permissions may depend on a column.
