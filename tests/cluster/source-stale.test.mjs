@@ -95,3 +95,33 @@ for (const encoding of ["SQL_ASCII", "WIN1252"]) {
     await team.equals("a", "TABLE a");
   });
 }
+
+test("a renamed label or an endless date lets nobody in", async (context) => {
+  const team = await new Team().open(
+    context,
+    `${SCHEMA}; CREATE TYPE state AS ENUM ('open', 'isn''t');
+    ALTER TABLE members ADD state state DEFAULT 'open'; UPDATE members SET state = 'isn''t' WHERE person = 'bob';
+    CREATE TABLE drafts (id int PRIMARY KEY, state state, hidden_until date);
+    INSERT INTO drafts VALUES (1, 'open', NULL), (2, 'isn''t', NULL), (3, 'open', 'infinity')`,
+  );
+  const views = (label) =>
+    `${VIEWS.replace('["project"] }', '["project", "state"] }')}
+    tables.drafts = { key = "id", columns = ["state", "hidden_until"], where = "${label} <> state AND hidden_until IS NULL" }`.replace(
+      "FROM members",
+      `FROM members WHERE state NOT IN (${label})`,
+    );
+  const options = ["--access", writeAccess(team.folder)];
+  const node = await team.serve(views("'isn''t'"), { options, headers: as("root", { role: "admin" }) });
+  await team.synced();
+  const seen = async () => [await seenBy(node, "ann"), await seenBy(node, "bob"), (await team.rows("drafts")).length];
+  assert.deepEqual(await seen(), [1, 0, 1]);
+
+  await team.sql("ALTER TYPE state RENAME VALUE 'isn''t' TO 'closed'");
+  await until("both are stale", async () => (await isStale(node, "members")) && isStale(node, "drafts"));
+  await team.says(/with 'isn't', which its enum lacks/);
+  assert.deepEqual(await seen(), [0, 0, 1]);
+
+  await team.define(views("'closed'"));
+  await team.equals("members", "TABLE members");
+  assert.deepEqual(await seen(), [1, 0, 1]);
+});

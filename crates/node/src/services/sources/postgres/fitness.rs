@@ -28,7 +28,7 @@ impl SourceSession {
             known.map(|state| state.check_key(definition)).transpose()?;
             let table =
                 self.database.table(definition, &self.batch.state.bindings_of(definition)).await?;
-            self.check_dropped(&table)?;
+            self.check_permissions(&table)?;
             table.check_grants()?;
             // Before the publications exist, one error has the statements for all tables.
             if !table.is_published && !self.batch.state.publications.is_empty() {
@@ -44,15 +44,30 @@ impl SourceSession {
         }
     }
 
-    /// Refuses a NULL in place of a column that permissions read, since it may grant what the value denied.
-    fn check_dropped(&self, table: &FollowedTable) -> Result<(), SourceError> {
-        for column in table.columns.iter().filter(|column| column.is_dropped()) {
-            if let Some(view) = self.views.permission_reading(&table.definition, &column.name) {
-                let problem = format!(
-                    "{} has no column `{}`, which permissions may need in `{view}`: restore it, or \
-                     remove it from the definitions",
-                    table.sql_name, column.name
-                );
+    /// Refuses a dropped column or a renamed label that permissions read. The new value may grant what
+    /// the old one denied.
+    fn check_permissions(&self, table: &FollowedTable) -> Result<(), SourceError> {
+        let state = self.batch.state.tables.get(table.name());
+        let was_label = |text: &&str| state.is_some_and(|state| state.labels.contains(*text));
+        for column in table.columns.iter().filter(|it| it.is_dropped() || !it.labels.is_empty()) {
+            for view in self.views.permissions_reading(&table.definition, &column.name) {
+                let renamed =
+                    meaning::unknown_labels(&view.tokens, column).into_iter().find(was_label);
+                let problem = if column.is_dropped() {
+                    format!(
+                        "{} has no column `{}`, which permissions may need in `{}`: restore it, or \
+                         remove it from the definitions",
+                        table.sql_name, column.name, view.name
+                    )
+                } else if let Some(label) = renamed {
+                    format!(
+                        "permissions need `{}`, which {}",
+                        view.name,
+                        meaning::describe_label(label, column)
+                    )
+                } else {
+                    continue;
+                };
                 return Err(unfit(&table.definition, problem));
             }
         }
@@ -106,6 +121,7 @@ impl SourceSession {
             columns.iter().filter_map(|it| Some((it.name.clone(), it.view_type()?.name().into())));
         state.types = types.collect();
         for column in columns {
+            state.labels.extend(column.labels.iter().cloned());
             column.fixed_place = state.shape.as_ref().and_then(|it| column.shape.place_since(it));
         }
         if let Some(reason) = self.batch.state.isolated.get_mut(&definition.place()) {
@@ -119,7 +135,7 @@ impl SourceSession {
         if self.definitions_text.has_changed().unwrap_or(false) {
             self.views = ViewTexts::of(&self.definitions_text.borrow_and_update());
             self.report_meanings();
-            if self.tables.iter().any(|table| self.check_dropped(table).is_err()) {
+            if self.tables.iter().any(|table| self.check_permissions(table).is_err()) {
                 return Err(SourceError::Changed);
             }
         }

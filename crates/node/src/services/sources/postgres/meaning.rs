@@ -214,12 +214,53 @@ fn is_odd_uuid(token: &str) -> bool {
     })
 }
 
+/// Returns the constants with which some SQL compares an enum column, although they are not its labels.
+pub(super) fn unknown_labels<'a>(tokens: &'a [String], column: &CatalogColumn) -> Vec<&'a str> {
+    if column.labels.is_empty() || column.is_nested() {
+        return Vec::new();
+    }
+    let name = column.name.to_lowercase();
+    let is_comparing = |token: &str| is_one_of("= ! < > in not is distinct from when", token);
+    let mut constants = Vec::new();
+    for at in (0..tokens.len()).filter(|at| tokens[*at] == name) {
+        let mut is_list = false;
+        for token in &tokens[at + 1..] {
+            is_list |= token == "(";
+            constants.extend(token.strip_prefix('\''));
+            let is_listed = is_list && (is_one_of("( ,", token) || token.starts_with('\''));
+            if !is_listed && !is_comparing(token) {
+                break;
+            }
+        }
+        let before = match &tokens[..at] {
+            [start @ .., _, dot] if dot == "." => start,
+            before => before,
+        };
+        let left = before.iter().rfind(|it| !is_one_of("= ! < >", it));
+        constants.extend(left.and_then(|it| it.strip_prefix('\'')));
+    }
+    constants.retain(|constant| column.labels.iter().all(|label| label != constant));
+    constants
+}
+
+/// Returns the end of a sentence about one of the [`unknown_labels`].
+pub(super) fn describe_label(label: &str, column: &CatalogColumn) -> String {
+    let CatalogColumn { name, labels, .. } = column;
+    format!(
+        "compares `{name}` with '{label}', which its enum lacks: write one of {}",
+        labels.join(", ")
+    )
+}
+
 /// Returns how some SQL treats a column otherwise than `PostgreSQL`, if it may.
 pub(super) fn difference_in(
     tokens: &[String],
     table: &SourceTable,
     column: &CatalogColumn,
 ) -> Option<String> {
+    if let Some(label) = unknown_labels(tokens, column).first() {
+        return Some(describe_label(label, column));
+    }
     let difference = TypeDifference::of(column, declared_labels(table, column))?;
     let mut names = BTreeSet::from([column.name.to_lowercase()]);
     difference.matters_in(tokens, &mut names).then(|| difference.describe(column))
@@ -235,13 +276,18 @@ pub(super) fn notices(views: &ViewTexts, tables: &[FollowedTable]) -> Vec<String
         }));
     }
     for table in tables.iter().filter(|table| !table.has_events()) {
+        let place = table.definition.place();
         let readers = views.readers_of(&table.definition);
         let event_readers = views.event_readers_of(&table.definition);
         for column in &table.columns {
+            for view in &readers {
+                all.extend(unknown_labels(&view.tokens, column).first().map(|label| {
+                    format!("{place}: the view `{}` {}", view.name, describe_label(label, column))
+                }));
+            }
             let declared = declared_labels(&table.definition, column);
             let differs_in_rows = TypeDifference::of(column, declared).is_some();
             if differs_in_rows && !declared.is_empty() && !column.labels.is_empty() {
-                let place = table.definition.place();
                 all.push(format!(
                     "{place}: the enum has another order in PostgreSQL: write {}",
                     column.enum_line()
@@ -252,12 +298,7 @@ pub(super) fn notices(views: &ViewTexts, tables: &[FollowedTable]) -> Vec<String
             let unaware = if declared.is_empty() { &readers } else { &event_readers };
             let differing = difference.views_among(unaware, &column.name);
             all.extend(differing.into_iter().map(|view| {
-                format!(
-                    "{}: the view `{}` {}",
-                    table.definition.place(),
-                    view.name,
-                    difference.describe(column)
-                )
+                format!("{place}: the view `{}` {}", view.name, difference.describe(column))
             }));
         }
     }

@@ -1,6 +1,6 @@
 //! The metadata records that say how far the log has followed the database.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::Timestamp;
 use everview_protocol::definitions::sources::SourceTable;
@@ -83,6 +83,9 @@ pub(super) struct TableState {
     /// The names of the types that its columns have in its view.
     #[serde(default)]
     pub(super) types: BTreeMap<String, String>,
+    /// All labels that its enum columns have had.
+    #[serde(default)]
+    pub(super) labels: BTreeSet<String>,
 }
 
 impl SourceState {

@@ -10,6 +10,7 @@ use super::catalog::unfit;
 use super::error::SourceError;
 use super::meaning;
 use super::table::{FollowedTable, SourceCell, TableNotices};
+use super::values::CatalogColumn;
 use super::view_texts::tokens;
 
 /// No table has this name, since it has a space.
@@ -18,6 +19,8 @@ const MATCHES: &str = "matching rows";
 /// The bytes of rows after which the engine is replaced, since it keeps every event.
 const MAX_HISTORY_BYTES: usize = 256 << 10;
 
+const NOT_COMPUTED: &str = "rows were left out, since `where` cannot be computed for them";
+
 pub(super) struct RowFilter {
     blank: Engine,
     /// Its table has one row, the last that was tested.
@@ -25,6 +28,14 @@ pub(super) struct RowFilter {
     history_bytes: usize,
     /// True for each column that the condition names.
     is_read: Vec<bool>,
+}
+
+/// Returns true for a value that is NULL in a view, but not in the database.
+fn becomes_null(column: &CatalogColumn, cell: &SourceCell<'_>) -> bool {
+    let SourceCell::Text(text) = cell else { return matches!(cell, SourceCell::Unreadable) };
+    let mut json = String::new();
+    column.write(text, &mut json);
+    json == "null"
 }
 
 impl RowFilter {
@@ -76,7 +87,13 @@ impl RowFilter {
         let read = cells
             .zip(&self.is_read)
             .map(|(cell, is_read)| if *is_read { cell } else { Some(SourceCell::Null) });
-        let data = table.row(&read.collect::<Option<Vec<_>>>()?, usize::MAX, notices);
+        let read: Vec<_> = read.collect::<Option<_>>()?;
+        let data = table.row(&read, usize::MAX, notices);
+        // `banned_until IS NULL` must not hold for 'infinity'.
+        if table.columns.iter().zip(&read).any(|(column, cell)| becomes_null(column, cell)) {
+            notices.insert(NOT_COMPUTED.into());
+            return Some(false);
+        }
         if MAX_HISTORY_BYTES < self.history_bytes {
             self.engine.clone_from(&self.blank);
             self.history_bytes = 0;
@@ -95,7 +112,7 @@ impl RowFilter {
         }
         // Later rows would wait behind a quarantined one.
         self.history_bytes = usize::MAX;
-        notices.insert("rows were left out, since `where` cannot be computed for them".into());
+        notices.insert(NOT_COMPUTED.into());
         Some(false)
     }
 }

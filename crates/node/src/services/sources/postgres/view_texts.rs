@@ -26,6 +26,7 @@ pub(super) struct ViewText {
 pub(super) fn tokens(mut sql: &str) -> Vec<String> {
     let is_in_word = |sign: char| sign.is_alphanumeric() || sign == '_';
     let mut all = Vec::new();
+    let mut is_quote_doubled = false;
     while let Some(first) = sql.chars().next() {
         let rest = &sql[first.len_utf8()..];
         let until = |end: &str| rest.split_once(end).unwrap_or((rest, ""));
@@ -41,10 +42,14 @@ pub(super) fn tokens(mut sql: &str) -> Vec<String> {
             _ => (sql[..first.len_utf8()].trim(), rest),
         };
         if first == '\'' {
-            all.push(format!("'{token}"));
+            match all.last_mut() {
+                Some(text) if is_quote_doubled => *text = format!("{text}'{token}"),
+                _ => all.push(format!("'{token}")),
+            }
         } else if !token.is_empty() {
             all.push(token.to_lowercase());
         }
+        is_quote_doubled = first == '\'';
         sql = after;
     }
     all
@@ -145,14 +150,14 @@ impl ViewTexts {
         )
     }
 
-    /// Returns a view through which permissions may depend on a column.
-    pub(super) fn permission_reading(&self, table: &SourceTable, column: &str) -> Option<&str> {
-        let basis =
+    /// Returns the views through which permissions may depend on a column.
+    pub(super) fn permissions_reading(&self, table: &SourceTable, column: &str) -> Vec<&ViewText> {
+        let mut basis =
             self.closure(|it| is_about_rights(&it.name), |from, to| from.reads_view(&to.name));
         let readers: BTreeSet<_> = self.readers_of(table).into_iter().map(|it| &it.name).collect();
-        let reads = |it: &&ViewText| {
+        basis.retain(|it| {
             self.has_hidden_readers || readers.contains(&it.name) && it.may_read(column)
-        };
-        basis.into_iter().find(reads).map(|view| &*view.name)
+        });
+        basis
     }
 }
