@@ -1,10 +1,11 @@
 //! Checks that the versions of events lead from one to the next.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::format;
+use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use super::{CompiledUpcaster, InvalidUpcaster, wrong};
 use crate::UpcasterProblem;
+use crate::collections::sort;
 
 /// Returns the name and the number of a version such as `OrderPlaced.v1`.
 pub(super) fn numbered(version: &str) -> Option<(&str, u64)> {
@@ -15,58 +16,57 @@ pub(super) fn numbered(version: &str) -> Option<(&str, u64)> {
 }
 
 pub(super) fn check(steps: &[CompiledUpcaster]) -> Result<(), InvalidUpcaster> {
-    let mut next: BTreeMap<&str, &str> = BTreeMap::new();
-    for CompiledUpcaster { from, to, .. } in steps {
-        if next.insert(from, to).is_some() {
-            let problem = UpcasterProblem::Again;
-            return Err(InvalidUpcaster { from: from.clone(), wrong: wrong(problem) });
-        }
+    let order = sort::order(steps.len(), &mut |a, b| steps[a].from.cmp(&steps[b].from));
+    if let Some(pair) = order.windows(2).find(|pair| steps[pair[0]].from == steps[pair[1]].from) {
+        return Err(invalid(&steps[pair[0]].from, UpcasterProblem::Again));
     }
-    for &from in next.keys() {
-        check_end(from, &next)?;
-    }
+    check_ends(steps, &order)?;
     check_gaps(steps)
 }
 
-/// Checks that the upcasters from a version come to an end.
-fn check_end(first: &str, next: &BTreeMap<&str, &str>) -> Result<(), InvalidUpcaster> {
-    let mut at = first;
-    let mut passed = BTreeSet::new();
-    while let Some(&to) = next.get(at) {
-        if !passed.insert(at) {
-            let problem = UpcasterProblem::Cycle { from: at.into(), to: to.into() };
-            return Err(InvalidUpcaster { from: first.into(), wrong: wrong(problem) });
+fn invalid(from: &str, problem: UpcasterProblem) -> InvalidUpcaster {
+    InvalidUpcaster { from: from.into(), wrong: wrong(problem) }
+}
+
+/// Checks that the upcasters from each version come to an end. `order` sorts them by their `from`.
+fn check_ends(steps: &[CompiledUpcaster], order: &[usize]) -> Result<(), InvalidUpcaster> {
+    // For each upcaster, the one from which it was last reached.
+    let mut reached_from = vec![usize::MAX; steps.len()];
+    for &first in order {
+        let mut version = &steps[first].from;
+        while let Ok(place) = order.binary_search_by(|index| steps[*index].from.cmp(version)) {
+            let CompiledUpcaster { from, to, .. } = &steps[order[place]];
+            if reached_from[place] == first {
+                let problem = UpcasterProblem::Cycle { from: from.clone(), to: to.clone() };
+                return Err(invalid(&steps[first].from, problem));
+            }
+            reached_from[place] = first;
+            version = to;
         }
-        at = to;
     }
     Ok(())
 }
 
 /// Checks that an upcaster starts from every numbered version of an event but the last.
 fn check_gaps(steps: &[CompiledUpcaster]) -> Result<(), InvalidUpcaster> {
-    let mut begun: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
-    let mut known: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
+    let mut versions = Vec::new();
     for step in steps {
-        if let Some((name, number)) = numbered(&step.from) {
-            begun.entry(name).or_default().insert(number);
-            known.entry(name).or_default().insert(number);
-        }
-        if let Some((name, number)) = numbered(&step.to) {
-            known.entry(name).or_default().insert(number);
+        for (version, is_start) in [(&step.from, true), (&step.to, false)] {
+            versions.extend(numbered(version).map(|version| (version, is_start)));
         }
     }
-    for (name, begun) in &begun {
-        let mut expected = begun.first().copied().unwrap_or_default();
-        let last = known.get(name).and_then(BTreeSet::last).copied().unwrap_or_default();
-        while begun.contains(&expected) {
-            expected += 1;
-        }
-        if expected < last {
-            let after = known.get(name).and_then(|known| known.range(expected + 1..).next());
+    let mut last_start: Option<(&str, u64)> = None;
+    for index in sort::order(versions.len(), &mut |a, b| versions[a].0.cmp(&versions[b].0)) {
+        let ((name, number), is_start) = versions[index];
+        if let Some((_, start)) = last_start.filter(|(last_name, _)| *last_name == name)
+            && number - start > 1
+        {
             let version = |number: u64| format!("{name}.v{number}");
-            let to = version(after.copied().unwrap_or(last));
-            let problem = UpcasterProblem::Gap { from: version(expected), to };
-            return Err(InvalidUpcaster { from: version(expected - 1), wrong: wrong(problem) });
+            let problem = UpcasterProblem::Gap { from: version(start + 1), to: version(number) };
+            return Err(invalid(&version(start), problem));
+        }
+        if is_start {
+            last_start = Some((name, number));
         }
     }
     Ok(())

@@ -68,7 +68,7 @@ impl Checkpoints {
             self.interval = self.interval.saturating_mul(2);
             let interval = self.interval;
             let head = event;
-            self.all.retain(|place, _| place.is_multiple_of(interval) || *place == head);
+            self.retain(&|place| place.is_multiple_of(interval) || place == head);
         }
     }
 
@@ -113,11 +113,17 @@ impl Checkpoints {
     }
 
     pub(crate) fn truncate(&mut self, event: u32) {
-        self.all.split_off(&event.saturating_add(1));
+        self.retain(&|place| place <= event);
     }
 
     pub(crate) fn forget_before(&mut self, event: u32) {
-        self.all = self.all.split_off(&event);
+        self.retain(&|place| event <= place);
+    }
+
+    /// Checkpoints are few, so all callers share this one copy of the code.
+    #[inline(never)]
+    fn retain(&mut self, is_kept: &dyn Fn(u32) -> bool) {
+        self.all.retain(|place, _| is_kept(*place));
     }
 
     /// Drops every other checkpoint, and doubles the distance between new ones. Returns true if any
@@ -126,7 +132,8 @@ impl Checkpoints {
         let before = self.all.len();
         while self.all.len() == before && self.interval < u32::MAX {
             self.interval = self.interval.saturating_mul(2);
-            self.all.retain(|place, _| place.is_multiple_of(self.interval));
+            let interval = self.interval;
+            self.retain(&|place| place.is_multiple_of(interval));
         }
         self.all.len() < before
     }

@@ -1,6 +1,6 @@
 //! Forks: copies of an engine in which some events are different.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -10,7 +10,7 @@ use crate::engine::ingest::late_events::LogSplice;
 use crate::engine::query::Subscriptions;
 use crate::engine::{Checkpoints, Diff, Engine, SecondaryIndex};
 use crate::spill::ColdError;
-use crate::{AppendError, Delta, Key, NewEvent, Position, ReadError};
+use crate::{AppendError, NewEvent, Position, ReadError};
 
 /// A change at one place of a log. Positions are those before the change.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -329,17 +329,21 @@ impl Engine {
         let parting = parting.min(from).min(to);
         let here = self.diff(view, parting, from)?;
         let there = other.diff(view, parting, to)?;
-        let mut others: BTreeMap<Key, Delta> =
-            there.deltas.into_iter().map(|delta| (delta.key.clone(), delta)).collect();
-        let mut deltas = Vec::new();
-        for Delta { key, before: common, after: now } in here.deltas {
-            // A row that only one side changed is the common one on the other side.
-            let after = others.remove(&key).map_or(common, |other| other.after);
-            deltas.push(Delta { key, before: now, after });
+        // The way from here to there undoes this side's changes, and then makes those of the other.
+        let mut deltas = here.deltas;
+        for delta in &mut deltas {
+            core::mem::swap(&mut delta.before, &mut delta.after);
         }
-        deltas.extend(others.into_values());
-        deltas.retain(|delta| delta.columns().next().is_some());
+        deltas.extend(there.deltas);
         sort::sort(&mut deltas, |a, b| a.key.cmp(&b.key));
+        deltas.dedup_by(|made, undone| {
+            let is_same_row = made.key == undone.key;
+            if is_same_row {
+                undone.after = made.after.take();
+            }
+            is_same_row
+        });
+        deltas.retain(|delta| delta.columns().next().is_some());
         Ok(Diff { from, to, columns: here.columns, deltas })
     }
 
