@@ -97,7 +97,7 @@ const ENUM_QUERIES = [
   "SELECT id, greatest(v, w, 'PG-13') AS most, least(v, w) AS least FROM rated",
   "SELECT w, min(v) AS least, max(v) FILTER (WHERE id > 9) AS most FROM films GROUP BY w ORDER BY w",
   "SELECT id % 7 AS n FROM films GROUP BY 1 HAVING max(v) > 'PG-13' ORDER BY max(v) DESC, 1",
-  "SELECT json_agg(DISTINCT w) AS labels FROM films",
+  "SELECT count(*) AS n, json_agg(DISTINCT w) AS labels FROM films",
   "SELECT DISTINCT w FROM films ORDER BY w DESC",
   "SELECT id, v FROM rated UNION ALL SELECT id, w FROM films ORDER BY v, id",
   "SELECT v FROM rated UNION SELECT w FROM films ORDER BY 1",
