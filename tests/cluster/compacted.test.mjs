@@ -1,4 +1,4 @@
-// What readers, clients and operators see of a compacted log.
+// A compacted log, as readers, clients and operators see it.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";

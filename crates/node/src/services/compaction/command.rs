@@ -43,7 +43,7 @@ pub enum CompactOutcome {
     Complete,
 }
 
-/// What a second run has to know of the first.
+/// The facts of a first run that a second run needs.
 #[derive(Serialize, Deserialize)]
 struct FirstRun {
     /// The result of [`inputs_hash`].

@@ -33,7 +33,7 @@ pub(super) struct LogImport {
     pub(super) pauses: bool,
 }
 
-/// What the reactions of a log that moves whole may have missed.
+/// The work that reactions may have missed when their log moves whole.
 #[derive(Clone, Copy)]
 enum MoveKind {
     /// The source may have gone on since, so its open jobs may have been sent.

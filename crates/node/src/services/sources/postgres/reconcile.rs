@@ -33,7 +33,7 @@ pub(super) struct TableRepair {
     /// The LSN of the snapshot, once there is one.
     lsn: Option<u64>,
     remaining: VecDeque<usize>,
-    /// That of the first remaining table.
+    /// The comparison of the first remaining table.
     comparison: Option<TableComparison>,
     compared: Vec<usize>,
     deferred: Vec<(usize, CommitRecord, RowChange<'static>)>,

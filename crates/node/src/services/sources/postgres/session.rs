@@ -173,7 +173,7 @@ impl SourceSession {
         }
     }
 
-    /// Remembers the slot of this session, and the one before if that is elsewhere.
+    /// Remembers the slot that is in use, and the one before if that is elsewhere.
     fn note_slot(&mut self) {
         let OpenBatch { state, cursor, .. } = &mut self.batch;
         let place = self.database.slot_place();
