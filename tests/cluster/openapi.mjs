@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
-import { EXAMPLES, startNode } from "./openapi/shop.mjs";
+import { startNode } from "./openapi/shop.mjs";
 import { token } from "./users.mjs";
 
 const ADMIN = token("root", { role: "admin" });
@@ -20,7 +20,7 @@ const operationsOf = ({ paths }) =>
   );
 
 /** Returns the document of a node, made stricter and with examples that fit its data. */
-async function documentOf(node) {
+async function documentOf(node, examples) {
   // Clients have to expect new fields, but this node must send none that it does not describe.
   const closed = (_, part) => (part?.properties ? { additionalProperties: false, ...part } : part);
   const document = JSON.parse((await node.ask("/openapi.json")).text, closed);
@@ -37,10 +37,10 @@ async function documentOf(node) {
     // Schemathesis writes neither TOML nor JavaScript, and would apply the schema of a stream to each of its events.
     if (body && !kind.endsWith("json")) requestBody.content = { "text/plain": body };
     for (const stream of ["text/event-stream", "application/x-ndjson"]) delete responses[200]?.content[stream]?.schema;
-    if (!EXAMPLES[name]) continue;
+    if (!examples[name]) continue;
     for (const part of parameters.concat(body ?? [])) {
       delete part.example;
-      part.examples = { ...EXAMPLES[name][part.name ?? "body"]?.map((value) => ({ value })) };
+      part.examples = { ...examples[name][part.name ?? "body"]?.map((value) => ({ value })) };
     }
   }
   return document;
@@ -87,14 +87,16 @@ function unseen(document, entries) {
 }
 
 test("every response is as the document says", async (context) => {
-  const node = await startNode(context);
-  const document = await documentOf(node);
+  const { node, examples } = await startNode(context);
+  const document = await documentOf(node, examples);
   const run = (...options) => schemathesis(node, document, ...options);
 
   const entries = [
     ...(await run("unknown", "--phases=examples")),
     ...(await run(token("ann"), "--phases=examples,fuzzing", "--max-examples=5")),
-    // New definitions come last, since they take away what the other operations read.
+    // This release needs open requests, which later operations discard.
+    ...(await run(ADMIN, "--phases=examples", "--include-name=PUT /app")),
+    // Other definitions come last, since they take away what the other operations read.
     ...(await run(ADMIN, "--phases=examples,coverage,fuzzing", "--exclude-method=PUT")),
     ...(await run(ADMIN, "--phases=examples,coverage,fuzzing", "--include-method=PUT")),
   ];
@@ -104,8 +106,8 @@ test("every response is as the document says", async (context) => {
 });
 
 test("a field that the document lacks fails the run", async (context) => {
-  const node = await startNode(context);
-  const document = await documentOf(node);
+  const { node, examples } = await startNode(context);
+  const document = await documentOf(node, examples);
   delete document.components.schemas.RowsPage.properties.count;
 
   const run = schemathesis(node, document, ADMIN, "--phases=examples", "--include-path=/views/{view}");

@@ -21,7 +21,11 @@ const views = {
 const slices = { members: "SELECT user, subject FROM members", streams: "SELECT subject, region FROM orders" };
 const definitions = JSON.stringify({ version: 1, app: "none", views, upcasters: {}, slices, reactions: {} });
 
-const moduleOf = (receiver) => `export default {
+/** A release with these views gets a warning, since the rows of open requests lack the new column. */
+const widerViews = structuredClone(views);
+widerViews.orders.on.OrderPlaced.set.origin = "source";
+
+const moduleOf = (receiver, views) => `export default {
   ...${JSON.stringify({ views, slices })},
   deciders: [{
     source: "/shop",
@@ -30,7 +34,7 @@ const moduleOf = (receiver) => `export default {
     decide: { PlaceOrder: (_, data) => [{ type: "OrderPlaced", data }], Remind: () => ({ rejected: "too early" }) },
   }],
   reactions: {
-    notify: { view: "orders", at: "due", post: "${receiver}" },
+    notify: { view: "orders", at: "due", post: "${receiver}", on_response: "Remind" },
     remind: { view: "orders", command: "Remind", stream: "subject" },
   },
 };`;
@@ -53,19 +57,22 @@ const { sql } = views.regions;
 const tiles = ["number", "lines", "columns", "bars", "table", "query"].map((kind) => ({ kind, measure, sql }));
 const boards = [{ name: "Shop", tiles }];
 
-/** Returns the node. It may call only the receiver of its webhook, which fails so that work stays open. */
+/**
+ * Returns the node and the examples that fit it. The node may call only the receiver of its webhook, which fails so that
+ * work stays open.
+ */
 export async function startNode(context) {
   const [receiver, close] = await listen((_, response) => response.writeHead(500).end());
   const shop = new Shop();
   context.after(() => shop.end().finally(close));
   await shop.open(new Disk(), { isEncrypted: true, rate: 0, options: ["--allow-webhook", new URL(receiver).host] });
   await shop.insist("/definitions", { method: "PUT", body: definitions });
-  await shop.insist("/app", { method: "PUT", body: moduleOf(receiver) });
+  await shop.insist("/app", { method: "PUT", body: moduleOf(receiver, views) });
   await shop.insist("/events", { body: events, headers: { "content-type": "application/json" } });
   await shop.insist("/boards", { body: { version: 0, boards } });
   const [node] = shop.nodes;
   await until("a webhook has failed", async () => (await node.ask("/reactions")).text.includes("next_attempt"));
-  return node;
+  return { node, examples: { ...EXAMPLES, "PUT /app": { body: [moduleOf(receiver, widerViews)] } } };
 }
 
 const page = { view: "orders", filter: "", first: 0, count: 10 };
@@ -93,7 +100,7 @@ const questions = [
 ];
 
 /** The values of parameters and bodies that replace the examples of an operation. Those at one index go together. */
-export const EXAMPLES = {
+const EXAMPLES = {
   "GET /inquiry": { question: questions.map((question) => JSON.stringify(question)) },
   "GET /views/{view}": {
     view: ["orders", "overflows", "orders", "orders", "orders", "orders"],
