@@ -23,6 +23,13 @@ const isStale = async (node, view) => (await node.ask(`/views/${view}`)).stale >
 const seenBy = async (node, user) =>
   (await (await fetch(`${node.url}/views/issues`, { headers: as(user) })).json()).rows?.length ?? 0;
 
+/** Begins a transaction for which every snapshot has to wait. Returns the function that commits it. */
+async function openTransaction(team) {
+  const connection = await team.pool.connect();
+  await connection.query("BEGIN; CREATE TABLE nightly ()");
+  return () => connection.query("COMMIT");
+}
+
 test("on every node, an unfit table closes its own permissions and no others", async (context) => {
   const team = await new Team().open(context, SCHEMA);
   const options = ["--access", writeAccess(team.folder)];
@@ -62,19 +69,60 @@ test("a slow repair runs beside the stream, and loses none of the changes meanwh
   });
   assert.ok(compacted.status < 300, compacted.text);
   await team.synced();
-  const open = await team.pool.connect();
-  await open.query("BEGIN; CREATE TABLE nightly ()");
+  const commit = await openTransaction(team);
   await team.sql(
     "ALTER TABLE notes ALTER n TYPE int USING n + 1, ALTER body TYPE text USING body || '!'; DELETE FROM members",
   );
   await until("the members are removed", async () => (await team.rows("members")).length === 0);
   assert.ok(await isStale(node, "notes"));
-  await open.query("COMMIT");
+  await commit();
   for (let id = 2; await isStale(node, "notes"); id += 2)
     await team.sql(`UPDATE notes SET n = n + 1 WHERE id IN (1, 5000 - ${id}); UPDATE notes SET id = -id WHERE id = ${id};
       DELETE FROM notes WHERE id = ${id + 1}`);
   await team.equals("notes", "TABLE notes");
 });
+
+/** Each of these makes all tables wait, and returns the function that lets them go on. */
+const BLOCKAGES = {
+  async "a comparison of all tables"(team) {
+    const commit = await openTransaction(team);
+    await team.sql(`ALTER TABLE members ALTER project TYPE text USING project || '';
+      ALTER TABLE issues ALTER project TYPE text USING project || ''; TRUNCATE notes`);
+    return commit;
+  },
+  async "a new slot"(team) {
+    const commit = await openTransaction(team);
+    await team.dropSlot();
+    return commit;
+  },
+  async "an unfit outbox"(team) {
+    await team.sql("CREATE TABLE outbox (id serial, aggregatetype text, aggregateid text, type text, payload jsonb)");
+    await team.define(`${VIEWS}\nevents.outbox.layout = "outbox"`);
+    await team.sql("INSERT INTO outbox VALUES (DEFAULT, 'order', '1', 'Sent', '{}')");
+    await until("the outbox is read", async () => (await team.events()).some(({ type }) => type === "Sent"));
+    await team.sql("ALTER TABLE outbox DROP aggregateid");
+    return () => team.sql("ALTER TABLE outbox ADD aggregateid text");
+  },
+};
+
+for (const [cause, block] of Object.entries(BLOCKAGES)) {
+  test(`a member who is removed while all tables wait for ${cause} loses access`, async (context) => {
+    const team = await new Team().open(context, SCHEMA);
+    const options = ["--access", writeAccess(team.folder)];
+    const node = await team.serve(VIEWS, { options, headers: as("root", { role: "admin" }) });
+    await team.synced();
+    assert.equal(await seenBy(node, "bob"), 1);
+
+    const unblock = await block(team);
+    await team.sql("DELETE FROM members WHERE person = 'bob'");
+    await until("the permission is closed", async () => (await seenBy(node, "bob")) === 0);
+    assert.ok(await isStale(node, "members"));
+
+    await unblock();
+    await team.equals("members", "TABLE members");
+    assert.deepEqual([await seenBy(node, "ann"), await seenBy(node, "bob")], [1, 0]);
+  });
+}
 
 for (const encoding of ["SQL_ASCII", "WIN1252"]) {
   test(`${encoding}: no value stops the source or freezes a row`, async (context) => {

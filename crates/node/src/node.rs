@@ -170,7 +170,7 @@ impl Node {
             budget,
         );
         let stale_record = StaleTablesRecord::of(log);
-        archive.stale_tables.clone_from(&stale_record.isolated);
+        archive.stale_tables = stale_record.tables();
         archive.ahead = Some(log.reader()?);
         if region.is_some() {
             archive.keep_all();

@@ -103,13 +103,14 @@ impl CommitPublisher {
 
     /// Begins with the record that the views have begun with.
     pub(crate) fn after(self, stale_record: StaleTablesRecord) -> Self {
-        Self { stale_tables: stale_record.isolated.clone(), stale_record, ..self }
+        Self { stale_tables: stale_record.tables(), stale_record, ..self }
     }
 
     /// A table is stale before the events that come with its record.
     fn add_stale_tables(&mut self, record: StaleTablesRecord) {
-        if !record.isolated.is_empty() {
-            self.stale_tables.extend(record.isolated.clone());
+        let tables = record.tables();
+        if !tables.is_empty() {
+            self.stale_tables.extend(tables);
             (self.send)(LogChange::StaleTables(self.stale_tables.clone()));
         }
         self.stale_record = record;
@@ -117,8 +118,9 @@ impl CommitPublisher {
 
     /// A table is repaired only after the views have got the events of its repair.
     fn remove_repaired_tables(&mut self) {
-        if self.stale_tables != self.stale_record.isolated && !self.hold.borrow().is_on() {
-            self.stale_tables.clone_from(&self.stale_record.isolated);
+        let tables = self.stale_record.tables();
+        if self.stale_tables != tables && !self.hold.borrow().is_on() {
+            self.stale_tables = tables;
             (self.send)(LogChange::StaleTables(self.stale_tables.clone()));
         }
     }

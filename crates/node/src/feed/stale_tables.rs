@@ -1,9 +1,9 @@
-//! The tables of a source without which the log goes on.
+//! The tables of a source whose changes the log lacks until a repair ends.
 //!
 //! Every node reads them from the source's state in the log. So its permissions close before it shows
 //! the first event after that, also after a restart, and whichever node reads the database.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
@@ -14,19 +14,29 @@ use crate::platform::logging;
 /// The reason for each table, by its place in the definitions, such as `tables.issues`.
 pub(crate) type StaleTables = BTreeMap<String, String>;
 
+/// The reason of a table that is stale because the stream stands still.
+pub(crate) const BLOCKED_REASON: &str = "its changes wait for a repair";
+
 /// A part of the last of the metadata records [`SOURCE_STATES`].
 #[derive(Debug, Default, Deserialize)]
 pub(crate) struct StaleTablesRecord {
     #[serde(skip)]
     number: u64,
     #[serde(default)]
-    pub(crate) isolated: StaleTables,
+    isolated: StaleTables,
+    #[serde(default)]
+    blocked: BTreeSet<String>,
 }
 
 impl StaleTablesRecord {
     pub(crate) fn of(log: &mut dyn EventLog) -> Self {
         Self::read(SOURCE_STATES.last(&mut |name| log.answer(&metadata_key(name))))
             .unwrap_or_default()
+    }
+
+    pub(crate) fn tables(&self) -> StaleTables {
+        let blocked = self.blocked.iter().map(|place| (place.clone(), BLOCKED_REASON.into()));
+        blocked.chain(self.isolated.clone()).collect()
     }
 
     /// A compacted log has only the last record, as its first.

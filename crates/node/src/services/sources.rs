@@ -36,6 +36,7 @@ use everview_protocol::wire::{SourcePhase, SourceStatus};
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
+use crate::feed::BLOCKED_REASON;
 use crate::rules::development;
 use crate::services::Services;
 use crate::writer::ClusterJob;
@@ -192,7 +193,8 @@ impl Services {
     }
 
     pub(super) fn has_unfit_tables(&self) -> bool {
-        self.node.views.stale_tables.borrow().values().any(|reason| reason != BEING_COMPARED)
+        let needs_operator = |reason: &String| reason != BEING_COMPARED && reason != BLOCKED_REASON;
+        self.node.views.stale_tables.borrow().values().any(needs_operator)
     }
 
     pub(super) fn has_stale_tables(&self) -> bool {

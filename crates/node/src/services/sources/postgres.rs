@@ -2,7 +2,8 @@
 //!
 //! There is one repair. A table whose changes may be incomplete is *stale*, and is reconciled: it is
 //! read in a snapshot, and what differs from the log is appended. Meanwhile nothing new is shown,
-//! until the table is *isolated*. Then the others go on, and it is reconciled beside the stream.
+//! until the table is *isolated*. Then the others go on, and it is reconciled beside the stream. Where
+//! the stream cannot go on without the table, all tables are *blocked*, and readers see them as stale.
 
 mod array;
 mod batch;

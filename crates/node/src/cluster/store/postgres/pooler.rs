@@ -28,8 +28,8 @@ const TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Returns an error unless each connection to a host keeps a session of its own.
 pub(super) async fn check(login: &HostLogin) -> Result<(), LogError> {
-    let hint = "Nodes would not hear each other: use the direct address of PostgreSQL, or a pool in \
-                session mode";
+    let hint = "Nodes would miss each other's notifications: use the direct address of PostgreSQL, \
+                or a pool in session mode";
     refuse_pooler(login, hint).await
 }
 

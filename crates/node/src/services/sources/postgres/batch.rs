@@ -131,8 +131,19 @@ impl OpenBatch {
         }
     }
 
-    /// Writes the isolated tables, and drops the rest of what a session has learnt before it failed. That
-    /// may be about the wrong database.
+    /// Makes all tables stale for their readers until the stream has caught up again. Otherwise a member
+    /// who is removed meanwhile would keep access. Before its first copy, a table has no outdated rows.
+    pub(super) async fn block_tables(&mut self) -> Result<(), SourceError> {
+        let SourceState { tables, is_restored, blocked, .. } = &mut self.state;
+        let has_rows = |table: &&SourceTable| {
+            tables.get(&table.name).is_some_and(|state| state.is_copied || *is_restored)
+        };
+        *blocked = self.definitions.iter().filter(has_rows).map(SourceTable::place).collect();
+        self.write_state().await
+    }
+
+    /// Writes the isolated tables and blocks the others. Drops the rest of what a session has learnt
+    /// before it failed, since that may be about the wrong database.
     pub(super) async fn write_isolated(&mut self) -> Result<(), SourceError> {
         let learnt = std::mem::replace(&mut self.state, self.stored_state.value.clone());
         self.state.isolated = learnt.isolated;
@@ -143,7 +154,7 @@ impl OpenBatch {
                 state.shape = None;
             }
         }
-        self.write_state().await?;
+        self.block_tables().await?;
         self.state.old_slots = learnt.old_slots;
         Ok(())
     }

@@ -69,6 +69,11 @@ impl SourceError {
         }
     }
 
+    /// Returns true if one table cannot be followed, while the database and the other tables can.
+    pub(super) const fn is_unfit_table(&self) -> bool {
+        matches!(self, Self::Table { .. } | Self::MissingSql { .. })
+    }
+
     /// Returns its text without the place of a table.
     pub(super) fn reason(&self) -> String {
         match self {

@@ -18,30 +18,18 @@ use super::view_texts::ViewTexts;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl SourceSession {
-    /// Returns a table as it is now, or the reason why it is unfit.
-    async fn examine(
-        &self,
-        definition: &SourceTable,
-    ) -> Result<Result<FollowedTable, String>, SourceError> {
-        let known = self.batch.state.tables.get(&definition.name);
-        let examined = async {
-            known.map(|state| state.check_key(definition)).transpose()?;
-            let table =
-                self.database.table(definition, &self.batch.state.bindings_of(definition)).await?;
-            self.check_permissions(&table)?;
-            table.check_grants()?;
-            // Before the publications exist, one error has the statements for all tables.
-            if !table.is_published && !self.batch.state.publications.is_empty() {
-                self.database.publishing_sql(slice::from_ref(&table)).await?;
-            }
-            Ok(table)
-        };
-        match examined.await {
-            Err(error @ (SourceError::Table { .. } | SourceError::MissingSql { .. })) => {
-                Ok(Err(error.reason()))
-            }
-            other => other.map(Ok),
+    /// Returns a table as it is now. See [`SourceError::is_unfit_table`] for its errors.
+    async fn examine(&self, definition: &SourceTable) -> Result<FollowedTable, SourceError> {
+        let state = &self.batch.state;
+        state.tables.get(&definition.name).map(|known| known.check_key(definition)).transpose()?;
+        let table = self.database.table(definition, &state.bindings_of(definition)).await?;
+        self.check_permissions(&table)?;
+        table.check_grants()?;
+        // Before the publications exist, one error has the statements for all tables.
+        if !table.is_published && !state.publications.is_empty() {
+            self.database.publishing_sql(slice::from_ref(&table)).await?;
         }
+        Ok(table)
     }
 
     /// Refuses a dropped column or a renamed label that permissions read. The new value may grant what
@@ -79,17 +67,18 @@ impl SourceSession {
         self.tables.clear();
         self.unfit.clear();
         for definition in &*self.batch.definitions.clone() {
-            match self.examine(definition).await? {
+            match self.examine(definition).await {
                 Ok(table) => {
                     self.batch
                         .filters
                         .extend(RowFilter::of(&table)?.map(|it| (table.name().into(), it)));
                     self.adopt(table);
                 }
-                Err(reason) => {
-                    self.batch.isolate(definition, &reason);
-                    self.unfit.push((definition.clone(), reason));
+                Err(error) if error.is_unfit_table() => {
+                    self.batch.isolate(definition, &error.reason());
+                    self.unfit.push((definition.clone(), error.reason()));
                 }
+                Err(error) => return Err(error),
             }
         }
         self.report_meanings();
@@ -143,8 +132,10 @@ impl SourceSession {
             return Ok(());
         }
         for (definition, reason) in &self.unfit {
-            if self.examine(definition).await?.err().as_ref() != Some(reason) {
-                return Err(SourceError::Changed);
+            match self.examine(definition).await {
+                Err(error) if !error.is_unfit_table() => return Err(error),
+                Err(error) if error.reason() == *reason => {}
+                _ => return Err(SourceError::Changed),
             }
         }
         self.fitness_checked = Instant::now();

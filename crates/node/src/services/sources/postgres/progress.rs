@@ -66,6 +66,10 @@ pub(super) struct SourceState {
     /// The stale tables for which the others do not wait. Every node reads this field.
     #[serde(default)]
     pub(super) isolated: StaleTables,
+    /// The places of the tables that are stale because the stream stands still for a repair. Every node
+    /// reads this field too.
+    #[serde(default)]
+    pub(super) blocked: BTreeSet<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

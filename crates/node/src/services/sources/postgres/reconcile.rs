@@ -21,8 +21,8 @@ use super::worker::{MAX_BACKOFF, MIN_BACKOFF};
 use crate::services::reactions::{ImportStage, ImportStep};
 use crate::services::sources::BEING_COMPARED;
 
-/// How long tables wait for the repair of another one.
-const MAX_HOLD: Duration = Duration::from_secs(3);
+/// How long tables wait for a repair before their readers are told.
+pub(super) const MAX_HOLD: Duration = Duration::from_secs(3);
 
 const MAX_DEFERRED_BYTES: usize = 64 << 20;
 
@@ -120,6 +120,7 @@ impl SourceSession {
         self.begin_repair();
         let deadline = Instant::now() + MAX_HOLD;
         let mut guard = None;
+        let mut is_blocking = false;
         while is_outrun || self.batch.has_stale() {
             let may_isolate = !is_outrun && self.has_current_table();
             let Some(repair) = &mut self.repair else { break };
@@ -131,6 +132,11 @@ impl SourceSession {
                     }
                     self.finish_compared().await?;
                     break;
+                }
+                () = sleep_until(deadline), if !may_isolate && !is_blocking => {
+                    is_blocking = true;
+                    self.batch.block_tables().await?;
+                    continue;
                 }
                 step = repair.reader.next() => step,
             };
@@ -155,14 +161,16 @@ impl SourceSession {
         let Some(repair) = self.repair.take().filter(|_| is_of_table) else { return Err(error) };
         let has_others = self.has_current_table()
             || !error.may_pass() && self.retries.len() + 1 < self.tables.len();
-        let Some(&failed) = repair.remaining.front().filter(|_| has_others) else {
-            return Err(error);
-        };
+        let Some(&failed) = repair.remaining.front() else { return Err(error) };
         // A copy that fails for good must not keep the database busy.
         let backoff = if error.may_pass() { MIN_BACKOFF } else { 10 * repair.started.elapsed() };
         drop(repair);
         // The table is not to blame if the database has gone, or if DDL has overtaken the snapshot.
         self.database.check_unchanged(&self.tables[failed]).await?;
+        if !has_others {
+            self.batch.block_tables().await?;
+            return Err(error);
+        }
         self.retries.insert(failed, Instant::now() + backoff.clamp(MIN_BACKOFF, MAX_BACKOFF));
         self.batch.isolate(&self.tables[failed].definition, &error.reason());
         self.batch.release().await

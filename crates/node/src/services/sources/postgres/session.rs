@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -12,6 +13,7 @@ use everview_protocol::wire::SourcePhase;
 use pg_walstream::format_lsn;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 use super::batch::OpenBatch;
 use super::database::{SourceDatabase, address_of};
@@ -19,7 +21,7 @@ use super::error::SourceError;
 use super::guard::CatalogGuard;
 use super::old_slots::{self, OldSlot};
 use super::progress::WalCursor;
-use super::reconcile::TableRepair;
+use super::reconcile::{MAX_HOLD, TableRepair};
 use super::skipped_events::{self, SkippedEventSearch};
 use super::slot::ReplicationSlot;
 use super::table::FollowedTable;
@@ -101,7 +103,9 @@ async fn forget_unnamed(batch: &mut OpenBatch) -> Result<(), SourceError> {
     for (name, state) in &mut batch.state.tables {
         state.shape.take_if(|_| batch.definitions.iter().all(|it| it.name != *name));
     }
-    batch.state.isolated.retain(|place, _| batch.definitions.iter().any(|it| it.place() == *place));
+    let is_named = |place: &String| batch.definitions.iter().any(|it| it.place() == *place);
+    batch.state.isolated.retain(|place, _| is_named(place));
+    batch.state.blocked.retain(is_named);
     if batch.definitions.is_empty() && batch.services.node.writer.hold.borrow().is_on() {
         logging::warn!("a transaction of the source stays incomplete, since no table is named");
         batch.cursor.changes = 0;
@@ -244,10 +248,21 @@ impl SourceSession {
         if !self.database.server.has_wal_limit {
             logging::warn!("{}", self.database.wal_warning());
         }
-        let lsn = self.database.create_slot(&self.batch.services.source).await?;
+        let lsn = self.create_slot().await?;
         self.batch.cursor = WalCursor { lsn, ..WalCursor::default() };
         self.batch.state.publications = publications;
         self.batch.write().await
+    }
+
+    /// Creates the slot, which waits for the open transactions of the database. Returns its LSN.
+    async fn create_slot(&mut self) -> Result<u64, SourceError> {
+        let services = Arc::clone(&self.batch.services);
+        let mut creating = pin!(self.database.create_slot(&services.source));
+        if let Ok(created) = timeout(MAX_HOLD, &mut creating).await {
+            return created;
+        }
+        self.batch.block_tables().await?;
+        creating.await
     }
 
     /// Records that the slot is of no use, so that every table is stale.

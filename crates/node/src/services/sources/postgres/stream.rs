@@ -264,6 +264,7 @@ impl SlotReader<'_> {
         }
         if has_caught_up {
             self.session.settle_shapes();
+            self.session.batch.state.blocked.clear();
             self.session.batch.write_state().await?;
             logging::info!("the source is followed");
             self.session.enter(SourcePhase::Following);
