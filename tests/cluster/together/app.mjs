@@ -28,7 +28,10 @@ export function application({ version, receiver }) {
     on_failure: "Settle",
   });
   return {
-    tables: { branches: { key: "id", columns: ["cents"] } },
+    tables: {
+      branches: { key: "id", columns: ["cents"] },
+      loans: { key: "id", columns: ["risk"], enums: { risk: ["low", "medium", "high"] } },
+    },
     views: {
       shares: { key: ["subject", "data.team"], on: { Shared: {}, Unshared: { delete: true } } },
       listed: { key: "subject", on: { Listed: {}, Unlisted: { delete: true } } },
@@ -64,6 +67,7 @@ export function application({ version, receiver }) {
       payouts: { key: "data.mark", on: { Withdrawn: { set: { account: "subject", cents: "data.cents" } } } },
       // A payout gets another key here whenever its account is listed or unlisted.
       wires: { sql: "SELECT p.mark, p.account, p.cents FROM payouts p LEFT JOIN listed l ON l.subject = p.account" },
+      risky_loans: { sql: "SELECT id, risk FROM loans WHERE risk >= 'medium'" },
       invoices: unpaid("Invoiced"),
       fees: unpaid("FeeRaised"),
       paid: { key: "subject", on: { Paid: { add: { cents: "data.cents" } } } },

@@ -30,7 +30,9 @@ export class Bank extends Team {
     const secrets = this.newPath("secrets");
     writeFileSync(secrets, `WIRES = { hosts = ["${new URL(receiver).host}"], value = "${SECRET}" }`);
     await this.startDatabase(
-      "CREATE TABLE branches (id int PRIMARY KEY, cents int); INSERT INTO branches VALUES (-1, 0), (1, 0)",
+      `CREATE TABLE branches (id int PRIMARY KEY, cents int); INSERT INTO branches VALUES (-1, 0), (1, 0);
+      CREATE TYPE risk AS ENUM ('low', 'medium', 'high'); CREATE TABLE loans (id serial PRIMARY KEY, risk risk);
+      INSERT INTO loans (risk) VALUES ('low'), ('medium'), ('high')`,
     );
     options.push("--reaction-secrets", secrets, "--source", this.url);
     await this.start(createStore(), {

@@ -18,6 +18,7 @@ import * as damage from "./steps/damage.mjs";
 import * as devices from "./steps/devices.mjs";
 import * as erasures from "./steps/erasures.mjs";
 import * as faults from "./steps/faults.mjs";
+import * as migrations from "./steps/migrations.mjs";
 import * as panics from "./steps/panics.mjs";
 import * as payments from "./steps/payments.mjs";
 import * as people from "./steps/people.mjs";
@@ -42,6 +43,7 @@ const STEPS = {
   ...alerts,
   ...payments,
   ...compactions,
+  ...migrations,
 };
 
 const STORES = [

@@ -28,6 +28,10 @@ export async function branchesEqualTheirTable({ bank }) {
   for (const node of bank.nodes) await bank.equals("branches", "SELECT * FROM branches", node);
 }
 
+export async function enumsCompareAsInPostgres({ bank }) {
+  for (const node of bank.nodes) await bank.equals("risky_loans", "SELECT * FROM loans WHERE risk >= 'medium'", node);
+}
+
 export async function onlyPanicsStayQuarantined({ bank }, { model }) {
   for (const node of bank.nodes) {
     const { text } = await bank.demand("/metrics", { node });
@@ -38,7 +42,7 @@ export async function onlyPanicsStayQuarantined({ bank }, { model }) {
 /** This fails if the number of stale rows outlasts a repair. */
 export async function noViewHasStaleRows({ bank }) {
   for (const node of bank.nodes) {
-    for (const view of ["accounts", "names", "members", "halves"]) {
+    for (const view of ["accounts", "names", "members", "halves", "risky_loans"]) {
       assert.equal((await bank.demand(`/views/${view}?limit=1`, { node })).stale, undefined, view);
     }
   }
