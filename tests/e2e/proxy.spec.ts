@@ -1,7 +1,7 @@
 // A node as browsers reach it: behind nginx (NGINX is its program), on a slow line, with TLS, and by `EventSource`.
 
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
@@ -56,10 +56,12 @@ function serve(...options: string[]): Promise<number> {
   return start((port) => [...command(port), ...options], /everview: https?:/);
 }
 
-/** Starts nginx with nothing but a `proxy_pass` from each path to the port of a node. */
+/** Starts nginx with nothing but the manual's lines, from each path to the port of a node. */
 function nginx(nodes: Record<string, number>): Promise<number> {
   const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
-  const places = Object.entries(nodes).map(([path, to]) => `location ${path} { proxy_pass http://127.0.0.1:${to}/; }`);
+  const manual = readFileSync(join(import.meta.dirname, "../../docs/operate/server.md"), "utf8");
+  const lines = String(manual.match(/```nginx\n(.*?)```/s)?.[1]);
+  const places = Object.entries(nodes).map(([path, to]) => lines.replace("/everview/", path).replace("4300", `${to}`));
   return start((port) => {
     const server = `server { listen 127.0.0.1:${port}; ${places.join(" ")} }`;
     const general = "daemon off; master_process off; pid nginx.pid; error_log stderr notice; events {}";
@@ -134,6 +136,14 @@ for (const [host, line] of [
     expect((await page.context().cookies()).map(({ path }) => path)).toEqual(["/everview"]);
   });
 }
+
+test("nginx redirects the bare path without its own scheme and port, which a balancer hides", async () => {
+  const port = await nginx({ "/everview/": await serve() });
+
+  const { headers } = await fetch(`http://127.0.0.1:${port}/everview`, { redirect: "manual" });
+
+  expect(headers.get("location")).toBe("/everview/");
+});
 
 test.describe(() => {
   test.use({ serviceWorkers: "allow" });

@@ -39,7 +39,7 @@ pub(super) struct Handshake {
     /// The time of the last progress, and the number of failures since.
     pub(super) progress: i64,
     failures: usize,
-    /// The most informative failure of the nodes that were asked together.
+    /// The most informative failure of the nodes that were asked together, or that of a bare path.
     failure: Option<RequestFailure>,
     /// The position that the engine must reach; none until a node has reported it.
     pub(super) goal: Option<Position>,
@@ -108,6 +108,7 @@ impl Client {
             return (0..self.nodes.len())
                 .for_each(|at| self.get(RequestPurpose::Cluster, at, "/cluster"));
         }
+        self.handshake.failure = None;
         let mut headers = vec![("accept", "text/event-stream".into())];
         if !self.handshake.last_id.is_empty() {
             headers.push(("last-event-id", self.handshake.last_id.clone()));
@@ -152,6 +153,35 @@ impl Client {
             self.signal(Signal::Stream);
         } else if is_probing && head.status == 200 {
             self.recognise(false);
+        }
+    }
+
+    /// Returns true if a node may be below the URL that has failed. A proxy that serves `/everview/`
+    /// may not know `/everview`, or redirect it to a port that clients cannot reach.
+    pub(super) fn may_be_bare_path(&self, failure: &RequestFailure) -> bool {
+        let url = self.name_of(0);
+        self.phase == Phase::Probing
+            && matches!(failure.status, None | Some(404))
+            && !url.ends_with('/')
+            && !url.contains('?')
+    }
+
+    /// Asks for the cluster below the URL. A page would prove nothing, since many servers have one
+    /// for every path.
+    pub(super) fn probe_below(&mut self, failure: RequestFailure) {
+        self.handshake.failure = Some(failure);
+        let url = [self.name_of(0), "/cluster"].concat();
+        self.fetch(RequestPurpose::Cluster, 0, url, Vec::new(), None);
+    }
+
+    /// Handles the response to `probe_below`. Unless it is a node's, the URL's own failure counts.
+    pub(super) fn receive_probe(&mut self, response: Json<'_>) {
+        let failure = self.handshake.failure.take();
+        let refuses_token = text_at(response, "code").as_deref() == Some("identity-unknown");
+        if response.get("nodes").is_some() || refuses_token {
+            self.recognise(false);
+        } else if let Some(failure) = failure {
+            self.retry_handshake(failure);
         }
     }
 

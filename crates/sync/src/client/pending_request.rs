@@ -340,7 +340,11 @@ impl Client {
             RequestPurpose::Events(request) => self.lose_events(request, node, failure),
             RequestPurpose::Command(ticket) => self.receive_decision(ticket, node, json, failure),
             RequestPurpose::Batch => self.receive_batch(node, json, failure),
+            RequestPurpose::Source if pending.is_sent && self.may_be_bare_path(&failure) => {
+                self.probe_below(failure);
+            }
             RequestPurpose::Source => self.retry_handshake(failure),
+            RequestPurpose::Cluster if self.phase == Phase::Probing => self.receive_probe(json),
             RequestPurpose::Snapshot => self.receive_snapshot(Err(failure.error)),
             RequestPurpose::SliceCheck => self.slice_check.receive(json),
             RequestPurpose::Cluster if self.mirror.is_some() && is_read => {

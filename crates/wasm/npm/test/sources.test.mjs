@@ -1,11 +1,12 @@
-// Tests `follow` with the server-sent events of other servers.
+// Tests `follow` with the server-sent events of other servers, and how it tells them from a node.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 
-import { listen, until } from "./network.mjs";
+import { listen, Network, until } from "./network.mjs";
+import { event, Server } from "./server.mjs";
 
 const entry = join(process.env.CONSUMER, "node_modules/everview/everview.js");
 const { Everview } = await import(pathToFileURL(entry).href);
@@ -72,4 +73,28 @@ test("numbers stay exact in data, in events and in lists of them", async (contex
 test("204 ends it in silence, and a refusal with its reason", async (context) => {
   assert.deepEqual((await followed(context, [])).shop.connection, { status: "closed", problem: undefined });
   assert.match((await followed(context, ["", 403])).shop.connection.problem, /answers 403/);
+});
+
+test("a node is found below a path that a proxy redirects nowhere, or does not know", async (context) => {
+  const server = await new Server().start();
+  const proxy = await new Network().open(server.url);
+  const [location, close] = await listen((_, answer) => answer.destroy());
+  context.after(() => Promise.all([proxy.close(), close(), server.end()]));
+  await server.post(event("1", "Added", "a", { n: 1 }));
+
+  for (const status of [301, 404]) {
+    proxy.answers = (line, answer) => line === "GET /" && answer.writeHead(status, { location }).end();
+    const shop = await Everview.open({ views });
+    context.after(() => shop.close());
+    await shop.follow(proxy.url);
+    assert.deepEqual([shop.head, shop.connection.node], [1, proxy.url]);
+  }
+});
+
+test("a source that fails is not taken for a node, although its site has a page for every path", async (context) => {
+  const [site, close] = await listen(({ url }, answer) => answer.writeHead(url === "/feed" ? 404 : 200).end("<p>"));
+  const shop = await Everview.open({ views });
+  context.after(() => [shop.close(), close()]);
+
+  await assert.rejects(shop.follow(`${site}/feed`), { code: "server-refused", message: `${site}/feed answers 404` });
 });
