@@ -9,7 +9,7 @@ import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 import { NODE_FOLDER } from "./cli/dev/folder.js";
 import type { DevOptions } from "./cli/dev/options.js";
 import { refuse, respond } from "./cli/dev/proxy.js";
-import { DevSession } from "./cli/dev/session.js";
+import { SharedSession } from "./cli/dev/shared-session.js";
 
 export type { DevOptions, SetupNode } from "./cli/dev/options.js";
 
@@ -26,9 +26,6 @@ const MODULE_LOADERS = new Map([
   [idOf("parts.js"), 'asset(new URL("./wasm.js", import.meta.url))'],
   [idOf("index.js"), "unpack(wasm, seldom)"],
 ]);
-
-/** The last session of each project. At a restart, Vite sets the new server up before it closes the old one. */
-const sessions = new Map<string, DevSession>();
 
 /**
  * Returns a plugin that runs a node with your module, and serves it to pages at `/everview`. In the mode `production`,
@@ -49,13 +46,13 @@ export function everview(options: DevOptions = {}): Plugin {
       return names.includes(NODE_FOLDER) ? refuse(response, 403, `the folder ${NODE_FOLDER} is private`) : next();
     });
     if (isProduction || process.env.VITEST) return;
-    const { root } = server.config;
-    await sessions.get(root)?.close();
-    const session = await DevSession.start(root, options);
-    sessions.set(root, session);
+    const shared = SharedSession.of(server.config.root);
+    await shared.join(server, options);
     server.middlewares.use((request, response, next) => {
       const path = request.url?.match(/^\/everview(?:\/|$|(?=\?))(.*)/)?.[1];
       if (path === undefined) return next();
+      const session = shared.current;
+      if (!session) return refuse(response, 503, "the node is stopped");
       // Here the dashboard would ask for a key.
       if (path === "" && request.headers["sec-fetch-mode"] === "navigate") {
         return void response.writeHead(307, { location: session.url }).end();
@@ -65,7 +62,7 @@ export function everview(options: DevOptions = {}): Plugin {
     });
     // No hook tells which server closes, and a preview has none at all.
     const close = server.close.bind(server);
-    server.close = () => session.close().then(close);
+    server.close = () => shared.leave(server).then(close);
   }
 
   return {
