@@ -17,6 +17,7 @@ use super::token::{TokenRules, TokenSettings};
 use super::{AccessError, api_key};
 use crate::platform::file_watch::WatchedFiles;
 use crate::platform::missing_feature;
+use crate::rules::development;
 use crate::slices::{AccessScope, matches};
 
 /// The content of an access file.
@@ -169,6 +170,10 @@ impl AccessPolicy {
                 let problem = "another key has the same digest".to_owned();
                 return Err(AccessError::Setting { place, problem });
             }
+        }
+        if let Some(key) = development::admin_key() {
+            let grant = Grant { role: Role::Admin, streams: None, views: None, groups: Vec::new() };
+            by_digest.insert(digest(key), ("developer".into(), grant));
         }
         let no_redis = |problem| AccessError::Setting { place: "rates.redis".into(), problem };
         if rates.redis.is_some() && cfg!(not(feature = "redis")) {

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
-use std::{io, process, thread};
+use std::{fs, io, process, thread};
 
 use everview_node::cluster::SharedLog;
 use everview_node::platform::logging;
@@ -144,6 +144,10 @@ pub(crate) struct ServeOptions {
     #[arg(long, hide = true)]
     dev: bool,
 
+    /// For `npx everview dev`: a file with an admin's API key, which the access file need not list
+    #[arg(long, hide = true, requires = "dev", value_name = "FILE")]
+    dev_key: Option<PathBuf>,
+
     #[command(flatten)]
     shared: Option<SharedLog>,
 
@@ -200,7 +204,8 @@ fn serve(
 ) -> Result<(), ServeError> {
     let signals = Signals::new().map_err(ServeError::System)?;
     if options.dev {
-        development::turn_on();
+        let admin_key = options.dev_key.as_ref().map(fs::read_to_string).transpose();
+        development::turn_on(admin_key.map_err(ServeError::System)?);
         exit_with_input().map_err(ServeError::System)?;
     }
     let scheme = if options.tls.is_some() { "https" } else { "http" };

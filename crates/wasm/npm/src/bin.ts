@@ -13,7 +13,7 @@ import { runProgram } from "./cli/server-binary.js";
 import { readTypeSource } from "./cli/type-source.js";
 
 const USAGE = `usage: npx everview init [--no-install]
-       npx everview dev [APP] [--port PORT] [--allow-webhook HOST] [--source URL]
+       npx everview dev [APP] [--port PORT] [--access FILE] [--allow-webhook HOST] [--source URL]
        npx everview build APP [--out FILE] [--watch]
        npx everview types SOURCE [--out FILE]
 
@@ -23,6 +23,7 @@ dev runs a node with its dashboard and trial users, on this machine only. The no
 
   APP                   a module whose default export is from defineApp; app.ts by default
   --port PORT           the port of the node; 4300 by default, and 0 for any free one
+  --access FILE         an access file whose keys and tokens count in place of trial users
   --allow-webhook HOST  a host that reactions may call, such as localhost:9000; may be repeated
   --source URL          the PostgreSQL database that has the tables of the application
 
@@ -43,14 +44,15 @@ Other commands, such as serve, are passed to the program everview. npx everview 
 async function dev(args: string[]): Promise<void> {
   const options = {
     port: { type: "string" },
+    access: { type: "string" },
     source: { type: "string" },
     "allow-webhook": { type: "string", multiple: true },
   } as const;
   const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
-  const { port = "4300", "allow-webhook": allowWebhooks, source } = values;
+  const { port = "4300", "allow-webhook": allowWebhooks, ...others } = values;
   if (positionals.length > 1) throw new Error(`expected one application, found ${positionals.join(", ")}`);
   if (!/^\d+$/.test(port) || Number(port) > 65_535) throw new Error(`expected up to 65535 for --port, found ${port}`);
-  const session = await DevSession.start(".", { app: positionals[0], port: Number(port), allowWebhooks, source });
+  const session = await DevSession.start(".", { app: positionals[0], port: Number(port), allowWebhooks, ...others });
   await new Promise((end) => process.on("SIGINT", end).on("SIGTERM", end));
   await session.close();
 }

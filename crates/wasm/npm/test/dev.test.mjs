@@ -8,11 +8,13 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 
+import { until } from "./network.mjs";
 import { EVERVIEW, Project, VITE } from "./project.mjs";
 
 const load = (file) => import(pathToFileURL(join(process.env.CONSUMER, "node_modules/everview", file)));
 const { trialToken } = await load("trial.js");
 const { foreignSender } = await load("cli/dev/loopback.js");
+const { TokenIssuer } = await load("cli/dev/token-issuer.js");
 
 const APP = `export default {
   views: { notes: { key: "subject", on: { Noted: {} } } },
@@ -194,6 +196,54 @@ test("Vite serves no file of the node, and restarts with it", async (context) =>
   const node = await dev.says(DASHBOARD);
   await dev.says(/server restarted/);
   assert.equal((await send(node, "Reject")).reason, "first");
+});
+
+test("two Vite servers share a node, which ends with the last of them", (context) => {
+  const project = projectWithApp(context);
+  project.write(
+    "servers.mjs",
+    `import { everview } from "everview/vite";
+    import { createServer } from "vite";
+    const server = { host: "127.0.0.1", port: 0, ws: false, watch: null };
+    const start = async (plugin) => (await createServer({ plugins: [plugin], configFile: false, server })).listen();
+    const status = async ({ resolvedUrls }) => (await fetch(resolvedUrls.local[0] + "everview/healthz")).status;
+    const plugin = everview();
+    const servers = [...(await Promise.all([start(plugin), start(plugin)])), await start(everview())];
+    for (; servers.length > 0; await servers.pop().close()) console.log(...(await Promise.all(servers.map(status))));`,
+  );
+
+  // A node that is left would keep the script from ending.
+  const printed = project.run(["servers.mjs"]);
+  assert.match(printed, /^200 200 200\n200 200\n200\n/m);
+  assert.equal(printed.match(/dashboard are at/g).length, 2);
+});
+
+test("an access file's keys and tokens replace trial users, and the file is only read", async (context) => {
+  const project = projectWithApp(context);
+  const access = "logins/access.toml";
+  assert.match(project.run([...DEV, "--access", access], 1), /found nothing at logins\/access\.toml/);
+  project.write(access, "[kees]");
+  assert.match(project.run([...DEV, "--access", access], 1), /logins.access\.toml.*kees/);
+  // The file names its secret by a relative path.
+  const provider = new TokenIssuer(join(project.folder, "logins"));
+  provider.writeAccessFile();
+  const original = project.read(access);
+  project.write("vite.config.mjs", CONFIG.replace("everview()", `everview({ access: "${access}" })`));
+  const dev = project.start([VITE, ...LISTEN]);
+  await dev.says(/The node runs app\.ts/);
+  const dashboard = await dev.says(DASHBOARD);
+  const node = `${await dev.says(PAGE)}/everview`;
+  const userOf = async (token) =>
+    (await head(`${node}/views`, { authorization: `Bearer ${token}` })).headers["everview-user"];
+
+  assert.equal(await userOf(provider.token("member", "user")), "member");
+  assert.equal((await head(`${node}/views`)).statusCode, 401);
+  await assert.rejects(trialToken("tester", { node })(), /no trial users with an access file/);
+  assert.equal(project.read(access), original);
+
+  const [key] = project.run([EVERVIEW, "key", "later", "--role", "user", "--access", access]).split("\n");
+  await until(async () => (await userOf(key)) === "later");
+  assert.equal((await head(`${dashboard}/views`)).headers["everview-role"], "admin");
 });
 
 test("production has no trial users", async (context) => {

@@ -2,23 +2,24 @@
 
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, renameSync, unwatchFile, watchFile, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 
 import { cannotRun } from "../server-binary.js";
-import { TokenIssuer } from "./token-issuer.js";
+import { type DevAccess, fileAccess, trialAccess } from "./access.js";
 
 /** The name of the folder, in that of the project. */
 export const NODE_FOLDER = ".everview";
 
 export class NodeFolder {
-  readonly issuer: TokenIssuer;
+  readonly access: DevAccess;
   readonly #path: string;
   readonly #data: string;
 
-  constructor(root: string) {
+  constructor(root: string, accessFile: string | undefined) {
     this.#path = join(root, NODE_FOLDER);
     this.#data = join(this.#path, "data");
-    this.issuer = new TokenIssuer(this.#path);
+    this.access =
+      accessFile === undefined ? trialAccess(this.#path) : fileAccess(this.#path, resolve(root, accessFile));
   }
 
   get hasLog(): boolean {
@@ -42,7 +43,7 @@ export class NodeFolder {
         throw cannotRun(program, error as Error);
       }
     }
-    return ["--data", this.#data, "--log-keys", keysFile, "--access", this.issuer.writeAccessFile()];
+    return ["--data", this.#data, "--log-keys", keysFile, ...this.access.prepare()];
   }
 
   /** Calls a function when the log is deleted. Returns one that ends this. */

@@ -4,10 +4,10 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 
 import { findProgram } from "../server-binary.js";
-import { NodeFolder } from "./folder.js";
+import type { DevAccess } from "./access.js";
+import type { NodeFolder } from "./folder.js";
 import { print, printError, printLine } from "./output.js";
 import { spawnNode } from "./process.js";
-import type { TokenIssuer } from "./token-issuer.js";
 
 /** A built module, with the name of its source. */
 interface BuiltModule {
@@ -16,7 +16,7 @@ interface BuiltModule {
 }
 
 export class DevNode {
-  readonly issuer: TokenIssuer;
+  readonly access: DevAccess;
   /** The URL at which the process listens, while it does. */
   url: string | undefined;
   readonly #program = findProgram();
@@ -33,9 +33,9 @@ export class DevNode {
   #queue: Promise<unknown> = Promise.resolve();
 
   /** `setup` is called when the node has taken the first module, and again for each new log. */
-  constructor(root: string, options: readonly string[], setup: () => Promise<void>) {
-    this.#folder = new NodeFolder(root);
-    this.issuer = this.#folder.issuer;
+  constructor(folder: NodeFolder, options: readonly string[], setup: () => Promise<void>) {
+    this.#folder = folder;
+    this.access = folder.access;
     this.#options = options;
     this.#setup = setup;
   }
@@ -97,7 +97,7 @@ export class DevNode {
 
   #fetch(path: string, options?: RequestInit): Promise<Response> {
     if (!this.url) throw new Error("the node is stopped");
-    return fetch(this.url + path, { ...options, headers: { authorization: this.issuer.developer() } });
+    return fetch(this.url + path, { ...options, headers: { authorization: this.access.developer() } });
   }
 
   async #send(): Promise<void> {

@@ -11,6 +11,8 @@ export interface DevOptions {
   app?: string | undefined;
   /** The port of the node and its dashboard; any free one by default. */
   port?: number | undefined;
+  /** An access file whose keys and tokens count in place of trial users. It is only read. */
+  access?: string | undefined;
   /** The hosts that reactions may call, such as `localhost:9000`. */
   allowWebhooks?: readonly string[] | undefined;
   /** The URL of the PostgreSQL database that has the `tables` and `eventTables`. */

@@ -30,13 +30,15 @@ export async function respond(node: DevNode, request: IncomingMessage, response:
 }
 
 async function sendToken(node: DevNode, query: URLSearchParams, response: ServerResponse): Promise<void> {
+  const { issuer } = node.access;
+  if (!issuer) return refuse(response, 404, "there are no trial users with an access file: use its keys or tokens");
   const user = query.get("user");
   if (!user) return refuse(response, 400, "expected a name after ?user=, found none");
   // Without slices, the role `user` could neither read nor write.
   const role = query.get("role") ?? ((await node.hasSlices()) ? "user" : "writer");
   if (!ROLES.includes(role)) return refuse(response, 400, `expected one of the roles ${ROLES}, found ${role}`);
   response.writeHead(200, { "content-type": "application/jwt", "cache-control": "no-store" });
-  response.end(node.issuer.token(user, role));
+  response.end(issuer.token(user, role));
 }
 
 function forward({ url }: DevNode, request: IncomingMessage, response: ServerResponse): void {

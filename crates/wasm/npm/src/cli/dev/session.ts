@@ -10,6 +10,7 @@ import process from "node:process";
 import type { BuildContext } from "esbuild";
 
 import { bundler } from "../build.js";
+import { NodeFolder } from "./folder.js";
 import { DevNode } from "./node.js";
 import type { DevOptions } from "./options.js";
 import { print, printError } from "./output.js";
@@ -30,6 +31,10 @@ export class DevSession {
         `expected an application, found nothing at ${source}: name its file, or run \`npx everview init\``,
       );
     }
+    const { access } = options;
+    if (access !== undefined && !existsSync(resolve(root, access))) {
+      throw new Error(`expected an access file, found nothing at ${access}: \`npx everview key\` writes one`);
+    }
     const session = new DevSession(root, options);
     try {
       await session.#listen(options.port ?? 0);
@@ -40,12 +45,13 @@ export class DevSession {
       throw error;
     }
     print(`The node and its dashboard are at ${session.url}`);
-    print("Trial users need no password, and work only on this machine");
+    if (access) print(`Users need a key or token of ${access}`);
+    else print("Trial users need no password, and work only on this machine");
     if (process.stdin.isTTY) session.#readKeys();
     return session;
   }
 
-  private constructor(root: string, { allowWebhooks = [], source, setup }: DevOptions) {
+  private constructor(root: string, { access, allowWebhooks = [], source, setup }: DevOptions) {
     const runSetup = async () => {
       this.#setupEnding?.abort();
       this.#setupEnding = new AbortController();
@@ -54,11 +60,11 @@ export class DevSession {
     const options = allowWebhooks.flatMap((host) => ["--allow-webhook", host]);
     // With the usual name, it would take the slot of a real node.
     if (source) options.push("--source", source, "--source-name", "everview_dev");
-    this.node = new DevNode(root, options, () => runSetup().catch(printError));
+    this.node = new DevNode(new NodeFolder(root, access), options, () => runSetup().catch(printError));
     this.#server = createServer((request, response) => {
       const { origin, host } = request.headers;
       // The dashboard and curl need no login. A page of the application does, as it will in production.
-      if (!origin || origin === `http://${host}`) request.headers.authorization ??= this.node.issuer.developer();
+      if (!origin || origin === `http://${host}`) request.headers.authorization ??= this.node.access.developer();
       void respond(this.node, request, response);
     });
   }
