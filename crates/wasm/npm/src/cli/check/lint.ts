@@ -4,6 +4,7 @@ import { isRowEvent } from "../../app/source-tables.js";
 import { plainType, removedFields, writtenFields } from "../../app/versions.js";
 import { definitionsOf, type TableView } from "../../definitions.js";
 import { Engine, init } from "../../index.js";
+import { lostGroups } from "./lost-groups.js";
 import { type JsonSchema, type LoadedApp, loadInSandbox } from "./sandbox.js";
 
 /** The calls that fail in a node. */
@@ -21,8 +22,8 @@ export async function lintApp(text: string, folder: string): Promise<{ errors: s
   const loaded = loadInSandbox(text, folder);
   const mistakes = [...(await inSql(loaded)), ...inViews(loaded), ...inRules(loaded, text), ...inUpcasters(loaded)];
   const ambiguities = loaded.ambiguities.filter(({ isLikely }) => isLikely).map(({ notice }) => notice);
-  if (loaded.app.events) return { errors: mistakes, warnings: ambiguities };
-  return { errors: [], warnings: [...mistakes, ...ambiguities, ...unmatchedEvents(loaded)] };
+  if (loaded.app.events) return { errors: mistakes, warnings: [...ambiguities, ...lostGroups(loaded)] };
+  return { errors: [], warnings: [...mistakes, ...ambiguities, ...unmatchedEvents(loaded), ...lostGroups(loaded)] };
 }
 
 async function inSql({ app, definitions }: LoadedApp): Promise<string[]> {
