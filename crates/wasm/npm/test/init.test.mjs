@@ -21,12 +21,13 @@ test("the template has no type errors, passes its test, and warns of trial users
   assert.ok(!readdirSync(project.folder).includes(".everview"));
 });
 
-test("the template names the versions that it is tested with", () => {
+test("the templates name the versions that they are tested with", () => {
   const read = (folder) => JSON.parse(readFileSync(join(import.meta.dirname, folder, "package.json")));
-  const { dependencies, devDependencies } = read("../template");
   const tested = read("..").devDependencies;
 
-  assert.deepEqual({ ...tested, ...dependencies, ...devDependencies }, tested);
+  for (const { dependencies, devDependencies } of ["../template", "../template/react"].map(read)) {
+    assert.deepEqual({ ...tested, ...dependencies, ...devDependencies }, tested);
+  }
 });
 
 test("init keeps the files, scripts and versions that are there", (context) => {

@@ -13,6 +13,14 @@ export const EVERVIEW = "node_modules/everview/bin.js";
 export const VITE = "node_modules/vite/bin/vite.js";
 export const PLATFORM = `node_modules/everview-${process.platform}-${process.arch}`;
 
+const PACKAGES = "@types @vitejs aws4fetch esbuild react react-dom typescript valibot vite vitest".split(" ");
+const COMMANDS = {
+  everview: EVERVIEW,
+  tsc: "node_modules/typescript/bin/tsc",
+  vite: VITE,
+  vitest: "node_modules/vitest/vitest.mjs",
+};
+
 export class Project {
   folder = mkdtempSync(join(tmpdir(), "everview-project-"));
   /** The PATH has no program, so only the platform package can bring one. */
@@ -22,7 +30,7 @@ export class Project {
   constructor(context) {
     const path = (name) => join(this.folder, name);
     cpSync(join(process.env.CONSUMER, "node_modules/everview"), path("node_modules/everview"), { recursive: true });
-    for (const name of ["esbuild", "typescript", "valibot", "vite", "vitest"]) {
+    for (const name of PACKAGES) {
       symlinkSync(join(import.meta.dirname, "../node_modules", name), path(`node_modules/${name}`), "junction");
     }
     const { version } = JSON.parse(this.read("node_modules/everview/package.json"));
@@ -46,6 +54,12 @@ export class Project {
     renameSync(join(this.folder, "draft"), join(this.folder, name));
   }
 
+  /** Returns the commands of a script in `package.json`, each as the words for `run` or `start`. */
+  script(name) {
+    const commands = JSON.parse(this.read("package.json")).scripts[name].split(" && ");
+    return commands.map((command) => command.split(" ")).map(([program, ...words]) => [COMMANDS[program], ...words]);
+  }
+
   /** Runs a script to its end, checks its exit code, and returns what it has printed. */
   run(words, expected = 0) {
     const options = { cwd: this.folder, env: this.env, encoding: "utf8", timeout: 120_000 };
@@ -62,12 +76,17 @@ export class Project {
 }
 
 class Command {
+  printed = "";
   #child;
   #unread = "";
 
   constructor(child) {
     this.#child = child;
-    for (const output of [child.stdout, child.stderr]) output.on("data", (text) => (this.#unread += text));
+    for (const output of [child.stdout, child.stderr])
+      output.on("data", (text) => {
+        this.printed += text;
+        this.#unread += text;
+      });
   }
 
   /** Waits for a text after the last one that was waited for, and returns its first group. */

@@ -1,4 +1,4 @@
-// `npx everview init`: copies the package's folder `template` into the current one.
+// `npx everview init`: copies a template of the package into the current folder.
 
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -7,37 +7,14 @@ import { dirname } from "node:path";
 import process from "node:process";
 
 import { findProgram, packageManager } from "../server-binary.js";
-
-const TEMPLATE = new URL("../../template/", import.meta.url);
-
-interface TemplateFile {
-  name: string;
-  /** The names of other files that have the same job. */
-  others?: RegExp;
-  /** A text that the project's own file needs, and the advice if it lacks that. */
-  needs?: { text: string; advice: string };
-}
-
-const FILES: TemplateFile[] = [
-  { name: "app.ts", needs: { text: "defineApp", advice: "export the result of `defineApp` as its default" } },
-  { name: "app.test.ts" },
-  { name: "index.html", needs: { text: 'src/main.ts"', advice: "load a script that opens Everview" } },
-  { name: "src/main.ts", needs: { text: "Everview.open", advice: "call `Everview.open` and `follow`" } },
-  { name: "tsconfig.json", needs: { text: "allowImportingTsExtensions", advice: "set `allowImportingTsExtensions`" } },
-  {
-    name: "vite.config.mts",
-    others: /^vite\.config\.[cm]?[jt]s$/,
-    needs: { text: "everview/vite", advice: 'add `everview()` from "everview/vite" to the plugins' },
-  },
-  { name: ".gitignore" },
-];
+import type { Template, TemplateFile } from "./templates.js";
 
 type Manifest = Partial<Record<"scripts" | "dependencies" | "devDependencies", Record<string, string>>>;
 
 /** Writes the files that are missing, completes `package.json`, and installs the packages if it may. */
-export function init(mayInstall: boolean): void {
-  const { scripts } = completeManifest();
-  const steps = [...FILES.flatMap(copy), ...stepsForProgram()];
+export function init(template: Template, mayInstall: boolean): void {
+  const { scripts } = completeManifest(template);
+  const steps = [...template.files.flatMap((file) => copy(template, file)), ...stepsForProgram()];
   if (!/\bvite\b/.test(scripts?.dev ?? ""))
     steps.push('run `npx vite`, or `npx everview dev` beside your script "dev"');
   if (process.versions.pnp)
@@ -52,19 +29,30 @@ export function init(mayInstall: boolean): void {
     if (status !== 0) throw new Error("the files are written, but `npm install` has failed: run it again");
   } else console.log(`\nInstall the packages with \`${installer} install\`.`);
   if (steps.length > 0)
-    console.log(`\nThese steps are left; node_modules/everview/template shows how:\n- ${steps.join("\n- ")}`);
-  else console.log(`\n\`${installer} run dev\` starts the application, and \`${installer} run test\` tests its rules.`);
+    console.log(
+      `\nThese steps are left; node_modules/everview/${template.folders[0]} shows how:\n- ${steps.join("\n- ")}`,
+    );
+  else {
+    console.log(`\n\`${installer} run dev\` starts the application, and \`${installer} run test\` tests its rules.`);
+    console.log(template.hint(`${installer} run`));
+  }
+}
+
+/** Returns the text of a file in each folder of a template that has it. */
+function readAll({ folders }: Template, name: string): string[] {
+  const files = folders.map((folder) => new URL(`../../${folder}/${name}`, import.meta.url));
+  return files.filter(existsSync).map((file) => readFileSync(file, "utf8"));
 }
 
 /** Writes a file unless the project has its own. Returns the steps that are then left to the developer. */
-function copy({ name, others, needs }: TemplateFile): string[] {
+function copy(template: Template, { name, others, needs }: TemplateFile): string[] {
   const own = readdirSync(".").find((file) => others?.test(file)) ?? name;
   if (existsSync(own)) {
     console.log(`kept your ${own}`);
     return needs && !readFileSync(own, "utf8").includes(needs.text) ? [`${own}: ${needs.advice}`] : [];
   }
   // npm packs no file with the name .gitignore.
-  const text = readFileSync(new URL(name.replace(/^\./, ""), TEMPLATE), "utf8");
+  const [text] = readAll(template, name.replace(/^\./, ""));
   mkdirSync(dirname(name), { recursive: true });
   writeFileSync(name, text.replace("PROJECT_ID", randomBytes(4).toString("hex")), { flag: "wx" });
   console.log(`wrote ${name}`);
@@ -93,10 +81,10 @@ function parseManifest(text: string): Manifest {
  * Adds the entries of the template that are missing, and returns the result. Everview is none of them: npm would ask
  * a registry for it.
  */
-function completeManifest(): Manifest {
+function completeManifest(template: Template): Manifest {
   const text = existsSync("package.json") ? readFileSync("package.json", "utf8") : "{}";
   const own = parseManifest(text);
-  const template: Required<Manifest> = JSON.parse(readFileSync(new URL("package.json", TEMPLATE), "utf8"));
+  const manifests = readAll(template, "package.json").map(parseManifest).reverse();
   const packages = { ...own.dependencies, ...own.devDependencies };
   if (!packages.everview) {
     throw new Error(
@@ -106,7 +94,8 @@ function completeManifest(): Manifest {
   // `npm init` writes a script that only fails.
   if (own.scripts?.test?.includes("Error: no test specified")) delete own.scripts.test;
   for (const part of ["scripts", "dependencies", "devDependencies"] as const) {
-    for (const [name, value] of Object.entries(template[part])) {
+    const entries: Record<string, string> = Object.assign({}, ...manifests.map((manifest) => manifest[part]));
+    for (const [name, value] of Object.entries(entries)) {
       const found = part === "scripts" ? own.scripts?.[name] : packages[name];
       if (found === undefined) own[part] = { ...own[part], [name]: value };
       else if (found !== value) console.log(`kept your "${name}" in package.json; the template has "${value}"`);
