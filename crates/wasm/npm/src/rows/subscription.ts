@@ -171,7 +171,9 @@ export class RowSubscription {
       if (length >= 0 && expiry <= performance.now()) return 0;
       throw coded("server-unreachable", `${node} has ended its answer`);
     } catch (error) {
-      return (request.signal.aborted ? request.signal.reason : error) as RequestFailure;
+      if (!request.signal.aborted) return error as RequestFailure;
+      // The signals of React Native have no reason.
+      return request.signal.reason ?? coded("server-unreachable", `${node} is silent`);
     } finally {
       expect();
       request.abort();
