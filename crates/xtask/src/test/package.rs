@@ -161,7 +161,8 @@ pub(super) fn in_hosts(gate: &mut Gate) -> Result<()> {
     test.env("CHROMIUM", chromium::browser()?);
     gate.run(
         Runner::Node,
-        test.args(["hosts.test.mjs", "libraries.test.mjs"]).env("EVERVIEW", rust::server()?),
+        test.args(["hosts.test.mjs", "libraries.test.mjs", "expo.test.mjs"])
+            .env("EVERVIEW", rust::server()?),
     )
 }
 
