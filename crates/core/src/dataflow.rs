@@ -36,6 +36,7 @@ mod explain;
 mod group;
 mod join;
 mod moves;
+mod outline;
 mod result;
 mod stale;
 mod top_k;

@@ -26,6 +26,7 @@
 mod ast;
 mod error;
 mod eval;
+pub(crate) mod outline;
 mod parser;
 
 pub(crate) use ast::aggregate::{

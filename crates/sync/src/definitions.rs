@@ -37,6 +37,8 @@ use alloc::string::String;
 
 use everview_core::Definitions;
 
+#[doc(hidden)]
+pub mod module_errors;
 pub mod reactions;
 mod shape;
 pub mod slices;

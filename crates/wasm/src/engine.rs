@@ -2,7 +2,7 @@
 
 use everview_core as core;
 use everview_core::{Limits, Position, Value};
-use everview_sync::definitions;
+use everview_sync::definitions::{self, module_errors};
 use everview_sync::javascript::{
     Cell, Delta, Intake, Page, Quarantined, ReadOptions, RecordedEvent, RowError, ViewSummary,
 };
@@ -64,6 +64,22 @@ impl Engine {
         let definitions = parse(definitions)?;
         self.redefine(|engine| engine.define(&definitions))?
             .map_err(with_code(Code::DefinitionsInvalid))
+    }
+
+    /// Defines the views of a module for `npx everview`, and returns their bound form. It may change
+    /// in any release.
+    ///
+    /// @hidden
+    #[doc(hidden)]
+    #[wasm_bindgen(js_name = outlineModule)]
+    pub fn outline_module(&mut self, definitions: &str) -> Result<String, JsValue> {
+        let parsed = definitions::parse(definitions)
+            .map_err(|error| module_errors::of_reading(definitions, error))
+            .map_err(with_code(Code::DefinitionsInvalid))?;
+        self.redefine(|engine| engine.define(&parsed))?
+            .map_err(|error| module_errors::of_defining(definitions, &error))
+            .map_err(with_code(Code::DefinitionsInvalid))?;
+        Ok(self.inner.outline())
     }
 
     /// Adds a view that is written in JavaScript, and folds the log into it. It is a view like any

@@ -209,6 +209,21 @@ impl AggregateStates {
         })
     }
 
+    /// Returns each measure with its argument.
+    pub(super) fn calls(&self) -> impl Iterator<Item = (Aggregation, Option<&Expr<Operand>>)> {
+        use AggregateFunction::{Collected, Distinct, Greatest, Least, Rows, Sum, SumOfDistinct};
+
+        self.measures.iter().map(|measure| match *measure {
+            Rows => (Aggregation::Count, None),
+            Sum(at, aggregate) => (aggregate, Some(&self.summed[at].0)),
+            Least(at) => (Aggregation::Min, Some(&self.min_max_arguments[at])),
+            Greatest(at) => (Aggregation::Max, Some(&self.min_max_arguments[at])),
+            Distinct(at) => (Aggregation::CountDistinct, Some(&self.counted[at].expr)),
+            SumOfDistinct(at, aggregate) => (aggregate, Some(&self.counted[at].expr)),
+            Collected(at) => (self.collectors[at].aggregate, Some(&self.collectors[at].argument)),
+        })
+    }
+
     fn multiset(&mut self, expr: Expr<Operand>) -> usize {
         let known = self.min_max_arguments.iter().position(|known| *known == expr);
         known.unwrap_or_else(|| {

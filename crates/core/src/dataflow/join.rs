@@ -13,8 +13,9 @@ mod stale;
 use alloc::vec::Vec;
 
 use super::delta_batch::{DeltaBatch, RowDelta};
-use super::{BATCH_SIZE, OperatorContext};
+use super::{BATCH_SIZE, Operand, OperatorContext};
 use crate::collections::paged::PagedRows;
+use crate::sql::Expr;
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 pub(super) use pairing::JoinParts;
@@ -77,6 +78,21 @@ impl JoinOperator {
             key_order: parts.key_order,
             candidates: Vec::new(),
         }
+    }
+
+    /// Returns the expressions that are equal in a pair: one over the left row, one over the right.
+    pub(super) fn equalities(&self) -> impl Iterator<Item = (&Expr<Operand>, &Expr<Operand>)> {
+        self.left.parts.equal.iter().zip(&self.right.parts.equal)
+    }
+
+    /// Returns the rest of the condition, which is over both rows.
+    pub(super) const fn residual(&self) -> Option<&Expr<Operand>> {
+        self.matcher.residual.as_ref()
+    }
+
+    /// Returns for the left and the right side if its rows stay without a partner.
+    pub(super) const fn keeps_unmatched(&self) -> [bool; 2] {
+        [self.partners.is_some(), self.right_partners.is_some()]
     }
 
     pub(super) fn checkpoint(&self) -> JoinState {

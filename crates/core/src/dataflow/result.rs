@@ -135,6 +135,15 @@ impl ResultRows {
         if is_kept { self.rows.row_bytes() + window_fns + 32 } else { 0 }
     }
 
+    pub(super) const fn window_fns(&self) -> Option<&WindowOperator> {
+        self.window_fns.as_ref()
+    }
+
+    /// Returns false if the query has no LIMIT, OFFSET or QUALIFY, and no order either.
+    pub(super) fn may_cut(&self) -> bool {
+        self.order.is_some() || self.qualify.iter().any(Option::is_some)
+    }
+
     pub(super) const fn window_fns_mut(&mut self) -> Option<&mut WindowOperator> {
         self.window_fns.as_mut()
     }

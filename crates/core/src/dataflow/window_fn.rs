@@ -33,10 +33,10 @@ const MAX_RANKS: usize = 8;
 #[derive(Debug, Clone)]
 pub(super) struct WindowOperator {
     /// The orders of the rows, each with the functions over it.
-    orders: Vec<(TopK, Vec<WindowColumn>)>,
+    pub(super) orders: Vec<(TopK, Vec<WindowColumn>)>,
     /// The columns of the result in which there are window functions, with their expressions over a
     /// row and the values of all functions after it.
-    computed: Vec<(usize, Expr<Operand>)>,
+    pub(super) computed: Vec<(usize, Expr<Operand>)>,
     state: WindowValues,
     /// For each order, the rows that changed or have another neighbour.
     marked: Vec<BTreeSet<Slot>>,
@@ -79,7 +79,7 @@ impl WindowOperator {
         self.computed.iter().any(|(computed, _)| *computed == column)
     }
 
-    fn functions(&self) -> impl Iterator<Item = &WindowColumn> {
+    pub(super) fn functions(&self) -> impl Iterator<Item = &WindowColumn> {
         self.orders.iter().flat_map(|(_, functions)| functions)
     }
 

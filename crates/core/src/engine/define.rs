@@ -26,6 +26,7 @@ pub(super) mod build;
 pub(super) mod dependencies;
 pub(super) mod expressions;
 pub(super) mod nested_columns;
+mod outline;
 
 use alloc::borrow::Borrow;
 use alloc::boxed::Box;

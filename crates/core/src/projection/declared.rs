@@ -11,6 +11,7 @@ mod compile;
 mod flat;
 mod item;
 mod list;
+mod outline;
 mod pending;
 mod plan;
 mod quarantine_effects;

@@ -70,6 +70,7 @@ const calls = {
     limitMemory: [[1], [{ read: () => 0, write: () => 0 }]],
     nextChange: [["orders", 0, 1], [["o-1"]]],
     nextEvent: [["TRUE", 0, 1]],
+    outlineModule: [[definitions]],
     poll: [[1], [1]],
     pollChanged: [[1]],
     query: [[{ view: "orders" }], [1]],

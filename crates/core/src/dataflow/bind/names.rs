@@ -110,8 +110,8 @@ impl<'a> SelectNames<'a> {
                     if let Some(name) = of
                         && !self.inputs.iter().any(|input| is_meant(&input))
                     {
-                        let known: Vec<_> =
-                            self.inputs.iter().map(|input| input.qualifier.clone()).collect();
+                        let own = self.inputs.iter().filter(|input| !input.is_helper);
+                        let known: Vec<_> = own.map(|input| input.qualifier.clone()).collect();
                         let steps =
                             vec![PathStep::Field(name.clone()), PathStep::Field("*".into())];
                         let name = QualifiedName { steps, offset: *offset };

@@ -1,5 +1,8 @@
 //! Finds the parts that errors name in the text of a file.
 
+use alloc::format;
+use alloc::string::String;
+
 use super::{TreeNode, TreeValue};
 
 /// Returns the line and the column of a byte, both from 1.
@@ -38,6 +41,24 @@ impl TreeNode<'_> {
             _ => None,
         };
         next.map_or(self, |(node, rest)| node.find(rest))
+    }
+
+    /// Returns the path of the part at a line and column of a file in JSON, with a dot before each name.
+    pub(crate) fn path_to(&self, file: &str, place: (usize, usize)) -> String {
+        let has_begun = |at| line_and_column(file, at) <= place;
+        let path = match &self.value {
+            TreeValue::Table(table) => {
+                let begun = table.entries.partition_point(|(name, _)| has_begun(name.at));
+                let entry = table.entries[..begun].last();
+                entry.map(|(name, node)| [".", &name.text, &node.path_to(file, place)].concat())
+            }
+            TreeValue::List(nodes) => {
+                let index = nodes.partition_point(|node| has_begun(node.at)).checked_sub(1);
+                index.map(|index| format!("[{index}]{}", nodes[index].path_to(file, place)))
+            }
+            _ => None,
+        };
+        path.unwrap_or_default()
     }
 
     /// Returns the offset in the file of this part, or of a byte of its text. Escapes make the text
