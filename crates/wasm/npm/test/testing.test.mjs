@@ -44,7 +44,7 @@ test("the build fails for misspelt names, and only warns without schemas", (cont
   assert.equal(project.run(BUILD), "The application is in app.js\n");
   for (const [right, wrong, told, warned] of [
     ["Dropped: { delete", "Droped: { delete", /on.Droped: expected one of the events/, /no view reads `Dropped`/],
-    ['"data.memo"', '"data.meno"', /views.debts.on.Spent: the event has no field `data.meno`/],
+    ['"data.memo"', '"data.meno"', /views.debts.on.Spent.set.memo: the event has no field `data.meno`/],
     ['key: "data.by"', 'key: "data.who"', /no field `data.who`/],
     ['type: "Dropped"', 'type: "Droped"', /writes `Droped`/],
     ["AVG(cents)", "AVG(cent)", /no column `cent`/, /no column `cent`/],

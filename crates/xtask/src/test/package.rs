@@ -36,6 +36,8 @@ const QUICK_FILES: &[&str] = &[
     "rules",
     "zones",
     "nested",
+    "cell-types/oracle",
+    "cell-types/rules",
     "options",
 ];
 
@@ -46,6 +48,7 @@ const SLOW_FILES: &[&str] = &[
     "live",
     "network",
     "types",
+    "cell-types/commands",
     "first",
     "queue",
     "connections",
@@ -201,6 +204,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "operate.test.mjs",
         "operators.test.mjs",
         "pooler.test.mjs",
+        "public-views.test.mjs",
         "reactions.test.mjs",
         "recipes.test.mjs",
         "released.test.mjs",
@@ -220,6 +224,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "source-stale.test.mjs",
         "source-types.test.mjs",
         "start.test.mjs",
+        "static-site.test.mjs",
         "transactions.test.mjs",
         "update.test.mjs",
     ];

@@ -30,7 +30,13 @@ type At<Data, Path> = Data extends object
     ? null
     : Cell;
 
-type AsCell<Value> = Value extends string | number | boolean ? Value : Value extends null | undefined ? null : Cell;
+type AsCell<Value> = Value extends string | number | boolean
+  ? Value
+  : Value extends null | undefined
+    ? null
+    : Value extends readonly unknown[] | Record<string, unknown>
+      ? string
+      : Cell;
 
 interface Named {
   id: string;

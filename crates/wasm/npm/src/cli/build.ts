@@ -125,7 +125,7 @@ function moduleOf({ metafile, outputFiles = [] }: BuildResult, source: string, o
 }
 
 /** Returns a message with its file, line and column. */
-function formatMessage({ text, location }: Message): string {
+export function formatMessage({ text, location }: Message): string {
   const name = text.match(/^Could not resolve "(.*)"$/)?.[1] ?? "";
   const said = isBuiltin(name)
     ? `"${name}" is a module of Node.js, but an application also runs in browsers and in the server, which have none`

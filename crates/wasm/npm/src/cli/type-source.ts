@@ -9,6 +9,10 @@ import { build } from "esbuild";
 
 import type { App } from "../app.js";
 import { type Definitions, definitionsOf } from "../definitions.js";
+import { formatMessage } from "./build.js";
+import { unknownNames } from "./check/lint.js";
+import { eventSchemas, type JsonSchema, startHost } from "./check/sandbox.js";
+import { outlineOf } from "./types/outline.js";
 
 /** A command as a node lists it, with the JSON Schema of the fields that its decider needs. */
 export interface NodeCommand {
@@ -20,6 +24,8 @@ export interface TypeSource {
   definitions: Definitions;
   /** The commands of a node, or the path from which the generated file imports an application with schemas. */
   commands?: NodeCommand[] | string | undefined;
+  /** The schemas of events by their types. Only a module has this field. */
+  schemas?: ReadonlyMap<string, JsonSchema>;
 }
 
 /** The timeout of a request to a node. */
@@ -36,13 +42,33 @@ export async function readTypeSource(source: string, out: string): Promise<TypeS
   if (!/\.[cm]?[jt]sx?$/.test(path)) return { definitions: definitionsOf(readFileSync(path, "utf8")) };
   const app = (await imported(path)).default;
   if (!app?.views && !app?.tables) throw new Error(`expected \`export default defineApp({ views })\` in ${source}`);
-  const from = relative(dirname(resolve(out)), path)
+  const read = moduleTypeSource(app, path, out);
+  if (!read.schemas) return read;
+  const warn = (mistake: string) => console.error(`warning: ${source}: ${mistake}`);
+  // A misspelt field would only show as a column that is always null.
+  for (const mistake of unknownNames(app, read.schemas)) warn(mistake);
+  try {
+    await outlineOf(read.definitions);
+    return read;
+  } catch (error) {
+    // Slices may read views that only a node has, and rarely matter for types.
+    const { message } = error as Error;
+    if (!message.startsWith("slices")) throw error;
+    warn(message);
+    return moduleTypeSource({ ...app, slices: undefined }, path, out);
+  }
+}
+
+/** Reads the application of the module at `path`. */
+export function moduleTypeSource(app: App, path: string, out: string): TypeSource {
+  const definitions = definitionsOf(app.views, app.upcasters, app.tables);
+  const from = relative(dirname(resolve(out)), resolve(path))
     .replaceAll("\\", "/")
     .replace(/\.([cm]?)[jt]sx?$/, ".$1js");
-  return {
-    definitions: definitionsOf(app.views, app.upcasters, app.tables),
-    commands: app.commands && (from.startsWith("../") ? from : `./${from}`),
-  };
+  const commands = app.commands && (from.startsWith("../") ? from : `./${from}`);
+  if (typeof app.views === "string") return { definitions, commands };
+  const text = JSON.stringify({ views: {}, ...JSON.parse(definitions.text ?? "{}"), slices: app.slices });
+  return { definitions: { ...definitions, text }, commands, schemas: eventSchemas(app, startHost().describe) };
 }
 
 async function get(node: string, name: string): Promise<string> {
@@ -56,27 +82,26 @@ async function get(node: string, name: string): Promise<string> {
   throw new Error(`${url} answers ${response.status}${hint}`);
 }
 
-/** Imports a module. TypeScript that Node.js cannot run is bundled first. */
+/** Imports a module. It is bundled first, since Node.js may refuse its TypeScript, or take it for CommonJS. */
 async function imported(path: string): Promise<{ default?: App }> {
+  // Beside the module, it finds the same packages.
+  const outfile = `${path}.${process.pid}.mjs`;
   try {
-    return await import(pathToFileURL(path).href);
-  } catch (error) {
-    if (!/tsx?$/.test(path) || !(error as { code?: string }).code?.startsWith("ERR_")) throw error;
-    // Beside the module, it finds the same packages.
-    const outfile = `${path}.${process.pid}.mjs`;
-    try {
-      await build({
-        entryPoints: [path],
-        outfile,
-        bundle: true,
-        format: "esm",
-        platform: "node",
-        packages: "external",
-        logLevel: "silent",
-      });
-      return await import(pathToFileURL(outfile).href);
-    } finally {
-      rmSync(outfile, { force: true });
-    }
+    await build({
+      entryPoints: [path],
+      outfile,
+      bundle: true,
+      format: "esm",
+      platform: "node",
+      packages: "external",
+      // Sources in CommonJS load their packages with it.
+      banner: { js: 'const require = (await import("node:module")).createRequire(import.meta.url);' },
+      logLevel: "silent",
+    }).catch((error) => {
+      throw error.errors ? new Error(error.errors.map(formatMessage).join("\n")) : error;
+    });
+    return await import(pathToFileURL(outfile).href);
+  } finally {
+    rmSync(outfile, { force: true });
   }
 }

@@ -2,10 +2,11 @@
 
 import { isRowEvent } from "../../app/source-tables.js";
 import { plainType, removedFields, writtenFields } from "../../app/versions.js";
+import type { App } from "../../app.js";
 import { definitionsOf, type TableView } from "../../definitions.js";
-import { Engine, init } from "../../index.js";
+import { inferViews } from "../types/view-types.js";
 import { lostGroups } from "./lost-groups.js";
-import { type JsonSchema, type LoadedApp, loadInSandbox } from "./sandbox.js";
+import { eventSchemas, type JsonSchema, type LoadedApp, loadInSandbox } from "./sandbox.js";
 
 /** The calls that fail in a node. */
 const UNAVAILABLE =
@@ -20,57 +21,65 @@ const NO_CODE = /"(\\.|[^"\\\n])*"|'(\\.|[^'\\\n])*'|\/\/.*|\/\*[\s\S]*?\*\//g;
  */
 export async function lintApp(text: string, folder: string): Promise<{ errors: string[]; warnings: string[] }> {
   const loaded = loadInSandbox(text, folder);
-  const mistakes = [...(await inSql(loaded)), ...inViews(loaded), ...inRules(loaded, text), ...inUpcasters(loaded)];
+  const schemas = eventSchemas(loaded.app, loaded.describe);
+  const { errors, warnings } = await inSql(loaded, schemas);
+  const mistakes = [...errors, ...unknownNames(loaded.app, schemas), ...inRules(loaded, text), ...inUpcasters(loaded)];
   const ambiguities = loaded.ambiguities.filter(({ isLikely }) => isLikely).map(({ notice }) => notice);
-  if (loaded.app.events) return { errors: mistakes, warnings: [...ambiguities, ...lostGroups(loaded)] };
+  if (loaded.app.events) return { errors: mistakes, warnings: [...warnings, ...ambiguities, ...lostGroups(loaded)] };
   return { errors: [], warnings: [...mistakes, ...ambiguities, ...unmatchedEvents(loaded), ...lostGroups(loaded)] };
 }
 
-async function inSql({ app, definitions }: LoadedApp): Promise<string[]> {
-  await init();
-  const engine = new Engine();
+async function inSql({ app, definitions }: LoadedApp, schemas: ReadonlyMap<string, JsonSchema>) {
   try {
-    for (const [name, projector] of definitionsOf(app.views).projectors) engine.register(name, projector);
-    engine.define(definitions);
-    return [];
+    const { warnings } = await inferViews({ ...definitionsOf(app.views), text: definitions }, schemas);
+    return { errors: [], warnings };
   } catch (error) {
-    return [(error as Error).message];
-  } finally {
-    engine.free();
+    return { errors: [(error as Error).message], warnings: [] };
   }
 }
 
-function tablesOf({ definitions }: LoadedApp): [string, TableView][] {
-  return Object.entries<TableView>(JSON.parse(definitions).views).filter(([, view]) => view?.on);
+function tablesOf({ views = {} }: App): [string, TableView][] {
+  return Object.entries<TableView>(JSON.parse(definitionsOf(views).text ?? "").views).filter(([, view]) => view?.on);
 }
 
 const listed = (types: string) => types.split(",").map((type) => type.trim());
 
 /** Yields the events and fields that views read and `events` lacks. */
-function* inViews(loaded: LoadedApp): Generator<string> {
-  if (!loaded.app.events) return;
-  const schemas = new Map(Object.entries(loaded.app.events).map(([type, it]) => [type, loaded.describe(it)]));
+export function* unknownNames(app: App, schemas: ReadonlyMap<string, JsonSchema>): Generator<string> {
+  if (!app.events) return;
   const names = [...schemas.keys()];
-  for (const [name, { key, each, on }] of tablesOf(loaded)) {
+  for (const [name, { key, each, on }] of tablesOf(app)) {
     for (const [list, clauses] of Object.entries(on)) {
       const place = `views.${name}.on.${list}`;
       const types = listed(list).flatMap((type) => (type === "*" ? names : type));
-      if (types.every((type) => isRowEvent(type, loaded.app.tables))) continue;
+      if (types.every((type) => isRowEvent(type, app.tables))) continue;
       for (const type of types.filter((type) => !schemas.has(type) && !type.startsWith("everview."))) {
         yield `${place}: expected one of the events ${names.join(", ")}, found \`${type}\``;
       }
       const lacks = (path: string) => !types.some((type) => hasPath(schemas.get(type) ?? {}, path.split(".").slice(1)));
-      const missing = pathsIn(clauses).filter(lacks);
+      for (const [part, text] of expressionsIn(clauses, place)) {
+        for (const path of new Set(pathsIn(text).filter(lacks))) yield `${part}: the event has no field \`${path}\``;
+      }
       // A key may take its value from another field for each event.
-      for (const paths of [key, each].flat().map(pathsIn)) if (paths.every(lacks)) missing.push(...paths);
-      for (const path of new Set(missing)) yield `${place}: the event has no field \`${path}\``;
+      const missing = [key, each]
+        .flat()
+        .map(pathsIn)
+        .filter((paths) => paths.every(lacks));
+      for (const path of new Set(missing.flat())) yield `${place}: the event has no field \`${path}\``;
     }
   }
 }
 
-/** Returns paths such as `data.address.city` in all expressions of a part. */
+/** Returns the expressions in a part, each after its place. */
+function expressionsIn(part: unknown, place: string): [string, string][] {
+  if (typeof part === "string") return [[place, part]];
+  const inner = (name: string) => (Array.isArray(part) ? `${place}[${name}]` : `${place}.${name}`);
+  return Object.entries(part ?? {}).flatMap(([name, value]) => expressionsIn(value, inner(name)));
+}
+
+/** Returns paths such as `data.address.city` in an expression. */
 function pathsIn(part: unknown): string[] {
-  if (typeof part !== "string") return Object.values(part ?? {}).flatMap(pathsIn);
+  if (typeof part !== "string") return [];
   return part.replace(/'[^']*'/g, "").match(/(?<![.\w"])data(\.[\p{L}\p{N}_]+)+/gu) ?? [];
 }
 
@@ -113,7 +122,7 @@ function* inRules(loaded: LoadedApp, text: string): Generator<string> {
 function* unmatchedEvents(loaded: LoadedApp): Generator<string> {
   const { deciders = [], upcasters = {} } = loaded.app;
   const code = deciders.flatMap(({ decide }) => Object.values(decide)).join();
-  const read = new Set(tablesOf(loaded).flatMap(([, { on }]) => Object.keys(on).flatMap(listed)));
+  const read = new Set(tablesOf(loaded.app).flatMap(([, { on }]) => Object.keys(on).flatMap(listed)));
   const unwritten = [...read].filter((type) => type !== "*" && !code.includes(JSON.stringify(type)));
   for (const type of new Set(unwritten.length > 0 ? writtenTypes(loaded) : [])) {
     if (!read.has(type) && !(type in upcasters))

@@ -24,6 +24,12 @@ export interface JsonSchema {
   items?: JsonSchema;
   anyOf?: JsonSchema[];
   oneOf?: JsonSchema[];
+  allOf?: JsonSchema[];
+  prefixItems?: JsonSchema[];
+  patternProperties?: Record<string, JsonSchema>;
+  const?: unknown;
+  enum?: unknown[];
+  $ref?: string;
 }
 
 export interface LoadedApp {
@@ -39,8 +45,13 @@ export function withLastStatement(text: string, statement: (name: string) => str
   return text.replace(EXPORTS, (_, list) => statement(list.match(/([\w$]+) as default/)?.[1] ?? list.trim()));
 }
 
-/** Throws the error with which a node would refuse the module, after its file and line. It is built for `folder`. */
-export function loadInSandbox(text: string, folder = "."): LoadedApp {
+/** Returns the JSON Schema of each type of event. */
+export function eventSchemas({ events = {} }: App, describe: LoadedApp["describe"]): Map<string, JsonSchema> {
+  return new Map(Object.entries(events).map(([type, schema]) => [type, describe(schema)]));
+}
+
+/** Starts the node's host in a new context. `run` evaluates a built module there. */
+export function startHost() {
   const parseUrl = (url: string, base?: string) => {
     if (!URL.canParse(url, base)) return undefined;
     const parsed = new URL(url, base);
@@ -58,6 +69,12 @@ export function loadInSandbox(text: string, folder = "."): LoadedApp {
   };
   const start = run(readFileSync(new URL("../../host.bundle", import.meta.url), "utf8"), "host");
   const { open, describe } = start({ print() {}, parseUrl, isStopped: () => false });
+  return { run, open, describe };
+}
+
+/** Throws the error with which a node would refuse the module, after its file and line. It is built for `folder`. */
+export function loadInSandbox(text: string, folder = "."): LoadedApp {
+  const { run, open, describe } = startHost();
   try {
     const app = run(text, "built-module");
     const { definitions, ambiguities } = JSON.parse(open(app));

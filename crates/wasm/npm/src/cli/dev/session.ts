@@ -15,6 +15,7 @@ import { DevNode } from "./node.js";
 import type { DevOptions } from "./options.js";
 import { print, printError } from "./output.js";
 import { respond } from "./proxy.js";
+import { refreshTypes } from "./types-file.js";
 
 export class DevSession {
   readonly node: DevNode;
@@ -39,7 +40,7 @@ export class DevSession {
     try {
       await session.#listen(options.port ?? 0);
       await session.node.start();
-      await session.#watch(source);
+      await session.#watch(root, source);
     } catch (error) {
       await session.close();
       throw error;
@@ -91,12 +92,13 @@ export class DevSession {
   }
 
   /** Resolves after the first build. */
-  async #watch(source: string): Promise<void> {
+  async #watch(root: string, source: string): Promise<void> {
     const builds = new EventTarget();
     // The file is never written. Its folder is the one from which errors name their sources.
     this.#bundler = await bundler(source, "everview-dev.js", async ({ text, errors }) => {
       const taken = text === undefined ? this.node.refuseModule(errors) : this.node.replaceModule({ source, text });
       await taken.catch(printError);
+      if (text !== undefined) await refreshTypes(root, source, text).catch(printError);
       builds.dispatchEvent(new Event("end"));
     });
     await Promise.all([once(builds, "end"), this.#bundler.watch()]);
