@@ -68,8 +68,8 @@ pub use log::{
 pub use position::{Epoch, Position};
 pub use projection::{BatchProjector, ProjectError, Projector, RowChange, Rows};
 pub use query::{
-    Access, Answer, AsOf, Batch, Columns, CursorError, Explain, Found, LeftOut, Read, ReadError,
-    Selection, Since, Violation, contains_in_any_case, is_safe_integer, write_csv,
+    Access, Answer, AsOf, Batch, Columns, ConditionOutline, CursorError, Explain, Found, LeftOut,
+    Read, ReadError, Selection, Since, Violation, contains_in_any_case, is_safe_integer, write_csv,
 };
 pub use rng::Rng;
 pub use spill::{ColdError, ColdFile, ColdStorage};

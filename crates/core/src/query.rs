@@ -32,6 +32,7 @@ mod plan;
 mod run;
 mod selection;
 mod serialize;
+mod subquery;
 mod subscription;
 
 use alloc::string::String;
@@ -54,6 +55,7 @@ pub(crate) use run::{
 };
 pub use selection::Selection;
 pub use serialize::{Columns, is_safe_integer, write_csv};
+pub use subquery::ConditionOutline;
 pub use subscription::Batch;
 pub(crate) use subscription::Subscription;
 

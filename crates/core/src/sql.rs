@@ -49,6 +49,7 @@ pub(crate) use eval::error::fits;
 pub(crate) use eval::expr::EvalScope;
 pub(crate) use eval::operator::binary;
 pub(crate) use eval::time_step::StepTime;
+pub(crate) use parser::condition::{has_subquery, operations};
 pub(crate) use parser::expression::parse_expr;
 pub(crate) use parser::quoting::bind_parameter;
 pub use parser::quoting::{quote_name, sql_enclosed, sql_literal, sql_name};

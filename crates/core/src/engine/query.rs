@@ -101,9 +101,20 @@ impl Engine {
         now: Option<Timestamp>,
         keys: fn(&ViewSet, usize, &[Slot]) -> Vec<Key>,
     ) -> Result<Found, ReadError> {
-        let selection = &*self.resolve_cursor(selection)?;
-        let mut as_of = self.as_of(now);
         let mut source = RowSource::filled(selection, &mut self.views, &self.log)?;
+        self.find_in(&mut source, selection, now, keys)
+    }
+
+    /// Finds rows in a source that is up to date.
+    fn find_in(
+        &mut self,
+        source: &mut RowSource,
+        selection: &Selection,
+        now: Option<Timestamp>,
+        keys: fn(&ViewSet, usize, &[Slot]) -> Vec<Key>,
+    ) -> Result<Found, ReadError> {
+        let selection = &*self.resolve_cursor_in(source, selection)?;
+        let mut as_of = self.as_of(now);
         let (views, view) = source.views(&mut self.views);
         as_of.digest = views.digest_of(view);
         let (rows, next, since) = views.with_source(view, |source, dictionary| {
@@ -286,7 +297,7 @@ impl Engine {
         if selection.read.after.is_some() {
             return Err(ReadError::SubscribeAfter);
         }
-        if selection.select.is_some() {
+        if selection.is_computed() {
             let problem = SqlError::unsupported("a SELECT in a subscription; open a list", 0);
             return Err(ReadError::Sql { place: "sql", problem });
         }

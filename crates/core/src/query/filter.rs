@@ -75,7 +75,7 @@ impl QueryFilter {
             })?;
             filter.add_among(column, values, dictionary);
         }
-        if let Some(text) = &selection.read.filter {
+        if let Some(text) = selection.read.filter.as_ref().filter(|_| !selection.has_subquery()) {
             let labels = |name: &QualifiedName| {
                 EnumLabels::of_column(enums, column(name, view, columns).ok()?)
             };

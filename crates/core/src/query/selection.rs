@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::cursor::{LastRow, PageCursor, RowReference, RowValues};
+use super::subquery::enclose_if_subquery;
 use super::{Read, ReadError};
 use crate::sql::bind_parameter;
 use crate::value::cell::{Cell, Dictionary};
@@ -27,6 +28,11 @@ pub struct Selection {
     /// take.
     pub(crate) select: Option<String>,
     pub(crate) budget: Option<u64>,
+    /// The condition in parentheses, if it has a subquery.
+    pub(super) subquery_condition: Option<String>,
+    /// The further views that such a condition may read, if the reader is limited.
+    readable: Vec<Self>,
+    pub(crate) hides_past: bool,
     pub(crate) is_explained: bool,
     max_bytes: Option<u64>,
     skip: usize,
@@ -41,7 +47,8 @@ pub struct Selection {
 
 impl From<Read> for Selection {
     fn from(read: Read) -> Self {
-        Self { read, ..Self::default() }
+        let subquery_condition = enclose_if_subquery(read.filter.as_ref());
+        Self { read, subquery_condition, ..Self::default() }
     }
 }
 
@@ -66,8 +73,11 @@ impl Selection {
     }
 
     /// Keeps the rows that meet a condition, in SQL over the columns.
+    ///
+    /// A subquery in it may read any view. For a condition from outside, add [`Selection::without_sources`].
     pub fn filter(self, condition: impl Into<String>) -> Self {
-        Self { read: self.read.filter(condition), ..self }
+        let read = self.read.filter(condition);
+        Self { subquery_condition: enclose_if_subquery(read.filter.as_ref()), read, ..self }
     }
 
     /// Keeps the rows in which a cell [contains a text](Value::contains), in any case.
@@ -76,7 +86,7 @@ impl Selection {
     }
 
     /// Keeps the rows that have one of these values in a column. This is tested first, so neither the
-    /// other conditions nor their errors reveal further rows.
+    /// other conditions nor their errors reveal further rows. A subquery reads only these rows too.
     pub fn within(
         self,
         column: impl Into<String>,
@@ -86,9 +96,37 @@ impl Selection {
     }
 
     /// Is for a reader who may read this view, but not the views behind it. The
-    /// [number of stale rows](crate::Engine::count_stale) is then that of the view's own rows.
+    /// [number of stale rows](crate::Engine::count_stale) is then that of the view's own rows, and a subquery
+    /// reads no other view.
     pub fn without_sources(self) -> Self {
         Self { hides_sources: true, ..self }
+    }
+
+    /// Lets the subqueries of a limited reader read the view of another selection, within its groups.
+    #[doc(hidden)]
+    pub fn reading(mut self, other: Self) -> Self {
+        self.readable.push(other);
+        self
+    }
+
+    /// Lets no cursor make the engine look at earlier rows.
+    #[doc(hidden)]
+    pub fn without_past(self) -> Self {
+        Self { hides_past: true, ..self }
+    }
+
+    pub(crate) const fn is_limited(&self) -> bool {
+        self.within.is_some() || self.hides_sources
+    }
+
+    /// Returns itself and the selections that its subqueries may read.
+    pub(crate) fn readable(&self) -> impl Iterator<Item = &Self> {
+        [self].into_iter().chain(&self.readable)
+    }
+
+    /// Returns true if its rows are those of a `SELECT` that is computed for it.
+    pub(crate) const fn is_computed(&self) -> bool {
+        self.select.is_some() || self.has_subquery()
     }
 
     /// Sorts the rows, as `ORDER BY` does. Equal rows are in the order of their keys.

@@ -10,6 +10,7 @@ mod call;
 mod cast;
 mod compare;
 mod compound;
+pub(super) mod condition;
 mod correlation;
 pub(super) mod expression;
 mod having;

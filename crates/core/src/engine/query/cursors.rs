@@ -2,6 +2,7 @@
 
 use alloc::borrow::Cow;
 
+use super::source::RowSource;
 use crate::query::{CompiledQuery, RowReference, RowValues};
 use crate::{CursorError, Engine, Position, ReadError, Selection};
 
@@ -17,12 +18,24 @@ impl Engine {
         &mut self,
         selection: &'a Selection,
     ) -> Result<Cow<'a, Selection>, ReadError> {
+        if selection.cursor_position().is_none() {
+            return Ok(Cow::Borrowed(selection));
+        }
+        let mut rows = RowSource::filled(selection, &mut self.views, &self.log)?;
+        self.resolve_cursor_in(&mut rows, selection)
+    }
+
+    pub(super) fn resolve_cursor_in<'a>(
+        &mut self,
+        rows: &mut RowSource,
+        selection: &'a Selection,
+    ) -> Result<Cow<'a, Selection>, ReadError> {
         let Some((position, reference)) = selection.unresolved_reference() else {
             return Ok(Cow::Borrowed(selection));
         };
-        let view = self.views.number(selection.view())?;
         let is_at_position = position == self.position();
-        let present = self.views.with_source(view, |source, dictionary| {
+        let (views, view) = rows.views(&mut self.views);
+        let present = views.with_source(view, |source, dictionary| {
             let compiled = CompiledQuery::new(selection, source, dictionary)?;
             compiled.decode_cursor(selection)?;
             let cached = compiled.cached_reference(position, reference, source, dictionary);
@@ -34,6 +47,10 @@ impl Engine {
         })?;
         let values = match present {
             Some(values) => values,
+            // Computed rows have no history.
+            None if selection.hides_past || selection.is_computed() => {
+                return Err(CursorError::RowMissing { position }.into());
+            }
             None => self.find_past_reference(view, selection, position, reference)?,
         };
         let mut resolved = selection.clone();

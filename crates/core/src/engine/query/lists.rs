@@ -214,7 +214,7 @@ impl Engine {
         let position = self.position();
         let CurrentList { views, view, selection, .. } =
             self.subscriptions.lists.get(list)?.refresh(&mut self.views, &self.log)?;
-        if selection.select.is_some() && !selection.is_explained {
+        if selection.is_computed() && !selection.is_explained {
             let problem = SqlError::unsupported("explaining this SELECT; open it `explained()`", 0);
             return Err(ReadError::Sql { place: "sql", problem }.into());
         }

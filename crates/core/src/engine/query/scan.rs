@@ -1,14 +1,18 @@
 //! Answers long queries in steps, so that other work need not wait for them.
 
+use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::mem::take;
 
+use super::source::RowSource;
+use crate::engine::ViewSet;
 use crate::query::{CompiledQuery, ScanState};
 use crate::{Access, Answer, AsOf, Engine, Explain, Found, LeftOut, Read, ReadError, Selection};
 
-/// A query that is answered in steps by [`Engine::scan`], as of the position at which it began.
+/// A query that is answered in steps by [`Engine::scan`], as of the position at which it began. A
+/// condition with a subquery is answered as of its last step.
 #[derive(Debug)]
 pub struct Scan {
     selection: Selection,
@@ -18,7 +22,13 @@ pub struct Scan {
     stale: usize,
     /// The views that it reads. Cells and slots of others mean something else.
     identity: Rc<()>,
-    state: ScanState,
+    progress: ScanProgress,
+}
+
+#[derive(Debug)]
+enum ScanProgress {
+    Rows(Box<ScanState>),
+    Subquery(RowSource),
 }
 
 /// The result of one step of a [`Scan`].
@@ -60,23 +70,30 @@ impl Engine {
             return Ok(None);
         }
         let view = self.views.number(selection.view())?;
-        if self.views.all[view].table.len() <= max_rows {
-            return Ok(None);
-        }
-        let selection = &*self.resolve_cursor(selection)?;
-        let state = self.views.with_source(view, |source, dictionary| {
-            let compiled = CompiledQuery::new(selection, source, dictionary)?;
-            let has_cursor = selection.read.after.is_some();
-            let is_long = compiled.is_long(source, has_cursor, max_rows, dictionary);
-            Ok::<_, ReadError>(is_long.then(|| ScanState::new(source.table)))
-        })?;
-        Ok(state.map(|state| Scan {
+        let mut selection = Cow::Borrowed(selection);
+        let progress = if selection.has_subquery() {
+            Some(ScanProgress::Subquery(RowSource::of(&selection, &self.views)?))
+        } else if self.views.all[view].table.len() <= max_rows {
+            None
+        } else {
+            selection = Cow::Owned(self.resolve_cursor(&selection)?.into_owned());
+            self.views.with_source(view, |source, dictionary| {
+                let compiled = CompiledQuery::new(&selection, source, dictionary)?;
+                // A later page takes its index however many rows it tests, which only trusted readers may ask for.
+                let has_cursor = selection.read.after.is_some() && !selection.hides_past;
+                let is_long = compiled.is_long(source, has_cursor, max_rows, dictionary);
+                let begin = || ScanProgress::Rows(ScanState::new(source.table).into());
+                Ok::<_, ReadError>(is_long.then(begin))
+            })?
+        };
+        let selection = &*selection;
+        Ok(progress.map(|progress| Scan {
             selection: selection.clone(),
             as_of: AsOf { digest: self.views.digest_of(view), ..self.as_of(None) },
             left_out: self.views.left_out(view, selection),
             stale: self.count_stale(selection),
             identity: Rc::clone(&self.views.identity),
-            state,
+            progress,
         }))
     }
 
@@ -98,10 +115,22 @@ impl Engine {
     ///
     /// Returns the errors of [`Engine::find`].
     pub fn find_step(&mut self, scan: &mut Scan, rows: usize) -> Result<ScanStep, ReadError> {
-        let Scan { selection, as_of, left_out, stale, identity, state } = scan;
+        let Scan { selection, as_of, left_out, stale, identity, progress } = scan;
         if !Rc::ptr_eq(identity, &self.views.identity) {
             return Ok(ScanStep::Outdated);
         }
+        let state = match progress {
+            ScanProgress::Rows(state) => state,
+            ScanProgress::Subquery(source) => {
+                if let RowSource::Select(select) = source
+                    && !select.step(&mut self.views, &self.log, rows.max(1))?
+                {
+                    return Ok(ScanStep::Partly);
+                }
+                let found = self.find_in(source, selection, None, ViewSet::keys)?;
+                return Ok(ScanStep::Found(Box::new(found)));
+            }
+        };
         let view = self.views.number(selection.view())?;
         let columns = self.views.all[view].columns();
         self.views.with_source(view, |source, dictionary| {

@@ -5,7 +5,7 @@
 
 mod copy;
 
-use alloc::string::ToString as _;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use crate::engine::{FoldStrategy, ViewSet};
@@ -19,6 +19,9 @@ use copy::CopiedSource;
 
 /// The name of the result among its own views, which no definition can have.
 const RESULT: &str = "";
+
+/// The refusal of a view that is closed or missing. A limited reader must not learn which.
+const CLOSED_VIEW: &str = "a subquery over this view; name one that you may read";
 
 /// The growth of the dictionary, in bytes, below which a `SELECT` is never rebuilt to free texts.
 const MIN_GARBAGE_BYTES: usize = 4 << 20;
@@ -34,25 +37,29 @@ pub(super) struct PrivateSelect {
 }
 
 impl PrivateSelect {
-    /// Compiles a `SELECT`. It reads no rows yet.
-    pub(super) fn new(
-        sql: &str,
-        selection: &Selection,
-        engine: &ViewSet,
-    ) -> Result<Self, ReadError> {
-        let mut views = ViewSet::default();
-        views.budget.chosen = Some(selection.budget.unwrap_or(u64::MAX).min(engine.budget.bytes()));
-        let mut sources = Vec::new();
-        for select in parse_select(sql).map_err(invalid)? {
-            for (reads, offset) in dataflow::sources(&select.statement) {
-                if let SourceKind::View(name) = reads
-                    && views.index(name).is_none()
-                {
-                    sources.push(CopiedSource::add(name, offset, engine, &mut views)?);
-                }
-            }
+    /// Compiles the `SELECT` of a selection, and its condition if that has a subquery. It reads no rows yet.
+    pub(super) fn new(selection: &Selection, engine: &ViewSet) -> Result<Self, ReadError> {
+        let mut own = Self { views: ViewSet::default(), sources: Vec::new(), first_bytes: None };
+        own.views.budget.chosen =
+            Some(selection.budget.unwrap_or(u64::MAX).min(engine.budget.bytes()));
+        let filtering = selection.subquery_select();
+        let in_condition = |error| selection.place_in_condition(error);
+        if let Some(sql) = &selection.select {
+            own.add_sources(sql, None, engine)?;
         }
-        views.add_queries(&[(RESULT, sql)]).map_err(undefined)?;
+        if let Some(sql) = &filtering {
+            own.add_sources(sql, Some(selection), engine).map_err(in_condition)?;
+        }
+        let Self { views, sources, .. } = &mut own;
+        if let Some(sql) = &selection.select {
+            let name = if filtering.is_some() { selection.filtered_name() } else { RESULT };
+            views.add_queries(&[(name, sql)]).map_err(undefined)?;
+        }
+        if let Some(sql) = filtering {
+            let owner = if selection.select.is_some() { &*views } else { engine };
+            let sql = sql + &inherited_order(selection, owner).map_err(in_condition)?;
+            views.add_queries(&[(RESULT, &sql)]).map_err(undefined).map_err(in_condition)?;
+        }
         for view in &views.all {
             let FoldStrategy::Query { sources: inputs, query, .. } = &view.fold else { continue };
             for (input, index) in inputs.iter().enumerate() {
@@ -62,7 +69,40 @@ impl PrivateSelect {
                 }
             }
         }
-        Ok(Self { views, sources, first_bytes: None })
+        Ok(own)
+    }
+
+    /// Adds a copy of each view that a `SELECT` reads. `filtered` is the selection whose condition the
+    /// `SELECT` computes. Its reader's limits apply to the copies, so no subquery gets any other row.
+    fn add_sources(
+        &mut self,
+        sql: &str,
+        filtered: Option<&Selection>,
+        engine: &ViewSet,
+    ) -> Result<(), ReadError> {
+        for select in parse_select(sql).map_err(invalid)? {
+            for (reads, offset) in dataflow::sources(&select.statement) {
+                let SourceKind::View(name) = reads else { continue };
+                let mut within = None;
+                if let Some(selection) = filtered.filter(|it| it.is_limited()) {
+                    let closed = || invalid(SqlError::unsupported(CLOSED_VIEW, offset));
+                    let readable = selection.readable().find(|it| it.view() == name);
+                    within = readable.ok_or_else(closed)?.within.as_ref();
+                }
+                let is_selected =
+                    filtered.is_some_and(|it| it.select.is_some() && it.filtered_name() == name);
+                if !is_selected && self.views.index(name).is_none() {
+                    self.sources.push(CopiedSource::add(
+                        name,
+                        offset,
+                        within,
+                        engine,
+                        &mut self.views,
+                    )?);
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Returns the index of the result among its own views.
@@ -100,8 +140,8 @@ impl PrivateSelect {
             engine.build_past(log, u64::MAX);
             log.check()?;
         }
-        self.views.left_out_of_copies =
-            engine.left_out_behind(self.sources.iter().map(|source| source.view));
+        let whole = self.sources.iter().filter(|source| source.within.is_none());
+        self.views.left_out_of_copies = engine.left_out_behind(whole.map(|source| source.view));
         let mut is_current = true;
         for source in &mut self.sources {
             is_current &= source.copy(engine, log, max_rows, &mut self.views)?;
@@ -132,6 +172,23 @@ impl PrivateSelect {
         let tables = copies.iter().map(|view| view.table.memory()).chain(derived);
         tables.fold(self.views.dictionary.memory(), usize::saturating_add)
     }
+}
+
+/// Returns the `ORDER BY` by which filtered rows keep the order that they have among some views.
+fn inherited_order(selection: &Selection, views: &ViewSet) -> Result<String, ReadError> {
+    let query = views.all[views.number(selection.filtered_name())?].fold.query();
+    let mut order = String::new();
+    if let Some(query) = query.filter(|it| selection.read.order.is_none() && it.ordered().is_some())
+    {
+        let hidden =
+            "a subquery over rows that are sorted by an expression; give the query an order";
+        for term in query.terms().ok_or_else(|| invalid(SqlError::unsupported(hidden, 0)))? {
+            order += if order.is_empty() { " ORDER BY " } else { ", " };
+            order += &(term.column + 1).to_string();
+            order += if term.is_downwards { " DESC" } else { "" };
+        }
+    }
+    Ok(order)
 }
 
 const fn invalid(problem: SqlError) -> ReadError {

@@ -17,10 +17,10 @@ pub(super) enum RowSource {
 
 impl RowSource {
     pub(super) fn of(selection: &Selection, engine: &ViewSet) -> Result<Self, ReadError> {
-        Ok(match &selection.select {
-            Some(sql) => Self::Select(PrivateSelect::new(sql, selection, engine)?.into()),
-            None => Self::View(engine.number(selection.view())?),
-        })
+        if selection.is_computed() {
+            return Ok(Self::Select(PrivateSelect::new(selection, engine)?.into()));
+        }
+        Ok(Self::View(engine.number(selection.view())?))
     }
 
     /// Returns the source of a selection with the rows at the playhead.
@@ -52,7 +52,9 @@ impl ViewSet {
     /// Returns the rows that a view and its sources leave out. A reader of some groups gets none,
     /// since nobody knows the group of a row that does not exist.
     pub(super) fn left_out(&self, view: usize, selection: &Selection) -> Option<LeftOut> {
-        if selection.within.is_some() { None } else { self.left_out_behind([view].into_iter()) }
+        // A subquery is computed from the reader's own rows alone.
+        let has_others = selection.within.is_some() && !selection.has_subquery();
+        if has_others { None } else { self.left_out_behind([view].into_iter()) }
     }
 
     /// Returns the rows that some views leave out, and all that they are derived from. Each counts once.

@@ -7,8 +7,8 @@
 //! The search takes time for each quarantined key. So its result does not depend on a reader's condition, and
 //! is cached for all readers until the views change.
 
+use alloc::boxed::Box;
 use alloc::rc::Rc;
-use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::RefCell;
 
@@ -36,7 +36,7 @@ impl StaleCache {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum CountedRows {
     SourcesOfView(usize),
-    SourcesOfSelect(String),
+    SourcesOfSelect(Box<Selection>),
     OwnRows { view: usize, group_column: Option<usize> },
 }
 
@@ -84,9 +84,9 @@ impl Engine {
     }
 
     fn counted_rows(&self, selection: &Selection) -> Option<CountedRows> {
-        let is_limited = selection.within.is_some() || selection.hides_sources;
-        if let Some(sql) = &selection.select {
-            return (!is_limited).then(|| CountedRows::SourcesOfSelect(sql.clone()));
+        let is_limited = selection.is_limited();
+        if selection.is_computed() && !is_limited {
+            return Some(CountedRows::SourcesOfSelect(selection.clone().into()));
         }
         let view = self.views.index(selection.view())?;
         if !is_limited {
@@ -125,8 +125,8 @@ impl Engine {
         };
         let source_requests = match counted {
             CountedRows::SourcesOfView(view) => alloc::vec![(*view, all_rows(*view))],
-            CountedRows::SourcesOfSelect(sql) => {
-                let select = PrivateSelect::new(sql, &Selection::default(), &self.views);
+            CountedRows::SourcesOfSelect(selection) => {
+                let select = PrivateSelect::new(selection, &self.views);
                 select.map(|select| select.source_requests(&self.views)).unwrap_or_default()
             }
             CountedRows::OwnRows { view, group_column } => {

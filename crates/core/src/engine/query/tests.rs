@@ -3,6 +3,7 @@ mod laws;
 mod lists;
 mod selects;
 mod sequences;
+mod subqueries;
 
 use alloc::format;
 use alloc::string::{String, ToString};

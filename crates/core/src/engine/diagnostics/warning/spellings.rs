@@ -68,7 +68,8 @@ impl Engine {
     /// assert!(advice[0].starts_with("round and trunc take a negative number of digits as 0"));
     /// ```
     pub fn spelling_advice(&self, selection: &Selection) -> Vec<&'static str> {
-        let sql = selection.select.as_deref().unwrap_or_default();
+        let filtering = selection.subquery_select();
+        let sql = selection.select.as_deref().or(filtering.as_deref()).unwrap_or_default();
         let selects = parse_select(sql).unwrap_or_default();
         let sources = selects.iter().flat_map(|select| dataflow::sources(&select.statement));
         let names = sources.filter_map(|(reads, _)| match reads {

@@ -2,6 +2,7 @@
 
 use alloc::collections::BTreeSet;
 use alloc::rc::Rc;
+use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
@@ -11,7 +12,7 @@ use crate::engine::{FoldStrategy, ViewSet};
 use crate::sql::{EnumLabels, JsonNesting, changed_view};
 use crate::table::{EventCursor, RowCursor, Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
-use crate::{Log, Position, ReadError, SqlError};
+use crate::{Log, Position, ReadError, SqlError, Value};
 
 /// The columns of `changes(view)` after those of the view.
 const CHANGE_COLUMNS: [&str; 3] = ["change_position", "change_time", "change_sign"];
@@ -38,6 +39,8 @@ pub(super) struct CopiedSource {
     pub(super) columns: BTreeSet<usize>,
     /// False if the rows are only added up in groups. The copy then passes them on, and takes no memory.
     pub(super) keeps_rows: bool,
+    /// A column, and the values of it whose rows are copied.
+    pub(super) within: Option<(usize, Vec<Value>)>,
     cursor: SourceCursor,
 }
 
@@ -52,6 +55,7 @@ impl CopiedSource {
     pub(super) fn add(
         name: &str,
         offset: usize,
+        within: Option<&(String, Vec<Value>)>,
         engine: &ViewSet,
         private: &mut ViewSet,
     ) -> Result<Self, ReadError> {
@@ -88,12 +92,17 @@ impl CopiedSource {
             key_columns = original.key_columns;
             SourceCursor::Rows(RowCursor::new(&original.table))
         };
+        // No row has a value in a missing column.
+        let within = within.map(|(name, values)| {
+            let column = columns.iter().position(|it| it == name).unwrap_or(usize::MAX);
+            (column, values.iter().map(Value::canonical).collect())
+        });
         let copy = private.all.len();
         let table = Table::new(columns, key_width);
         private
             .add(name, key_columns, table, FoldStrategy::Copied(Rc::new(copied)))
             .map_err(undefined)?;
-        Ok(Self { view, copy, columns: BTreeSet::new(), keeps_rows: false, cursor })
+        Ok(Self { view, copy, columns: BTreeSet::new(), keeps_rows: false, within, cursor })
     }
 
     /// Returns true if another value in a column changes the copy. Any change adds rows to `changes(view)`.
@@ -132,12 +141,21 @@ impl CopiedSource {
             columns: &self.columns,
             keeps_rows: self.keeps_rows,
         };
+        let is_within = |row: &&[Cell]| {
+            self.within.as_ref().is_none_or(|(column, values)| {
+                row.get(*column)
+                    .is_some_and(|cell| values.contains(&engine.dictionary.value(*cell)))
+            })
+        };
         let cursor = match &mut self.cursor {
             SourceCursor::Changes(cursor) => cursor,
             SourceCursor::Rows(cursor) => {
                 return Ok(cursor.advance(original, max_rows, &mut |(slot, before, after)| {
-                    writer.set_key(&[], original, slot);
-                    writer.change(before, after);
+                    let [before, after] = [before, after].map(|row| row.filter(is_within));
+                    if before.or(after).is_some() {
+                        writer.set_key(&[], original, slot);
+                        writer.change(before, after);
+                    }
                 }));
             }
         };
