@@ -9,9 +9,11 @@
 //! each call, since the order of cells depends on their dictionary.
 //!
 //! `sort` is one stable sort for all types. The standard one is compiled anew for each type and
-//! comparison, which enlarges the WebAssembly module.
+//! comparison, which enlarges the WebAssembly module. `VecMap` replaces small B-trees for the same
+//! reason.
 
 pub(crate) mod hash_index;
 pub(crate) mod paged;
 pub(crate) mod sort;
 pub(crate) mod sorted_list;
+pub(crate) mod vec_map;

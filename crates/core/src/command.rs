@@ -44,11 +44,11 @@ mod tests;
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::collections::vec_map::VecMap;
 use crate::encoding::json::JsonError;
 use crate::unwind::catch_panic;
 use crate::{AppendError, Epoch, Position, Timestamp};
@@ -228,7 +228,7 @@ pub struct RegisterError {
 }
 
 /// The decider of each command type.
-type DeciderRegistry = BTreeMap<Cow<'static, str>, Rc<dyn AnyDecider>>;
+type DeciderRegistry = VecMap<Cow<'static, str>, Rc<dyn AnyDecider>>;
 
 /// Passes commands to the deciders of their types, and appends the resulting events to a log.
 ///
@@ -259,7 +259,9 @@ impl CommandBus {
             return Err(RegisterError { command_type: known.clone().into_owned() });
         }
         let decider: Rc<dyn AnyDecider> = Rc::new(decider);
-        self.deciders.extend(types.into_iter().map(|name| (name, Rc::clone(&decider))));
+        for name in types {
+            self.deciders.insert(name, Rc::clone(&decider));
+        }
         Ok(())
     }
 

@@ -10,7 +10,6 @@
 //! computed from incomplete data.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
 use alloc::vec;
@@ -20,6 +19,7 @@ use core::cell::{OnceCell, RefCell};
 use core::fmt;
 
 use crate::Digest;
+use crate::collections::vec_map::VecMap;
 
 /// The number of parts that stay in memory after they were read back. A sequential reader needs one
 /// of the log and one of each history; the others serve random access.
@@ -91,7 +91,7 @@ struct SpillState {
 struct FileState {
     file: Box<dyn ColdFile>,
     /// The free ranges before `end`: the length of each by its offset.
-    free: BTreeMap<u64, u64>,
+    free: VecMap<u64, u64>,
     end: u64,
     bytes: u64,
     /// The parts that were read back, the latest last.
@@ -154,7 +154,7 @@ impl ColdStorage {
     pub fn new(file: impl ColdFile + 'static) -> Self {
         let state = FileState {
             file: Box::new(file),
-            free: BTreeMap::new(),
+            free: VecMap::default(),
             end: 0,
             bytes: 0,
             loaded: Vec::new(),
@@ -230,7 +230,7 @@ impl FileState {
         self.bytes -= bytes;
         let mut first = at;
         let mut end = at + bytes;
-        if let Some((before, room)) = self.free.range(..at).next_back()
+        if let Some((before, room)) = self.free.floor(&at)
             && before + room == at
         {
             first = *before;

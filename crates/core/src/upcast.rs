@@ -16,13 +16,13 @@ mod chain;
 mod recipe;
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt;
 
 use crate::collections::sort;
+use crate::collections::vec_map::VecMap;
 use crate::encoding::json::{Json, JsonError};
 use crate::log::event::{EventField, whole};
 use crate::sql::{
@@ -111,7 +111,7 @@ pub(crate) struct Upcasters {
     steps: Vec<CompiledUpcaster>,
     /// For each event type that may be converted, the possible first upcasters. Those that read the
     /// version from the event come first.
-    first: BTreeMap<String, Vec<usize>>,
+    first: VecMap<String, Vec<usize>>,
 }
 
 /// A compiled upcaster.
@@ -199,14 +199,14 @@ impl Upcasters {
             }
         }));
         chain::check(&steps)?;
-        let mut first: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+        let mut first: VecMap<String, Vec<usize>> = VecMap::default();
         let numbered = |(_, step): &(usize, &CompiledUpcaster)| step.version.is_some();
         for (index, step) in steps.iter().enumerate().filter(numbered) {
             let (name, _) = chain::numbered(&step.from).unwrap_or((&step.from, 0));
-            first.entry(name.to_string()).or_default().push(index);
+            first.get_or_default(name.to_string()).push(index);
         }
         for (index, step) in steps.iter().enumerate() {
-            first.entry(step.from.clone()).or_default().push(index);
+            first.get_or_default(step.from.clone()).push(index);
         }
         Ok(Self { steps, first })
     }

@@ -73,7 +73,7 @@ const EXPORT: &str = "export its events as CSV or as JSON lines";
 /// Returns the kind of a text that begins with `<`, and what to do instead.
 fn markup(text: &[u8]) -> (&'static str, &'static str) {
     let start = text[..text.len().min(1_000)].to_ascii_lowercase();
-    let has = |part: &str| memchr::memmem::find(&start, part.as_bytes()).is_some();
+    let has = |part: &str| start.windows(part.len()).any(|it| it == part.as_bytes());
     if start.starts_with(b"<!doctype html") || has("<html") {
         ("a page in HTML", "the address may ask for a login or be another one")
     } else if has("xes") && has("<log") {
@@ -177,7 +177,9 @@ fn after_comments(mut text: &[u8]) -> &[u8] {
     loop {
         let rest = text.trim_ascii_start();
         let end = match rest {
-            [b'/', b'*', inside @ ..] => memchr::memmem::find(inside, b"*/").map(|at| at + 4),
+            [b'/', b'*', inside @ ..] => {
+                inside.windows(2).position(|it| it == b"*/").map(|at| at + 4)
+            }
             // A line of a log may begin so, and end with its event.
             [b'/', b'/', ..] | [b'#', ..] if !first_line(rest).ends_with(b"}") => {
                 memchr::memchr2(b'\n', b'\r', rest)

@@ -1,9 +1,12 @@
 //! Receipts: which command used an idempotency key, and what its outcome was.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
 
 use crate::{Epoch, Event, Position};
 
@@ -69,7 +72,7 @@ pub(crate) const fn identity(event: &Event<'_>) -> (Position, Epoch) {
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ReceiptCache {
-    by_key: BTreeMap<Arc<str>, Receipt>,
+    by_key: HashMap<Arc<str>, Receipt, FixedState>,
     /// The keys from the oldest to the latest.
     order: VecDeque<Arc<str>>,
     /// No receipt refers to an event after this one.

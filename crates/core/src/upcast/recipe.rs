@@ -1,7 +1,6 @@
 //! Converts the data of an event with a declared upcaster.
 
 use alloc::borrow::Cow;
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -28,10 +27,12 @@ impl UpcastRecipe {
         let renamed = rename.iter().map(|(_, to)| to);
         let parts = split.iter().flat_map(|(_, split)| &split.into);
         let computed = default.iter().chain(compute).map(|(field, _)| field);
-        let mut made = BTreeSet::new();
-        if let Some(field) = renamed.chain(parts).chain(computed).find(|field| !made.insert(*field))
-        {
-            return Err(wrong(UpcasterProblem::SameField { field: field.clone() }));
+        let mut made = Vec::new();
+        for field in renamed.chain(parts).chain(computed) {
+            if made.contains(&field) {
+                return Err(wrong(UpcasterProblem::SameField { field: field.clone() }));
+            }
+            made.push(field);
         }
         let exprs = |part: &str, fields: &[(String, String)]| {
             let expr = |(field, text): &(String, String)| {

@@ -5,7 +5,6 @@
 //! change these older types, the events up to the cursor are no longer the right ones, and the client
 //! loads them anew.
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -19,7 +18,7 @@ use super::url::{decoded, encoded};
 #[derive(Debug, Default)]
 pub(super) struct OlderTypes {
     /// The types that the engine's upcasters need.
-    of_engine: BTreeSet<String>,
+    of_engine: Vec<String>,
     /// The types that the events here were requested with, as the end of the parameter `type`.
     pub(super) requested: Option<String>,
 }
@@ -38,24 +37,35 @@ fn types_in(filter: &str) -> Vec<String> {
 }
 
 /// Returns the further types whose events may have one of the `wanted` types when they are upcast.
-fn older_types(definitions: &Definitions, wanted: &[String]) -> BTreeSet<String> {
+fn older_types(definitions: &Definitions, wanted: &[String]) -> Vec<String> {
     let upcasters = &definitions.upcasters;
     let is_latest = |name: &&String| upcasters.iter().all(|(from, _)| from != *name);
     let mut pending: Vec<&String> = wanted.iter().filter(is_latest).collect();
-    let mut passed = BTreeSet::new();
-    let mut older = BTreeSet::new();
+    let mut passed = Vec::new();
+    let mut older = Vec::new();
     while let Some(version) = pending.pop() {
         for (from, upcaster) in upcasters {
-            if upcaster.to == *version && passed.insert(from.clone()) {
+            if upcaster.to == *version && !passed.contains(&from) {
+                passed.push(from);
                 pending.push(from);
                 let plain = upcaster.version.as_ref().map(|_| String::from(type_of(from)));
-                older.extend(
+                extend_sorted(
+                    &mut older,
                     plain.into_iter().chain([from.clone()]).filter(|it| !wanted.contains(it)),
                 );
             }
         }
     }
     older
+}
+
+/// Adds the types that a sorted list lacks. Equal sets of types have to give the same request.
+fn extend_sorted(sorted: &mut Vec<String>, types: impl IntoIterator<Item = String>) {
+    for name in types {
+        if let Err(at) = sorted.binary_search(&name) {
+            sorted.insert(at, name);
+        }
+    }
 }
 
 impl Client {
@@ -71,7 +81,7 @@ impl Client {
         let mut all = self.older_types.of_engine.clone();
         // The engine gets the definitions of the node only after the first request for events is made.
         if let Some(theirs) = self.agreement.theirs.as_ref().filter(|_| !self.target.has_views) {
-            all.extend(older_types(theirs, &wanted));
+            extend_sorted(&mut all, older_types(theirs, &wanted));
         }
         let mut list = String::new();
         for name in &all {
@@ -120,7 +130,7 @@ mod tests {
             ("/events?type=Expense&", ""),
             ("/events?stream=Given&", ""),
         ] {
-            let older = Vec::from_iter(older_types(&definitions, &types_in(filter)));
+            let older = older_types(&definitions, &types_in(filter));
             assert_eq!(older.join(" "), expected, "{filter}");
         }
     }

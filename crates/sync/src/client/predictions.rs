@@ -7,7 +7,6 @@
 //! a node's transaction: that arrives at once, and a filter or slice may never get the rest of it.
 
 use alloc::borrow::Cow;
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
@@ -21,6 +20,8 @@ use everview_core::json::{Json, quote};
 use everview_core::{
     Command, CommandBus, DispatchError, Engine, Event, Log, Outcome, Position, Timestamp, Value,
 };
+use foldhash::fast::FixedState;
+use hashbrown::HashSet;
 
 use super::Identity;
 use crate::wire::{own_key, transaction};
@@ -220,7 +221,7 @@ impl Predictions {
             self.read_outbox(ahead, 0);
         }
         self.place_all(ahead.engine.log(), seen, confirmed);
-        let mut removed = BTreeSet::<String>::new();
+        let mut removed = HashSet::<String, FixedState>::default();
         // A changed command goes to the end of the outbox, so the later ones must follow it there.
         let mut moving = 0;
         self.shown.retain_mut(|shown| {

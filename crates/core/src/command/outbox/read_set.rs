@@ -1,7 +1,6 @@
 //! The read set of a prediction: its stream, and the rows that its decider has read. While these
 //! are the same, the command need not be decided again.
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::RefCell;
@@ -33,7 +32,7 @@ pub(super) enum RowLookup {
 
 impl RowLookup {
     /// Returns true if an event of one of these types can change the result.
-    pub(super) fn depends_on(&self, event_types: &BTreeSet<String>, engine: &Engine) -> bool {
+    pub(super) fn depends_on(&self, event_types: &[String], engine: &Engine) -> bool {
         let dependencies = engine.basis(&[match self {
             Self::Key { view, .. } => view.as_str(),
             Self::Range { range, .. } => range.view(),

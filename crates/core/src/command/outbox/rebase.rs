@@ -1,6 +1,5 @@
 //! Puts the pending commands back behind the confirmed events.
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -28,7 +27,7 @@ impl Outbox {
         if self.entries.iter().any(|entry| !entry.lookups().is_empty()) {
             engine.seek(engine.head());
         }
-        let mut unfolded_types = BTreeSet::<String>::new();
+        let mut unfolded_types = Vec::new();
         for mut entry in core::mem::take(&mut self.entries) {
             let name = &entry.pending.decided.stream;
             let read = || StreamSummary::of(engine.log(), name, self.position);
@@ -52,7 +51,9 @@ impl Outbox {
             }
             self.hide_half(&mut entry, engine, head);
             for event in entry.read_set.iter().flat_map(|read_set| &read_set.events) {
-                unfolded_types.insert(event.event_type.clone());
+                if !unfolded_types.contains(&event.event_type) {
+                    unfolded_types.push(event.event_type.clone());
+                }
                 if let Some(stream) = streams.get_mut(&event.subject) {
                     stream.add(&event.event_type, &event.data, self.user());
                 }

@@ -1,9 +1,11 @@
 //! The values of window functions in each row, and what running ones have gathered up to it.
 
-use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec;
 use alloc::vec::Vec;
+
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
 
 use crate::collections::paged::PagedRows;
 use crate::dataflow::aggregate::ExactSum;
@@ -18,7 +20,7 @@ pub(super) struct WindowValues {
     /// The sums of each function. Those that sum nothing have no pages.
     sums: Vec<PagedRows<ExactSum>>,
     /// The errors of missing values, by row and function.
-    errors: Rc<BTreeMap<(Slot, usize), EvaluateError>>,
+    errors: Rc<HashMap<(Slot, usize), EvaluateError, FixedState>>,
 }
 
 /// The state of a function after the rows of a partition up to one of them.
@@ -51,7 +53,7 @@ impl WindowValues {
 
     /// Returns the first reason why a function has no value in a row.
     pub(super) fn error(&self, slot: Slot) -> Option<&EvaluateError> {
-        self.errors.range((slot, 0)..=(slot, usize::MAX)).next().map(|(_, error)| error)
+        (0..self.sums.len()).find_map(|function| self.errors.get(&(slot, function)))
     }
 
     /// Sets the value of a function in a row. Returns true if it changed.

@@ -4,10 +4,10 @@
 //! A checkpoint shares all that is unchanged with the views and with the other checkpoints. It is
 //! made whenever the views pass its place and there is none, so a dropped one is made again.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use crate::Position;
+use crate::collections::vec_map::VecMap;
 use crate::dataflow::DataflowState;
 use crate::engine::{Engine, FoldStrategy, SecondaryIndex, Timeline, ViewSet, ViewState};
 use crate::table::TableState;
@@ -19,7 +19,7 @@ const MAX_CHECKPOINTS: usize = 96;
 /// The checkpoints of some views, by the number of the last event that they include.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Checkpoints {
-    all: BTreeMap<u32, Vec<ViewCheckpoint>>,
+    all: VecMap<u32, Vec<ViewCheckpoint>>,
     /// The number of events between two checkpoints.
     interval: u32,
 }
@@ -32,7 +32,7 @@ pub(crate) struct ViewCheckpoint {
 
 impl Checkpoints {
     pub(crate) fn new(interval: u32) -> Self {
-        Self { all: BTreeMap::new(), interval: interval.max(1) }
+        Self { all: VecMap::default(), interval: interval.max(1) }
     }
 
     pub(crate) fn clear(&mut self) {
@@ -46,7 +46,7 @@ impl Checkpoints {
 
     /// Adds later checkpoints, whose histories lacked so many earlier changes of each view.
     pub(crate) fn append(&mut self, later: Self, earlier_changes: &[usize]) {
-        for (event, mut views) in later.all {
+        for (event, mut views) in later.all.into_entries() {
             for (view, changes) in views.iter_mut().zip(earlier_changes) {
                 view.table.applied += changes;
             }
@@ -56,7 +56,7 @@ impl Checkpoints {
 
     /// Shares equal data with the checkpoints of `others` after the same events.
     fn share(&mut self, others: &Self) {
-        for (place, views) in &mut self.all {
+        for (place, views) in self.all.iter_mut() {
             let others = others.all.get(place).into_iter().flatten();
             views.iter_mut().zip(others).for_each(|(view, other)| view.share(other));
         }
@@ -76,7 +76,7 @@ impl Checkpoints {
     /// first seek, since many programs never go back.
     pub(crate) fn complete(&mut self, dictionary: &Dictionary) {
         let mut before: &[ViewCheckpoint] = &[];
-        for views in self.all.values_mut() {
+        for (_, views) in self.all.iter_mut() {
             for (index, view) in views.iter_mut().enumerate() {
                 view.table.complete(before.get(index).map(|view| &view.table), dictionary);
             }
@@ -86,8 +86,8 @@ impl Checkpoints {
 
     /// Returns the nearest checkpoints before and after an event, or twice the one at the event.
     fn around(&self, event: u32) -> impl Iterator<Item = u32> {
-        let before = self.all.range(..=event).next_back();
-        let after = self.all.range(event..).next();
+        let before = self.all.floor(&event);
+        let after = self.all.ceiling(&event);
         before.into_iter().chain(after).map(|(place, _)| *place)
     }
 
@@ -123,7 +123,7 @@ impl Checkpoints {
     /// Checkpoints are few, so all callers share this one copy of the code.
     #[inline(never)]
     fn retain(&mut self, is_kept: &dyn Fn(u32) -> bool) {
-        self.all.retain(|place, _| is_kept(*place));
+        self.all.retain(|place| is_kept(*place));
     }
 
     /// Drops every other checkpoint, and doubles the distance between new ones. Returns true if any
@@ -161,10 +161,10 @@ impl Checkpoints {
     /// Drops the checkpoint at the head when events are added behind it, unless it is at a regular
     /// place.
     fn drop_irregular_head(&mut self) {
-        if let Some(entry) = self.all.last_entry()
-            && !entry.key().is_multiple_of(self.interval)
+        if let Some(&(last, _)) = self.all.floor(&u32::MAX)
+            && !last.is_multiple_of(self.interval)
         {
-            entry.remove();
+            self.all.remove(&last);
         }
     }
 }
