@@ -13,8 +13,8 @@
 //! # Invariants
 //!
 //! - **The default is to deny.** A node with an access file refuses every request that nothing in
-//!   the file allows, except for health probes, `/login` and the dashboard's files. Nobody may use
-//!   a route that `permission` does not list.
+//!   the file allows, except for health probes, `/login`, the dashboard's files and public views.
+//!   Nobody may use a route that `permission` does not list.
 //! - **Changes need no restart.** The file and the issuer's keys are read again when they change, and keys
 //!   at a URL are fetched. An invalid file changes nothing. `AccessControl::knows` checks whether an
 //!   identity that was authenticated earlier still has the same permissions.
@@ -24,6 +24,7 @@ mod permission;
 mod policy;
 mod rate_limit;
 mod token;
+mod visitors;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -31,12 +32,14 @@ use std::time::Duration;
 use crate::platform::file_watch::WatchedValue;
 pub use api_key::NewKey;
 use permission::Permission;
-pub(crate) use permission::RequiredPermission;
+pub(crate) use permission::{RequestTarget, RequiredPermission};
 use policy::{AccessPolicy, Credential};
 pub(crate) use policy::{AccessRefusal, Identity};
 pub(crate) use rate_limit::BucketOutcome;
 use rate_limit::TokenBuckets;
 use token::TokenRules;
+pub(crate) use visitors::VisitorConnection;
+use visitors::VisitorUsage;
 
 /// Why an access file cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -92,13 +95,19 @@ pub(crate) struct AccessControl {
     file: PathBuf,
     policy: WatchedValue<AccessPolicy>,
     buckets: TokenBuckets,
+    visitors: VisitorUsage,
 }
 
 impl AccessControl {
     /// Reads an access file.
     pub(crate) fn open(file: &Path) -> Result<Self, AccessError> {
         let policy = WatchedValue::new(|files| AccessPolicy::read(file, files, None))?;
-        Ok(Self { file: file.to_owned(), policy, buckets: TokenBuckets::default() })
+        Ok(Self {
+            file: file.to_owned(),
+            policy,
+            buckets: TokenBuckets::default(),
+            visitors: VisitorUsage::default(),
+        })
     }
 
     /// Reads the files again if one changed, and describes the changes. An invalid file changes

@@ -23,6 +23,7 @@
 //! - A mounted node handles requests on its own runtime. A response on the program's executor would
 //!   hold the node, and a blocking stop on that executor would wait for it for ever.
 
+mod caching;
 mod cloudevents;
 mod event_stream;
 mod listener;

@@ -54,6 +54,7 @@ use crate::feed::{CommitFeed, CommitPublisher, LogChange, StaleTablesRecord, Tra
 use crate::log::{EventLog, FollowerHistories, LogError, LogKeys, ReaderPool};
 use crate::platform::metrics::Metrics;
 use crate::reads::SharedLists;
+use crate::reads::paced::PacedQueries;
 use crate::reads::slice::replay::ReplayBudget;
 use crate::reads::slice::snapshot::SnapshotPermits;
 use crate::views::{LogStreams, MemoryBudget, ViewArchive, ViewsHandle};
@@ -89,6 +90,9 @@ pub(crate) struct Node {
     pub(crate) writer: Writer,
     pub(crate) views: ViewsHandle,
     pub(crate) lists: SharedLists,
+    /// The paced queries of visitors, and those of readers with a key or token.
+    pub(crate) visitor_queries: Arc<PacedQueries>,
+    pub(crate) user_queries: Arc<PacedQueries>,
     pub(crate) replay_budget: ReplayBudget,
     pub(crate) snapshot_permits: SnapshotPermits,
     /// Locked while a board is computed, so that only one takes memory.
@@ -204,6 +208,8 @@ impl Node {
             audit: AuditLog::new(is_audited.then(|| writer.clone())),
             feed,
             writer,
+            visitor_queries: PacedQueries::new(views.clone(), 4, budget),
+            user_queries: PacedQueries::new(views.clone(), 2, budget),
             views,
             computing_tiles: tokio::sync::Mutex::default(),
             lists: SharedLists::default(),

@@ -8,6 +8,7 @@
 //!   time slices, so other work goes on.
 //! - `SharedLists` follows ordered rows, with one live list for all equal selections and groups.
 //! - `KeyedFollower` follows rows by their keys, without an order.
+//! - `paced` reads and follows public views and subqueries, within a share of the views thread's time.
 //! - `slice` folds the events of one slice, instead of filtering the node's rows.
 //!
 //! # Invariants
@@ -17,6 +18,7 @@
 //! - **`find` conceals the digest from a caller with a slice**, since it depends on the rows of other groups.
 
 mod keyed;
+pub(crate) mod paced;
 mod permissions;
 mod shared_lists;
 pub(crate) mod slice;
@@ -31,9 +33,11 @@ use permissions::narrow;
 pub(crate) use shared_lists::{ListChange, ListFollower, SharedLists};
 
 /// The reason why a caller gets no rows.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum RowsError {
-    #[error("users may read only views that name their column of groups, or are granted")]
+    #[error(
+        "users may read only views that name their column of groups, are granted, or are public"
+    )]
     Closed,
     #[error(transparent)]
     Read(#[from] ReadError),

@@ -50,6 +50,7 @@ pub(crate) mod slice_relations;
 mod snapshot;
 mod spill;
 mod stale_tables;
+mod stepped_scan;
 mod streams;
 mod usage;
 mod views_thread;
@@ -91,6 +92,7 @@ pub(crate) use ranges::RangeScans;
 use scans::LatestQuery;
 use slice_relations::SliceRelations;
 use spill::SpillSettings;
+pub(crate) use stepped_scan::SteppedScan;
 pub(crate) use streams::LogStreams;
 pub(crate) use views_thread::NextViews;
 use views_thread::ViewsThread;
@@ -114,6 +116,7 @@ enum ViewsMessage {
     /// A task that needs only the latest rows.
     RunOnLatest(EngineTask),
     Query(LatestQuery),
+    Scan(stepped_scan::ScanTask),
     Ranges(ranges::RangeTask),
     Admission(admission::AdmissionTask),
     DryRun(DryRunRequest),
@@ -150,6 +153,10 @@ pub(crate) struct ViewsState {
     pub(crate) is_current: bool,
     /// The progress of new definitions. The old views serve reads until the new ones are complete.
     pub(crate) building: Option<Progress>,
+    /// Grows whenever the definitions may have changed.
+    pub(crate) redefinitions: u64,
+    /// The views that anybody may read. It only routes requests: each read asks the engine again.
+    pub(crate) public_views: Arc<[String]>,
     /// The number of events that views have refused.
     pub(crate) quarantined: u64,
     /// The number of views that have outgrown their budget.

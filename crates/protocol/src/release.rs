@@ -12,6 +12,7 @@
 
 mod comparison;
 mod mistake;
+mod publishing;
 mod refusals;
 mod removal;
 #[cfg(test)]
@@ -24,6 +25,7 @@ use serde::{Deserialize, Serialize};
 
 pub use comparison::Comparison;
 pub use mistake::{Mistake, check, check_keeps_rules};
+pub use publishing::publishing_warnings;
 pub use removal::{HiddenPart, check_keeps_hidden, removed_parts};
 
 #[doc(hidden)]

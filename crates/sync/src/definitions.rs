@@ -39,6 +39,8 @@ use everview_core::Definitions;
 
 #[doc(hidden)]
 pub mod module_errors;
+#[doc(hidden)]
+pub mod public;
 pub mod reactions;
 mod shape;
 pub mod slices;

@@ -68,6 +68,10 @@ export function application({ version, receiver }) {
       // A payout gets another key here whenever its account is listed or unlisted.
       wires: { sql: "SELECT p.mark, p.account, p.cents FROM payouts p LEFT JOIN listed l ON l.subject = p.account" },
       risky_loans: { sql: "SELECT id, risk FROM loans WHERE risk >= 'medium'" },
+      catalogue: {
+        sql: "SELECT a.subject, a.cents FROM accounts a JOIN listed l ON l.subject = a.subject",
+        public: true,
+      },
       invoices: unpaid("Invoiced"),
       fees: unpaid("FeeRaised"),
       paid: { key: "subject", on: { Paid: { add: { cents: "data.cents" } } } },

@@ -12,6 +12,7 @@ import * as reactions from "./invariants/reactions.mjs";
 import * as rules from "./invariants/rules.mjs";
 import * as rust from "./invariants/rust.mjs";
 import * as transfers from "./invariants/transfers.mjs";
+import * as visitors from "./invariants/visitors.mjs";
 import * as writes from "./invariants/writes.mjs";
 import { Model } from "./model.mjs";
 import { eventually } from "./patience.mjs";
@@ -62,7 +63,11 @@ async function assertAll(invariants, world, seen) {
 /** Throws for the first invariant that does not hold. Returns what it has observed. */
 export async function check(world) {
   const seen = await observe(world);
-  await assertAll({ ...writes, ...rules, ...reactions, ...nodes, ...clients, ...rust, ...transfers }, world, seen);
+  await assertAll(
+    { ...writes, ...rules, ...reactions, ...nodes, ...clients, ...rust, ...transfers, ...visitors },
+    world,
+    seen,
+  );
   // Only now is it certain that the clients have got everything.
   seen.deliveries = [...world.wiretaps].flatMap(([user, wiretap]) => wiretap.drain().map((it) => ({ ...it, user })));
   await assertAll(deliveries, world, seen);

@@ -10,6 +10,8 @@ import { Ledger } from "./ledger.mjs";
 import { Receiver } from "./receiver.mjs";
 import { Wiretap } from "./wiretap.mjs";
 
+const { Rows } = await import(`${process.env.PACKAGE}/rows/index.js`);
+
 /** The group that all users have at all times, and an account that stays in it. */
 export const EVERYBODY = "everybody";
 export const SHARED = "shared-account";
@@ -65,10 +67,17 @@ export class World {
       await this.append(...[EVERYBODY, this.groups[at % 2]].map((group) => ["Joined", group, { user: user.name }]));
     }
     await this.openAccount(EVERYBODY, SHARED);
+    await this.append(["Listed", SHARED, {}]);
     for (const group of [...this.groups, ...this.groups]) this.accounts.push(await this.openAccount(group));
     await this.#fillArchive(dice);
     await this.bank.settle();
     await Promise.all([...this.devices, this.auditor, this.jsonAuditor].map((device) => device.start(this.bank.nodes)));
+    const where = "subject IN (SELECT subject FROM catalogue WHERE subject NOT LIKE '$%')";
+    this.catalogue = new Rows(this.bank.nodes.map(({ url }) => url)).live({
+      view: "catalogue",
+      where,
+      orderBy: "subject",
+    });
     const { client } = this.auditor;
     client.live.watch(() => this.halves.push(...client.rows("halves")));
     for (const { user } of this.setup.hasRust ? [this.devices[0], this.auditor] : []) {
@@ -123,6 +132,7 @@ export class World {
   async close() {
     for (const device of [...this.devices, this.auditor, this.jsonAuditor]) device.close();
     for (const { program } of this.rustFollowers) await program.kill();
+    this.catalogue?.close();
     this.receiver.close();
     await this.bank.end();
   }

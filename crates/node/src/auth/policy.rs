@@ -14,6 +14,7 @@ use super::permission::{Permission, RequestTarget, Role};
 #[cfg(feature = "redis")]
 use super::rate_limit::{RedisSettingsError, SharedBuckets, TlsFiles};
 use super::token::{TokenRules, TokenSettings};
+use super::visitors::VisitorSettings;
 use super::{AccessError, api_key};
 use crate::platform::file_watch::WatchedFiles;
 use crate::platform::missing_feature;
@@ -29,6 +30,8 @@ struct AccessFile {
     tokens: Option<TokenSettings>,
     #[serde(default)]
     rates: RateLimits,
+    #[serde(default)]
+    visitors: VisitorSettings,
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -139,6 +142,7 @@ pub(super) struct AccessPolicy {
     keys: BTreeMap<String, (String, Grant)>,
     pub(super) tokens: Option<TokenRules>,
     rates: RateLimits,
+    pub(super) visitors: VisitorSettings,
     #[cfg(feature = "redis")]
     pub(super) shared: Option<SharedBuckets>,
     /// The digest of the file.
@@ -153,7 +157,7 @@ impl AccessPolicy {
         earlier: Option<&Self>,
     ) -> Result<Self, AccessError> {
         let text = io::read_to_string(&*files.read(file)?)?;
-        let AccessFile { keys, tokens, rates } = toml::from_str(&text)?;
+        let AccessFile { keys, tokens, rates, visitors } = toml::from_str(&text)?;
         let folder = file.parent().unwrap_or(Path::new("."));
         let earlier = earlier.and_then(|earlier| earlier.tokens.as_ref());
         let tokens =
@@ -185,6 +189,7 @@ impl AccessPolicy {
             keys: by_digest,
             tokens,
             rates,
+            visitors,
             digest: digest(&text),
         })
     }
@@ -294,6 +299,11 @@ impl Identity {
     /// Returns true if the identity may use only some streams and views, or none.
     pub(crate) fn is_limited(&self) -> bool {
         self.grant.limits().is_some()
+    }
+
+    /// Returns the patterns of the views whose rows it may all read, or none if it is not limited.
+    pub(crate) fn granted_views(&self) -> Option<&[String]> {
+        self.grant.limits().map(|[_, views]| views)
     }
 
     /// Returns the name of its role.

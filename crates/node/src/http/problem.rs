@@ -18,7 +18,7 @@ use crate::views::NodeStopped;
 use crate::writer::{BrokenView, WriteError};
 
 /// An error response.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Problem {
     status: StatusCode,
     /// The kind of error, for programs.

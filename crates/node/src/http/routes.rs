@@ -22,6 +22,7 @@ pub(super) mod slice;
 pub(crate) mod starting;
 mod state;
 mod status;
+mod view_reader;
 pub(super) mod views;
 
 use std::sync::Arc;

@@ -190,7 +190,9 @@ pub(crate) fn hides_parts(text: &str) -> bool {
 /// Returns an error for definitions that two regions cannot have.
 pub(crate) fn check_for_regions(definitions: &Definitions) -> Result<(), DefinitionsError> {
     let problem = "two regions cannot have slices: a removal in one would not hold in the other";
-    match definitions.views.iter().find(|(name, _)| is_about_rights(name)) {
+    let is_of_slices =
+        |name| is_about_rights(name) && definitions::public::marked_by(name).is_none();
+    match definitions.views.iter().find(|(name, _)| is_of_slices(name)) {
         Some((name, _)) => {
             Err(DefinitionsError::Meaning { place: name.clone(), problem: problem.into() })
         }

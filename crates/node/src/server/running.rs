@@ -153,7 +153,11 @@ impl ListenerSetup {
             drop(runtime.block_on(recording));
         }
         spawn_regular_tasks(&runtime, services);
-        let guard = AccessGuard { access: access.clone(), is_encrypted: tls.is_some() };
+        let guard = AccessGuard {
+            access: access.clone(),
+            is_encrypted: tls.is_some(),
+            max_connections: connections(),
+        };
         let (reloads, reloaded) = watch::channel(());
         let reloading = read_again(access, tls, Arc::clone(node), reloaded);
         runtime.spawn(supervisor.watch("access file", reloading));

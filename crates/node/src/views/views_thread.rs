@@ -14,6 +14,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use everview_core::{Engine, Position};
+use everview_protocol::definitions::public;
 use everview_protocol::wire::transaction;
 use tokio::sync::watch;
 
@@ -24,6 +25,7 @@ use super::far_past::FarPast;
 use super::replay_engine::{CATCHING_UP, ReplayEngine};
 use super::scans::PendingScans;
 use super::slice_relations::SliceRelations;
+use super::stepped_scan::SteppedScans;
 use super::{
     FoldError, RangeScans, RewoundViews, ViewArchive, ViewsMessage, ViewsState, WholeTask,
     snapshot, stale_tables,
@@ -82,6 +84,7 @@ pub(super) struct ViewsThread {
     state: watch::Sender<ViewsState>,
     relations: SliceRelations,
     scans: PendingScans,
+    stepped_scans: SteppedScans,
     ranges: RangeScans,
     admission: WriteAdmission,
     dry_runs: DryRuns,
@@ -132,6 +135,7 @@ impl ViewsThread {
             state,
             relations,
             scans: PendingScans::default(),
+            stepped_scans: SteppedScans::new(),
             ranges: RangeScans::default(),
             admission: WriteAdmission::default(),
             dry_runs: DryRuns::default(),
@@ -272,6 +276,10 @@ impl ViewsThread {
                 self.update_slices();
                 self.scans.begin(&mut self.current.folded.engine, query);
             }
+            ViewsMessage::Scan(task) => {
+                self.update_slices();
+                task(&mut self.current.folded.engine, &mut self.stepped_scans);
+            }
             ViewsMessage::Ranges(task) => {
                 self.update_slices();
                 task(&mut self.current.folded.engine, &mut self.ranges);
@@ -295,7 +303,7 @@ impl ViewsThread {
             ViewsMessage::MoreInLog(last) => self.read_log(last),
             ViewsMessage::Term(history) => self.archive.set_history(history),
             ViewsMessage::StaleTables(tables) => self.archive.stale_tables = tables,
-            ViewsMessage::Defined => self.state.send_modify(|_| {}),
+            ViewsMessage::Defined => self.state.send_modify(|state| state.redefinitions += 1),
             ViewsMessage::ReactionMemory(memory) => {
                 self.archive.reaction_memory = memory;
                 self.current.folded.unchecked = u64::MAX;
@@ -399,8 +407,13 @@ impl ViewsThread {
         let engine = self.current.engine();
         let quarantined = engine.views().map(|view| engine.quarantined(view.name()) as u64).sum();
         let failed = engine.views().filter(|view| view.failure().is_some()).count() as u64;
+        let public_views = || engine.views().filter_map(|view| public::marked_by(view.name()));
         self.state.send_if_modified(|state| {
+            if !public_views().eq(&*state.public_views) {
+                state.public_views = public_views().map(String::from).collect();
+            }
             let building = if self.is_defining { state.building } else { engine.building() };
+            state.redefinitions += u64::from(state.building.is_some() && building.is_none());
             let now = (engine.position(), building, quarantined, failed);
             let before = (state.position, state.building, state.quarantined, state.failed);
             (state.position, state.building, state.quarantined, state.failed) = now;

@@ -11,12 +11,12 @@ use everview_core::{
 };
 
 use super::tree::{KnownFields, TreeNode, UnplacedError};
-use super::{reactions, slices, sources, span, upcaster};
+use super::{public, reactions, slices, sources, span, upcaster};
 
 const FILE: [&str; 8] =
     ["views", "upcasters", "version", "slices", "app", "reactions", "tables", "events"];
-const VIEW: [&str; 9] =
-    ["key", "each", "columns", "on", "retain", "sql", "indexes", "unique", "group"];
+const VIEW: [&str; 10] =
+    ["key", "each", "columns", "on", "retain", "sql", "indexes", "unique", "group", "public"];
 const CLAUSE: [&str; 7] = ["when", "set", "add", "max", "min", "append", "delete"];
 
 /// The newest version of definitions files. Each version up to it keeps its own reader, so that
@@ -57,6 +57,7 @@ fn version_1(file: &TreeNode<'_>) -> Result<Definitions, UnplacedError> {
             if let Some(column) = fields.text("group")? {
                 groups.push(slices::group(name, column, &mut definitions));
             }
+            groups.extend(public::read(name, fields)?);
             for (field, is_unique) in [("indexes", false), ("unique", true)] {
                 for columns in fields.get(field).map_or(Ok(&[][..]), TreeNode::list)? {
                     let view = name.to_owned();

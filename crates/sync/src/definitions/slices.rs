@@ -39,7 +39,9 @@ pub fn is_of_groups(view: &str) -> bool {
 
 /// Returns true if a view says who sees what.
 pub fn is_about_rights(view: &str) -> bool {
-    [STREAMS, MEMBERS, READERS, EVERYONE].contains(&view) || is_of_groups(view)
+    [STREAMS, MEMBERS, READERS, EVERYONE].contains(&view)
+        || is_of_groups(view)
+        || super::public::marked_by(view).is_some()
 }
 
 /// Returns a name as SQL quotes it.

@@ -16,8 +16,8 @@ use super::DefinitionsError;
 use super::tree::{self, KnownFields, TreeNode, UnplacedError};
 use crate::wire::AUDIT_TYPE;
 
-pub(super) const TABLE: [&str; 9] =
-    ["key", "columns", "table", "indexes", "group", "json", "enums", "stream", "where"];
+pub(super) const TABLE: [&str; 10] =
+    ["key", "columns", "table", "indexes", "group", "public", "json", "enums", "stream", "where"];
 const EVENTS: [&str; 6] = ["layout", "map", "columns", "order", "tenant", "table"];
 
 /// A table of the database.

@@ -19,6 +19,8 @@ export interface Clause {
 interface Indexed {
   /** The column with the group of each row. Users of a server may read the rows of their groups. */
   group?: string | undefined;
+  /** True lets anybody read and follow its current rows on a server, without a token. */
+  public?: boolean | undefined;
   /** Columns, or lists of them, by which queries find and sort rows fast. */
   indexes?: readonly (string | readonly string[])[] | undefined;
   unique?: readonly (string | readonly string[])[] | undefined;

@@ -20,7 +20,8 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 
 use crate::auth::{
-    AccessControl, AccessRefusal, BucketOutcome, Expiry, Identity, RequiredPermission,
+    AccessControl, AccessRefusal, BucketOutcome, Expiry, Identity, RequestTarget,
+    RequiredPermission,
 };
 use crate::http::problem::DiscreetBody;
 use crate::http::routes::{application, slice};
@@ -51,7 +52,13 @@ pub(crate) struct AccessGuard {
     pub(crate) access: Option<Arc<AccessControl>>,
     /// True if connections use TLS.
     pub(crate) is_encrypted: bool,
+    /// The maximum number of the node's connections.
+    pub(crate) max_connections: usize,
 }
+
+/// Marks a request that is allowed only because its view is public. Its handler has to see to it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct OnlyPublic;
 
 /// The reason why a request did not reach its handler.
 #[derive(Debug, Clone)]
@@ -71,7 +78,7 @@ impl<S: Sync> FromRequestParts<S> for CallerName {
 
 /// The owner of a request's key or token, if the node asks for one.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct RequestSender(Option<Arc<Identity>>);
+pub(crate) struct RequestSender(pub(crate) Option<Arc<Identity>>);
 
 impl<S: Sync> FromRequestParts<S> for RequestSender {
     type Rejection = Infallible;
@@ -188,7 +195,7 @@ pub(crate) async fn check(
     // Caches may keep the files of the dashboard.
     let introduction = identity.as_ref().ok().filter(|_| route.is_some()).map(introduce);
     let url = request.uri().clone();
-    let mut response = check_with(access, identity, route.as_ref(), request, next).await;
+    let mut response = check_with(access, &node, identity, route.as_ref(), request, next).await;
     response.headers_mut().extend(introduction.unwrap_or_default());
     if is_limited && let Some(DiscreetBody(body)) = response.extensions_mut().remove() {
         response.headers_mut().remove(header::CONTENT_LENGTH);
@@ -213,6 +220,7 @@ pub(crate) async fn check(
 
 async fn check_with(
     access: Arc<AccessControl>,
+    node: &Node,
     identity: Result<Identity, AccessRefusal>,
     route: Option<&MatchedPath>,
     mut request: Request,
@@ -238,8 +246,23 @@ async fn check_with(
             Some(RequiredPermission::Permission(permission, target)) => (permission, target),
             None => return refuse(&AccessRefusal::Closed),
         };
+    let is_public = matches!(&target, RequestTarget::View(view) if node.views.state().public_views.contains(view));
+    // An outdated cookie of the dashboard must not close a public page.
+    if is_public && identity.is_err() && bearer(request.headers()).is_none() {
+        let taken = access.take_for_visitor();
+        if !taken.is_allowed {
+            return too_many(taken);
+        }
+        request.extensions_mut().insert(OnlyPublic);
+        return next.run(request).await;
+    }
     let checked = identity.and_then(|identity| {
-        request.extensions_mut().insert(WithinScope(identity.check(permission, &target)?));
+        let scope = identity.check(permission, &target);
+        if is_public && !matches!(scope, Ok(None)) {
+            request.extensions_mut().insert(OnlyPublic);
+        } else {
+            request.extensions_mut().insert(WithinScope(scope?));
+        }
         Ok(identity)
     });
     let identity = match checked {
@@ -267,15 +290,20 @@ pub(crate) async fn is_limited(access: Option<&AccessControl>, headers: &HeaderM
     access.authenticate(credential).await.as_ref().map_or(true, Identity::is_limited)
 }
 
+fn header_texts(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &str> {
+    headers.get_all(name).into_iter().filter_map(|value| value.to_str().ok())
+}
+
+fn bearer(headers: &HeaderMap) -> Option<&str> {
+    let (scheme, value) = header_texts(headers, header::AUTHORIZATION).next()?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then(|| value.trim())
+}
+
 fn credential(headers: &HeaderMap) -> Option<&str> {
-    let texts = |name| headers.get_all(name).into_iter().filter_map(|value| value.to_str().ok());
-    let bearer = texts(header::AUTHORIZATION).next().and_then(|value| value.split_once(' '));
-    let bearer = bearer.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
     // In HTTP/2, each cookie may be a header of its own.
-    let cookies = texts(header::COOKIE).flat_map(|cookies| cookies.split(';'));
+    let cookies = header_texts(headers, header::COOKIE).flat_map(|cookies| cookies.split(';'));
     let mut cookies = cookies.filter_map(|cookie| cookie.trim().split_once('='));
-    let cookie = || cookies.find(|(name, _)| *name == COOKIE).map(|(_, value)| value);
-    bearer.map(|(_, value)| value.trim()).or_else(cookie)
+    bearer(headers).or_else(|| cookies.find(|(name, _)| *name == COOKIE).map(|(_, value)| value))
 }
 
 /// Ends a stream of events when its token expires, and soon after its reader lost the right to it in
@@ -380,7 +408,7 @@ pub(crate) struct LoginForm {
 
 /// Stores the key in a cookie, so that the dashboard can send it.
 pub(crate) async fn login(
-    Extension(AccessGuard { access, is_encrypted }): Extension<AccessGuard>,
+    Extension(AccessGuard { access, is_encrypted, .. }): Extension<AccessGuard>,
     headers: HeaderMap,
     Form(LoginForm { key }): Form<LoginForm>,
 ) -> Response {

@@ -1,6 +1,7 @@
 //! The route that sends the rows of a view, and then their changes.
 
 mod events;
+mod polled;
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -17,16 +18,20 @@ use serde::Deserialize;
 use tokio::time::{Instant, sleep_until};
 use utoipa::IntoParams;
 
+use super::view_reader::{ViewReader, in_chunks};
 use super::views::paged;
-use crate::http::middleware::authorization::{IsLimited, WithinScope};
+use crate::auth::VisitorConnection;
+use crate::http::middleware::authorization::IsLimited;
 use crate::http::routes::status::NewFollower;
 use crate::http::{Problem, event_stream};
 use crate::log::LogError;
 use crate::node::{Node, NodeFailure};
+use crate::reads::paced::{MAX_ROWS, ResultMemory};
 use crate::reads::{KeyedFollower, ListChange, ListFollower};
 use crate::services::status::FollowerRegistration;
 use crate::views::NodeStopped;
 use crate::writer::ClusterJob;
+use polled::PolledList;
 
 /// How often a response checks that the views still follow the log.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -36,7 +41,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ChangesQuery {
-    /// A condition, in SQL over the view's columns.
+    /// A condition, in SQL over the view's columns. With a subquery, the events are `rows`.
     #[serde(rename = "where")]
     #[param(example = "region = 'north'")]
     filter: Option<String>,
@@ -62,7 +67,8 @@ pub(super) struct ChangesQuery {
 
 /// Returns all rows of a view, and then each change, as server-sent events. An event with all rows
 /// has `reset` and the `columns`. A slow client gets the net changes since its last event, or all rows again.
-/// Events with the name `changes` have rows by their keys, and those named `rows` a list in order.
+/// Events with the name `changes` have rows by their keys, and those named `rows` a list in order. A reader
+/// to whom the view is only public always gets `rows`.
 #[utoipa::path(
     get,
     path = "/views/{view}/changes",
@@ -73,50 +79,61 @@ pub(super) struct ChangesQuery {
         (status = 409, description = "The key has a slice, and the node is one of two regions"),
     )
 )]
-pub(crate) async fn changes(
+pub(super) async fn changes(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(query): Query<ChangesQuery>,
     new_follower: NewFollower,
     headers: HeaderMap,
     limited: IsLimited,
-    within: WithinScope,
+    reader: ViewReader,
 ) -> Result<Response, Problem> {
     if let Some(id) = headers.get(event_stream::LAST_EVENT_ID) {
         // The client has rows, maybe from another node. Older ones must not replace them.
         check_current(&node)?;
         let known = id.to_str().ok().and_then(|id| id.parse().ok()).map(Position::new);
-        if Some(node.feed.head()) < known {
+        // A visitor must not keep the writer busy.
+        if Some(node.feed.head()) < known && !reader.is_visitor() {
             node.writer.in_cluster(ClusterJob::CatchUp).await?;
         }
     }
     let ChangesQuery { filter, order, limit, offset, count, list, heartbeat } = query;
     let is_list =
         [list, count].contains(&Some(true)) || order.is_some() || limit.or(offset).is_some();
-    if is_list {
+    let reads = format!("the view {view}");
+    let selection = paged(Read { view, filter, order, limit, after: None }, offset, count, limited);
+    let paced = reader.paced(&node, &selection)?;
+    if is_list || paced.is_some() {
         // Clients take the first list as current.
         let mut states = node.views.states();
         let folded = states.wait_for(|state| state.is_current || state.failure.is_some());
         folded.await.map(drop).map_err(|_| NodeStopped)?;
         check_current(&node)?;
     }
-    let reads = format!("the view {view}");
-    let selection = paged(Read { view, filter, order, limit, after: None }, offset, count, limited);
-    let slice = within.slice(&node)?;
-    let (follower, rows) = if is_list {
+    let slice = reader.slice(&node)?;
+    let (follower, rows) = if let Some(paced) = paced {
+        // One row more than the maximum is enough to refuse the result.
+        let mut list =
+            PolledList::open(paced, selection.limit(limit.unwrap_or(MAX_ROWS + 1))).await?;
+        let rows = list.event().await?;
+        (ViewFollower::Polled(list), rows)
+    } else if is_list {
         let (follower, rows) = node.lists.follow(&node.views, selection, slice).await?;
-        (ViewFollower::List(follower), events::rows(&rows))
+        (ViewFollower::List(follower), events::rows(&rows).into())
     } else {
         let (follower, rows) = KeyedFollower::open(&node.views, selection, slice).await?;
-        (ViewFollower::Keyed(follower), events::changes(&rows))
+        (ViewFollower::Keyed(follower), events::changes(&rows).into())
     };
-    let heartbeat_period = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
+    let min_period = if reader.is_visitor() { 1_000 } else { 100 };
+    let heartbeat_period =
+        Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(min_period, 60_000));
     let check = Instant::now();
     let heartbeat = Instant::now() + heartbeat_period;
     let connected = new_follower.register(&reads, node.views.state().position);
     let mut changes = ChangeStream {
         node,
         connected,
+        visitor: reader.connect(),
         follower,
         check,
         heartbeat,
@@ -134,9 +151,9 @@ pub(crate) async fn changes(
             Err(problem) => (event_stream::problem(problem, limited).into(), None),
         })
     });
-    let events =
-        stream::iter([[event_stream::retry(1).as_bytes(), &source, &rows].concat().into()])
-            .chain(later);
+    let text = [event_stream::retry(1).as_bytes(), &source, &rows.text].concat().into();
+    let events = stream::iter([EventText { text, ..rows }]).chain(later);
+    let events = events.flat_map(|EventText { text, memory }| in_chunks(text, memory));
     Ok(event_stream::response(Body::from_stream(events.map(Ok::<_, Infallible>))))
 }
 
@@ -153,10 +170,24 @@ fn check_current(node: &Node) -> Result<(), Problem> {
     }
 }
 
+/// The text of an event, with its memory if that is counted.
+struct EventText {
+    text: Bytes,
+    memory: Option<ResultMemory>,
+}
+
+impl<T: Into<Bytes>> From<T> for EventText {
+    fn from(text: T) -> Self {
+        Self { text: text.into(), memory: None }
+    }
+}
+
 /// The state of a client's connection.
 struct ChangeStream {
     node: Arc<Node>,
     connected: FollowerRegistration,
+    /// A visitor for whom there is no connection gets the first rows, and then this problem.
+    visitor: Result<Option<VisitorConnection>, Problem>,
     follower: ViewFollower,
     /// The times of the next check and of the next comment, which changes of other rows do not move.
     check: Instant,
@@ -175,7 +206,8 @@ impl ChangeStream {
     }
 
     /// Returns the next text to send, or none if the node is stopping.
-    async fn next(&mut self) -> Result<Option<Bytes>, Problem> {
+    async fn next(&mut self) -> Result<Option<EventText>, Problem> {
+        self.visitor.as_ref().map_err(Problem::clone)?;
         loop {
             tokio::select! {
                 change = self.follower.wait() => {
@@ -187,7 +219,7 @@ impl ChangeStream {
                     self.check = Instant::now() + CHECK_INTERVAL;
                     check_current(&self.node)?;
                     if let Some(event) = self.news_of_source() {
-                        return Ok(Some(event));
+                        return Ok(Some(event.into()));
                     }
                 }
                 () = sleep_until(self.heartbeat) => {
@@ -203,6 +235,7 @@ impl ChangeStream {
 enum ViewFollower {
     List(ListFollower),
     Keyed(KeyedFollower),
+    Polled(PolledList),
 }
 
 impl ViewFollower {
@@ -211,15 +244,23 @@ impl ViewFollower {
         match self {
             Self::List(list) => Ok(list.wait().await),
             Self::Keyed(keyed) => keyed.wait().await.map(|()| None),
+            Self::Polled(list) => {
+                list.follower.wait().await;
+                Ok(None)
+            }
         }
     }
 
     /// Returns the event for the news, if the client needs one.
-    async fn event(&mut self, change: Option<Arc<ListChange>>) -> Result<Option<Bytes>, Problem> {
+    async fn event(
+        &mut self,
+        change: Option<Arc<ListChange>>,
+    ) -> Result<Option<EventText>, Problem> {
         Ok(match (self, change) {
-            (Self::List(_), Some(change)) => Some(events::rows(&change)),
-            (Self::List(list), None) => Some(events::rows(&*list.join_again().await?)),
-            (Self::Keyed(keyed), _) => keyed.poll().await?.as_ref().map(events::changes),
+            (Self::List(_), Some(change)) => Some(events::rows(&change).into()),
+            (Self::List(list), None) => Some(events::rows(&*list.join_again().await?).into()),
+            (Self::Keyed(keyed), _) => keyed.poll().await?.map(|it| events::changes(&it).into()),
+            (Self::Polled(list), _) => Some(list.event().await?),
         })
     }
 }

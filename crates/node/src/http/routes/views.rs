@@ -11,10 +11,12 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use everview_core::{AtTime, Found, LeftOut, Position, Progress, Read, Selection, View};
+use everview_protocol::definitions::public;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
 
+use super::view_reader::{PacedRead, ViewReader};
 use crate::http::Problem;
 use crate::http::middleware::authorization::{IsLimited, WithinScope};
 use crate::log::metadata::TimeBeforeCut;
@@ -39,7 +41,7 @@ const POSITION_TIMEOUT: Duration = Duration::from_secs(10);
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct RowsQuery {
-    /// A condition, in SQL over the view's columns.
+    /// A condition, in SQL over the view's columns. It may have subqueries.
     #[serde(rename = "where")]
     #[param(example = "region = 'north'")]
     filter: Option<String>,
@@ -179,6 +181,7 @@ pub(super) async fn list(
         if let Some(scope) = scope {
             let open = engine.views().filter(|view| {
                 matches(&scope.views, view.name())
+                    || engine.view(&public::marker_of(view.name())).is_some()
                     || scope.user.is_some() && group_column(engine, view.name()).is_some()
             });
             return ViewList { position, views: open.map(named).collect(), ..ViewList::default() };
@@ -261,6 +264,7 @@ struct RowsPage {
             (String = "application/x-ndjson"),
             (String = "text/csv"),
         )),
+        (status = 304, description = "The rows of a public view are those of `If-None-Match`"),
         (status = 404, description = "There is no such view"),
         (status = 409, description = "The key has a slice, and the node is one of two regions"),
         (status = 410, description = "A compaction has dropped events of the time in `at`: see `complete_since`"),
@@ -275,9 +279,14 @@ pub(super) async fn read(
     Query(query): Query<RowsQuery>,
     headers: HeaderMap,
     limited: IsLimited,
-    within: WithinScope,
+    reader: ViewReader,
 ) -> Result<Response, Problem> {
-    let slice = within.slice(&node)?;
+    let slice = reader.slice(&node)?;
+    // Waiting for a position would let visitors hold connections.
+    if reader.is_only_public && query.at.is_some() || reader.is_visitor() && query.after.is_some() {
+        let detail = "only the current rows of this view are public: leave out `at` and `after`";
+        return Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail));
+    }
     let form = RowFormat::requested(query.format.as_deref(), &headers)?;
     if let Some(position) = query.after {
         wait_for_position(&node, Position::new(position)).await?;
@@ -299,15 +308,27 @@ pub(super) async fn read(
     let advised =
         (read.filter.is_some() && form == RowFormat::Json && !limited.0).then(|| read.clone());
     let selection = paged(read, query.offset, query.count, limited);
+    if limited.0
+        && let Some(PacedRead { queries, permissions }) = reader.paced(&node, &selection)?
+    {
+        if at.is_some() {
+            return Err(Problem::bad_request(
+                "query-invalid",
+                "expected `at` or a subquery, found both",
+            ));
+        }
+        let found = queries.find(selection, permissions).await;
+        check_latest(&node)?;
+        return reader.respond(&queries, write(found?, None, &[], form, None), &headers).await;
+    }
     // The previous page may have come from a node that is ahead of this one.
     if let Some(position) = selection.cursor_position() {
         wait_for_position(&node, position).await?;
     }
     let find = |selection| reads::find(&node.views, selection, at, slice.clone(), past_engine);
     let found = find_within_memory(&node, &selection, find).await;
-    // These would pass for the latest rows.
-    if let Some(failure) = node.views.state().failure.filter(|_| at.is_none()) {
-        return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure));
+    if at.is_none() {
+        check_latest(&node)?;
     }
     let ((found, at_time), reservation) = found?;
     // Looking at the columns takes longer than most reads, so only an empty result is explained.
@@ -318,6 +339,12 @@ pub(super) async fn read(
         None => Vec::new(),
     };
     Ok(write(found, at_time.filter(|at| at.left_out > 0), &advice, form, reservation))
+}
+
+/// Returns an error if the views have stopped, since their rows would pass for the latest ones.
+fn check_latest(node: &Node) -> Result<(), Problem> {
+    let not_ready = |failure| Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure);
+    node.views.state().failure.map(not_ready).map_or(Ok(()), Err)
 }
 
 /// Returns a caller's read with the parameters `offset` and `count`.

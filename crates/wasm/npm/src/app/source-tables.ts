@@ -23,6 +23,8 @@ export interface SourceTable {
   indexes?: readonly Names[] | undefined;
   /** The column with the group that may read a row. */
   group?: string | undefined;
+  /** True lets anybody read and follow its current rows, without a token. */
+  public?: boolean | undefined;
 }
 
 /** A table whose rows are events. */

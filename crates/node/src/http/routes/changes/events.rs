@@ -1,6 +1,7 @@
 //! The server-sent events that carry rows and their changes.
 
 use std::fmt::Write as _;
+use std::ops::Range;
 
 use bytes::Bytes;
 use everview_core::{Columns, ListEdit, ListUpdate};
@@ -11,25 +12,35 @@ use crate::reads::{KeyedChanges, ListChange};
 
 /// Returns the event `rows` for a change of a list.
 pub(super) fn rows(change: &ListChange) -> Bytes {
-    change.written.get_or_init(|| list_event(&change.update).into()).clone()
+    let update = &change.update;
+    let write_edit = |edit: &ListEdit, out: &mut String| match edit {
+        ListEdit::Insert(row) => update.columns.write_exact(row, out),
+        ListEdit::Keep(rows) => write_kept(rows, out),
+    };
+    change.written.get_or_init(|| list_event(update, &update.edits, write_edit).into()).clone()
 }
 
-fn list_event(update: &ListUpdate) -> String {
+/// Appends the edit by which a client keeps some of its rows.
+pub(super) fn write_kept(rows: &Range<usize>, out: &mut String) {
+    // Writing to a String cannot fail.
+    let _ = write!(out, "{{\"from\":{},\"to\":{}}}", rows.start, rows.end);
+}
+
+/// Returns the event `rows` with some edits, and all else of an update.
+pub(super) fn list_event<Edit>(
+    update: &ListUpdate,
+    edits: &[Edit],
+    write_edit: impl Fn(&Edit, &mut String),
+) -> String {
     let position = update.position.get();
     let mut out = format!("event: rows\nid: {position}\ndata: {{\"position\":{position},");
     if update.is_reset {
         write_reset(&update.columns, &mut out);
     }
     out.push_str("\"rows\":[");
-    for (index, edit) in update.edits.iter().enumerate() {
+    for (index, edit) in edits.iter().enumerate() {
         out.push_str(if index == 0 { "" } else { "," });
-        match edit {
-            ListEdit::Insert(row) => update.columns.write_exact(row, &mut out),
-            ListEdit::Keep(rows) => {
-                // Writing to a String cannot fail.
-                let _ = write!(out, "{{\"from\":{},\"to\":{}}}", rows.start, rows.end);
-            }
-        }
+        write_edit(edit, &mut out);
     }
     out.push(']');
     write_summary(update.matching, update.left_out.as_ref(), &mut out);

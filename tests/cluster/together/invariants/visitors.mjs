@@ -1,0 +1,17 @@
+// A visitor without a token follows the listed accounts.
+
+import assert from "node:assert/strict";
+
+import { eventually } from "../patience.mjs";
+
+export async function visitorsSeeTheListedAccountsAndNoOthers({ bank, catalogue, ledger: { version } }, { model }) {
+  const listed = model
+    .accounts({ version })
+    .filter(({ subject }) => model.isReader({}, subject, { version, at: Infinity }));
+  const expected = listed.map(({ subject, cents }) => ({ subject, cents }));
+  await eventually("the visitor has the catalogue", () => {
+    assert.deepEqual([catalogue.rows, catalogue.isCurrent], [expected, true]);
+  });
+  for (const { url } of bank.nodes)
+    assert.equal((await fetch(`${url}/views/accounts`, { method: "HEAD" })).status, 401);
+}
