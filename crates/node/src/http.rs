@@ -15,6 +15,8 @@
 //! routes         the handler, or else a file of the dashboard
 //! ```
 //!
+//! With `--static`, a `StaticSite` stands before these layers, and responds with the files of a page.
+//!
 //! A handler fails with a `Problem`, which is sent as JSON (RFC 9457) with an error code.
 //!
 //! # Invariants
@@ -31,6 +33,7 @@ mod middleware;
 mod problem;
 pub(crate) mod routes;
 mod service;
+mod site;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -53,6 +56,7 @@ use middleware::{authorization, body_limits, cors, forward, gzip, log_switch, pr
 use problem::Problem;
 pub use service::NodeService;
 pub(crate) use service::ServiceOwner;
+pub(crate) use site::StaticSite;
 
 /// Returns the service that answers all requests, from the first check to the dashboard.
 pub(crate) fn router(

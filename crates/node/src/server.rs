@@ -82,6 +82,7 @@ pub struct Server {
     register_views: RegisterViews,
     tables: Domain,
     allowed: AllowedOrigins,
+    site: Option<PathBuf>,
     example: Option<f64>,
     example_past: ExamplePast,
     view_budget: Option<u64>,
@@ -120,6 +121,7 @@ impl Server {
             listen: Some(SocketAddr::from(([127, 0, 0, 1], 4300))),
             definitions: None,
             app: None,
+            site: None,
             first_definitions: None,
             register_commands: Box::new(|_| {}),
             register_views: Box::new(|_| Ok(())),
@@ -176,6 +178,13 @@ impl Server {
     /// with, a file that has not changed since the node last read it replaces nothing.
     pub fn app(mut self, file: impl Into<PathBuf>) -> Self {
         self.app = Some(file.into());
+        self
+    }
+
+    /// Serves the built page in a folder at `/`, with its `index.html` for unknown routes. The dashboard is
+    /// then at `/everview/`, and the node's routes are there too. This has no effect on [`Running::service`].
+    pub fn static_files(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.site = Some(folder.into());
         self
     }
 

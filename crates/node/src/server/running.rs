@@ -15,7 +15,7 @@ use crate::auth::AccessControl;
 use crate::cluster::CopyProgress;
 use crate::http::routes::starting;
 use crate::http::{
-    self, AccessGuard, AllowedOrigins, Forwarder, Listener, NodeService, ServiceOwner,
+    self, AccessGuard, AllowedOrigins, Forwarder, Listener, NodeService, ServiceOwner, StaticSite,
 };
 use crate::node::{AuditAction, EndedPart, Node};
 use crate::platform::file_watch::CHECK_INTERVAL;
@@ -49,6 +49,7 @@ pub(super) enum ServiceScope {
 pub(crate) struct ListenerSetup {
     pub(super) address: Option<SocketAddr>,
     pub(super) allowed: AllowedOrigins,
+    pub(super) site: Option<Arc<StaticSite>>,
     pub(super) access: Option<Arc<AccessControl>>,
     pub(super) certificate: Option<Arc<Certificate>>,
     pub(super) tls: Option<Arc<ReloadingAcceptor>>,
@@ -96,15 +97,17 @@ impl ListenerSetup {
         let (stop, stopped) = oneshot::channel::<()>();
         let (begin, first) = oneshot::channel();
         let routes = Arc::new(OnceLock::new());
+        let site = self.site.clone();
+        let with_site = move |node| site.iter().fold(node, |node, site| site.before(node));
         let ready: Box<dyn FnOnce(Router)> = if let Some(copied) = copied {
             runtime.spawn(print_progress(copied.clone()));
             let progress = (copied, self.access.clone());
             let routes = Arc::clone(&routes);
             let starting = starting::routes(progress, self.allowed.clone(), Arc::clone(&routes));
             drop(begin.send(starting));
-            Box::new(move |own| drop(routes.set(own)))
+            Box::new(move |own| drop(routes.set(with_site(own))))
         } else {
-            Box::new(move |own| drop(begin.send(own)))
+            Box::new(move |own| drop(begin.send(with_site(own))))
         };
         let serving = runtime.spawn(async move {
             let Some(listener) = listener else { return };

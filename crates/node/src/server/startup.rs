@@ -11,7 +11,7 @@ use super::views_file::{self, ViewsFile};
 use super::{Running, ServeError, Server, keys};
 use crate::auth::AccessControl;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
-use crate::http::Forwarder;
+use crate::http::{Forwarder, StaticSite};
 use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
 use crate::node::{DefinitionsText, NodeSetup};
 use crate::platform::tls::{Certificate, CertificateError, ReloadingAcceptor};
@@ -179,6 +179,7 @@ impl Server {
         Ok(ListenerSetup {
             address,
             allowed: self.allowed.checked()?,
+            site: self.open_site()?,
             access,
             certificate,
             tls,
@@ -187,6 +188,17 @@ impl Server {
             functions: Arc::default(),
             socket: None,
         })
+    }
+
+    fn open_site(&self) -> Result<Option<Arc<StaticSite>>, ServeError> {
+        let Some(folder) = &self.site else { return Ok(None) };
+        let files = [&self.access, &self.log_keys, &self.log_subjects].into_iter().flatten();
+        let secrets = files.chain(self.certificate.iter().flatten()).chain([&self.folder]);
+        let site = StaticSite::open(folder, secrets).map_err(|error| ServeError::File {
+            file: folder.display().to_string(),
+            error: std::io::Error::other(error),
+        })?;
+        Ok(Some(site.into()))
     }
 }
 

@@ -75,6 +75,10 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "DAYS", requires = "example", value_parser = clap::value_parser!(u16).range(0..=366))]
     example_days: Option<u16>,
 
+    /// Serve the built page in this folder at /; the dashboard and the routes are then at /everview/
+    #[arg(long = "static", value_name = "DIR")]
+    site: Option<PathBuf>,
+
     #[arg(long = "allow-origin", value_name = "ORIGIN")]
     #[arg(help = "Allow pages of this origin, such as https://shop.example; may be repeated")]
     origins: Vec<String>,
@@ -304,6 +308,7 @@ fn server(options: ServeOptions) -> Server {
     server = options.budget.bytes().into_iter().fold(server, Server::view_budget);
     server = options.memory.map(|it| u64::from(it) << 20).into_iter().fold(server, Server::memory);
     server = options.max_ahead.into_iter().fold(server, Server::max_ahead);
+    server = options.site.into_iter().fold(server, Server::static_files);
     server = options.origins.into_iter().fold(server, Server::allow_origin);
     server = options.hosts.into_iter().fold(server, Server::allow_host);
     server = options.webhooks.into_iter().fold(server, Server::allow_webhook);
