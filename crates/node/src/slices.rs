@@ -4,6 +4,7 @@
 //! (user, groups and stream patterns) and from four views of the definitions, the relations:
 //! `streams` (stream to group), `members` (user to group), `readers` (stream to reading group) and
 //! `everyone` (the streams that all users read). So permissions are themselves folded from events.
+//! With `owned`, each user also has a personal group, which is in no row of `members`.
 //!
 //! `Slices` holds the node's one `SliceIndex`, which exists only once the node has slices. The views thread
 //! updates the index after each commit and before each task. Readers and the writer query it through a
@@ -31,6 +32,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use everview_core::Position;
+use everview_protocol::definitions::slices::PERSONAL_GROUP_PREFIX;
 use tokio::sync::Notify;
 
 pub(crate) use closing::{ClosingCause, name_of, values_of};
@@ -69,6 +71,11 @@ pub(crate) fn matches(patterns: &[String], name: &str) -> bool {
         Some(start) => name.starts_with(start),
         None => pattern == name,
     })
+}
+
+/// Returns true for the group of a user's owned streams. No row and no token makes anybody its member.
+pub(crate) fn is_personal(group: &str) -> bool {
+    group.starts_with(PERSONAL_GROUP_PREFIX)
 }
 
 /// The slices of a node.
@@ -151,6 +158,11 @@ impl Slice {
             it.is_reader(&self.scope, stream) && !it.may_write(&self.scope, stream)
         };
         self.slices.state().index.as_ref().is_some_and(is)
+    }
+
+    /// Returns true if the definitions give streams their groups, and give this one none.
+    pub(crate) fn lacks_group(&self, stream: &str) -> bool {
+        self.slices.state().index.as_ref().is_some_and(|index| index.lacks_group(stream))
     }
 
     /// Returns the groups of its user.

@@ -246,6 +246,7 @@ impl From<WriteError> for Problem {
                     .with("leader", address)
             }
             WriteError::OutsideSlice(_)
+            | WriteError::StreamWithoutGroup(_)
             | WriteError::ReadOnlyStream(_)
             | WriteError::RefusedBefore => Self::new(StatusCode::FORBIDDEN, "not-allowed", detail),
             // The group may come from a row of another tenant.

@@ -21,11 +21,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use everview_core::Position;
+use everview_protocol::definitions::slices::PERSONAL_GROUP_PREFIX;
 use everview_protocol::wire::SliceSum;
 
 use super::closing::ClosedPermissions;
 use super::lists::NamedSets;
-use super::{AccessScope, FollowerSignal, matches};
+use super::{AccessScope, FollowerSignal, is_personal, matches};
 use crate::log::is_reserved;
 use catalogue::PublicStreams;
 pub(crate) use erasure::{GainedPermission, PermissionsAfter};
@@ -77,6 +78,8 @@ pub(crate) struct SliceIndex {
     pub(crate) position: Position,
     /// True if the definitions say which group a stream has.
     pub(crate) has_groups: bool,
+    /// True if the definitions have owned streams, so that each user has a personal group.
+    has_owners: bool,
     streams: StreamTable,
     /// The place of each stream in that table, in the order in which patterns find them.
     numbers: BTreeMap<Arc<str>, usize>,
@@ -266,12 +269,22 @@ impl SliceIndex {
 
     /// Adds or removes a row that gives a user a group. [`SliceIndex::settle`] must follow.
     pub(crate) fn count_member(&mut self, user: &str, group: &str, is_added: bool) {
+        if is_personal(group) {
+            return;
+        }
         let rows = self.members.entry(user.into()).or_default();
         count(rows, group, is_added);
         if rows.is_empty() {
             self.members.remove(user);
         }
         self.moved_users.insert(user.into());
+    }
+
+    /// Gives all users their personal groups, or takes them. [`SliceIndex::settle`] must follow.
+    pub(crate) fn set_has_owners(&mut self, has_owners: bool) {
+        if std::mem::replace(&mut self.has_owners, has_owners) != has_owners {
+            self.moved_users.extend(self.followers.values().filter_map(|it| it.scope.user.clone()));
+        }
     }
 
     /// Removes the rows of the relation of streams. [`SliceIndex::settle`] must follow.
@@ -374,7 +387,15 @@ impl SliceIndex {
         };
         let rows = self.members.get(user).into_iter().flatten().map(|(group, _)| group.to_string());
         let open = rows.filter(|group| !self.closed.has_member(user, group));
-        open.chain(scope.groups.iter().cloned()).collect()
+        open.chain(scope.groups.iter().cloned()).chain(self.personal_group(user)).collect()
+    }
+
+    fn personal_group(&self, user: &str) -> Option<String> {
+        self.has_owners.then(|| [PERSONAL_GROUP_PREFIX, user].concat())
+    }
+
+    pub(super) fn lacks_group(&self, name: &str) -> bool {
+        self.has_groups && self.stream(name).is_none_or(|stream| stream.rows.is_empty())
     }
 
     fn stream(&self, name: &str) -> Option<&IndexedStream> {

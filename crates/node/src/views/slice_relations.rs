@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use everview_core::{Definitions, Delta, Engine, Log, Position, Read, Row, SwapDiff};
-use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
+use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, OWNED, READERS, STREAMS};
 
 use super::FoldError;
 use crate::platform::logging;
@@ -159,6 +159,7 @@ impl SliceRelations {
             None => index.clear_readers(|group| group == ALL_USERS),
         }
         give_versions(index, engine.log(), after.unwrap_or(head), archive)?;
+        index.set_has_owners(engine.view(OWNED).is_some());
         index.settle(closed);
         if let Some(after) = after {
             for event in engine.log().after(after) {

@@ -20,11 +20,12 @@ use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
 use super::commit_batch::CommitBatch;
-use super::permissions::{WritePermission, remember_refusal};
+use super::permissions::{WritePermission, remember_refusal, with_cause};
 use super::rows::{NotYet, WriterViews};
 use super::{DispatchRequest, WriteError, WriterThread, as_line, with_user};
 use crate::log::{EventLog, LogError, LogReader, Record};
 use crate::platform::clock;
+use crate::slices::is_personal;
 
 /// Why a command has no outcome.
 pub(super) enum CommandHalt {
@@ -54,7 +55,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             Err(CommandHalt::Error(error)) => Some(Err(error)),
             Err(CommandHalt::Forbidden(error)) => {
                 remember_refusal(group, &dispatch.envelope.command);
-                Some(Err(error))
+                Some(Err(with_cause(error, dispatch, self.reader.as_mut())))
             }
             Err(CommandHalt::NotYet(NotYet::LateViews)) => Some(Err(WriteError::ViewsLate)),
             Err(CommandHalt::NotYet(NotYet::Stale(stale))) => {
@@ -97,7 +98,9 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             envelope.to_mut().command.expected_version = Some(found + u64::from(unmet.is_some()));
         }
         if let Some(slice) = slice {
-            let groups = serde_json::json!(slice.groups()).to_string();
+            let mut groups = slice.groups();
+            groups.retain(|group| !is_personal(group));
+            let groups = serde_json::json!(groups).to_string();
             envelope = Cow::Owned(envelope.into_owned().metadata("groups", groups));
         }
         let start = group.savepoint();

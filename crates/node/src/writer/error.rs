@@ -53,6 +53,13 @@ pub enum WriteError {
     /// The stream is not among those of an end user.
     #[error("the stream `{0}` is not in this user's slice")]
     OutsideSlice(String),
+    /// An end user has written to a stream that has no group now. Only requests over HTTP get it.
+    #[doc(hidden)]
+    #[error(
+        "the stream `{0}` has no group, so it takes no commands of users: its row in `slices.streams` \
+         was deleted, or never made. Keep that row, or list the stream in `slices.owned`"
+    )]
+    StreamWithoutGroup(String),
     /// An end user is only among the readers of the stream.
     #[error(
         "the stream `{0}` is read-only for this user: only members of its own group send commands"

@@ -1,12 +1,13 @@
 //! Checks that the sender of a command may write to a stream, with the permissions at the head of the log.
 
+use everview_core::Position;
 use everview_core::command::Command;
 
-use super::command::CommandHalt;
+use super::command::{CommandHalt, StreamEvent};
 use super::commit_batch::CommitBatch;
 use super::rows::NotYet;
 use super::{DispatchRequest, WriteError, check_unreserved};
-use crate::log::EventLog;
+use crate::log::{EventLog, LogReader};
 use crate::slices::matches;
 
 /// Returns the name under which the refusal of a command is stored, if it has a key.
@@ -20,6 +21,26 @@ pub(super) fn remember_refusal(group: &mut CommitBatch, command: &Command) {
     if let Some(key) = refusal_key(command).filter(|key| group.remembered(key).is_none()) {
         group.remember(key, "{}".into());
     }
+}
+
+/// Returns a refusal that says if its stream has no group. Only the senders of the stream's first and last
+/// event learn that, since it reveals something about the stream's rows.
+pub(super) fn with_cause(
+    error: WriteError,
+    dispatch: &DispatchRequest,
+    reader: &mut dyn LogReader,
+) -> WriteError {
+    let (WriteError::OutsideSlice(stream) | WriteError::ReadOnlyStream(stream)) = &error else {
+        return error;
+    };
+    let slice = dispatch.slice.as_ref().filter(|slice| slice.lacks_group(stream));
+    let Some(user) = slice.and_then(|slice| slice.scope.user.as_deref()) else { return error };
+    // If the log cannot be read, the refusal is right without its cause.
+    let mut ends = reader.stream(stream, Position::START, 1).unwrap_or_default();
+    ends.extend(reader.last_of_stream(stream).unwrap_or_default());
+    let mut events = ends.into_iter().filter_map(|record| StreamEvent::of(record).ok());
+    let has_written = events.any(|event| event.as_event().caused_by().as_deref() == Some(user));
+    if has_written { WriteError::StreamWithoutGroup(stream.clone()) } else { error }
 }
 
 /// A command's permission to write to streams.

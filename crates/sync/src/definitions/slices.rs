@@ -1,7 +1,9 @@
 //! The parts of a definitions file that say who sees what.
 //!
-//! Each becomes an ordinary derived view, named after its place in the file. So an engine checks it,
+//! Each becomes an ordinary view, named after its place in the file. So an engine checks it,
 //! keeps it up, and replaces it in the same instant as the views that it reads.
+
+mod owned;
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -11,6 +13,9 @@ use alloc::vec::Vec;
 use everview_core::{Definitions, Engine, IndexDefinition, TableDefinition, ViewDefinition};
 
 use super::tree::{TreeNode, UnplacedError};
+use owned::STREAMS_QUERY;
+#[doc(hidden)]
+pub use owned::{OWNED, PERSONAL_GROUP_PREFIX};
 
 /// The view whose rows are a stream and its group.
 pub const STREAMS: &str = "slices.streams";
@@ -39,7 +44,7 @@ pub fn is_of_groups(view: &str) -> bool {
 
 /// Returns true if a view says who sees what.
 pub fn is_about_rights(view: &str) -> bool {
-    [STREAMS, MEMBERS, READERS, EVERYONE].contains(&view)
+    [STREAMS, MEMBERS, READERS, EVERYONE, OWNED, STREAMS_QUERY].contains(&view)
         || is_of_groups(view)
         || super::public::marked_by(view).is_some()
 }
@@ -124,10 +129,19 @@ pub(super) fn read(
     node: &TreeNode<'_>,
     definitions: &mut Definitions,
 ) -> Result<(), UnplacedError> {
-    let fields = node.fields(&["streams", "members", "readers", "everyone"])?;
-    definitions
-        .views
-        .push((STREAMS.into(), ViewDefinition::Query(fields.need("streams")?.text()?)));
+    let fields = node.fields(&["streams", "members", "readers", "everyone", "owned"])?;
+    let streams = if let Some(patterns) = fields.get("owned") {
+        definitions.views.push((OWNED.into(), owned::owners(patterns)?));
+        if let Some(sql) = fields.text("streams")? {
+            definitions.views.push((STREAMS_QUERY.into(), ViewDefinition::Query(sql)));
+            owned::all_streams()
+        } else {
+            owned::owned_streams()
+        }
+    } else {
+        fields.need("streams")?.text()?
+    };
+    definitions.views.push((STREAMS.into(), ViewDefinition::Query(streams)));
     for (field, name) in [("members", MEMBERS), ("readers", READERS), ("everyone", EVERYONE)] {
         if let Some(sql) = fields.text(field)? {
             definitions.views.push((name.into(), ViewDefinition::Query(sql)));
@@ -192,6 +206,7 @@ mod tests {
             ("[slices]\nmembers = 'SELECT subject, project FROM issues'", "line 4"),
             (&[streams, "members = 'SELECT 1, 2, 3 FROM issues'"].concat(), "slices.members: "),
             (&[streams, "users = ''"].concat(), "line 6"),
+            ("[slices]\nowned = ['a-*-b']", "found `a-*-b`"),
             ("group = 'team'", "no column `team`"),
         ] {
             assert!(error(more).contains(told), "{more}: {}", error(more));

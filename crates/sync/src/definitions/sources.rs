@@ -309,7 +309,7 @@ pub fn unmatched(engine: &Engine) -> Vec<Unmatched> {
         return Vec::new();
     }
     let mut all = engine.unmatched();
-    all.retain(|unmatched| !is_table_view(engine, &unmatched.view));
+    all.retain(|it| it.view != super::slices::OWNED && !is_table_view(engine, &it.view));
     all
 }
 

@@ -25,6 +25,16 @@ export interface Slices {
   readers?: string | undefined;
   /** A `SELECT` of one column: the streams that all users may read. This allows no commands. */
   everyone?: string | undefined;
+  /** See `OwnedSlices`, which needs no `streams`. */
+  owned?: readonly string[] | undefined;
+}
+
+/** Slices in which some streams belong to single users. */
+export interface OwnedSlices extends Omit<Slices, "streams"> {
+  /** The streams that belong to the user who caused their first event: names, or beginnings before a `*`. */
+  owned: readonly string[];
+  /** A `SELECT` of two columns: a stream and its group. It has no effect on a stream with an owner. */
+  streams?: string | undefined;
 }
 
 /** A request for each row. Its texts may have `{{row.COLUMN}}` and `{{id}}`; URL and headers also `{{secrets.NAME}}`. */
@@ -273,7 +283,8 @@ export function defineApp<
   Whole = unknown,
   const Tables extends App["tables"] = undefined,
 >(
-  app: Pick<App, "upcasters" | "slices" | "writes" | "critical" | "conversions" | "eventTables"> & {
+  app: Pick<App, "upcasters" | "writes" | "critical" | "conversions" | "eventTables"> & {
+    slices?: Slices | OwnedSlices | undefined;
     events?: Events;
     views?: Given;
     tables?: Tables;

@@ -39,6 +39,7 @@ const QUICK_FILES: &[&str] = &[
     "cell-types/oracle",
     "cell-types/rules",
     "options",
+    "owned",
 ];
 
 /// The files of the step `npm-slow`.

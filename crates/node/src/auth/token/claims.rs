@@ -136,11 +136,12 @@ impl<'a> Claims<'a> {
             _ => self.texts(path.unwrap_or(usual)).map(Some),
         };
         let groups = paths.groups.as_deref().map(|path| self.texts(path)).transpose()?;
+        let is_shared = |group: &String| !group.is_empty() && !crate::slices::is_personal(group);
         Ok(Grant {
             role: self.role()?,
             streams: limit(paths.streams.as_deref(), "streams")?,
             views: limit(paths.views.as_deref(), "views")?,
-            groups: groups.into_iter().flatten().filter(|group| !group.is_empty()).collect(),
+            groups: groups.into_iter().flatten().filter(is_shared).collect(),
         })
     }
 

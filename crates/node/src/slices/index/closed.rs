@@ -32,6 +32,7 @@ impl SliceIndex {
         let own = self.all_groups(user, scope);
         let is_own = |group: &str| {
             own.contains(group)
+                || self.personal_group(user).is_some_and(|it| it == group)
                 || self.closed.missing(MEMBERS, user).any(|it| it.is_none_or(|it| it == group))
         };
         self.closed.is_all
@@ -58,6 +59,7 @@ impl SliceIndex {
         };
         self.closed.is_all
             || self.closed_groups.contains(ALL_USERS)
+            || self.personal_group(user).is_some_and(|it| self.closed_groups.contains(&it))
             || self.closed.missing(MEMBERS, user).next().is_some()
             || self.all_groups(user, scope).iter().any(is_closed)
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use everview_core::Position;
+use everview_protocol::definitions::slices::PERSONAL_GROUP_PREFIX;
 
 use super::{IndexedStream, SliceIndex};
 use crate::log::is_reserved;
@@ -76,6 +77,12 @@ impl SliceIndex {
                 "The definitions have no slices.streams, so no stream has a group.".into()
             }
             [] => format!("{name} is in no group: slices.streams has no row for it."),
+            [(group, _)]
+                if self.has_owners
+                    && let Some(owner) = group.strip_prefix(PERSONAL_GROUP_PREFIX) =>
+            {
+                format!("{name} is owned by {owner}.")
+            }
             [(group, _)] if scope.groups.iter().any(|own| **own == **group) => {
                 format!("{name} is in the group {group}, which the last token of {user} named.")
             }

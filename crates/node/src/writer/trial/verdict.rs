@@ -9,8 +9,8 @@ use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS
 
 use super::BrokenView;
 use crate::platform::logging;
-use crate::slices::Slice;
 use crate::slices::closing::{StalePermission, pair_of};
+use crate::slices::{Slice, is_personal};
 use crate::writer::{DispatchRequest, WriteError};
 
 /// The relations that bring a stream into the slices of a group.
@@ -138,7 +138,8 @@ impl TenantSlice {
         let mut groups = self.0.groups();
         let scope = &self.0.scope;
         let mut memberships = net_changes(trial, MEMBERS);
-        memberships.retain(|(user, _), _| Some(user) == scope.user.as_ref());
+        memberships
+            .retain(|(user, group), _| Some(user) == scope.user.as_ref() && !is_personal(group));
         for ((_, group), count) in memberships {
             if 0 < count {
                 groups.insert(group);

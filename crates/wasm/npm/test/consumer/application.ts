@@ -17,7 +17,8 @@ export default defineApp({
     assigned: { sql: "SELECT subject, assignee FROM issues WHERE assignee IS NOT NULL GROUP BY 1, 2" },
   },
   slices: {
-    streams: "SELECT subject, project FROM issues UNION SELECT subject, subject AS project FROM members", // stream, group
+    streams:
+      "SELECT subject, project FROM issues UNION SELECT subject, subject AS project FROM members /* deletes end access */", // stream, group
     members: "SELECT user, subject FROM members", // user, group
   },
   commands: { Create: v.object({ project: v.string(), title: v.string() }), Assign: v.object({ to: v.string() }) },
