@@ -7,6 +7,9 @@
 /** The most streams whose states a decider keeps. */
 const MOST_STREAMS = 1_000;
 
+/** The most issues of a schema that a node reports. */
+const MAX_ISSUES = 100;
+
 /** The prototypes of objects whose whole content can be read and put back. */
 const OPEN = new Set([null, ...[Object, Array, Map, Set, Date].map(({ prototype }) => prototype)]);
 
@@ -137,7 +140,7 @@ export class Decider {
   /** The stream whose latest state `folded` has put back, until the program gets that state. */
   #ready;
 
-  /** `check(type, data, version)` returns `{ value }` or `{ field, problem }`. The package's `deciders.ts` makes it. */
+  /** `check(type, data, version)` returns `{ value }` or `{ field, problem, issues }`. The package's `deciders.ts` makes it. */
   constructor(definition, check = definition?.["~check"] ?? ((_, value) => ({ value }))) {
     if (!isObject(definition)) {
       throw new TypeError("expected a decider: an object with `source`, `initial`, `evolve` and `decide`");
@@ -222,7 +225,7 @@ export class Decider {
    *   has them, or undefined if it cannot read the question.
    * - `marks` and `confirmed`, the version of the last event that is not predicted, may be left out.
    *
-   * Returns JSON: a list of `[type, data, stream?]`, the reason of a rejection, or `{ field, problem }` for invalid data.
+   * Returns JSON: a list of `[type, data, stream?]`, the reason of a rejection, or `{ field, problem, issues }` for invalid data.
    */
   decide(command, events, row, marks, confirmed) {
     const asked = JSON.parse(command);
@@ -230,8 +233,11 @@ export class Decider {
     const { type, version, run } = this.#commands.get(asked.type);
     asked.type = type;
     // A reaction belongs to the module that runs, so its row needs no conversion.
-    const { value, field, problem } = this.#check(type, asked.data, asked.reaction === undefined ? version : Infinity);
-    if (problem !== undefined) return JSON.stringify({ field: field.toWellFormed(), problem: problem.toWellFormed() });
+    const { value, field, problem, issues = [] } = this.#check(type, asked.data, asked.reaction === undefined ? version : Infinity);
+    if (problem !== undefined) {
+      const wellFormed = (_, part) => (typeof part === "string" ? part.toWellFormed() : part);
+      return JSON.stringify({ field, problem, issues: issues.slice(0, MAX_ISSUES) }, wellFormed);
+    }
     const decided = run(state, value, contextOf(asked, row));
     if (isObject(decided) && typeof decided.rejected === "string") {
       return JSON.stringify(decided.rejected.toWellFormed());

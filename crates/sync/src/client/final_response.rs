@@ -29,8 +29,11 @@ pub(super) fn is_refusal(response: Json<'_>, failure: &RequestFailure) -> bool {
     is_final && is_problem(response) && !UNDELIVERED.contains(&code)
 }
 
-/// Returns the view that a refused command would break, with column and value, as a JSON object.
+/// Returns a JSON object with the issues of a refused command, or with the view that it would break.
 pub(super) fn breakage_in(response: Json<'_>) -> Option<String> {
+    if let Some(issues) = response.get("issues") {
+        return Some(format!(r#"{{"issues":{}}}"#, issues.text()));
+    }
     let view = response.get("view")?.text();
     let [column, value] = ["column", "value"].map(|it| response.get(it).map_or("null", Json::text));
     Some(format!(r#"{{"view":{view},"column":{column},"value":{value}}}"#))

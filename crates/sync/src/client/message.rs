@@ -210,6 +210,7 @@ pub struct ClientError {
     /// The field of a command's data that the server has refused, such as `lines.0.quantity`.
     pub field: Option<String>,
     /// For `command-breaks-view`: the `view`, `column` and `value` of the response, as a JSON object.
+    /// For `command-invalid`: such an object with its `issues`, if it has any.
     pub breakage: Option<String>,
 }
 

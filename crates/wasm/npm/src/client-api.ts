@@ -1,12 +1,15 @@
 // The exports of the main entry point that belong to `Everview`.
 
+export { type CommandInvalidError, isCommandInvalid } from "./app/command-invalid.js";
 export type { Condition, Sql } from "./app/condition.js";
 export type { Outdated } from "./app/outdated.js";
+export type { FieldIssue } from "./app/schema.js";
 export type { AppTypes, Cells, Checked, Found, RowOf, TypesOf } from "./app/typing.js";
 export { Everview, type OpenOptions, type SendOptions, type SentCommand } from "./client.js";
 export type { Clause, Column, SqlView, TableView, Upcaster, Upcasters, Views } from "./definitions.js";
 export type { EventInput } from "./events.js";
 export type { History, Key, RowChange, StreamEvent } from "./host/inquiries.js";
+export type { FollowOptions } from "./host/options.js";
 export type { Added, Connection, Expected } from "./host.js";
 export type { Keep } from "./keep/option.js";
 export type { PendingCommand, RejectedCommand, StorageState } from "./keep/state.js";

@@ -13,21 +13,23 @@ import { CommandHandover } from "./keep/handover.js";
 import type { Keep } from "./keep/option.js";
 import type { OfflineState, PendingCommand, RejectedCommand, StorageState, Submitted } from "./keep/state.js";
 import { EncryptedStore, placeOf as partsOfKeep } from "./keep/encrypted-store.js";
+import { QueueCallbacks } from "./keep/queue-callbacks.js";
 import { unsentCount } from "./keep/unsent-count.js";
 import { RowCache } from "./query/row-cache.js";
 import { lazyEngine } from "./host/lazy-engine.js";
 import { Listeners } from "./listeners.js";
-import type { LiveQuery } from "./live.js";
+import { type LiveQuery, waitingQuery } from "./live.js";
 import { type Token, currentLogin } from "./host/login.js";
-import type { OpenOptions, SendOptions, SentCommand } from "./host/options.js";
+import type { FollowOptions, OpenOptions, SendOptions, SentCommand } from "./host/options.js";
 import { AppUsage } from "./app/outdated.js";
-import type { Called, Forwarded, OnlyInCalls } from "./query/overloads.js";
+import type { Called, Forwarded, NoQuery, OnlyInCalls } from "./query/overloads.js";
 import { type PageChange, watchPage } from "./host/page.js";
 import { planOf } from "./host/engine-plan.js";
 import { LiveQueries } from "./query/live-queries.js";
 import { applied, summaryOf } from "./query/change.js";
-import { type RowPage, type RowQuery, type SelectQuery, aggregatesOf, invalidAggregates } from "./query/query.js";
-import { inVersion, submittedOf, withReason } from "./app/outgoing-command.js";
+import { type RowPage, type RowQuery, type SelectQuery, aggregatesOf, invalidAggregates, requireQuery } from "./query/query.js";
+import { withIssues } from "./app/command-invalid.js";
+import { inVersion, submittedOf } from "./app/outgoing-command.js";
 import { type Running, start } from "./start.js";
 import type { Asked, Table } from "./query/table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./app/typing.js";
@@ -36,14 +38,9 @@ import { upcastersOf } from "./app/versions.js";
 import { Warnings } from "./warnings.js";
 
 type AnyQuery = RowQuery<AnyRow, Condition> | SelectQuery;
+type PostOptions = SendOptions & { post?: (command: SentCommand) => Promise<unknown> };
 
 export type { OpenOptions, SendOptions, SentCommand };
-
-interface FollowOptions {
-  token?: Token | undefined;
-  signal?: Signal | undefined;
-  start?: "first" | "snapshot" | undefined;
-}
 
 /** Live tables over events, at any position of them. */
 export class Everview<Types extends AppTypes = any> {
@@ -53,8 +50,9 @@ export class Everview<Types extends AppTypes = any> {
   #usage!: AppUsage;
   #unwatchPage: (() => void) | undefined;
   #keep: Keep | undefined;
-  #keeping: OfflineState = { pending: [], rejected: [], storage: undefined, unsent: 0, removals: 0 };
+  #keeping: OfflineState = { pending: [], queued: [], rejected: [], storage: undefined, unsent: 0, removals: 0 };
   #handover = new CommandHandover(() => this.#listeners.call());
+  #queueCallbacks = new QueueCallbacks();
   #closeStore: (() => Promise<void>) | undefined;
   #listeners = new Listeners();
   #queries!: LiveQueries;
@@ -231,15 +229,17 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /** Returns the rows of a `SELECT`, which follow the events until its `close` is called. */
-  live<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string>(query: OnlyInCalls<SelectQuery<Row>, Name>): LiveQuery<Row>;
-  /** Returns the rows of a query, which follow the events until its `close` is called. */
-  live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
-    query: Forwarded<Types, Row, Name, Dates, Order>,
+  live<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Key extends string = Called>(query: OnlyInCalls<SelectQuery<Row>, Name> | NoQuery<Key>): LiveQuery<Row>;
+  /** Returns the rows of a query, which follow the events until its `close` is called. For `null`, they stay loading. */
+  live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Key extends string = Called>(
+    query: Forwarded<Types, Row, Name, Dates, Order> | NoQuery<Key>,
   ): LiveQuery<Found<Types, Row, Name, Dates>>;
-  live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
-    query: Checked<Types, Row, Name, Dates, Order>,
+  live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Key extends string = Called>(
+    query: Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>,
   ): LiveQuery<Found<Types, Row, Name, Dates>>;
-  live({ dates = [], ...query }: AnyQuery): LiveQuery<unknown> {
+  live(given: AnyQuery | null | undefined): LiveQuery<unknown> {
+    if (!given) return waitingQuery();
+    const { dates = [], ...query } = given;
     const number = (this.#last += 1);
     const unwatch = () => void this.#engine.call("unwatch", number).catch(() => undefined);
     const live = this.#queries.open(number, query, dates, unwatch);
@@ -263,7 +263,7 @@ export class Everview<Types extends AppTypes = any> {
     query: Checked<Types, Row, Name, Dates, Order>,
   ): Promise<Found<Types, Row, Name, Dates>[]>;
   async query(query: AnyQuery): Promise<unknown[]> {
-    return (await this.#page(query)).rows;
+    return (await this.#page(requireQuery(query))).rows;
   }
 
   /** Returns some rows of a `SELECT` once, with the number of all. */
@@ -272,8 +272,8 @@ export class Everview<Types extends AppTypes = any> {
   page<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
     query: Checked<Types, Row, Name, Dates, Order>,
   ): Promise<RowPage<Found<Types, Row, Name, Dates>>>;
-  page(query: AnyQuery): Promise<RowPage<unknown>> {
-    return this.#page({ ...query, count: true });
+  async page(query: AnyQuery): Promise<RowPage<unknown>> {
+    return this.#page({ ...requireQuery(query), count: true });
   }
 
   /** Returns the rows of a `SELECT` as they were at a position. */
@@ -288,7 +288,7 @@ export class Everview<Types extends AppTypes = any> {
     query: Checked<Types, Row, Name, Dates, Order>,
   ): Promise<Found<Types, Row, Name, Dates>[]>;
   async queryAt(position: number, query: AnyQuery): Promise<unknown[]> {
-    return (await this.#page(query, counted(position ?? Number.NaN, "position"))).rows;
+    return (await this.#page(requireQuery(query), counted(position ?? Number.NaN, "position"))).rows;
   }
 
   /** Returns aggregates over the rows of a query by their names, such as `{ orders: "COUNT(*)", cents: "SUM(cents)" }`. */
@@ -297,7 +297,7 @@ export class Everview<Types extends AppTypes = any> {
     aggregates: Given & Aggregates<Given, RowOf<Types, Name>>,
   ): Promise<Record<keyof Given, Cell>> {
     const { names, text } = aggregatesOf(aggregates);
-    const [cells] = (await this.#find(query, undefined, text)).rows;
+    const [cells] = (await this.#find(requireQuery(query), undefined, text)).rows;
     if (cells?.length !== names.length) throw invalidAggregates();
     return Object.fromEntries(names.map((name, at) => [name, cells[at]])) as never;
   }
@@ -413,7 +413,7 @@ export class Everview<Types extends AppTypes = any> {
    * Without `post`, the followed Everview server decides it after all earlier ones, and this resolves when the views
    * have its events. If the deciders reject it, nothing shows, and the server is asked all the same.
    *
-   * Throws `command-invalid` with the `field` that a schema refuses and its `reason`, `command-rejected`, `command-undecided`,
+   * Throws `command-invalid` with the `issues` of its schema, `command-rejected`, `command-undecided`,
    * `command-breaks-view` with `view`, `column` and `value`, `aborted`, `closed`, `user-changed`, `server-refused`,
    * `not-following`, and what `post` throws.
    */
@@ -431,12 +431,13 @@ export class Everview<Types extends AppTypes = any> {
     options: SendOptions & { expect: object; post: (command: SentCommand) => Promise<Answer> },
   ): Promise<Answer>;
   async send<Name extends string>(type: CommandName<Types, Name>, stream: string, ...rest: Sent<CommandData<Types, Name>, SendOptions>): Promise<Outcome>;
-  async send(
-    type: string,
-    stream: string,
-    data: unknown = {},
-    { expect, key = newId(), post, signal }: SendOptions & { post?: (command: SentCommand) => Promise<unknown> } = {},
-  ): Promise<unknown> {
+  async send(type: string, stream: string, data: unknown = {}, options: PostOptions = {}): Promise<unknown> {
+    const { key = newId(), onQueued } = options;
+    const result = this.#send({ type, stream, data, key }, options);
+    return onQueued ? this.#queueCallbacks.during(result, key, onQueued) : result;
+  }
+
+  async #send({ type, stream, data, key }: SentCommand, { expect, post, signal }: PostOptions): Promise<unknown> {
     const { call } = this.#engine;
     const expected = expect && JSON.stringify([expect].flat());
     const submitted = { ...submittedOf(this.#app, { type, stream, data: JSON.stringify(data), key }), expected };
@@ -498,7 +499,7 @@ export class Everview<Types extends AppTypes = any> {
         this.#usage.noteRefusal(type);
         this.#take({ ...this.#state, queries: [], tokens: [], keeping: undefined });
       }
-      throw error?.code === "command-invalid" ? withReason(error, submitted.command.type) : error;
+      throw error?.code === "command-invalid" ? withIssues(error, submitted.command.type) : error;
     });
     if (outcome.status === "rejected") throw coded("command-rejected", outcome.reason);
     return outcome;
@@ -586,6 +587,7 @@ export class Everview<Types extends AppTypes = any> {
     const tell = this.#queries.take(queries, state);
     if (before.head !== state.head || queries.length > 0) this.#warnings.expect();
     const isSame = before.position === state.position && before.head === state.head && before.reloads === state.reloads && one === state.connection;
+    if (!state.connection?.past) this.#queueCallbacks.take(this.#keeping);
     if (!isSame || keeping) this.#listeners.call();
     tell();
   }

@@ -150,6 +150,11 @@ export class LiveRows<Row> implements LiveQuery<Row> {
   }
 }
 
+/** Returns the live query for `null`, which has no rows and stays loading. */
+export function waitingQuery<Row>(): LiveRows<Row> {
+  return new LiveRows([], () => {});
+}
+
 function isSameSummary({ count, leftOut, stale }: Summary, other: Summary = {}): boolean {
   const isSameLeftOut = leftOut?.rows === other.leftOut?.rows && leftOut?.reason === other.leftOut?.reason;
   return count === other.count && stale === other.stale && isSameLeftOut;

@@ -15,7 +15,7 @@ export type Remote<Target> = <Name extends keyof Target>(
 ) => Promise<Target[Name] extends (...values: never[]) => infer Answer ? Awaited<Answer> : never>;
 
 /** The properties of an error that say where it is. */
-const DETAILS = ["field", "view", "column", "value"];
+const DETAILS = ["field", "issues", "view", "column", "value"];
 
 type Answer = { call: number } & ({ value: unknown } | { code: string | undefined; message: string; details: object });
 

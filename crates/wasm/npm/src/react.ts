@@ -3,50 +3,50 @@ import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import { shapeOf, standingIn } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
 import type { LiveResult } from "./query/initial-rows.js";
-import type { Called, Forwarded, OnlyInCalls } from "./query/overloads.js";
+import type { Called, Forwarded, NoQuery, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { type Shared, shared } from "./shared.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
-import type { Asked } from "./query/table.js";
+import type { OptionalQuery } from "./query/table.js";
 import type { Timeline } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
 /** Returns the rows of a `SELECT`. */
-export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row>, Name>): readonly Row[];
+export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row>, Name> | NoQuery<Key>): readonly Row[];
 /** Returns the rows of a query, and renders again when they have changed. Its errors are thrown during rendering. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: Forwarded<Types, Row, Name, Dates, Order>,
+  query: Forwarded<Types, Row, Name, Dates, Order> | NoQuery<Key>,
 ): readonly Found<Types, Row, Name, Dates>[];
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order>,
+  query: Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>,
 ): readonly Found<Types, Row, Name, Dates>[];
-export function useLive(source: Source, query: Asked): readonly unknown[] {
+export function useLive(source: Source, query: OptionalQuery): readonly unknown[] {
   const { subscribe, rows, rendered } = useShown(source, query).shown;
   return useSyncExternalStore(subscribe, rows, () => rendered().rows);
 }
 
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row>, Name>): LiveResult<Row>;
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row>, Name> | NoQuery<Key>): LiveResult<Row>;
 /** Returns the rows of a query with `isLoading` and `isCurrent`. Its errors are thrown during rendering. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: Forwarded<Types, Row, Name, Dates, Order>,
+  query: Forwarded<Types, Row, Name, Dates, Order> | NoQuery<Key>,
 ): LiveResult<Found<Types, Row, Name, Dates>>;
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order>,
+  query: Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>,
 ): LiveResult<Found<Types, Row, Name, Dates>>;
-export function useLiveQuery(source: Source, query: Asked): LiveResult<unknown> {
+export function useLiveQuery(source: Source, query: OptionalQuery): LiveResult<unknown> {
   const { shown, isStandIn } = useShown(source, query);
   const result = useSyncExternalStore(shown.subscribe, shown.result, shown.rendered);
   return useMemo(() => (isStandIn ? standingIn(result) : result), [isStandIn, result]);
 }
 
 /** Returns the live query to show: after a change, the last one until the next has its rows. */
-function useShown(source: Source, query: Asked): { shown: Shared<unknown>; isStandIn: boolean } {
+function useShown(source: Source, query: OptionalQuery): { shown: Shared<unknown>; isStandIn: boolean } {
   const next = shared(source, query);
   const shape = shapeOf(query);
   const committed = useRef({ source, shape, shown: next });

@@ -1,7 +1,7 @@
 import type { LiveResult } from "./query/initial-rows.js";
 import type { LiveRows } from "./live.js";
 import { type Source, liveOf } from "./query/source.js";
-import type { Asked } from "./query/table.js";
+import type { OptionalQuery } from "./query/table.js";
 
 const all = new WeakMap<Source, Map<string, Shared<any>>>();
 
@@ -11,7 +11,7 @@ const UNUSED_MS = 5_000;
 /**
  * Returns a live query for components: equal queries are one object, which costs nothing once nobody listens to it.
  */
-export function shared<Row>(source: Source, query: Asked): Shared<Row> {
+export function shared<Row>(source: Source, query: OptionalQuery): Shared<Row> {
   const known = all.get(source) ?? new Map<string, Shared<any>>();
   all.set(source, known);
   const key = JSON.stringify(query);

@@ -2,11 +2,11 @@ import { ChangingQuery } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
 import type { LiveResult } from "./query/initial-rows.js";
 import { Listeners } from "./listeners.js";
-import type { Called, OnlyInCalls } from "./query/overloads.js";
+import type { Called, NoQuery, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { type ConnectionState, type Source, connectionOf } from "./query/source.js";
-import type { Asked } from "./query/table.js";
+import type { OptionalQuery } from "./query/table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
@@ -16,32 +16,32 @@ export interface Readable<Value> {
 }
 
 /** Returns the rows of a `SELECT`. */
-export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row>>, Name>): Readable<readonly Row[]>;
+export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row> | null | undefined>, Name> | NoQuery<Key>): Readable<readonly Row[]>;
 /** Returns a store with the rows of a query. A query that changes is a store too. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order> | OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row>>, Name> | OnlyInCalls<Readable<Checked<Types, Row, Name, Dates, Order>>, Key>,
+  query: Checked<Types, Row, Name, Dates, Order> | OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row> | null | undefined>, Name> | OnlyInCalls<Readable<Checked<Types, Row, Name, Dates, Order> | null | undefined>, Key> | NoQuery<Key>,
 ): Readable<readonly Found<Types, Row, Name, Dates>[]>;
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
   query: Checked<Types, Row, Name, Dates, Order>,
 ): Readable<readonly Found<Types, Row, Name, Dates>[]>;
-export function useLive(source: Source, query: Asked | Readable<Asked>): Readable<readonly unknown[]> {
+export function useLive(source: Source, query: OptionalQuery | Readable<OptionalQuery>): Readable<readonly unknown[]> {
   return storeOf(source, query, ({ rows }) => rows);
 }
 
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row>>, Name>): Readable<LiveResult<Row>>;
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row> | null | undefined>, Name> | NoQuery<Key>): Readable<LiveResult<Row>>;
 /** Returns a store with the rows of a query, `isLoading` and `isCurrent`. */
 export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order> | OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row>>, Name> | OnlyInCalls<Readable<Checked<Types, Row, Name, Dates, Order>>, Key>,
+  query: Checked<Types, Row, Name, Dates, Order> | OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row> | null | undefined>, Name> | OnlyInCalls<Readable<Checked<Types, Row, Name, Dates, Order> | null | undefined>, Key> | NoQuery<Key>,
 ): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
 export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
   query: Checked<Types, Row, Name, Dates, Order>,
 ): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
-export function useLiveQuery(source: Source, query: Asked | Readable<Asked>): Readable<LiveResult<unknown>> {
+export function useLiveQuery(source: Source, query: OptionalQuery | Readable<OptionalQuery>): Readable<LiveResult<unknown>> {
   return storeOf(source, query, ({ result }) => result);
 }
 
@@ -61,7 +61,7 @@ export function useTimeline(everview: Everview): Readable<Timeline> {
   };
 }
 
-function storeOf<Value>(source: Source, query: Asked | Readable<Asked>, read: (live: ChangingQuery) => Value): Readable<Value> {
+function storeOf<Value>(source: Source, query: OptionalQuery | Readable<OptionalQuery>, read: (live: ChangingQuery) => Value): Readable<Value> {
   const listeners = new Listeners();
   // The subscribers share one query, so that `get` finds the rows of the others.
   let open: { live: ChangingQuery; unfollow: (() => void) | undefined; stops: Set<() => void> } | undefined;
@@ -69,7 +69,7 @@ function storeOf<Value>(source: Source, query: Asked | Readable<Asked>, read: (l
     subscribe(run) {
       if (!open) {
         const live = new ChangingQuery(source, () => listeners.call());
-        const unfollow = "subscribe" in query ? query.subscribe((next) => live.set(next)) : void live.set(query);
+        const unfollow = query && "subscribe" in query ? query.subscribe((next) => live.set(next)) : void live.set(query);
         open = { live, unfollow, stops: new Set() };
       }
       const { live, unfollow, stops } = open;

@@ -2,6 +2,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { withIssues } from "./app/command-invalid.js";
 import { eventChecker } from "./app/schema.js";
 import { isRowEvent, type RowEvent } from "./app/source-tables.js";
 import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./app/typing.js";
@@ -14,6 +15,9 @@ import { exactJson } from "./cli/testing/exact-json.js";
 import { type Responder, TestNode, TIMEOUT_MS } from "./cli/testing/node.js";
 import { newId } from "./events.js";
 import { Everview } from "./everview.node.js";
+
+export { type CommandInvalidError, isCommandInvalid } from "./app/command-invalid.js";
+export type { FieldIssue } from "./app/schema.js";
 
 /** The maximum number of jobs that `work` lists for a reaction. */
 const MAX_WORK = 1_000;
@@ -220,6 +224,7 @@ export class TestApp<Module = Unknown> {
     const response = await this.#node
       .request(path, { method: "POST", body: JSON.stringify(data) }, token)
       .catch(async (error) => {
+        if (error.code === "command-invalid") throw withIssues(error, type);
         throw error.code === "command-undecided" ? coded(error.code, await this.#node.exception(type, stream)) : error;
       });
     const { positions } = JSON.parse(response);

@@ -4,45 +4,45 @@ import { computed, getCurrentInstance, onMounted, shallowRef, toValue, watchEffe
 import { ChangingQuery } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
 import { LOADING, type LiveResult } from "./query/initial-rows.js";
-import type { Called, OnlyInCalls } from "./query/overloads.js";
+import type { Called, NoQuery, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
-import type { Asked } from "./query/table.js";
+import type { OptionalQuery } from "./query/table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
 // The overload for views comes first, since TypeScript widens the names in a getter for the first overload that it
 // tries. It also comes last, since `Parameters` and `ReturnType` read the last one.
 /** Returns a ref with the rows of a query. The query may be a ref or a getter. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
+  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>>,
 ): Readonly<ShallowRef<readonly Found<Types, Row, Name, Dates>[]>>;
 /** Returns the rows of a `SELECT`. */
-export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(source: OnlyInCalls<Everview, Name>, query: MaybeRefOrGetter<OnlyInCalls<SelectQuery<Row>, Name>>): Readonly<ShallowRef<readonly Row[]>>;
+export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: MaybeRefOrGetter<OnlyInCalls<SelectQuery<Row>, Name> | NoQuery<Key>>): Readonly<ShallowRef<readonly Row[]>>;
 /** Returns a ref with the rows of a query. The query may be a ref or a getter. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
+  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>>,
 ): Readonly<ShallowRef<readonly Found<Types, Row, Name, Dates>[]>>;
-export function useLive(source: Source, query: MaybeRefOrGetter<Asked>): Readonly<ShallowRef<readonly unknown[]>> {
+export function useLive(source: Source, query: MaybeRefOrGetter<OptionalQuery>): Readonly<ShallowRef<readonly unknown[]>> {
   return refOf(source, query, ({ rows }) => rows);
 }
 
 /** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
+  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>>,
 ): Readonly<ShallowRef<LiveResult<Found<Types, Row, Name, Dates>>>>;
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(source: OnlyInCalls<Everview, Name>, query: MaybeRefOrGetter<OnlyInCalls<SelectQuery<Row>, Name>>): Readonly<ShallowRef<LiveResult<Row>>>;
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: MaybeRefOrGetter<OnlyInCalls<SelectQuery<Row>, Name> | NoQuery<Key>>): Readonly<ShallowRef<LiveResult<Row>>>;
 /** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
+  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>>,
 ): Readonly<ShallowRef<LiveResult<Found<Types, Row, Name, Dates>>>>;
-export function useLiveQuery(source: Source, query: MaybeRefOrGetter<Asked>): Readonly<ShallowRef<LiveResult<unknown>>> {
+export function useLiveQuery(source: Source, query: MaybeRefOrGetter<OptionalQuery>): Readonly<ShallowRef<LiveResult<unknown>>> {
   return refOf(source, query, (result) => result);
 }
 
@@ -62,7 +62,7 @@ export function useTimeline(everview: Everview): Readonly<ShallowRef<Timeline>> 
 
 function refOf<Value>(
   source: Source,
-  query: MaybeRefOrGetter<Asked>,
+  query: MaybeRefOrGetter<OptionalQuery>,
   read: (result: LiveResult<unknown>) => Value,
 ): Readonly<ShallowRef<Value>> {
   const [value, isHydrating] = [shallowRef(read(LOADING)) as ShallowRef<Value>, useHydrating()];

@@ -5,7 +5,7 @@ import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { createRenderer, createSSRApp, reactive, ref } from "vue";
+import { createRenderer, createSSRApp, reactive, ref, watchSyncEffect } from "vue";
 import { renderToString } from "vue/server-renderer";
 
 import { Everview, inPackage } from "./ledger.mjs";
@@ -68,4 +68,26 @@ test("a store of Svelte has the error of its query, and the same rows for all su
   assert.deepEqual([results.at(-1).isLoading, results.at(-1).error.code], [false, "view-unknown"]);
   rows.subscribe((value) => results.push(value))();
   assert.deepEqual(results.at(-1), [{ subject: "a" }]);
+});
+
+test("a query of null waits without rows and without a request", async (context) => {
+  const { useLiveQuery } = await inPackage("svelte.js");
+  const { Rows } = await inPackage("rows/index.js");
+  const db = await open(context);
+  const fetched = context.mock.method(globalThis, "fetch", () => new Promise(() => {}));
+  for (const live of [db.live(null), new Rows("http://127.0.0.1/").live(undefined)]) {
+    assert.deepEqual([live.rows, live.isLoading], [[], true]);
+  }
+  for (const read of [db.query(null), db.page(), db.queryAt(0, null), db.aggregate(null, { n: "COUNT(*)" })]) {
+    await assert.rejects(read, { code: "argument-invalid" });
+  }
+
+  const query = ref(null);
+  const results = [];
+  useLiveQuery(db, { subscribe: (run) => watchSyncEffect(() => run(query.value)) }).subscribe((it) => results.push(it));
+  query.value = { view: "sums" };
+  await until(() => results.at(-1).rows.length === 1);
+  query.value = null;
+  assert.deepEqual(results.at(-1), { rows: [], isLoading: true, isCurrent: false });
+  assert.equal(fetched.mock.callCount(), 0);
 });

@@ -1,6 +1,6 @@
 // The deciders of an application, as an engine takes them. The server runs this file too.
 
-import { checker, eventChecker, unknownFields, type ValidationResult } from "./schema.js";
+import { checker, eventChecker, refusal, unknownFields, type ValidationResult } from "./schema.js";
 import { type Conversions, converted, versionedTypes } from "./versions.js";
 
 interface Rules<Decider> {
@@ -47,8 +47,8 @@ export function commandChecker({ commands, conversions, events }: Rules<unknown>
     if (checked.problem !== undefined || version === Infinity) return checked;
     const unknown = unknownFields(latest, checked.value, (again) => check(type, again));
     // The senders of applications without `events` have always been free to add fields. A conversion is not.
-    const field = unknown.find((path) => events || (latest !== data && !(path.split(".")[0] in Object(data))));
-    if (field !== undefined) return { field, problem: UNKNOWN_FIELD };
+    const refused = unknown.filter((path) => events || (latest !== data && !(path.split(".")[0] in Object(data))));
+    if (refused.length > 0) return refusal(refused.map((field) => ({ field, reason: UNKNOWN_FIELD })));
     if (unknown.length > 0 && !warned.has(type)) {
       warned.add(type);
       globalThis.console?.warn(`the field \`${unknown[0].slice(0, 60)}\` of \`${type}\` is ignored: ${UNKNOWN_FIELD}`);

@@ -4,18 +4,10 @@ import type { App } from "../app.js";
 import { coded } from "../border.js";
 import type { Command } from "../exports.js";
 import type { Submitted } from "../keep/state.js";
+import { errorPrefix } from "./command-invalid.js";
 import { commandChecker } from "./deciders.js";
 import type { ValidationResult } from "./schema.js";
 import { latestVersion, versionedType } from "./versions.js";
-
-/** Returns the words with which a node begins to say that the data of a command is invalid. */
-const errorPrefix = (type: string, field = "") =>
-  `the command \`${type}\` cannot be read: ${field && `field \`${field}\`: `}`;
-
-/** Gives a node's error for invalid data the `reason` that a form can show. */
-export function withReason(error: Error & { field?: string }, type: string): Error {
-  return Object.assign(error, { reason: error.message.split(errorPrefix(type, error.field)).at(-1) });
-}
 
 /** Returns a command in its latest version. Throws as a server does if its schema refuses the data. */
 export function submittedOf(app: App | undefined, command: Command): Submitted {
@@ -28,8 +20,12 @@ export function submittedOf(app: App | undefined, command: Command): Submitted {
     throw coded("command-undecided", String((error as Error)?.message ?? error), error);
   }
   if (checked.problem !== undefined) {
-    const { field, problem } = checked;
-    throw Object.assign(coded("command-invalid", errorPrefix(type, field) + problem), { field, reason: problem });
+    const { field, problem, issues } = checked;
+    throw Object.assign(coded("command-invalid", errorPrefix(type, field) + problem), {
+      field,
+      reason: problem,
+      issues,
+    });
   }
   const isDecided = app?.deciders?.some((decider) => Object.hasOwn(decider?.decide ?? {}, type));
   return inVersion(command, isDecided ? version : undefined);

@@ -1,7 +1,20 @@
 // Checks the data of commands and events by their Standard Schemas. The server runs this file too, so it imports nothing.
 
-/** The output of a schema, or the first thing that it refuses. `field` is a path such as `lines.0.sku`; empty for the whole. */
-export type ValidationResult = { value: unknown; problem?: undefined } | { field: string; problem: string };
+/** A problem that a schema has found. */
+export interface FieldIssue {
+  /** A path such as `lines.0.sku`; empty for the data as a whole. */
+  readonly field: string;
+  /** The message of the schema. */
+  readonly reason: string;
+}
+
+/** The output of a schema, or its issues. `field` and `problem` are the first, which the error's message names. */
+export type ValidationResult =
+  { value: unknown; problem?: undefined } | { field: string; problem: string; issues: FieldIssue[] };
+
+export function refusal([first = { field: "", reason: "it is invalid" }, ...others]: FieldIssue[]): ValidationResult {
+  return { field: first.field, problem: first.reason, issues: [first, ...others] };
+}
 
 /** Checks the data of a command, as `JSON.parse` gives it. */
 export type Validator = (type: string, data: unknown) => ValidationResult;
@@ -14,18 +27,21 @@ interface StandardResult {
 
 interface StandardSchema {
   "~standard": { vendor?: string; validate(data: unknown): StandardResult };
-  validateSync(data: unknown): unknown;
+  validateSync(data: unknown, options: { abortEarly: boolean }): unknown;
 }
+
+type YupError = Error & { path?: string; inner?: YupError[] };
 
 function validate(schema: StandardSchema, data: unknown): StandardResult {
   if (schema["~standard"].vendor !== "yup") return schema["~standard"].validate(data);
   // The standard method of yup always returns a promise.
   try {
-    return { value: schema.validateSync(data) };
+    return { value: schema.validateSync(data, { abortEarly: false }) };
   } catch (error) {
-    const { name, message, path = "" } = error as Error & { path?: string };
+    const { name, inner } = error as YupError;
     if (name !== "ValidationError") throw error;
-    return { issues: [{ message, path: path.match(/[^.[\]]+/g) ?? [] }] };
+    const all = inner?.length ? inner : [error as YupError];
+    return { issues: all.map(({ message, path = "" }) => ({ message, path: path.match(/[^.[\]]+/g) ?? [] })) };
   }
 }
 
@@ -90,8 +106,10 @@ export function checker(commands: Readonly<Record<string, object>> = {}): Valida
       );
     }
     if (!result.issues) return { value: result.value };
-    const [{ path = [], message = "it is invalid" } = {}] = result.issues;
-    const field = Array.from(path, (part) => String(typeof part === "object" ? part.key : part)).join(".");
-    return { field, problem: String(message) };
+    const issues = Array.from(result.issues, ({ path = [], message = "it is invalid" }) => ({
+      field: Array.from(path, (part) => String(typeof part === "object" ? part.key : part)).join("."),
+      reason: String(message),
+    }));
+    return refusal(issues);
   };
 }

@@ -7,6 +7,7 @@ import type { Expected } from "../host.js";
 import type { Keep } from "../keep/option.js";
 import type { PageWorker } from "../platform.js";
 import type { SavedRows } from "../query/initial-rows.js";
+import type { Token } from "./login.js";
 
 export interface OpenOptions {
   /**
@@ -34,6 +35,12 @@ export interface OpenOptions {
   rows?: readonly SavedRows[] | undefined;
 }
 
+export interface FollowOptions {
+  token?: Token | undefined;
+  signal?: Signal | undefined;
+  start?: "first" | "snapshot" | undefined;
+}
+
 /** A command, as `post` gets it. */
 export interface SentCommand {
   type: string;
@@ -47,6 +54,12 @@ export interface SendOptions {
   /** The events that the command will presumably cause. They show until those of the server arrive. */
   expect?: Expected | readonly Expected[] | undefined;
   key?: string | undefined;
+  /**
+   * Called once when this page has accepted the command, also offline: its schema and deciders have no objection, its
+   * result shows, and with `keep` it is stored. The server may still refuse it. If only the server accepts it, this is
+   * called just before `send` resolves.
+   */
+  onQueued?: (() => void) | undefined;
   /** Ends the wait and takes back what is shown. A command that was sent may still be done. */
   signal?: Signal | undefined;
 }

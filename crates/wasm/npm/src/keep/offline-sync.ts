@@ -53,7 +53,14 @@ export class OfflineSync {
     };
     // After an eviction, the next visit reports as lost the commands that were only in memory.
     const unsent = held + pending.filter(({ isKept }) => isKept || own?.isEvicted).length;
-    return { pending: pending.map(withRejection), rejected, storage, unsent, removals: own?.removals ?? 0 };
+    return {
+      pending: pending.map(withRejection),
+      queued: this.outbox.queuedKeys,
+      rejected,
+      storage,
+      unsent,
+      removals: own?.removals ?? 0,
+    };
   }
 
   /** Opens the storage. `expected` is the number of commands that it had at the last visit. */

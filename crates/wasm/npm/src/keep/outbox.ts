@@ -141,6 +141,15 @@ export class Outbox {
     return [...new Map(all.map((shown) => [shown.key, shown])).values()];
   }
 
+  /** The keys of the commands that are predicted, and stored unless there is no working storage. */
+  get queuedKeys(): string[] {
+    const mustStore = this.#storage && !this.#storage.failure && !this.#storage.isEnded;
+    const isWaiting = (entry: QueuedCommand) =>
+      this.#early.has(entry) || entry.stop.signal.aborted || (mustStore && !entry.shown.isKept);
+    const waiting = new Set<OutboxEntry>(this.#queued.filter(isWaiting));
+    return [...this.#entries].filter((entry) => !waiting.has(entry)).map(({ shown }) => shown.key);
+  }
+
   get rejected(): RejectedCommand[] {
     return [...new Map([...this.#rejected, ...this.#unwritten]).values()];
   }
@@ -374,6 +383,7 @@ export class Outbox {
     this.#dispatchTimer = setTimeout(() => {
       this.#dispatchTimer = undefined;
       this.#dispatchSome();
+      this.#changed();
     });
   }
 
@@ -418,6 +428,7 @@ export class Outbox {
         code: error.code,
         reason: error.message,
         ...(error.field !== undefined && { field: error.field }),
+        ...(error.issues && { issues: error.issues }),
       });
       throw error;
     });

@@ -1,3 +1,4 @@
+import type { FieldIssue } from "../app/schema.js";
 import type { Command } from "../exports.js";
 
 /** A command as the application has sent it. */
@@ -35,6 +36,8 @@ export interface RejectedCommand extends Omit<PendingCommand, "isKept" | "reject
   readonly reason: string;
   /** The field of the data that is refused, with `command-invalid`. */
   readonly field?: string;
+  /** All problems of the data, if the node has listed them. */
+  readonly issues?: readonly FieldIssue[];
 }
 
 /** The state of the storage of `keep`. */
@@ -50,6 +53,8 @@ export interface StorageState {
 /** The commands and the storage of an engine. */
 export interface OfflineState {
   pending: readonly PendingCommand[];
+  /** The keys of the pending commands that wait for neither the page's deciders nor its storage. */
+  queued: readonly string[];
   rejected: readonly RejectedCommand[];
   storage: StorageState | undefined;
   /** The number of commands that the next visit has to find in the storage. */

@@ -5,7 +5,7 @@ import { textOf } from "../app/condition.js";
 import type { LiveRows } from "../live.js";
 import { type LiveResult, LOADING } from "./initial-rows.js";
 import { liveOf, type Source } from "./source.js";
-import type { Asked } from "./table.js";
+import type { Asked, OptionalQuery } from "./table.js";
 
 /** The values that `sql` puts into a text, and lists of them. */
 const VALUES = /(?:(?:'[^']*'|\(-[\d.e+-]+\)|\b\d[\d.e+-]*|\b(?:TRUE|FALSE|NULL)\b)[\s,]*)+/g;
@@ -29,7 +29,9 @@ function headOf(select: string): string {
 }
 
 /** Returns a text that is equal for queries whose rows have the same form. Only these stand in for each other. */
-export function shapeOf({ view, sql, dates = [] }: Asked & { dates?: readonly string[] }): string {
+export function shapeOf(query: OptionalQuery): string {
+  if (!query) return "";
+  const { view, sql, dates = [] }: Asked & { dates?: readonly string[] } = query;
   const select = textOf(sql);
   return JSON.stringify([view, typeof select === "string" && headOf(select), dates]);
 }
@@ -78,7 +80,7 @@ export class ChangingQuery {
     return this.#next?.rendered ?? LOADING;
   }
 
-  set(query: Asked): void {
+  set(query: OptionalQuery): void {
     const next = liveOf(this.#source, query);
     const shape = shapeOf(query);
     const candidate = this.#last ?? this.#next;

@@ -23,6 +23,9 @@ export type Called = "";
 export type OnlyInCalls<Query, Key extends string> = Query &
   (Record<Called, unknown> & Record<string, Uninferred<Key> & { view: string; subscribe: undefined }>)[Key];
 
+/** No query yet. Only calls can see it, by a type parameter of its own. */
+export type NoQuery<Key extends string> = OnlyInCalls<null | undefined, Key>;
+
 type Uninferred<Key> = [Key][Key extends unknown ? 0 : never];
 
 /** The query of a stand-in or a wrapper. */

@@ -45,6 +45,12 @@ export interface RowPage<Row = Record<string, Cell>> {
   stale?: number | undefined;
 }
 
+/** Throws `argument-invalid` if a call that reads once has no query. */
+export function requireQuery<Query>(query: Query): Query {
+  if (query) return query;
+  throw coded("argument-invalid", `expected a query, found ${query}: only \`live\` and the hooks wait for one`);
+}
+
 /** Returns the names and the SQL of aggregates. Throws `argument-invalid`. */
 export function aggregatesOf(aggregates: Readonly<Record<string, string>>): { names: string[]; text: string } {
   const texts = typeof aggregates === "object" ? Object.values(aggregates ?? {}) : [];

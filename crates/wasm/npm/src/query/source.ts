@@ -2,7 +2,7 @@
 
 import type { Connection } from "../host.js";
 import type { LiveQuery, LiveRows } from "../live.js";
-import type { Asked } from "./table.js";
+import type { OptionalQuery } from "./table.js";
 
 export interface Source {
   readonly connection: Connection | undefined;
@@ -52,6 +52,6 @@ export function connectionOf(source: Source): ConnectionState {
   return now;
 }
 
-export function liveOf<Row>(source: Source, query: Asked): LiveRows<Row> {
+export function liveOf<Row>(source: Source, query: OptionalQuery): LiveRows<Row> {
   return source.live(query as never) as LiveRows<Row>;
 }

@@ -22,6 +22,9 @@ export interface Asked {
   count?: boolean | undefined;
 }
 
+/** A query, or none while a page waits for one of its values. */
+export type OptionalQuery = Asked | null | undefined;
+
 /** Returns a text that is equal for equal queries. */
 export function keyOf({ view, sql, where, orderBy, offset, limit, count }: Asked): string {
   // The keys of rows that an earlier release cached or rendered have only the first four parts.

@@ -5,8 +5,9 @@ import type { AnyRow, AppTypes, Checked, Found } from "../app/typing.js";
 import { coded } from "../border.js";
 import type { Connection } from "../host.js";
 import { Listeners } from "../listeners.js";
-import { type LiveQuery, LiveRows } from "../live.js";
+import { type LiveQuery, LiveRows, waitingQuery } from "../live.js";
 import { type InitialRows, initialRowsOf, type SavedRows } from "../query/initial-rows.js";
+import type { Called, NoQuery } from "../query/overloads.js";
 import type { RowQuery } from "../query/query.js";
 import { keyOf } from "../query/table.js";
 import type { Watch } from "../watched.js";
@@ -59,7 +60,7 @@ export class Rows<Types extends AppTypes = any> {
   readonly subscribe = (listener: () => void): (() => void) => this.#listeners.add(listener);
 
   /**
-   * Returns the rows of a query, which follow the node until its `close` is called.
+   * Returns the rows of a query, which follow the node until its `close` is called. For `null`, they stay loading.
    *
    * Throws `closed`, and `argument-invalid` for a `SELECT`.
    */
@@ -68,9 +69,12 @@ export class Rows<Types extends AppTypes = any> {
     Name extends string = string,
     Dates extends string = string,
     Order extends string = string,
-  >(query: Checked<Types, Row, Name, Dates, Order>): LiveQuery<Found<Types, Row, Name, Dates>>;
-  live<Row extends object>({ dates = [], ...query }: RowQuery<Row, Condition>): LiveQuery<Row> {
+    Key extends string = Called,
+  >(query: Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>): LiveQuery<Found<Types, Row, Name, Dates>>;
+  live<Row extends object>(given: RowQuery<Row, Condition> | null | undefined): LiveQuery<Row> {
     if (this.#connection?.status === "closed") throw coded("closed", "these Rows were closed");
+    if (!given) return waitingQuery();
+    const { dates = [], ...query } = given;
     checkView(query);
     const key = keyOf(query);
     const rendered = this.#rendered.get(key);

@@ -118,8 +118,8 @@ export class TestNode {
     };
     const response = await fetch(this.url + path, { ...init, headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
     if (response.ok) return response.text();
-    const { code, detail, field } = await response.json();
-    throw Object.assign(coded(code, detail), field !== undefined && { field });
+    const { code, detail, field, issues } = await response.json();
+    throw Object.assign(coded(code, detail), field !== undefined && { field }, issues && { issues });
   }
 
   async close(): Promise<void> {

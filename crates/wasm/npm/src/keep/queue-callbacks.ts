@@ -1,0 +1,42 @@
+// Calls the option `onQueued` of `send`.
+
+import type { OfflineState } from "./state.js";
+
+interface WaitingCallback {
+  key: string;
+  onQueued: () => void;
+  /** True once the page's decider has rejected the command. Only the server can accept it then. */
+  isRejected?: boolean;
+}
+
+export class QueueCallbacks {
+  #waiting = new Set<WaitingCallback>();
+
+  /** Returns the result of a command. Before a success, `onQueued` is called in any case. */
+  async during<Result>(result: Promise<Result>, key: string, onQueued: () => void): Promise<Result> {
+    const callback = { key, onQueued };
+    this.#waiting.add(callback);
+    try {
+      const value = await result;
+      this.#call(callback);
+      return value;
+    } finally {
+      this.#waiting.delete(callback);
+    }
+  }
+
+  take({ pending, queued }: OfflineState): void {
+    if (this.#waiting.size === 0) return;
+    const rejectedKeys = new Set(pending.filter(({ rejection }) => rejection !== undefined).map(({ key }) => key));
+    const queuedKeys = new Set(queued);
+    for (const callback of this.#waiting) {
+      callback.isRejected ||= rejectedKeys.has(callback.key);
+      if (!callback.isRejected && queuedKeys.has(callback.key)) this.#call(callback);
+    }
+  }
+
+  #call(callback: WaitingCallback): void {
+    // Its exception must not look like a failure of the command.
+    if (this.#waiting.delete(callback)) queueMicrotask(callback.onQueued);
+  }
+}
