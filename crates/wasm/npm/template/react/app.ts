@@ -17,6 +17,7 @@ export default defineApp({
       // An erased post has no title any more.
       sql: `SELECT subject, title, body, author, published_at FROM posts
             WHERE published_at IS NOT NULL AND title IS NOT NULL`,
+      indexes: ["published_at"],
       public: true, // anybody may read these rows, and nothing else
     },
   },

@@ -35,10 +35,10 @@ export default function MyPosts({ login }: { login: Login }) {
 function SyncStatus({ db }: { db: Client }) {
   const { status, problem, pending } = useConnection(db);
   const rejected = useSyncExternalStore(db.subscribe, () => db.rejected);
-  const connection = status === "live" ? "Connected" : problem ? "Not connected" : "Connecting…";
+  const connection = status === "live" ? "Connected" : problem ? `Not connected: ${problem}` : "Connecting…";
   return (
     <>
-      <p role="status" className="note" title={problem}>
+      <p role="status" className="note">
         {connection} · {pending > 0 ? `${pending} unsent` : "all saved"}
       </p>
       {rejected.map(({ key, reason }) => (

@@ -23,7 +23,7 @@ export function PublicPosts() {
           <h2>{post.title}</h2>
           <p>{post.body}</p>
           <footer className="note">
-            {post.author} · {post.published_at?.toLocaleDateString(undefined, { dateStyle: "long" })}
+            {post.author} · {post.published_at.toLocaleDateString(undefined, { dateStyle: "long" })}
           </footer>
         </article>
       ))}
