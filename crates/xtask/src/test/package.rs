@@ -59,6 +59,8 @@ const SLOW_FILES: &[&str] = &[
     "roads",
     "dev",
     "init",
+    "starter/templates",
+    "starter/recipes",
     "keep/folder",
     "keep/commands",
     "keep/chromium",

@@ -4,7 +4,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { extname, join } from "node:path";
 import { createInterface } from "node:readline";
@@ -13,6 +13,8 @@ import { gzipSync } from "node:zlib";
 
 import { chromium } from "playwright-core";
 
+import { EVERVIEW, Project } from "../project.mjs";
+import { openBrowser, recipeFiles, shows } from "../starter/browser.mjs";
 import { tokenOf, tracker } from "../tracker.mjs";
 
 const here = import.meta.dirname;
@@ -351,6 +353,38 @@ for (const bundler of sample(["webpack", "turbopack"])) {
     assert.ok(!/lanes"?:\[\{/.test(code));
   });
 }
+
+test("Next.js renders the manual's recipe on the server, and keeps its rows live", async (context) => {
+  const starter = new Project(context);
+  starter.run([EVERVIEW, "init", "--react", "--no-install"]);
+  const node = await starter.start([EVERVIEW, "dev", "--port", "0"]).says(/dashboard are at (\S+)\n/);
+  const cwd = project("next-recipe", "next");
+  for (const name of ["app/api", "app/page.js"]) rmSync(join(cwd, name), { recursive: true });
+  for (const name of ["app.ts", "everview-types.ts"]) writeFileSync(join(cwd, name), starter.read(name));
+  for (const [name, text] of recipeFiles()) if (name.startsWith("app/")) writeFileSync(join(cwd, name), text);
+  mkdirSync(join(cwd, "node_modules"));
+  symlinkSync(join(here, "node_modules/typescript5"), join(cwd, "node_modules/typescript"), "junction");
+  symlinkSync(join(here, "../../node_modules/valibot"), join(cwd, "node_modules/valibot"), "junction");
+  const next = join(here, "node_modules/next/dist/bin/next");
+  const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", NODE_ENV: "production", NEXT_PUBLIC_EVERVIEW: node };
+  execFileSync(process.execPath, [next, "build"], { cwd, env, stdio: "pipe", encoding: "utf8" });
+  const server = spawn(process.execPath, [next, "start", "--port", "0", "--hostname", "localhost"], { cwd, env });
+  context.after(() => server.kill());
+  const url = await addressIn(server.stdout);
+  async function publish(title) {
+    for (const [type, data] of [["Draft", { title, body: "a" }], ["Publish", {}]]) {
+      await fetch(`${node}/commands/${type}?stream=post-${title}`, { method: "POST", body: JSON.stringify(data) });
+    }
+  }
+
+  await publish("first");
+  assert.match(await (await fetch(url)).text(), /<article>first<\/article>/);
+  const { visit, warnings } = await openBrowser(context);
+  const visitor = await visit(url);
+  await publish("second");
+  await shows(visitor, "article", ["second", "first"]);
+  assert.deepEqual(warnings, []);
+});
 
 const resolutions = [
   ["typescript5", "esnext", "node10"],
