@@ -39,7 +39,7 @@ const VIEWS = {
   replies: { key: "id", on: { Replied: { set: { post: "data.post", text: "data.text" } } } },
   tagged: { key: ["item", "data.note"], each: "data.tags", on: { Posted: { max: { place: "item_index" } } } },
   cards: { key: "subject", on: { Paid: { when: "data.by = 'card'", set: { last: "data.last" } } } },
-  onion: { key: "subject", on: { Closed: { set: { x: "json_object('a', json(x), 'b', json(x))" } } } },
+  onion: { key: "subject", on: { Closed: { set: { x: "json_array(json(x))" } } } },
 };
 
 const REPLIES = "FROM replies r WHERE r.post = p.subject";
