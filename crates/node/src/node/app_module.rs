@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use everview_protocol::definitions::DefinitionsError;
+use everview_protocol::definitions::{DefinitionsError, module_errors};
 use everview_protocol::release::check_keeps_rules;
 
 use super::{Node, ReplaceError};
@@ -10,6 +10,17 @@ use crate::log::metadata::{head_metadata, module_of};
 use crate::rules::{AppDescription, AppModule, RulesError};
 use crate::views::NodeStopped;
 use crate::writer::WriteError;
+
+impl ReplaceError {
+    /// Rewords an error for the author of the module from which the definitions `text` were generated.
+    pub(crate) fn in_module(self, text: &str) -> Self {
+        match self {
+            Self::Parse(error) => module_errors::of_reading(text, error).into(),
+            Self::Define(error) => module_errors::of_defining(text, &error).into(),
+            other => other,
+        }
+    }
+}
 
 impl Node {
     /// Checks a module and stores it. Returns the definitions that put it to use.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use everview_protocol::definitions::{self, DefinitionsError};
+use everview_protocol::definitions::{self, module_errors};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -49,13 +49,9 @@ impl AppDescription {
             .map_err(|error| failed(error.to_string()))?;
         parts.insert("app".into(), module.hash.clone().into());
         let text = format!("{:#}\n", Value::Object(parts));
-        match definitions::parse(&text) {
-            Ok(_) => description.definitions = text,
-            Err(DefinitionsError::Shape { line, problem, .. }) => {
-                return Err(failed(format!("{}: {problem}", path_at(&text, line))));
-            }
-            Err(error) => return Err(failed(error.to_string())),
-        }
+        definitions::parse(&text)
+            .map_err(|error| failed(module_errors::of_reading(&text, error).to_string()))?;
+        description.definitions = text;
         Ok(description)
     }
 
@@ -99,19 +95,4 @@ impl AppDescription {
         let name = &command.name;
         Err(RulesError::Failed(format!("{place}: the node decides `{name}` in Rust already")))
     }
-}
-
-/// Returns the names that lead to a line of indented JSON, since its number would mean nothing.
-fn path_at(text: &str, line: usize) -> String {
-    let mut names = Vec::new();
-    let mut depth = usize::MAX;
-    for line in text.lines().take(line).collect::<Vec<_>>().into_iter().rev() {
-        let indent = line.len() - line.trim_start().len();
-        if indent < depth {
-            depth = indent;
-            names.extend(line.trim_start().split_once("\": ").map(|(name, _)| &name[1..]));
-        }
-    }
-    names.reverse();
-    names.join(".")
 }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use everview_core::{Definitions, Domain, Engine, Limits};
+use everview_protocol::definitions::module_errors;
 
 use super::ServeError;
 use crate::node::DefinitionsText;
@@ -57,8 +58,23 @@ pub(super) fn checking_reactions(
     let text = definitions.text().to_owned();
     let settings = settings.clone();
     Box::new(move || {
-        let engine = make_engine()?;
+        let engine = make_engine().map_err(|error| as_written(error, &text))?;
         let checked = reactions::check(&text, &settings, &engine);
-        checked.map(|()| engine).map_err(|error| ServeError::Definitions { file, error })
+        checked.map_err(|error| as_written(ServeError::Definitions { file, error }, &text))?;
+        Ok(engine)
     })
+}
+
+/// Rewords an error in the definitions `text`, if they were generated from a module.
+fn as_written(error: ServeError, text: &str) -> ServeError {
+    match error {
+        _ if !module_errors::is_generated(text) => error,
+        ServeError::Define { file, error } => {
+            ServeError::Definitions { file, error: module_errors::of_defining(text, &error) }
+        }
+        ServeError::Definitions { file, error } => {
+            ServeError::Definitions { file, error: module_errors::of_reading(text, error) }
+        }
+        other => other,
+    }
 }

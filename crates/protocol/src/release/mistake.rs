@@ -9,7 +9,7 @@ use everview_core::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::{self, DefinitionsError, NO_APP, app_of};
+use crate::definitions::{self, DefinitionsError, NO_APP, app_of, module_errors};
 use crate::proposal::fields;
 
 /// A message about a place in the text of definitions.
@@ -59,6 +59,10 @@ impl Mistake {
         let DefineProblem::Sql(sql) = problem else {
             return Self::at(text, &path, None, error.to_string());
         };
+        if module_errors::is_generated(text) {
+            let message = module_errors::of_defining(text, error).to_string();
+            return Self::at(text, &path, Some(sql.offset), message);
+        }
         let meant = match (&sql.problem, log) {
             (SqlProblem::UnknownColumn { name, .. }, Some(log)) if place != "sql" => {
                 let mut paths = fields(log).into_iter().flat_map(|known| known.fields);

@@ -200,7 +200,8 @@ pub(crate) async fn replace_app(
     let app = module.hash.clone();
     let replacing = async move {
         let definitions = services.node.prepare_app(module).await?;
-        replace(services, definitions, publication).await
+        let replaced = replace(services, definitions.clone(), publication).await;
+        replaced.map_err(|error| error.in_module(&definitions))
     };
     let body = Replacement { app: Some(app), ..to_its_end(replacing).await?? };
     Ok((StatusCode::ACCEPTED, axum::Json(body)))
