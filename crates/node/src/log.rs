@@ -22,6 +22,7 @@
 //!   not reach them. The duplicate is refused erasures instead, since an erasure that destroys no
 //!   secret must not be reported as done.
 
+mod borrowing_reader;
 mod erasable;
 mod error;
 mod folder_permissions;

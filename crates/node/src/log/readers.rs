@@ -1,15 +1,14 @@
 //! The readers of the log that requests share.
 
-use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use everview_core::{EventParser, Position};
 use everview_protocol::wire::StreamFinder;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 
+use super::borrowing_reader::{BorrowingReader, ReaderLender};
 use super::{LogError, LogReader, Record};
 
 /// How many events are read from the log at a time.
@@ -187,57 +186,52 @@ impl ReaderPool {
         self,
         task: impl FnOnce(&mut dyn LogReader) -> Result<T, LogError> + Send + 'static,
     ) -> Result<T, LogError> {
-        let Self { free, permits, damage } = self;
-        let permit = permits.acquire_owned().await.map_err(|it| LogError::Other(it.into()))?;
-        let read = move || {
-            // The request may be cancelled meanwhile. The reader is still in use then, so the permit
-            // stays here.
-            let _permit = permit;
-            let free = || free.lock().unwrap_or_else(PoisonError::into_inner);
-            let taken = free().pop();
-            let mut reader = taken.ok_or_else(|| LogError::Other("no reader is left".into()))?;
-            let records = task(&mut *reader);
-            if let Err(error @ (LogError::Damaged { .. } | LogError::Corrupt { .. })) = &records {
-                damage.get_or_init(|| error.to_string());
-            }
-            free().push(reader);
-            records
-        };
+        let permit = self.clone().permit().await?;
+        // The request may be cancelled meanwhile. The reader is still in use then, so the permit goes with it.
+        let read = move || self.with_free_reader(permit, task);
         tokio::task::spawn_blocking(read).await.map_err(|error| LogError::Other(error.into()))?
+    }
+
+    async fn permit(self) -> Result<OwnedSemaphorePermit, LogError> {
+        self.permits.acquire_owned().await.map_err(|error| LogError::Other(error.into()))
+    }
+
+    fn with_free_reader<T>(
+        &self,
+        _permit: OwnedSemaphorePermit,
+        task: impl FnOnce(&mut dyn LogReader) -> Result<T, LogError>,
+    ) -> Result<T, LogError> {
+        let free = || self.free.lock().unwrap_or_else(PoisonError::into_inner);
+        let taken = free().pop();
+        let mut reader = taken.ok_or_else(|| LogError::Other("no reader is left".into()))?;
+        let records = task(&mut *reader);
+        if let Err(error @ (LogError::Damaged { .. } | LogError::Corrupt { .. })) = &records {
+            self.damage.get_or_init(|| error.to_string());
+        }
+        free().push(reader);
+        records
+    }
+
+    pub(crate) fn blocking(&self) -> BlockingReader {
+        BorrowingReader(self.clone())
     }
 }
 
 /// A reader for a thread that may block. It borrows one of the shared readers for each call.
-#[derive(Debug)]
-pub(crate) struct BlockingReader(pub(crate) ReaderPool, pub(crate) Handle);
+pub(crate) type BlockingReader = BorrowingReader<ReaderPool>;
 
-impl LogReader for BlockingReader {
-    fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
-        self.1.block_on(self.0.read(after, most))
-    }
-
-    fn stream(
-        &mut self,
-        stream: &str,
-        after: Position,
-        most: usize,
-    ) -> Result<Vec<Record>, LogError> {
-        let stream = stream.to_owned();
-        self.1.block_on(self.0.lend(move |reader| reader.stream(&stream, after, most)))
-    }
-
-    fn verify(&mut self) -> Result<(), LogError> {
-        self.1.block_on(self.0.lend(|reader| reader.verify()))
-    }
-
-    fn back_up(&mut self, file: &Path) -> Result<(), LogError> {
-        let file = file.to_owned();
-        self.1.block_on(self.0.lend(move |reader| reader.back_up(&file)))
+impl ReaderLender for ReaderPool {
+    fn with_reader<T>(
+        &self,
+        task: impl FnOnce(&mut dyn LogReader) -> Result<T, LogError>,
+    ) -> Result<T, LogError> {
+        self.with_free_reader(futures_executor::block_on(self.clone().permit())?, task)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
     use std::pin::pin;
     use std::sync::mpsc::{Receiver, Sender, channel};
     use std::time::Duration;

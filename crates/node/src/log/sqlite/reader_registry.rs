@@ -6,11 +6,10 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockWriteGuard, Weak};
 
-use everview_core::Position;
-
 use super::file;
 use super::reader::{SharedReadState, SqliteReader};
-use crate::log::{LogError, LogReader, Record};
+use crate::log::borrowing_reader::{BorrowingReader, ReaderLender};
+use crate::log::{LogError, LogReader};
 
 /// None while the connection is closed.
 type ReaderConnection = Mutex<Option<SqliteReader>>;
@@ -34,8 +33,8 @@ impl ReaderRegistry {
         connections.retain(|connection| 0 < connection.strong_count());
         connections.push(Arc::downgrade(&reader.connection));
         drop(connections);
-        reader.run(|_| Ok(()))?;
-        Ok(Box::new(reader))
+        reader.with_reader(|_| Ok(()))?;
+        Ok(Box::new(BorrowingReader(reader)))
     }
 
     /// Closes all connections until the guard is dropped. The readers then go on with the state in the guard.
@@ -58,10 +57,10 @@ struct RegisteredReader {
     connection: Arc<ReaderConnection>,
 }
 
-impl RegisteredReader {
-    fn run<T>(
+impl ReaderLender for RegisteredReader {
+    fn with_reader<T>(
         &self,
-        task: impl FnOnce(&mut SqliteReader) -> Result<T, LogError>,
+        task: impl FnOnce(&mut dyn LogReader) -> Result<T, LogError>,
     ) -> Result<T, LogError> {
         let shared = self.registry.shared.read().unwrap_or_else(PoisonError::into_inner);
         let mut reader = lock(&self.connection);
@@ -70,44 +69,5 @@ impl RegisteredReader {
         }
         let connection = file::open_to_read(&self.registry.file)?;
         task(reader.insert(SqliteReader { connection, shared: Arc::clone(&shared) }))
-    }
-}
-
-impl LogReader for RegisteredReader {
-    fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
-        self.run(|reader| reader.read(after, most))
-    }
-
-    fn stream(
-        &mut self,
-        stream: &str,
-        after: Position,
-        most: usize,
-    ) -> Result<Vec<Record>, LogError> {
-        self.run(|reader| reader.stream(stream, after, most))
-    }
-
-    fn stream_after(&mut self, stream: &str, version: u64) -> Result<Vec<Record>, LogError> {
-        self.run(|reader| reader.stream_after(stream, version))
-    }
-
-    fn last_of_stream(&mut self, stream: &str) -> Result<Option<Record>, LogError> {
-        self.run(|reader| reader.last_of_stream(stream))
-    }
-
-    fn positions(
-        &mut self,
-        stream: &str,
-        range: (Position, Position),
-    ) -> Result<Vec<Position>, LogError> {
-        self.run(|reader| reader.positions(stream, range))
-    }
-
-    fn verify(&mut self) -> Result<(), LogError> {
-        self.run(SqliteReader::verify)
-    }
-
-    fn back_up(&mut self, file: &Path) -> Result<(), LogError> {
-        self.run(|reader| reader.back_up(file))
     }
 }

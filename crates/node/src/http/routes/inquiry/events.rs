@@ -11,7 +11,6 @@ use everview_protocol::inquiry::question::{Finding, MOST_ASKED, Question};
 use everview_protocol::proposal::fields;
 use everview_protocol::session::{EventDetail, Filter, Onsets};
 use everview_protocol::wire::Merger;
-use tokio::runtime::Handle;
 
 use super::unanswerable;
 use crate::http::Problem;
@@ -54,7 +53,7 @@ pub(super) async fn answer(node: &Arc<Node>, question: Question) -> Result<Findi
         Err(head) => head,
     };
     // It borrows a reader for each read, so followers get their turns.
-    let reader = BlockingReader(node.readers.clone(), Handle::current());
+    let reader = node.readers.blocking();
     let stored = move || NodeEvents::Stored(reader, head, Box::default()).answer(question);
     tokio::task::spawn_blocking(stored).await.map_err(|_| NodeStopped)?
 }
