@@ -3,9 +3,10 @@
 //! Beside a running node, it does all but the last step, and leaves its plan in the target. A second run after the
 //! node's stop has only the events since then to add.
 
-use std::fs;
+use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::{fs, io};
 
 use everview_core::{Definitions, Engine, Position, Timestamp};
 use everview_protocol::definitions;
@@ -17,6 +18,7 @@ use crate::feed::cursor_at;
 use crate::log::compaction::{NewLog, OldLog, WORK_FOLDER, lock_folder};
 use crate::log::metadata::{RestoreRecord, metadata_key};
 use crate::log::{COPY, EventLog as _, LogError, MovedReceipt, SourceLog, SqliteLog};
+use crate::platform::logging;
 use crate::platform::os::FileLock;
 use crate::views::{MemoryBudget, NextViews, ViewArchive, ViewsHandle};
 
@@ -196,11 +198,17 @@ impl FreshRun {
         };
         let written = write();
         drop(views);
-        // A panic there has ended one of the steps above.
-        let _ = thread.join();
-        if written.is_err() {
-            // The error matters more than leftover files. The empty folder keeps a node from starting there.
-            let _ = fs::remove_dir_all(&work).and_then(|()| fs::create_dir(&work));
+        // The steps above would report a panic of the views only as a stop.
+        thread.join().unwrap_or_else(|panic| resume_unwind(panic));
+        // The empty folder keeps a node from starting there.
+        if written.is_err()
+            && let Err(error) = fs::remove_dir_all(&work).and_then(|()| fs::create_dir(&work))
+            && error.kind() != io::ErrorKind::NotFound
+        {
+            logging::warn!(
+                "{} cannot be emptied: {error}. Delete it, and serve the old log",
+                work.display()
+            );
         }
         written
     }

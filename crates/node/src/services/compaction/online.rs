@@ -20,7 +20,7 @@ use crate::log::compaction::{NewLog, OldLog, WORK_FOLDER, remove_old_archives, r
 use crate::node::{AuditAction, Node};
 use crate::platform::logging;
 use crate::services::Services;
-use crate::views::NextViews;
+use crate::views::{NextViews, NodeStopped};
 
 /// How often a compaction starts over because it is outdated.
 const MAX_STARTS: usize = 3;
@@ -230,8 +230,8 @@ impl Services {
     }
 
     async fn remove_leftovers(&self, folder: &Path) {
-        // The views thread has closed the files of the next views after this.
-        let _ = self.node.views.release_memory().await;
+        // The views thread has closed the files of the next views once it responds, or has stopped.
+        let (Ok(()) | Err(NodeStopped)) = self.node.views.release_memory().await;
         let folder = folder.to_owned();
         if let Err(error) = blocking(move || Ok(remove_unfinished(&folder)?)).await {
             logging::warn!("the files of a compaction stay until the next start: {error}");

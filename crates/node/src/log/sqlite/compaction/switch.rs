@@ -17,6 +17,7 @@ use crate::log::sqlite::checkpointer::Checkpointer;
 use crate::log::sqlite::file;
 use crate::log::sqlite::watermark::{LatestWrite, Watermark};
 use crate::log::{LAST_READ, LogError, SqliteLog, StoredDefinitions};
+use crate::platform::logging;
 use crate::platform::os::{FileLock, create_folder_for_owner, naming};
 
 const ARCHIVES: &str = "archives";
@@ -152,9 +153,10 @@ pub(crate) fn remove_unfinished(folder: &Path) -> Result<(), LogError> {
 pub(crate) fn remove_old_archives(folder: &Path, kept: usize) -> io::Result<()> {
     for number in archive_numbers(folder)?.into_iter().rev().skip(kept) {
         let archive = folder.join(ARCHIVES).join(number.to_string());
-        // Somebody may be serving it.
-        if file::lock(&archive).is_ok() {
-            fs::remove_dir_all(&archive).map_err(naming(&archive))?;
+        // Somebody may be serving it. The lock ends first, since Windows removes no open file.
+        match file::lock(&archive).map(drop) {
+            Ok(()) => fs::remove_dir_all(&archive).map_err(naming(&archive))?,
+            Err(error) => logging::warn!("an old archive stays until the next compaction: {error}"),
         }
     }
     Ok(())
