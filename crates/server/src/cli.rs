@@ -100,6 +100,8 @@ pub fn main_with(extend: fn(Server) -> Server) -> ExitCode {
     #[cfg(target_os = "linux")]
     if !matches!(&command, Command::Replay(options) if options.is_large()) {
         let _ = rustix::thread::disable_transparent_huge_pages(true);
+        // To keep huge pages whole, the allocator would return memory only in blocks of 2 MiB that are entirely free.
+        mimalloc::option_set_enabled(mimalloc::sys::mi_option_allow_thp, false);
     }
     let result = match command {
         Command::Serve(options) => return serve::run(*options, &settings, extend),
