@@ -300,6 +300,38 @@ test("an erasure reaches the archive of a dropped stream, after a restore and an
   assert.deepEqual(readable, ["ticket-left", "ticket-left"]);
 });
 
+test("after the keys are retired, an erasure still reaches the archive of a dropped stream", async (context) => {
+  const node = await desk(context, { isEncrypted: true });
+  const erase = async (name) => (await node.ask(`/streams/ticket-${name}`, { method: "DELETE" })).status;
+  const oldKeys = node.keys[1];
+  const newKeys = `${oldKeys}.new`;
+  const moved = `${node.data}.moved`;
+  const move = () => run("import", node.data, "--from-keys", oldKeys, "--log-keys", newKeys, "--data", moved);
+  await post(
+    node,
+    event("Opened", "ticket-kept"),
+    ...["between", "after", "left"].flatMap((it) => finished(`ticket-${it}`)),
+  );
+  const { archive } = await compact(node);
+  everview("log-key", newKeys, "--retire", oldKeys);
+  assert.match(move().stderr, /delete any other file or store of secrets/);
+  await erase("between");
+  await node.kill();
+  assert.equal(move().status, 0);
+  node.command[node.command.indexOf(oldKeys)] = newKeys;
+  await serve(node, moved);
+
+  assert.deepEqual(await Promise.all(["between", "after", "kept"].map(erase)), [410, 200, 200]);
+
+  cpSync(`${newKeys}.subjects`, `${oldKeys}.subjects`);
+  node.command[node.command.indexOf(newKeys)] = oldKeys;
+  await serve(node, archive);
+  assert.deepEqual(
+    (await subjectsOf(node)).filter((name) => name[0] !== "$"),
+    ["ticket-left", "ticket-left"],
+  );
+});
+
 test("a schedule with only an age leaves each row of a table its last event, under writes and kills", async (context) => {
   const team = await new Team().open(
     context,

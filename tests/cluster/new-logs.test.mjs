@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -11,7 +11,7 @@ import { pathToFileURL } from "node:url";
 import { listen } from "../../crates/wasm/npm/test/network.mjs";
 import { Cluster, everview } from "./cluster.mjs";
 import { until } from "./machine.mjs";
-import { JetStream, Postgres } from "./stores.mjs";
+import { Disk, JetStream, Postgres } from "./stores.mjs";
 import { token, writeAccess } from "./users.mjs";
 
 const { connect, init } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);
@@ -126,7 +126,7 @@ class Desk extends Cluster {
     const { store, folder, keys } = this;
     const urls = { OLD: store.url(store.ports), NEW: store.urlOf("next"), ACME: store.urlOf("acme") };
     const script = `everview() { "$EVERVIEW" "$@" ${keys.join(" ")}; }\n${line}`;
-    const options = { cwd: folder, env: { ...process.env, ...urls, ...variables } };
+    const options = { cwd: folder, timeout: 120_000, env: { ...process.env, ...urls, ...variables } };
     return new Promise((resolve) => {
       execFile("sh", ["-ec", script], options, (error, _, stderr) => resolve({ code: error?.code ?? 0, stderr }));
     });
@@ -136,6 +136,7 @@ class Desk extends Cluster {
     const { code, stderr } = await this.shell(...command);
     assert.equal(code, expected, stderr);
     assert.match(stderr, pattern);
+    return stderr;
   }
 
   /** Starts a stopped node on another log and folder. */
@@ -177,6 +178,14 @@ async function compactCluster(context, store, isEncrypted) {
   await desk.expect(2, /may lack the last entries/, 'everview compact B --data alone --before "1 day"');
   await desk.expect(2, /is in use/, command, { NEW: store.url(store.ports) });
   await desk.expect(0, /drops 50 whole streams/, command);
+  // These copies are behind the fence, at it, and empty.
+  for (const folder of ["A", "B", "C"]) {
+    await desk.expect(
+      1,
+      /a compaction has replaced it/,
+      `everview serve --log "$OLD" --data ${folder} --listen 127.0.0.1:0`,
+    );
+  }
   await Promise.all([desk.serve(first, "next", "empty"), desk.serve(second, "next", "data.new")]);
 
   for (const node of desk.nodes) {
@@ -194,6 +203,51 @@ async function compactCluster(context, store, isEncrypted) {
   assert.equal((await first.append("secret", "again", {})).status, 410);
   assert.equal((await first.ask("/streams/ticket-b", { method: "DELETE" })).status, 200);
   assert.deepEqual(await streamsOf(second), ["acme", "bolt", "ticket-a", "ticket-late"]);
+}
+
+async function eraseInArchive(context, store) {
+  const desk = await new Desk().open(context, store, true);
+  const [first, second] = desk.nodes;
+  const erase = async (name) => (await first.ask(`/streams/ticket-${name}`, { method: "DELETE" })).status;
+  const stop = async () => {
+    await desk.agree();
+    await Promise.all(desk.nodes.map((node) => node.kill("SIGTERM")));
+  };
+  const dropped = ["reused", "early", "late", "left"].map((name) => ["Closed", `ticket-${name}`]);
+  await write(first, ["Opened", "ticket-kept", ticket("acme")], ...dropped);
+  await jobsOf(second, 2);
+  await stop();
+  const said = await desk.expect(0, /drops 4 whole streams/, documented("compaction.md"));
+  assert.match(said, /erasures do not reach the secrets in the old store.*--secrets data.new.copy.subjects/s);
+  everview("backup", join(desk.folder, "archive"), "--data", join(desk.folder, "B"));
+  for (const old of ["A", "B"]) rmSync(join(desk.folder, old), { recursive: true });
+  await Promise.all([desk.serve(first, "next", "empty"), desk.serve(second, "next", "data.new")]);
+
+  // A new stream must not get the slot of a dropped one. A returning one gets its own, out of order.
+  await write(first, ["Opened", "ticket-new", ticket("acme")], ["Opened", "ticket-reused", ticket("acme")]);
+  assert.deepEqual([await erase("early"), await erase("new"), await erase("unknown")], [200, 200, 404]);
+  await stop();
+  await desk.expect(
+    0,
+    /start the nodes/,
+    'everview compact empty --log "$NEW" --data third --to-log "$ACME" --before "1 day"',
+  );
+  await Promise.all([desk.serve(first, "acme", "third"), desk.serve(second, "acme", "fourth")]);
+  assert.deepEqual(await Promise.all(["early", "late", "reused", "kept"].map(erase)), [410, 200, 200, 200]);
+  assert.equal((await second.append("ticket-early", "again", {})).status, 410);
+  await stop();
+
+  await desk.expect(
+    0,
+    /events/,
+    "everview import archive --secrets fourth/copy/subjects --data past --log-subjects past.subjects",
+  );
+  const past = new Cluster();
+  context.after(() => past.end());
+  renameSync(join(desk.folder, "past"), join(past.folder, "A"));
+  const options = [...desk.keys, "--log-subjects", join(desk.folder, "past.subjects")];
+  await past.start(new Disk(), { count: 1, rate: 0, options });
+  assert.deepEqual(await streamsOf(past.nodes[0]), ["acme", "bolt", "ticket-a", "ticket-left"]);
 }
 
 async function moveGroup(context, store, isEncrypted) {
@@ -231,6 +285,8 @@ async function moveGroup(context, store, isEncrypted) {
 
 describe("new logs", { concurrency: 3 }, () => {
   for (const [index, [name, createStore]] of Object.entries(STORES).entries()) {
+    test(`${name}: erasures reach the archive, also after a second compaction`, (context) =>
+      eraseInArchive(context, createStore()));
     // The quick form has each procedure on both stores, and encrypted on one of them.
     for (const isEncrypted of [false, true]) {
       const title = `${name}, ${isEncrypted ? "encrypted" : "plain"}`;
@@ -245,6 +301,41 @@ describe("new logs", { concurrency: 3 }, () => {
       }
     }
   }
+
+  test("a node that was frozen during a compaction takes no write, and an import is the way back", async (context) => {
+    const desk = await new Desk().open(context, STORES.PostgreSQL(), false);
+    const [first, second] = desk.nodes;
+    await second.kill("SIGTERM");
+    process.kill(first.pid, "SIGSTOP");
+    await desk
+      .expect(0, /start the nodes/, documented("compaction.md"))
+      .finally(() => process.kill(first.pid, "SIGCONT"));
+
+    assert.ok(500 <= (await first.append("late", "late", {})).status);
+    await until("it says why", async () => /a compaction has replaced it/.test((await first.ask("/readyz")).text));
+
+    await first.kill();
+    await desk.expect(0, /events/, 'everview import B --log "$ACME"');
+    await desk.serve(first, "acme", "back");
+    await write(first, ["Noted", "again"]);
+    assert.deepEqual(await streamsOf(first), ["acme", "again", "bolt", "ticket-a"]);
+  });
+
+  test("the manual's forwarding of Kafka records stores each one once", async (context) => {
+    const [node] = (await new Desk().open(context, STORES.JetStream(), false)).nodes;
+    const page = readFileSync(join(import.meta.dirname, "../../docs/operate/tenants.md"), "utf8");
+    const recipe = new Function("urlOf", "writerKey", `return ${page.match(/^async function forward.*?^}/ms)[0]}`);
+    const forward = recipe((tenant) => ({ acme: node.url })[tenant], token("kafka", { role: "writer" }));
+    // This stands in for a consumer library. Those for Node.js give keys and values as buffers.
+    const value = Buffer.from(JSON.stringify({ tenant: "acme", type: "Opened", data: ticket("acme") }));
+    const record = (offset, key) => ({ topic: "desk", partition: 0, offset, key: Buffer.from(key), value });
+
+    for (const offset of ["0", "1", "0", "1", "2"]) await forward(record(offset, "ticket-k"));
+
+    const { text } = await node.ask("/streams/ticket-k/events");
+    assert.deepEqual(text.match(/desk\/0\/\d/g), ["desk/0/0", "desk/0/1", "desk/0/2"]);
+    await assert.rejects(forward(record("3", "$audit")), /\$audit/);
+  });
 
   test("a write to the old log after an interrupted run is not lost in silence", async (context) => {
     const store = STORES.JetStream();

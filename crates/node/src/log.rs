@@ -50,6 +50,8 @@ pub(crate) use readers::{BlockingReader, ReaderPool};
 #[doc(hidden)]
 pub use sqlite::DefinitionsMismatch;
 #[doc(hidden)]
+pub use sqlite::DroppedStream;
+#[doc(hidden)]
 pub use sqlite::FileLocations;
 #[doc(hidden)]
 pub use sqlite::ImportOutcome;

@@ -4,13 +4,17 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::log::{BatchRows, LogError, LogKeys};
+use crate::log::{BatchRows, DroppedStream, LogError, LogKeys};
 
 /// The first byte of everything in the store. A change to [`SharedLogEntry`] needs a new format.
 const FORMAT: u8 = 1;
 
-/// The first byte of an entry with [`EntryChange::Erasures`]. All else keeps format 1, which every release reads.
+/// The first byte of an entry with [`EntryChange::Erasures`].
 const ERASURES_FORMAT: u8 = 2;
+
+/// The first byte of the entries that follow from a compaction. An earlier release has to stop at them, since it would
+/// give out the slots of dropped streams, or write past the fence. All else keeps format 1, which every release reads.
+const COMPACTION_FORMAT: u8 = 3;
 
 /// The BLAKE3 hash of the bytes of an entry.
 pub(super) type EntryHash = [u8; 32];
@@ -40,6 +44,10 @@ pub(crate) enum EntryChange {
     Incident(String),
     /// The secrets in these slots are to be destroyed together.
     Erasures(Vec<u32>),
+    /// Only archives have the events of these streams. They keep their slots, so that they can be erased.
+    DroppedStreams(Vec<DroppedStream>),
+    /// A compacted log has replaced this one, which takes no more entries.
+    Fence,
 }
 
 impl EntryChange {
@@ -66,21 +74,21 @@ impl EntryCodec {
         let file = || "the shared log".to_owned();
         let refuse = |problem: &str| LogError::Keys { file: file(), problem: problem.into() };
         match (bytes, &self.0) {
-            ([FORMAT | ERASURES_FORMAT, 0, plain @ ..], None) => Ok(plain.into()),
-            ([FORMAT | ERASURES_FORMAT, 1, sealed @ ..], Some(keys)) => keys
+            ([FORMAT..=COMPACTION_FORMAT, 0, plain @ ..], None) => Ok(plain.into()),
+            ([FORMAT..=COMPACTION_FORMAT, 1, sealed @ ..], Some(keys)) => keys
                 .open_whole(place, sealed)
                 .or_else(|| keys.read_added().ok().and_then(|()| keys.open_whole(place, sealed)))
                 .ok_or_else(|| refuse("these keys do not open it: give every node the same file")),
-            ([FORMAT | ERASURES_FORMAT, 0, ..], _) => {
+            ([FORMAT..=COMPACTION_FORMAT, 0, ..], _) => {
                 Err(refuse("it is not encrypted: leave out --log-keys"))
             }
-            ([FORMAT | ERASURES_FORMAT, 1, ..], _) => {
+            ([FORMAT..=COMPACTION_FORMAT, 1, ..], _) => {
                 Err(refuse("it is encrypted: name its keys with --log-keys"))
             }
-            ([found @ (3..), 0 | 1, ..], _) => Err(LogError::Format {
+            ([found @ (4..), 0 | 1, ..], _) => Err(LogError::Format {
                 file: file(),
                 found: (*found).into(),
-                newest: ERASURES_FORMAT.into(),
+                newest: COMPACTION_FORMAT.into(),
             }),
             _ => Err(LogError::Foreign { file: file() }),
         }
@@ -93,9 +101,11 @@ impl SharedLogEntry {
         let mut bytes = encode(self)?;
         bytes.extend(hash(&bytes));
         let mut wrapped = codec.wrap(number, &bytes)?;
-        if matches!(self.change, EntryChange::Erasures(_)) {
-            wrapped[0] = ERASURES_FORMAT;
-        }
+        wrapped[0] = match self.change {
+            EntryChange::Erasures(_) => ERASURES_FORMAT,
+            EntryChange::DroppedStreams(_) | EntryChange::Fence => COMPACTION_FORMAT,
+            _ => FORMAT,
+        };
         Ok(wrapped)
     }
 
@@ -157,7 +167,19 @@ mod tests {
             changed[at] ^= 1;
             assert!(read(&changed).is_err() && read(&term()[..at]).is_err(), "{at}");
         }
-        assert!(matches!(read(&[3, 0]), Err(LogError::Format { found: 3, .. })));
+        assert!(matches!(read(&[4, 0]), Err(LogError::Format { found: 4, .. })));
+    }
+
+    #[test]
+    fn the_entries_of_a_compaction_have_format_3() {
+        for change in [vec![7], [&[6, 1][..], &[8; 16], &[0xac, 2]].concat()] {
+            let entry = [&[9; 32][..], &[7], &change].concat();
+            let bytes = [&[3, 0][..], &entry, &hash(&entry)].concat();
+
+            let read = SharedLogEntry::read(1, &bytes, &EntryCodec(None)).unwrap();
+
+            assert_eq!(read.write(1, &EntryCodec(None)).unwrap(), bytes);
+        }
     }
 
     #[test]

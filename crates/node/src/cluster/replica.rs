@@ -7,6 +7,7 @@
 //! the entry is then either before the term, or can never be written.
 
 mod apply;
+mod compaction;
 mod connection;
 mod erasure;
 mod failover;
@@ -16,6 +17,7 @@ mod secrets_file;
 mod start;
 mod write_failure;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -69,6 +71,10 @@ pub struct Replica {
     erased_streams: ErasedStreams,
     /// The number of secrets that the file beside the copy is known to have.
     stored_secrets: usize,
+    /// The slots in which the store has the secrets of a compacted log that is being imported.
+    inherited_slots: BTreeSet<u32>,
+    /// The number of the entry that says that a compacted log has replaced this one.
+    fence: Option<u64>,
     /// The number of writes in a row that a term has shown not to have arrived.
     failures: u8,
     /// False while a node that has started from its copy has not reached the store.
@@ -135,11 +141,9 @@ impl Replica {
         let mut store = StoreConnection::new(address, EntryCodec(keys.clone()), &cluster)?;
         let has_copy = SqliteLog::is_in(&folder.join(COPY))
             && (keys.is_none() || folder.join(COPY).join(SECRETS).exists());
-        let start_timeout = if has_copy && progress.is_some() {
-            StartTimeout::ToServeCopy
-        } else {
-            StartTimeout::ToStart
-        };
+        let is_node = progress.is_some();
+        let start_timeout =
+            if has_copy && is_node { StartTimeout::ToServeCopy } else { StartTimeout::ToStart };
         let reached = start_timeout.run(|| {
             set_up(&mut store, &cluster, &settings.skipped)?;
             store.load_secrets(0)
@@ -168,6 +172,8 @@ impl Replica {
             skipped: settings.skipped,
             erased_streams: ErasedStreams::default(),
             stored_secrets: 0,
+            inherited_slots: BTreeSet::new(),
+            fence: None,
             failures: 0,
             is_set_up,
             is_verified: false,
@@ -181,6 +187,10 @@ impl Replica {
         };
         replica.read_notes()?;
         replica.begin(start_timeout)?;
+        // Commands may still read a log that is replaced.
+        if is_node {
+            replica.check_unfenced()?;
+        }
         Ok(replica)
     }
 
@@ -220,6 +230,7 @@ impl Replica {
         }
         let announced = std::mem::take(&mut self.cluster.members().announced);
         self.read_to(announced)?;
+        self.check_unfenced()?;
         let cluster = Arc::clone(&self.cluster);
         let mut members = cluster.members();
         let now = Instant::now();
@@ -346,6 +357,7 @@ impl Replica {
     }
 
     fn entry(&self, change: EntryChange) -> Result<Bytes, LogError> {
+        self.check_unfenced()?;
         let nonce = getrandom::u64().map_err(|error| LogError::Other(error.into()))?;
         let entry = SharedLogEntry { previous: self.mark.last, nonce, change };
         let bytes = entry.write(self.mark.number + 1, &self.store.codec)?;

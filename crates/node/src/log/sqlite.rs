@@ -83,6 +83,7 @@ use super::{Draft, Erasure, EventLog, IdempotencyRecord, LogError, LogReader, ne
 use crate::platform::os::{FileLock, create_folder_for_owner};
 pub use backup::{RestoreOptions, Restored, restore};
 pub use definitions_mismatch::DefinitionsMismatch;
+pub use dropped_streams::DroppedStream;
 pub use encryption::LogKeys;
 pub(crate) use erased::ErasedStreams;
 pub use import::{ImportOutcome, MovedEvent, MovedReceipt, MovedRows};

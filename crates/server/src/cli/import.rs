@@ -7,6 +7,7 @@
 //! The names cannot be hashed anew, so new log keys hash the old fingerprints once more.
 
 mod announcer;
+mod archives;
 mod files;
 mod log;
 mod node;

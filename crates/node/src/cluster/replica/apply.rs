@@ -20,6 +20,7 @@ use crate::platform::{clock, logging};
 const MARK: &str = "mark";
 const DEFINITIONS: &str = "definitions";
 const INCIDENTS: &str = "incidents";
+const FENCE: &str = "fence";
 const TIMELINE: &str = "timeline";
 
 /// The number of incidents that a node lists.
@@ -51,6 +52,7 @@ impl Replica {
             return self.start_over();
         }
         self.read_erasures()?;
+        self.fence = self.copy.note(FENCE)?.and_then(|bytes| postcard::from_bytes(&bytes).ok());
         let definitions =
             self.copy.note(DEFINITIONS)?.map(|bytes| self.store.codec.open(0, &bytes));
         let definitions = definitions.transpose()?.and_then(|text| String::from_utf8(text).ok());
@@ -141,6 +143,7 @@ impl Replica {
         self.copy.clear()?;
         self.sent.is_copied = false;
         self.mark = ReplicationMark::default();
+        self.fence = None;
         self.needs_term = true;
         self.waiting_since = None;
         self.publisher.rewritten(&mut self.copy, []);
@@ -218,6 +221,16 @@ impl Replica {
             }
             EntryChange::Erasure(slot) => self.erase(&[slot])?,
             EntryChange::Erasures(slots) => self.erase(&slots)?,
+            EntryChange::DroppedStreams(streams) => {
+                mark.slots =
+                    streams.iter().map(|it| it.slot.saturating_add(1)).fold(mark.slots, u32::max);
+                self.prepare_secrets(&self.erased_streams.slots_of_dropped(&streams), mark.slots)?;
+                self.copy.add_dropped_streams(&streams)?;
+            }
+            EntryChange::Fence => {
+                self.copy.set_note((FENCE, &encode(&number)?))?;
+                self.fence = Some(number);
+            }
             EntryChange::Definitions(text) => {
                 self.copy.set_note((DEFINITIONS, &self.store.codec.wrap(0, text.as_bytes())?))?;
                 self.cluster.definitions.send_replace(Some(text));
@@ -279,7 +292,7 @@ impl Replica {
         mut mark: ReplicationMark,
     ) -> Result<(), LogError> {
         mark.slots = mark.slots.max(rows.slots());
-        self.prepare_secrets(&rows, mark.slots)?;
+        self.prepare_secrets(&self.erased_streams.slots_in(&rows), mark.slots)?;
         // At the start nobody needs the events. But a secret that does not fit has to be noticed.
         let is_read = self.starting.is_none() || self.store.codec.0.is_some();
         let events = if is_read { self.copy.drafts(&rows)? } else { Vec::new() };

@@ -5,7 +5,7 @@
 
 use super::Replica;
 use crate::cluster::entry::EntryChange;
-use crate::log::{BatchRows, LogError, erased_name};
+use crate::log::{LogError, erased_name};
 use crate::platform::logging;
 
 impl Replica {
@@ -47,16 +47,15 @@ impl Replica {
         Ok(!slots_to_destroy.is_empty())
     }
 
-    /// Gets the secrets for the next group, except those of streams that were erased before.
-    pub(super) fn prepare_secrets(&mut self, rows: &BatchRows, count: u32) -> Result<(), LogError> {
+    /// Gets the secrets for the next entry, except those of streams that were erased before.
+    pub(super) fn prepare_secrets(&mut self, erased: &[u32], count: u32) -> Result<(), LogError> {
         let are_loaded = self.store.need_secrets(count)?;
-        let erased = self.erased_streams.slots_in(rows);
         erased.iter().try_for_each(|slot| self.store.forget_secret(*slot))?;
         if are_loaded || !erased.is_empty() {
             self.publish_erasures(&[]);
         }
         self.keep_secrets(self.stored_secrets..usize::MAX)?;
-        self.keep_erasures(&erased)
+        self.keep_erasures(erased)
     }
 
     /// Appends the erasures whose secrets the store has again.

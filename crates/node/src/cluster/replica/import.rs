@@ -20,13 +20,8 @@ impl Replica {
         self.cluster.members().alive(Instant::now()).next().is_none()
     }
 
-    /// Returns the number of entries that the copy has. Every change of the shared log adds one.
-    pub const fn entries(&self) -> u64 {
-        self.mark.number
-    }
-
     /// Appends the change that `prepare` returns, if any. It is made again if another entry came first.
-    fn import<T>(
+    pub(super) fn import<T>(
         &mut self,
         mut prepare: impl FnMut(&mut Self) -> Result<(Option<EntryChange>, T), LogError>,
     ) -> Result<T, LogError> {
@@ -48,9 +43,12 @@ impl Replica {
         events: &[MovedEvent],
         after: Option<Position>,
     ) -> Result<MovedRows, LogError> {
-        self.import(|Self { copy, store, mark, .. }| {
-            let mut next = mark.slots;
+        self.import(|Self { copy, store, mark, inherited_slots, .. }| {
+            let mut next = mark.slots.max(inherited_slots.last().map_or(0, |last| last + 1));
             let mut made = copy.prepare_events(events, after, &mut |keys, kept| {
+                if let Some(slot) = kept.filter(|slot| inherited_slots.contains(slot)) {
+                    return Ok(slot);
+                }
                 let Some(slot) = kept.filter(|slot| next <= *slot) else {
                     return store.allocate_slot(keys, &mut next);
                 };

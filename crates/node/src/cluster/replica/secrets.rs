@@ -61,10 +61,23 @@ impl StoreConnection {
 
     /// Adds blocks of new secrets, until there is one in this slot.
     pub(super) fn provide_secret(&mut self, keys: &LogKeys, slot: u32) -> Result<(), LogError> {
-        while known(keys) <= slot {
+        self.add_blocks(keys, slot, |_| Ok(None))
+    }
+
+    /// Adds blocks up to a slot. A slot for which `inherited` has no secret gets a new one.
+    pub(super) fn add_blocks(
+        &mut self,
+        keys: &LogKeys,
+        last: u32,
+        inherited: impl Fn(u32) -> Result<Option<[u8; SLOT_BYTES]>, LogError>,
+    ) -> Result<(), LogError> {
+        while known(keys) <= last {
             let mut secrets = vec![[0; SLOT_BYTES]; BLOCK as usize];
             getrandom::fill(secrets.as_flattened_mut())
                 .map_err(|error| LogError::Other(error.into()))?;
+            for (slot, secret) in (known(keys)..).zip(&mut secrets) {
+                *secret = inherited(slot)?.unwrap_or(*secret);
+            }
             // If another node was faster, its secrets count.
             self.set_block(known(keys) / BLOCK, 0, &secrets)?;
             self.need_secrets(known(keys) + 1)?;

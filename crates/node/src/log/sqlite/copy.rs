@@ -12,7 +12,7 @@ use everview_core::Position;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::rows::AllocateSlot;
-use super::{BatchRows, Indexer, LogKeys, LogTail, SqliteLog, erased, file};
+use super::{BatchRows, Indexer, LogKeys, LogTail, SqliteLog, dropped_streams, erased, file};
 use crate::log::{Draft, IdempotencyRecord, LogError};
 
 /// The name of a note, and its content.
@@ -27,6 +27,8 @@ impl SqliteLog {
             copy.with_connection(|_, connection| Ok(set_up(connection)?))?;
         }
         copy.with_connection(|_, connection| check_notes(connection))?;
+        copy.erasing.has_dropped_streams =
+            copy.with_connection(|_, file| dropped_streams::exist(file))?;
         Ok(copy)
     }
 
@@ -74,6 +76,9 @@ impl SqliteLog {
     pub(crate) fn clear(&mut self) -> Result<(), LogError> {
         self.with_connection(|log, connection| {
             let transaction = connection.transaction()?;
+            if log.erasing.has_dropped_streams {
+                transaction.execute_batch(erased::CLEAR_DROPPED_STREAMS)?;
+            }
             transaction.execute_batch(erased::CLEAR_OTHER_NOTES)?;
             transaction.execute_batch(
                 "DELETE FROM events; DELETE FROM entries; DELETE FROM indexed;

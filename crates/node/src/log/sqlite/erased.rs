@@ -10,7 +10,7 @@ use rusqlite::types::FromSql;
 
 use super::fingerprint::Fingerprint;
 use super::index::IndexColumn;
-use super::{BatchRows, SqliteLog};
+use super::{BatchRows, DroppedStream, SqliteLog};
 use crate::log::LogError;
 
 /// Deletes all notes, except for one about each erased stream. It needs the events.
@@ -18,6 +18,12 @@ pub(super) const CLEAR_OTHER_NOTES: &str = "
     INSERT OR IGNORE INTO notes SELECT 'erased stream ' || hex(stream), stream FROM events
     WHERE slot IN (SELECT content FROM notes WHERE name GLOB 'erased slot *');
     DELETE FROM notes WHERE name NOT GLOB 'erased stream *'";
+
+/// Forgets the dropped streams, except for a note about each erased one. It needs the notes about slots.
+pub(super) const CLEAR_DROPPED_STREAMS: &str = "
+    INSERT OR IGNORE INTO notes SELECT 'erased stream ' || hex(stream), stream FROM dropped
+    WHERE slot IN (SELECT content FROM notes WHERE name GLOB 'erased slot *');
+    DELETE FROM dropped";
 
 /// The streams that were erased in the histories that a copy had before.
 #[derive(Debug, Default)]
@@ -28,6 +34,11 @@ impl ErasedStreams {
     pub(crate) fn slots_in(&self, rows: &BatchRows) -> Vec<u32> {
         let erased = rows.subjects().filter(|(stream, _)| self.0.contains(stream));
         erased.map(|(_, slot)| slot).collect()
+    }
+
+    /// Returns the slots that these streams have among dropped ones.
+    pub(crate) fn slots_of_dropped(&self, dropped: &[DroppedStream]) -> Vec<u32> {
+        dropped.iter().filter(|it| self.0.contains(&it.stream)).map(|it| it.slot).collect()
     }
 }
 
@@ -56,7 +67,7 @@ impl SqliteLog {
             let mut slots: BTreeSet<u32> = noted(connection, "slot")?;
             let streams: BTreeSet<Fingerprint> = noted(connection, "stream")?;
             for &stream in &streams {
-                let last = log.shared.recent.last(connection, IndexColumn::Stream, stream)?;
+                let last = log.last(connection, IndexColumn::Stream, stream)?;
                 slots.extend(last.and_then(|(_, end)| end.slot));
             }
             Ok((slots, ErasedStreams(streams)))

@@ -1,6 +1,7 @@
 //! A log that is only read, to be imported or verified: a backup, a node's log, or its copy.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -17,7 +18,7 @@ use super::reader::{PAGE, SqliteReader};
 use super::receipts::{self, EncodedReceipt};
 use super::salvage::{self, SalvagedPart, unless_damaged};
 use super::terms::{self, LogTail};
-use super::{FileLocations, SqliteLog, Tombstones, file};
+use super::{DroppedStream, FileLocations, SqliteLog, Tombstones, dropped_streams, file};
 use crate::log::{LogError, Record};
 
 /// The first bytes of every SQLite file.
@@ -145,17 +146,33 @@ impl SourceLog {
         Ok(Some(Tombstones(erased.map(|stream| (stream, known.slot())).collect())))
     }
 
-    /// Returns the erased streams that a log with all these events does not know, as a compaction leaves them.
+    /// Returns the erased streams that have no event in a log with all these events, as a compaction leaves them.
     pub fn erasures_without_events(&self, target: &mut SqliteLog) -> Result<Tombstones, LogError> {
         let hidings = self.keys.as_ref().map_or(0, LogKeys::hidings);
-        let mut unknown = Tombstones::default();
+        let mut erased = Tombstones::default();
         for stream in self.tombstones.0.keys() {
             let stream = target.name_of(*stream, hidings);
-            if target.last_of(stream)?.1.slot.is_none() {
-                unknown.0.insert(stream, None);
+            if let (Position::START, end) = target.last_of(stream)? {
+                erased.0.insert(stream, end.slot);
             }
         }
-        Ok(unknown)
+        Ok(erased)
+    }
+
+    /// Returns the streams that only its archives have, or none if their table is damaged.
+    pub fn dropped_streams(&self) -> Result<Option<Vec<DroppedStream>>, LogError> {
+        let mut streams = Vec::new();
+        let read = dropped_streams::for_each(&self.reader.connection, |it| streams.push(it));
+        Ok(unless_damaged(read)?.map(|()| streams))
+    }
+
+    /// Returns the slots that the events of an encrypted log use.
+    pub(crate) fn slots_of_events(&self) -> Result<BTreeSet<u32>, LogError> {
+        let mut slots = BTreeSet::new();
+        salvage::for_each_subject(&self.reader.connection, |row| {
+            slots.extend((row.position <= self.head).then_some(row.slot));
+        })?;
+        Ok(slots)
     }
 
     /// Returns an error unless the secrets belong to this log. Those of another log could pass for

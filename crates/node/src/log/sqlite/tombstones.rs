@@ -12,7 +12,7 @@ use rusqlite::{Connection, params};
 use super::encryption::LogKeys;
 use super::fingerprint::{Fingerprint, FingerprintKind};
 use super::reader::SharedReadState;
-use super::{erased, salvage};
+use super::{dropped_streams, erased, salvage};
 use crate::log::LogError;
 
 const TABLE: &str = "CREATE TABLE IF NOT EXISTS tombstones \
@@ -63,6 +63,11 @@ impl Tombstones {
         let streams: BTreeSet<Fingerprint> = erased::noted(copy, "stream")?;
         let mut found: BTreeMap<_, _> = streams.into_iter().map(|stream| (stream, None)).collect();
         if !slots.is_empty() || !found.is_empty() {
+            dropped_streams::for_each(copy, |dropped| {
+                if slots.contains(&dropped.slot) || found.contains_key(&dropped.stream) {
+                    found.insert(dropped.stream, Some(dropped.slot));
+                }
+            })?;
             salvage::for_each_subject(copy, |row| {
                 if slots.contains(&row.slot) || found.contains_key(&row.stream) {
                     found.insert(row.stream, Some(row.slot));

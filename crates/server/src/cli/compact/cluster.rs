@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Invariant: the command succeeds only if the old store has the same entries at its end as before the compaction.
-//! Heartbeats alone would miss a node that is frozen, or that starts in between.
+//! Heartbeats alone would miss a node that is frozen, or that starts in between. The fence is a conditional append
+//! right after these entries, so no write can come between the check and the fence.
 
 use std::fs;
 use std::path::Path;
@@ -14,6 +15,7 @@ use std::sync::Arc;
 
 use everview_node::Server;
 use everview_node::log::{COPY, LogError, LogKeys, SECRETS, SourceLog, SqliteLog};
+use everview_node::platform::logging::eprint_line;
 use everview_node::services::compaction::CompactOutcome;
 
 use super::{CompactCommandError, CompactOptions};
@@ -52,14 +54,38 @@ impl CompactOptions {
         }
         fill_store(&staged, new, self.quiet)?;
         drop(staged);
-        let entries = self.entries_once_stopped()?.ok_or(CompactCommandError::NodesRunning)?;
-        if fs::read(staging.join(OLD_ENTRIES))? != entries.to_string().as_bytes() {
+        let mut old = self.open_once_stopped()?.ok_or(CompactCommandError::NodesRunning)?;
+        let is_unchanged =
+            fs::read(staging.join(OLD_ENTRIES))? == old.replica.entries().to_string().as_bytes();
+        // The copy of some groups does not replace the log of all others.
+        let is_replaced = self.only_group.is_empty();
+        if !is_unchanged || is_replaced && !old.replica.fence()? {
             return Err(CompactCommandError::OldLogChanged);
         }
         // First, so that no later run goes on from a log that is half removed.
         fs::remove_file(staging.join(OLD_ENTRIES))?;
         fs::remove_dir_all(&staging)?;
+        if self.log_keys.is_some() {
+            self.warn_of_old_secrets(folder);
+        }
         Ok(CompactOutcome::Complete)
+    }
+
+    /// Names the copies of the secrets that no node of the new log can reach.
+    fn warn_of_old_secrets(&self, folder: &Path) {
+        eprint_line(
+            "everview: erasures do not reach the secrets in the old store and in the old data folders of all nodes. \
+             Delete these, and their backups of secrets, once the new log is served",
+        );
+        // After a split, neither log has all secrets of the old one.
+        if self.only_group.is_empty() && self.without_group.is_empty() {
+            eprint_line(&format!(
+                "everview: for an archive that erasures reach, first run `everview backup FILE --data {}`. To read \
+                 that, import it with --secrets {}",
+                self.old.display(),
+                folder.join(COPY).join(SECRETS).display()
+            ));
+        }
     }
 
     fn check_unused(&self, store: &StoreOptions, folder: &Path) -> Result<(), CompactCommandError> {
@@ -81,7 +107,7 @@ impl CompactOptions {
         if SqliteLog::is_in(staging) {
             fs::remove_dir_all(staging)?;
         }
-        let entries = self.entries_once_stopped()?;
+        let entries = self.open_once_stopped()?.map(|old| old.replica.entries());
         let outcome = self.compact_into(Some(staging), extend)?;
         let Some(entries) = entries.filter(|_| outcome == CompactOutcome::Complete) else {
             return Ok(CompactOutcome::Unfinished);
@@ -90,11 +116,11 @@ impl CompactOptions {
         Ok(outcome)
     }
 
-    /// Brings the copy of the old log up to date, and returns its number of entries. Returns none while its own node
-    /// runs, and an error while another one does.
-    fn entries_once_stopped(&self) -> Result<Option<u64>, CompactCommandError> {
+    /// Brings the copy of the old log up to date. Returns none while its own node runs, and an error while another
+    /// one does.
+    fn open_once_stopped(&self) -> Result<Option<OpenStore>, CompactCommandError> {
         match self.open_store(&self.store, Some(&self.old)) {
-            Ok(old) if old.replica.is_alone() => Ok(Some(old.replica.entries())),
+            Ok(old) if old.replica.is_alone() => Ok(Some(old)),
             Ok(_) => Err(CompactCommandError::NodesRunning),
             Err(CompactCommandError::Log(LogError::InUse { .. })) => Ok(None),
             Err(error) => Err(error),

@@ -16,6 +16,7 @@ use everview_node::services::reactions::RestoredLog;
 use everview_protocol::wire::transaction::is_end;
 use serde_json::{Value, json};
 
+use super::archives::ArchivedStreams;
 use super::files::EventBatch;
 use super::tally::ImportTally;
 use super::target::LogTarget;
@@ -213,6 +214,11 @@ fn move_whole(
     let is_alone = target.prepare_for(source)?;
     // A damaged text must stop the import before its events have moved.
     let definitions = definitions(source)?;
+    let archived = ArchivedStreams::of(source, tally)?;
+    // A running node could give an inherited slot to another stream.
+    if let Some(archived) = archived.as_ref().filter(|_| is_alone) {
+        archived.move_secrets(source, target)?;
+    }
     let mut current = None;
     // Otherwise the journal of the source comes along, and tells which rows have had their work.
     let has_own_reactions = match target.metadata_record(SEED)? {
@@ -246,6 +252,15 @@ fn move_whole(
     let indexed = target.log().end_bulk_load();
     copied?;
     indexed?;
+    if let Some(archived) = archived {
+        archived.move_slots(source, target, tally)?;
+        if matches!(kind, MoveKind::Restore { .. }) {
+            tally.say(
+                "the source was compacted. Erasures in the target reach its archives only while these have no secrets \
+                 but the target's: delete any other file or store of secrets, or else the archives",
+            );
+        }
+    }
     let without_events = source.erasures_without_events(target.log())?;
     target.erase(&without_events)?;
     let others = move_receipts(source, target, None, tally)?;
