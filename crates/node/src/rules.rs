@@ -32,6 +32,7 @@ mod description;
 pub mod development;
 mod exact_numbers;
 mod host_messages;
+mod issues;
 mod module;
 #[cfg(feature = "quickjs")]
 mod quickjs;
@@ -58,6 +59,7 @@ pub(crate) use compatibility::CommandChange;
 use decider::{AppDecider, LoadedModule, key_of};
 pub(crate) use decider::{FEW_EVENTS, FOLD_PAGE};
 pub(crate) use description::AppDescription;
+pub(crate) use issues::FieldIssue;
 pub(crate) use module::AppModule;
 use sandbox::Sandbox;
 pub(crate) use sandbox::{AbandonedThreads, RulesError};
@@ -289,6 +291,7 @@ impl Rules {
             spent: Duration::ZERO,
             was_slow: false,
             unavailable: None,
+            issues: Vec::new(),
         }));
         for (index, source) in sources.into_iter().enumerate() {
             bus.register(AppDecider {
@@ -410,5 +413,10 @@ impl Rules {
             });
         }
         loaded.unavailable.take()
+    }
+
+    /// Returns the issues that a schema has found in the last command.
+    pub(crate) fn take_issues(&self) -> Vec<FieldIssue> {
+        self.loaded().map(|it| std::mem::take(&mut it.borrow_mut().issues)).unwrap_or_default()
     }
 }

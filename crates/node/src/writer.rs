@@ -134,6 +134,8 @@ pub(crate) struct DispatchRequest {
     pub(crate) row: Option<NeededRow>,
     /// The time of the command, once it waits for a long range. The range may depend on that time.
     pub(crate) time: OnceLock<Timestamp>,
+    /// Receives all issues if a schema refuses the data. The public error has room for only one.
+    pub(crate) issues: Arc<OnceLock<Vec<crate::rules::FieldIssue>>>,
 }
 
 impl DispatchRequest {
@@ -147,6 +149,7 @@ impl DispatchRequest {
             ticket: None,
             row: None,
             time: OnceLock::new(),
+            issues: Arc::default(),
         }
     }
 }

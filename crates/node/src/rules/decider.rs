@@ -14,6 +14,7 @@ use everview_core::{Event, Position};
 
 use super::description::AppDescription;
 use super::host_messages::HostCall;
+use super::issues::{FieldIssue, issues_in};
 use super::sandbox::{CallTerms, RulesError, Sandbox};
 use super::state_cache::{LastFoldedEvent, StateCache};
 
@@ -48,6 +49,8 @@ pub(super) struct LoadedModule {
     pub(super) was_slow: bool,
     /// Why the last command may work later, although it has failed.
     pub(super) unavailable: Option<String>,
+    /// The problems in the data of the last command.
+    pub(super) issues: Vec<FieldIssue>,
 }
 
 pub(super) fn key_of(decider: usize, stream: &str) -> String {
@@ -113,7 +116,7 @@ impl LoadedModule {
         if let (true, Some(last)) = (reply.starts_with('+'), context.events.last()) {
             self.keep(key, LastFoldedEvent { version, position: last.position });
         }
-        read_decision(command_type, reply.get(1..).unwrap_or_default())
+        read_decision(command_type, reply.get(1..).unwrap_or_default(), &mut self.issues)
     }
 
     fn keep(&mut self, key: String, folded: LastFoldedEvent) {
@@ -240,7 +243,11 @@ fn rows_json(context: &Context<'_>, view: &str, question: &str) -> Option<String
     Some(out + "]")
 }
 
-fn read_decision(command_type: &str, reply: &str) -> Result<DecisionAcross, DispatchError> {
+fn read_decision(
+    command_type: &str,
+    reply: &str,
+    issues: &mut Vec<FieldIssue>,
+) -> Result<DecisionAcross, DispatchError> {
     let failed = |problem: String| undecided(command_type, problem);
     let reply = Json::parse(reply).map_err(|error| failed(format!("its events: {error}")))?;
     if let Some(reason) = reply.as_str() {
@@ -248,6 +255,7 @@ fn read_decision(command_type: &str, reply: &str) -> Result<DecisionAcross, Disp
     }
     let text = |name| reply.get(name)?.as_str().map(|it| super::console::shortened(&it).into());
     if let (Some(field), Some(problem)) = (text("field"), text("problem")) {
+        *issues = issues_in(reply);
         let error = MessageError::Invalid { field, problem };
         return Err(DispatchError::InvalidCommand { command_type: command_type.into(), error });
     }

@@ -107,6 +107,12 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             RulesAdmission::Now => {}
         }
         let decided = self.decide(group, dispatch);
+        let issues = self.rules.take_issues();
+        if let Some(Err(WriteError::Command(DispatchError::InvalidCommand { .. }))) = &decided
+            && !issues.is_empty()
+        {
+            dispatch.issues.get_or_init(|| issues);
+        }
         let unavailable = self.rules.end_command(&command.command_type);
         let Some(Err(WriteError::Command(DispatchError::Undecided { problem, .. }))) = &decided
         else {

@@ -40,6 +40,7 @@ const QUICK_FILES: &[&str] = &[
     "cell-types/rules",
     "options",
     "owned",
+    "forms",
 ];
 
 /// The files of the step `npm-slow`.

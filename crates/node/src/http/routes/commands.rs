@@ -143,14 +143,18 @@ pub(crate) async fn dispatch(
     let envelope = sender.envelope(command);
     let dispatch =
         DispatchRequest { precondition, patterns, slice, ..DispatchRequest::new(envelope) };
-    let as_sent = |mut error| {
+    let issues = Arc::clone(&dispatch.issues);
+    let as_problem = |mut error| {
         // The writer knows the key only with the tag of its user.
         if let WriteError::Command(DispatchError::KeyReused { key: tagged }) = &mut error {
             key.unwrap_or_default().clone_into(tagged);
         }
-        error
+        match issues.get() {
+            Some(issues) => Problem::from(error).with("issues", json!(issues)),
+            None => Problem::from(error),
+        }
     };
-    match node.writer.decide(dispatch).await.map_err(as_sent)? {
+    match node.writer.decide(dispatch).await.map_err(as_problem)? {
         Outcome::Accepted { positions, version } => {
             let positions: Vec<u64> = positions.iter().map(|position| position.get()).collect();
             Ok(Json(AcceptedCommand { outcome: "accepted", positions, version }))

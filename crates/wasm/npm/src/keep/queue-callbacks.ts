@@ -31,7 +31,8 @@ export class QueueCallbacks {
     const queuedKeys = new Set(queued);
     for (const callback of this.#waiting) {
       callback.isRejected ||= rejectedKeys.has(callback.key);
-      if (!callback.isRejected && queuedKeys.has(callback.key)) this.#call(callback);
+      // A command with an invalid argument is listed too, until its error arrives in the same task.
+      if (!callback.isRejected && queuedKeys.has(callback.key)) setTimeout(() => this.#call(callback));
     }
   }
 
