@@ -10,6 +10,9 @@ interface Schema {
   entries?: Record<string, Schema>;
   wrapped?: Schema;
   item?: Schema;
+  items?: Schema[];
+  value?: Schema;
+  rest?: Schema;
   options?: unknown[];
   literal?: unknown;
   default?: unknown;
@@ -37,12 +40,16 @@ function ofAction({ type, requirement, title, description }: Schema, { type: of 
   return Object.hasOwn(names, type) ? { [names[type as keyof typeof names]]: requirement } : {};
 }
 
-function ofType({ type, entries, wrapped, item, options = [], literal, default: usual }: Schema): JsonSchema {
+function ofType(schema: Schema): JsonSchema {
+  const { type, entries, wrapped, item, items, value, rest, options = [], literal, default: usual } = schema;
   if (["string", "number", "boolean", "null"].includes(type)) return { type };
   if (type === "literal") return { const: literal };
   if (type === "picklist" || type === "enum") return { enum: options };
   if (type === "union" || type === "variant") return { anyOf: (options as Schema[]).map(ofValibot) };
-  if (type === "record") return { type: "object" };
+  if (type === "intersect") return { allOf: (options as Schema[]).map(ofValibot) };
+  if (type === "record") return { type: "object", additionalProperties: value && ofValibot(value) };
+  const others = type.startsWith("loose_") ? {} : rest && ofValibot(rest);
+  if (items) return { type: "array", prefixItems: items.map(ofValibot), items: others };
   if (item) return { type: "array", items: ofValibot(item) };
   if (entries) {
     const fields = Object.entries(entries);
@@ -50,6 +57,7 @@ function ofType({ type, entries, wrapped, item, options = [], literal, default: 
       type: "object",
       properties: Object.fromEntries(fields.map(([name, field]) => [name, ofValibot(field)])),
       required: fields.filter(([, field]) => !OPTIONAL.includes(field.type)).map(([name]) => name),
+      additionalProperties: others,
     };
   }
   if (!wrapped) return {};
