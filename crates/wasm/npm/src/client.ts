@@ -50,6 +50,7 @@ export class Everview<Types extends AppTypes = any> {
   #usage!: AppUsage;
   #unwatchPage: (() => void) | undefined;
   #keep: Keep | undefined;
+  #isForgotten = false;
   #keeping: OfflineState = { pending: [], queued: [], rejected: [], storage: undefined, unsent: 0, removals: 0 };
   #handover = new CommandHandover(() => this.#listeners.call());
   #queueCallbacks = new QueueCallbacks();
@@ -96,7 +97,7 @@ export class Everview<Types extends AppTypes = any> {
       const engine = await start(worker, (news) => opened.#take(news));
       try {
         await engine.call("open", definitions, deciders);
-        if (keep !== undefined) await engine.call("keep", keep, await unsentCount(keep));
+        if (keep !== undefined) await engine.call("keep", keep, await unsentCount(keep), opened.#isForgotten);
       } catch (error) {
         engine.end(error as Error);
         throw error;
@@ -484,7 +485,7 @@ export class Everview<Types extends AppTypes = any> {
   /** Opens the store for what the page keeps without its engine. */
   #openStore(keep: Keep, definitions: string): RowCache {
     const { user } = partsOfKeep(keep);
-    const store = EncryptedStore.open(keep);
+    const store = EncryptedStore.open(keep, (error) => (this.#isForgotten = "code" in error && error.code === "keep-forgotten"));
     const last = new RowCache(store, definitions);
     this.#keep = keep;
     this.#handover.keep(user, store);

@@ -218,8 +218,8 @@ export class Host {
     this.#prepare(this.#engine);
   }
 
-  keep(keep: Keep, expected: number): void {
-    this.#keeper.keep(keep, expected);
+  keep(keep: Keep, expected: number, isForgotten: boolean): void {
+    this.#keeper.keep(keep, expected, isForgotten);
   }
 
   dismiss(key: string): Promise<void> {

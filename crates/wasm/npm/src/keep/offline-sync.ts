@@ -64,9 +64,9 @@ export class OfflineSync {
   }
 
   /** Opens the storage. `expected` is the number of commands that it had at the last visit. */
-  keep(keep: Keep, expected: number): void {
+  keep(keep: Keep, expected: number, isForgotten: boolean): void {
     const { user } = placeOf(keep);
-    [this.#storage, this.#isOpen] = [new StorageQueue(keep, this.#changed), false];
+    [this.#storage, this.#isOpen] = [new StorageQueue(keep, this.#changed, isForgotten), false];
     this.#opening = this.outbox.keep(this.#storage, user, expected).then(() => {
       this.#isOpen = true;
       this.#changed();

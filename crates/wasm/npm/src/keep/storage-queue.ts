@@ -22,7 +22,8 @@ export class StorageQueue {
   isEvicted = false;
   removals = 0;
 
-  constructor(keep: Keep, changed: () => void) {
+  /** `isForgotten` says that a logout has deleted the store while the engine was loading. Opening would create it anew. */
+  constructor(keep: Keep, changed: () => void, isForgotten: boolean) {
     this.#changed = changed;
     const end = (error: Error & { code?: unknown }) => {
       this.isEvicted = error?.code === "keep-evicted";
@@ -30,7 +31,8 @@ export class StorageQueue {
       this.#failures.clear();
       this.#fail("", error);
     };
-    this.#last = EncryptedStore.open(keep, end).then((store) => (this.#store = store), end);
+    const opening = isForgotten ? Promise.reject(new Error("it was deleted")) : EncryptedStore.open(keep, end);
+    this.#last = opening.then((store) => (this.#store = store), end);
   }
 
   get failure(): string | undefined {

@@ -410,3 +410,24 @@ test("a first visit has live rows before its events, and keeps these", full, asy
   }
   assert.deepEqual(await device.shop.done(), ["new-true", "new-false"]);
 });
+
+test("a page whose engine loads after a logout stores nothing", full, async (context) => {
+  const device = await Device.open(context);
+  const page = await device.tab();
+  const visit = async ([url, token]) => {
+    const { Everview } = await import("/everview.js");
+    // The engine starts after the next frame, or after a timeout.
+    const frames = [];
+    const { setTimeout } = globalThis;
+    globalThis.requestAnimationFrame = (paint) => frames.push(paint);
+    globalThis.setTimeout = () => {};
+    const db = await Everview.open({ keep: "ann" });
+    globalThis.setTimeout = setTimeout;
+    await Everview.forget("ann");
+    for (const paint of frames) paint();
+    await db.follow(url, { token });
+    return [db.storage.status, await indexedDB.databases()];
+  };
+
+  assert.deepEqual(await page.evaluate(visit, [device.shop.url, token("ann")]), ["memory", []]);
+});
