@@ -46,6 +46,24 @@ fn a_view_at_a_time_has_no_later_event_and_tells_of_earlier_ones_that_it_lacks()
 }
 
 #[test]
+fn a_seek_to_before_the_cut_of_a_compaction_is_refused_and_leaves_the_playhead() {
+    let node = started();
+    post(&node, &["2020-01-01"]);
+    let rules = r#"{"before":"2021-01-01T00:00:00Z","drop":["*"],"may_change":["seen"]}"#;
+    let (_, report) = node.post("/compactions", rules);
+    assert_eq!(report["dropped_events"], 1, "{report}");
+    post(&node, &["2026-03-01"]);
+    let mut everview = node.running.as_ref().unwrap().everview();
+
+    let error = everview.seek_time("2020-12-31T23:59:59Z".parse().unwrap()).unwrap_err();
+
+    assert!(error.to_string().contains("expected a time from 2021-01-01"), "{error}");
+    assert!(everview.view("seen").unwrap().find("at 2026-03-01").unwrap().is_some());
+    everview.seek_time("2021-01-01".parse().unwrap()).unwrap();
+    assert!(everview.view("seen").unwrap().find("at 2026-03-01").unwrap().is_none());
+}
+
+#[test]
 fn a_node_tells_of_an_event_far_ahead_and_of_fields_that_no_event_has() {
     let node = started();
     post(&node, &["2026-03-01", "2099-01-01"]);
