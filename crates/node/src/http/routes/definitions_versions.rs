@@ -7,7 +7,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use everview_protocol::definitions::sources::newly_read;
-use everview_protocol::release::{DryRun, Releases, publishing_warnings, removed_parts};
+use everview_protocol::release::{DryRun, Mistake, Releases, publishing_warnings, removed_parts};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -65,7 +65,7 @@ pub(crate) async fn dry_run(
     }
     let in_use = services.node.definitions().await;
     let in_use = if is_no_operator { for_viewers(in_use) } else { in_use };
-    replay(&services, &in_use, text, event).await.map(Json)
+    replay(&services, &in_use, text, event, Problem::from).await.map(Json)
 }
 
 async fn replay(
@@ -73,6 +73,7 @@ async fn replay(
     in_use: &str,
     draft: String,
     event: Option<u64>,
+    problem_of: fn(Mistake) -> Problem,
 ) -> Result<DryRun, Problem> {
     let unavailable = |code, error: DryRunError| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, code, error.to_string())
@@ -87,7 +88,7 @@ async fn replay(
     let mut run =
         services.node.views.dry_run(draft, event, forecast).await?.map_err(
             |error| match error {
-                DryRunError::Mistake(mistake) => mistake.into(),
+                DryRunError::Mistake(mistake) => problem_of(mistake),
                 DryRunError::Busy => unavailable("dry-run-busy", error),
                 DryRunError::GivenUp(_) => unavailable("dry-run-given-up", error),
             },
@@ -129,7 +130,8 @@ pub(crate) async fn dry_run_app(
 ) -> Result<Json<AppDryRun>, Problem> {
     let description =
         services.node.describe_app(&AppModule::new("app.js".into(), text).into()).await?;
-    services.check_reactions(&description.definitions).await?.map_err(ReplaceError::from)?;
+    let checked = services.check_reactions(&description.definitions).await?;
+    checked.map_err(|error| ReplaceError::from(error).in_module(&description.definitions))?;
     let changes =
         services.node.writer.commands().await?.into_iter().filter_map(
             |(name, shape)| match shape {
@@ -138,9 +140,12 @@ pub(crate) async fn dry_run_app(
             },
         );
     let commands = changes.collect();
-    let views =
-        replay(&services, &services.node.definitions().await, description.definitions, None)
-            .await?;
+    // The line of a mistake is one of the generated definitions, which the sender never saw.
+    let without_line = |mistake: Mistake| {
+        Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "definitions-invalid", mistake.message)
+    };
+    let in_use = services.node.definitions().await;
+    let views = replay(&services, &in_use, description.definitions, None, without_line).await?;
     Ok(Json(AppDryRun { commands, views }))
 }
 
