@@ -47,7 +47,7 @@ impl OutlineWriter<'_> {
         let filter = filter.map(|filter| self.expr(filter, &row));
         let mut having = None;
         if let Some(group) = group {
-            let mut grouped = Vec::from_iter(group.keys.iter().map(|key| self.expr(key, &row)));
+            let mut grouped: Vec<_> = group.keys.iter().map(|key| self.expr(key, &row)).collect();
             for (aggregation, argument) in group.aggregates.calls() {
                 let call = [text(aggregation.outline_name()), grouped.len().to_string()];
                 let argument = argument.map(|argument| self.expr(argument, &row));
@@ -56,7 +56,7 @@ impl OutlineWriter<'_> {
             row = grouped;
             having = group.having.as_ref().map(|having| self.expr(having, &row));
         }
-        let mut items = Vec::from_iter(branch.items.exprs.iter().map(|it| self.expr(it, &row)));
+        let mut items: Vec<_> = branch.items.exprs.iter().map(|it| self.expr(it, &row)).collect();
         if let Some(window_fns) = self.query.result.window_fns() {
             self.add_window_fns(window_fns, &mut items);
         }

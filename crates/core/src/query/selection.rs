@@ -22,6 +22,7 @@ use crate::{Position, Value};
 /// # let _ = (third_page, regions);
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent options of a builder")]
 pub struct Selection {
     pub(crate) read: Read,
     /// The `SELECT` that is read in place of a view, and the maximum number of bytes that it may

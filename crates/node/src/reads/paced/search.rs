@@ -114,7 +114,7 @@ impl RowSearch {
             match engine.find_step(scan, rows)? {
                 ScanStep::Found(found) => break found,
                 ScanStep::Partly if start.elapsed() < STEP_TIME => {
-                    rows = self.max_rows.min(2 * rows)
+                    rows = self.max_rows.min(2 * rows);
                 }
                 ScanStep::Partly => {
                     self.begun = Some(version);
@@ -141,7 +141,7 @@ impl RowSearch {
             }
         }
         let others = self.other_views.iter().map(String::as_str);
-        let basis = engine.basis(&Vec::from_iter(others.chain([narrowed.view()])));
+        let basis = engine.basis(&others.chain([narrowed.view()]).collect::<Vec<_>>());
         let digests =
             basis.names().filter_map(|name| engine.view(name)).map(View::digest).collect();
         Ok(SourceVersion { narrowed, redefinitions: self.redefinitions, digests, stale })

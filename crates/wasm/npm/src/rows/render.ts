@@ -5,6 +5,7 @@ import type { Signal } from "../exports.js";
 import { summaryOf } from "../query/change.js";
 import type { SavedRows } from "../query/initial-rows.js";
 import type { Called, OnlyInCalls } from "../query/overloads.js";
+import { requireQuery } from "../query/query.js";
 import { type Asked, type JsonCell, keyOf } from "../query/table.js";
 import { checkView, currentToken, type Nodes, nodeUrls, streamRows, type Token } from "./request.js";
 
@@ -21,7 +22,7 @@ export async function fetchRows<Key extends string = Called>(
   queries: readonly ((Asked & { view: string }) | OnlyInCalls<Asked, Key>)[],
   { token, signal }: { token?: Token | undefined; signal?: Signal | undefined } = {},
 ): Promise<SavedRows[]> {
-  queries.forEach(checkView);
+  queries.map(requireQuery).forEach(checkView);
   const [urls, current] = [nodeUrls(nodes), await currentToken(token)];
   const fetched = async (query: Asked) => {
     let failure: unknown;

@@ -72,7 +72,7 @@ test("the recipes for pages", async (context) => {
       await publish();
       await page.locator("p").scrollIntoViewIfNeeded();
     }
-    await shows(page, "article, p", [...titles, "No more posts"]);
+    await shows(page, "article, p", [...titles, "The latest 47 posts"]);
   });
 
   await context.test("only the readers of a stream get its attachments", async (context) => {
