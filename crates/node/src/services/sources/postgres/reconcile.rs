@@ -166,11 +166,14 @@ impl SourceSession {
         let backoff = if error.may_pass() { MIN_BACKOFF } else { 10 * repair.started.elapsed() };
         drop(repair);
         // The table is not to blame if the database has gone, or if DDL has overtaken the snapshot.
-        self.database.check_unchanged(&self.tables[failed]).await?;
+        let unchanged = self.database.check_unchanged(&self.tables[failed]).await;
         if !has_others {
-            self.batch.block_tables().await?;
+            if unchanged.is_ok() {
+                self.batch.block_tables().await?;
+            }
             return Err(error);
         }
+        unchanged?;
         self.retries.insert(failed, Instant::now() + backoff.clamp(MIN_BACKOFF, MAX_BACKOFF));
         self.batch.isolate(&self.tables[failed].definition, &error.reason());
         self.batch.release().await
