@@ -140,6 +140,18 @@ test("no other route, view or past opens, and no error tells of them", async (co
   assert.equal((await blog.visit("/views/articles", { headers: expired })).status, 401);
 });
 
+test("pages reveal no key that a public view leaves out", async (context) => {
+  const blog = await Blog.start(context, { app: APP.replace("SELECT subject", "SELECT title AS subject") });
+  const read = async (more = "") => JSON.parse((await blog.visit(`/views/articles?limit=2${more}`)).text);
+
+  const first = await read();
+  const second = await read(`&cursor=${first.next}`);
+
+  assert.deepEqual([first.next, second.next, second.rows[0].title], ["row-2", undefined, "Article 2"]);
+  const { next } = await blog.insist("/views/articles?limit=2");
+  assert.equal((await read(`&cursor=${next}`)).code, "query-invalid");
+});
+
 test("a user's subquery reads only their own rows", async (context) => {
   const blog = await Blog.start(context, { app: WITH_USERS });
   const query = { view: "articles", where: "subject IN (SELECT article FROM likes)" };

@@ -22,7 +22,6 @@ use crate::{Position, Value};
 /// # let _ = (third_page, regions);
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent options of a builder")]
 pub struct Selection {
     pub(crate) read: Read,
     /// The `SELECT` that is read in place of a view, and the maximum number of bytes that it may
@@ -33,7 +32,6 @@ pub struct Selection {
     pub(super) subquery_condition: Option<String>,
     /// The further views that such a condition may read, if the reader is limited.
     readable: Vec<Self>,
-    pub(crate) hides_past: bool,
     pub(crate) is_explained: bool,
     max_bytes: Option<u64>,
     skip: usize,
@@ -108,12 +106,6 @@ impl Selection {
     pub fn reading(mut self, other: Self) -> Self {
         self.readable.push(other);
         self
-    }
-
-    /// Lets no cursor make the engine look at earlier rows.
-    #[doc(hidden)]
-    pub fn without_past(self) -> Self {
-        Self { hides_past: true, ..self }
     }
 
     pub(crate) const fn is_limited(&self) -> bool {

@@ -146,7 +146,7 @@ impl PacedQueries {
         known: Option<SourceVersion>,
     ) -> Result<Option<(Found, SourceVersion)>, PacedError> {
         let places = if selection.has_subquery() { &self.subqueries } else { &self.scans };
-        let selection = selection.without_past().max_bytes(MAX_BYTES).budget(self.max_memory);
+        let selection = selection.max_bytes(MAX_BYTES).budget(self.max_memory);
         let mut search =
             RowSearch::new(selection, permissions, known, self.views.state().redefinitions)?;
         let searching = async {

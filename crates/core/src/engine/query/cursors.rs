@@ -48,7 +48,7 @@ impl Engine {
         let values = match present {
             Some(values) => values,
             // Computed rows have no history.
-            None if selection.hides_past || selection.is_computed() => {
+            None if selection.is_computed() => {
                 return Err(CursorError::RowMissing { position }.into());
             }
             None => self.find_past_reference(view, selection, position, reference)?,

@@ -79,8 +79,7 @@ impl Engine {
             selection = Cow::Owned(self.resolve_cursor(&selection)?.into_owned());
             self.views.with_source(view, |source, dictionary| {
                 let compiled = CompiledQuery::new(&selection, source, dictionary)?;
-                // A later page takes its index however many rows it tests, which only trusted readers may ask for.
-                let has_cursor = selection.read.after.is_some() && !selection.hides_past;
+                let has_cursor = selection.read.after.is_some();
                 let is_long = compiled.is_long(source, has_cursor, max_rows, dictionary);
                 let begin = || ScanProgress::Rows(ScanState::new(source.table).into());
                 Ok::<_, ReadError>(is_long.then(begin))

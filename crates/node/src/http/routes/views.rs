@@ -1,6 +1,7 @@
 //! The routes for views and their rows.
 
 mod body;
+mod offset_cursor;
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -284,7 +285,9 @@ pub(super) async fn read(
     let slice = reader.slice(&node)?;
     // Waiting for a position would let visitors hold connections.
     if reader.is_only_public && query.at.is_some() || reader.is_visitor() && query.after.is_some() {
-        let detail = "only the current rows of this view are public: leave out `at` and `after`";
+        let parameter = if query.at.is_some() { "at" } else { "after" };
+        let detail =
+            format!("only the current rows of this view are public: leave out `{parameter}`");
         return Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail));
     }
     let form = RowFormat::requested(query.format.as_deref(), &headers)?;
@@ -296,7 +299,7 @@ pub(super) async fn read(
         filter: query.filter,
         order: query.order,
         limit: Some(query.limit.unwrap_or(DEFAULT_ROWS)),
-        after: query.cursor,
+        after: None,
     };
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
     let at = at.map_err(|error| Problem::bad_request("moment-invalid", error.to_string()))?;
@@ -307,7 +310,7 @@ pub(super) async fn read(
     // The advice comes from all rows of the view.
     let advised =
         (read.filter.is_some() && form == RowFormat::Json && !limited.0).then(|| read.clone());
-    let selection = paged(read, query.offset, query.count, limited);
+    let selection = paged(read.clone(), query.offset, query.count, limited);
     if limited.0
         && let Some(PacedRead { queries, permissions }) = reader.paced(&node, &selection)?
     {
@@ -317,10 +320,14 @@ pub(super) async fn read(
                 "expected `at` or a subquery, found both",
             ));
         }
-        let found = queries.find(selection, permissions).await;
+        let skipped =
+            offset_cursor::read(query.cursor.as_deref())?.saturating_add(query.offset.unwrap_or(0));
+        let found = queries.find(selection.skip(skipped), permissions).await;
         check_latest(&node)?;
-        return reader.respond(&queries, write(found?, None, &[], form, None), &headers).await;
+        let found = offset_cursor::replace(found?, skipped);
+        return reader.respond(&queries, write(found, None, &[], form, None), &headers).await;
     }
+    let selection = paged(Read { after: query.cursor, ..read }, query.offset, query.count, limited);
     // The previous page may have come from a node that is ahead of this one.
     if let Some(position) = selection.cursor_position() {
         wait_for_position(&node, position).await?;
