@@ -172,7 +172,8 @@ test("a dry run names what becomes public, and a release closes a view to its fo
   const blog = await Blog.start(context);
   const warnings = async (body) => JSON.stringify((await blog.insist("/app/dry-run", { body })).warnings);
   assert.doesNotMatch(await warnings(APP), /public/);
-  assert.match(await warnings(APP.replace("title, body", "title, email")), /further public columns: .* read email w/);
+  assert.match(await warnings(APP.replace("title, body", "title, email")), /more than before: the column `email`/);
+  assert.match(await warnings(APP.replace("published_at IS NOT NULL", "TRUE")), /more than before: 1 of its 4 rows/);
   const live = blog.live(context, { view: "articles", limit: 1 });
   await shows(live, "subject", ["a-0"]);
   await blog.release(APP.replace("NOT NULL", "NOT NULL ORDER BY subject DESC"));

@@ -25,7 +25,6 @@ use serde::{Deserialize, Serialize};
 
 pub use comparison::Comparison;
 pub use mistake::{Mistake, check, check_keeps_rules};
-pub use publishing::publishing_warnings;
 pub use removal::{HiddenPart, check_keeps_hidden, removed_parts};
 
 #[doc(hidden)]

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use everview_core::{Engine, Row, Value, View, ViewDefinition};
 
-use super::{ChangedCell, ChangedRow, DryRun, Mistake, ViewChange, ViewFate, refusals};
-use crate::definitions::sources;
+use super::{ChangedCell, ChangedRow, DryRun, Mistake, ViewChange, ViewFate, publishing, refusals};
+use crate::definitions::{public, sources};
 use crate::inquiry::key::text_from_key;
 
 /// The maximum number of rows of a view that are listed, the maximum number of cells of a row, and
@@ -83,8 +83,11 @@ impl Comparison {
             if after.log().is_window() { Vec::new() } else { sources::unmatched(after) };
         let warnings = unmatched.iter().take(MAX_LISTED).map(|it| Mistake::of_unmatched(text, it));
         let position = after.position().get();
-        let warnings = warnings.collect();
-        let mut run = DryRun { position, views: self.views, warnings, ..DryRun::default() };
+        let mut views = self.views;
+        views.retain(|view| public::marked_by(&view.name).is_none());
+        let warnings =
+            publishing::warnings(before, after, text, &views).into_iter().chain(warnings).collect();
+        let mut run = DryRun { position, views, warnings, ..DryRun::default() };
         refusals::compare(&mut run, before, after, text, event);
         run
     }

@@ -5,34 +5,30 @@ use alloc::vec::Vec;
 
 use everview_core::Engine;
 
-use super::Mistake;
-use crate::definitions::{self, DefinitionsError, public};
+use super::{Mistake, ViewChange, ViewFate};
+use crate::definitions::{DefinitionsError, public};
 
-/// Returns a warning for each view that a draft makes public, or to which it adds public columns.
-#[doc(hidden)]
-pub fn publishing_warnings(current: &Engine, draft: &str) -> Vec<Mistake> {
-    let parsed = definitions::parse(draft).unwrap_or_default();
-    let names: Vec<_> =
-        parsed.views.iter().filter_map(|(name, _)| public::marked_by(name)).collect();
-    let Some(Ok(mut next)) = (!names.is_empty()).then(|| current.blank()) else {
-        return Vec::new();
-    };
-    // The release or its dry run reports the mistakes of a draft.
-    if next.define(&parsed).is_err() {
-        return Vec::new();
-    }
-    let warning = |name| {
+/// Returns a warning for each view that a draft makes public, or in which it shows further columns or rows.
+pub(super) fn warnings(
+    before: &Engine,
+    after: &Engine,
+    draft: &str,
+    views: &[ViewChange],
+) -> Vec<Mistake> {
+    let warning = |view: &ViewChange| {
+        let ViewChange { name, added_columns, added, .. } = view;
         let place = public::marker_of(name);
-        let known = current.view(&place).and(current.view(name));
-        let mut columns = next.view(name)?.columns().to_vec();
-        columns.retain(|column| known.is_none_or(|view| !view.columns().contains(column)));
-        let change = if known.is_some() { "gets further public columns" } else { "becomes public" };
-        let problem = format!(
-            "the view `{name}` {change}: anybody can read {} without a token",
-            columns.join(", ")
-        );
-        let warning = DefinitionsError::Meaning { place, problem };
-        (!columns.is_empty()).then(|| Mistake::of_reading(draft, &warning))
+        after.view(&place)?;
+        let problem = if before.view(&place).is_none() || view.change == ViewFate::Added {
+            let columns = after.view(name)?.columns().join(", ");
+            format!("the view `{name}` becomes public: anybody can read {columns} without a token")
+        } else {
+            let columns = added_columns.iter().map(|column| format!("the column `{column}`"));
+            let rows = (0 < *added).then(|| format!("{added} of its {} rows", view.rows_after));
+            let news = columns.chain(rows).reduce(|all, next| all + ", " + &next)?;
+            format!("the public view `{name}` shows more than before: {news}")
+        };
+        Some(Mistake::of_reading(draft, &DefinitionsError::Meaning { place, problem }))
     };
-    names.into_iter().filter_map(warning).collect()
+    views.iter().filter_map(warning).collect()
 }

@@ -251,7 +251,7 @@ fn an_unknown_field_is_refused_with_its_line() {
     assert_eq!(
         refusal("[views.v]\nkey = 'subject'\nindex = 'a'\n"),
         "line 3, column 1: unknown field `index`, expected one of `key`, `each`, `columns`, `on`, \
-         `retain`, `sql`, `indexes`, `unique`, `group`"
+         `retain`, `sql`, `indexes`, `unique`, `group`, `public`"
     );
     assert_eq!(
         refusal("{\n\"view\": {}}"),

@@ -7,7 +7,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use everview_protocol::definitions::sources::newly_read;
-use everview_protocol::release::{DryRun, Mistake, Releases, publishing_warnings, removed_parts};
+use everview_protocol::release::{DryRun, Mistake, Releases, removed_parts};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -80,10 +80,7 @@ async fn replay(
     };
     let removed = removed_parts(in_use, &draft);
     let copied = newly_read(in_use, &draft);
-    let mut warnings = services.outdated_row_warnings(&draft).await?;
-    let text = draft.clone();
-    warnings
-        .extend(services.node.views.run_on_latest(move |it| publishing_warnings(it, &text)).await?);
+    let warnings = services.outdated_row_warnings(&draft).await?;
     let forecast = services.forecast_reactions(&draft).await?;
     let mut run =
         services.node.views.dry_run(draft, event, forecast).await?.map_err(
