@@ -58,7 +58,7 @@ pub(crate) use ambiguity::VersionAmbiguity;
 pub(crate) use compatibility::CommandChange;
 use decider::{AppDecider, LoadedModule, key_of};
 pub(crate) use decider::{FEW_EVENTS, FOLD_PAGE};
-pub(crate) use description::AppDescription;
+pub(crate) use description::{AppDescription, EventsDescription};
 pub(crate) use issues::FieldIssue;
 pub(crate) use module::AppModule;
 use sandbox::Sandbox;
@@ -89,8 +89,7 @@ pub(crate) struct RulesStatus {
     pub(crate) schemas: BTreeMap<String, Value>,
     /// The file and line of each command's decide function. Only [`development`] has them.
     pub(crate) places: BTreeMap<String, String>,
-    /// The kinds of events whose version the module's upcasters cannot tell.
-    pub(crate) ambiguities: Vec<VersionAmbiguity>,
+    pub(crate) events: EventsDescription,
     /// Why the node cannot run the module of its definitions.
     pub(crate) failure: Option<String>,
     pub(crate) abandoned: AbandonedThreads,
@@ -200,7 +199,7 @@ impl Rules {
             for name in std::mem::take(&mut status.schemas).keys() {
                 bus.unregister(name);
             }
-            status.ambiguities.clear();
+            status.events = EventsDescription::default();
         });
         self.stage = RulesStage::Due(Instant::now());
     }
@@ -272,7 +271,7 @@ impl Rules {
         let schemas =
             description.commands().map(|it| (it.name.clone(), it.schema.clone())).collect();
         self.status.send_modify(|status| (status.schemas, status.failure) = (schemas, None));
-        self.status.send_modify(|status| status.ambiguities.clone_from(&description.ambiguities));
+        self.status.send_modify(|status| status.events.clone_from(&description.events));
         if development::is_on() {
             let commands = description.commands();
             let places = commands.map(|it| (it.name.clone(), module.locate("", Some(it.place))));

@@ -18,7 +18,17 @@ pub(crate) struct AppDescription {
     pub(crate) definitions: String,
     pub(super) deciders: Vec<DeciderDescription>,
     pub(super) critical: Vec<String>,
-    pub(super) ambiguities: Vec<VersionAmbiguity>,
+    #[serde(flatten)]
+    pub(super) events: EventsDescription,
+}
+
+/// The facts about a module's events on which the notices of views depend.
+#[derive(Debug, Clone, Default, Deserialize)]
+pub(crate) struct EventsDescription {
+    /// The kinds of events whose version the module's upcasters cannot tell.
+    pub(crate) ambiguities: Vec<VersionAmbiguity>,
+    /// True if it has schemas of events, against which its build has checked the names in its views.
+    pub(crate) has_event_schemas: bool,
 }
 
 #[derive(Debug, Deserialize)]

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::ViewsHandle;
 use crate::platform::logging;
 use crate::platform::logging::printable;
-use crate::rules::{RulesStatus, VersionAmbiguity};
+use crate::rules::{EventsDescription, RulesStatus};
 use crate::slices::Slices;
 
 /// The maximum number of notices at a time, and the most that are printed in the life of a node.
@@ -25,12 +25,8 @@ const MIN_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const POLL_INTERVAL_FACTOR: u32 = 100;
 
 /// Returns a sentence for each thing that is wrong with the views, or may be.
-pub(crate) fn notices(
-    engine: &Engine,
-    slices: &Slices,
-    ambiguities: &[VersionAmbiguity],
-) -> Vec<String> {
-    found(engine, slices, ambiguities).into_iter().map(|notice| notice.text).collect()
+pub(crate) fn notices(engine: &Engine, slices: &Slices, events: &EventsDescription) -> Vec<String> {
+    found(engine, slices, events).into_iter().map(|notice| notice.text).collect()
 }
 
 struct ViewsNotice {
@@ -89,13 +85,15 @@ fn missing_streams(engine: &Engine, slices: &Slices) -> Option<ViewsNotice> {
     Some(ViewsNotice { name: line.into(), text, line: format!("{line}: see /views") })
 }
 
-fn found(engine: &Engine, slices: &Slices, ambiguities: &[VersionAmbiguity]) -> Vec<ViewsNotice> {
+fn found(engine: &Engine, slices: &Slices, events: &EventsDescription) -> Vec<ViewsNotice> {
     let refused = engine.build_error().map(|error| {
         let text = format!("the new definitions were not applied: {error}");
         ViewsNotice::plain(text.clone(), text)
     });
     let warnings = engine.warnings().into_iter().map(ViewsNotice::of_warning);
-    let unmatched = sources::unmatched(engine);
+    let mut unmatched = sources::unmatched(engine);
+    // A declared event or an optional field has merely not occurred yet.
+    unmatched.retain(|it| !events.has_event_schemas || it.is_misspelt());
     let unmatched = unmatched.iter().map(|it| {
         ViewsNotice::plain(format!("{} {} {}", it.view, it.place, it.name), it.to_string())
     });
@@ -135,7 +133,7 @@ fn found(engine: &Engine, slices: &Slices, ambiguities: &[VersionAmbiguity]) -> 
     let line = "errors close streams or groups of slices: see /views";
     let closed = slices.notices().into_iter();
     let closed = closed.map(|(name, text)| ViewsNotice { name, text, line: line.into() });
-    let ambiguous = ambiguities.iter().filter(|it| it.occurs_in(engine.log()));
+    let ambiguous = events.ambiguities.iter().filter(|it| it.occurs_in(engine.log()));
     let ambiguous = ambiguous.map(|it| ViewsNotice::plain(it.notice.clone(), it.notice.clone()));
     let first = refused
         .into_iter()
@@ -153,10 +151,10 @@ impl ViewsHandle {
         let mut printed = BTreeSet::new();
         while printed.len() < MAX_PRINTED {
             let slices = Arc::clone(&self.slices);
-            let ambiguities = rules.borrow_and_update().ambiguities.clone();
+            let events = rules.borrow_and_update().events.clone();
             let poll = self.run_on_latest(move |engine| {
                 let start = Instant::now();
-                (found(engine, &slices, &ambiguities), start.elapsed())
+                (found(engine, &slices, &events), start.elapsed())
             });
             let Ok((notices, took)) = poll.await else { return };
             let new = notices.into_iter().filter(|notice| printed.insert(notice.name.clone()));

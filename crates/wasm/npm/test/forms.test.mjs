@@ -92,3 +92,28 @@ test("`onQueued` is called offline, once a command shows and is stored, and not 
   const invalidKey = { key: "é", onQueued: assert.fail };
   await assert.rejects((await page()).send("Post", "c", {}, invalidKey), { code: "argument-invalid" });
 });
+
+test("with `expect`, a command is queued although the page's decider would reject it", async (context) => {
+  const { site, page, app } = await open(context);
+  const db = await page({ app });
+  const post = ["Post", "a", { title: "", tags: [] }];
+  await db.send(...post);
+  site.network.leave();
+
+  await new Promise((onQueued, reject) => db.send(...post, { expect: [{ type: "Posted" }], onQueued }).catch(reject));
+
+  assert.deepEqual([db.pending.length, db.pending[0].rejection], [1, undefined]);
+});
+
+test("an optional field or a declared event that has not occurred gets no notice", async (context) => {
+  const { project, site, page } = await open(context);
+  const declared = `events: { Posted: v.object({ link: v.optional(v.string()) }), Hidden: v.object({}) },
+    views: { hidden: { key: "subject", on: { Hidden: {} } }, links: { key: "id", on: { Posted: { set: { link: "data.link" } } } },`;
+  project.write("app.mjs", APP.replace("views: {", declared));
+  project.run([EVERVIEW, "build", "app.mjs"]);
+  await site.ask("PUT", "/app", project.read("app.js"));
+
+  await (await page()).send("Post", "a", { title: "", tags: [] });
+
+  assert.deepEqual((await site.ask("GET", "/views")).notices, []);
+});

@@ -26,6 +26,14 @@ pub struct Unmatched {
     pub closest: Option<String>,
 }
 
+impl Unmatched {
+    /// Returns true if the other side has the name with other capitals or punctuation.
+    #[doc(hidden)]
+    pub fn is_misspelt(&self) -> bool {
+        self.closest.as_ref().is_some_and(|other| is_alike(other, &self.name))
+    }
+}
+
 /// A field that no event has, with the most similar one that events have.
 #[derive(Debug, Default)]
 struct UnmatchedField {
@@ -77,7 +85,7 @@ impl Engine {
         // A window still knows the types and shapes of the events that it has forgotten.
         let has_snapshot = Position::START < self.log.base() && !self.log.is_window();
         if has_snapshot || self.rust_code.is_partial {
-            unmatched.retain(|it| it.closest.as_ref().is_some_and(|own| is_alike(own, &it.name)));
+            unmatched.retain(Unmatched::is_misspelt);
         }
         unmatched
     }

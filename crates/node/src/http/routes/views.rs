@@ -171,7 +171,7 @@ pub(super) async fn list(
     let slice =
         with_streams.filter(|_| services.node.region.is_none()).map(|scope| slices.of(scope));
     let of_reactions = services.reactions.summary().notices().into_iter().map(|(_, text)| text);
-    let ambiguities = services.node.writer.rules.borrow().ambiguities.clone();
+    let events = services.node.writer.rules.borrow().events.clone();
     let views = services.node.views.run_on_latest(move |engine| {
         let position = engine.position().get();
         let named = |view: View<'_>| ListedView {
@@ -194,7 +194,7 @@ pub(super) async fn list(
             ..named(view)
         };
         let progress = |Progress { done, total }| BuildProgress { done, total };
-        let of_views = notices(engine, &slices, &ambiguities);
+        let of_views = notices(engine, &slices, &events);
         ViewList {
             position,
             digest: Some(engine.digest().to_string()),

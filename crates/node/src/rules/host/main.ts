@@ -144,6 +144,7 @@ export function start(natives: Natives) {
         definitions: definitionsOf(app),
         deciders: described,
         critical: app.critical ?? [],
+        has_event_schemas: app.events !== undefined,
         ambiguities: ambiguitiesOf(app, (type) => describe(app.events?.[type])),
       });
     },
