@@ -76,7 +76,7 @@ export interface TestUser<Module> {
     ...rest: Sent<CommandData<Types<Module>, Name>, undefined>
   ): Promise<TestEvent<Module>[]>;
   send(type: string, stream: string, data: unknown, options: { version: number }): Promise<TestEvent<Module>[]>;
-  /** Returns the rows that their page shows. */
+  /** Returns the rows that their page shows. Of a public view, they can read all. */
   rows<Name extends string>(view: ViewName<Types<Module>, Name>): Promise<RowOf<Types<Module>, Name>[]>;
 }
 
@@ -162,7 +162,11 @@ export class TestApp<Module = Unknown> {
       const version = options?.version ?? latestVersion(type, this.#app.conversions);
       return this.#send(versionedType(type, version), stream, data, token());
     };
-    return { send, rows: (view: string) => this.#rows(view, token()) } as TestUser<Module>;
+    const isPublic = (view: string) => Object({ ...this.#app.tables, ...this.#app.views }[view]).public === true;
+    return {
+      send,
+      rows: (view: string) => (isPublic(view) ? this.rows(view as never) : this.#rows(view, token())),
+    } as TestUser<Module>;
   }
 
   /** Returns the rows of a view over all events. */

@@ -118,6 +118,12 @@ test("beside owned streams, a stale row still closes its stream, and no other", 
   assert.deepEqual(await Promise.all(["own", "moved", "other"].map(ann.reads)), [true, false, true]);
 });
 
+test("the build warns of a prefix without its star", (context) => {
+  const project = new Project(context);
+  project.write("app.ts", moduleOf({ slices: { owned: ["note-%"] } }));
+  assert.match(project.run([EVERVIEW, "build", "app.ts"]), /write `note-\*`/);
+});
+
 test("the build warns if a deleted row can take a group away", (context) => {
   const project = new Project(context);
   const views = {

@@ -15,7 +15,7 @@ test("a post is public only while it is published", async () => {
   expect(await app.rows("published")).toEqual([]);
 
   await app.as("author").send("Publish", "post-1");
-  expect(await app.rows("published")).toMatchObject([{ title: "Hello", author: "author" }]);
+  expect(await app.as("other").rows("published")).toMatchObject([{ title: "Hello", author: "author" }]);
 
   await app.as("author").send("Withdraw", "post-1");
   expect(await app.rows("published")).toEqual([]);

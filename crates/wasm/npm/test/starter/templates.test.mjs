@@ -116,6 +116,9 @@ for (const type of MODULE_TYPES) {
       await click(page, "Sign out");
       await signIn(page, "author");
       await shows(page, "[role=alert]", ["This key is not valid."]);
+
+      project.write("app.js", project.read("app.js").replace("public: true", "public: false"));
+      await visitor.getByText("This page cannot be shown").waitFor();
     });
   });
 }

@@ -1,4 +1,4 @@
-// Warns if deleting a row can take a stream's group away, which locks all users out of that stream.
+// Warns if a deleted row or a wrong pattern can leave a stream without a group, which locks all users out of that stream.
 
 import type { SqlView, TableView } from "../../definitions.js";
 import type { LoadedApp } from "./sandbox.js";
@@ -32,6 +32,9 @@ function deletingSetting({ on, retain }: Partial<TableView>): string | undefined
 
 /** Yields a warning for each view that deletes rows and that `slices.streams` reads, also through other views. */
 export function* lostGroups({ app, definitions }: LoadedApp): Generator<string> {
+  for (const name of app.slices?.owned?.filter((pattern) => /[-_/%]$/.test(pattern)) ?? []) {
+    yield `slices.owned: \`${name}\` is the whole name of one stream. For all that begin with it, write \`${name.replace(/%?$/, "*")}\``;
+  }
   const streams = app.slices?.streams;
   if (typeof streams !== "string" || streams.includes(INTENDED)) return;
   const views = Object.entries<Partial<TableView & SqlView>>(JSON.parse(definitions).views);

@@ -47,6 +47,7 @@ export const REACT: Template = {
     { name: "index.html", needs: { text: 'src/main.tsx"', advice: "load src/main.tsx" } },
     { name: "src/main.tsx", needs: { text: "<Site", advice: "render `<Site />` from src/site.tsx" } },
     { name: "src/site.tsx" },
+    { name: "src/error-boundary.tsx" },
     { name: "src/public-posts.tsx" },
     { name: "src/sign-in.tsx" },
     { name: "src/my-posts.tsx" },

@@ -9,7 +9,9 @@ export function SignIn() {
     <>
       <h1>Sign in</h1>
       <p className="note">
-        {HAS_TRIAL_USERS ? "In development, any name will do." : "The owner of this site can give you a key."}
+        {HAS_TRIAL_USERS
+          ? "In development, any name will do, unless you use an access file."
+          : "The owner of this site can give you a key."}
       </p>
       <form action={submit}>
         <label>

@@ -1,4 +1,5 @@
 import { lazy, Suspense } from "react";
+import { ErrorBoundary } from "./error-boundary.tsx";
 import { useLogin } from "./login.ts";
 import { PublicPosts } from "./public-posts.tsx";
 import { SignIn } from "./sign-in.tsx";
@@ -21,7 +22,9 @@ export function Site() {
         </a>
       </nav>
       <main>
-        <Suspense>{!isWriting ? <PublicPosts /> : login ? <MyPosts login={login} /> : <SignIn />}</Suspense>
+        <ErrorBoundary>
+          <Suspense>{!isWriting ? <PublicPosts /> : login ? <MyPosts login={login} /> : <SignIn />}</Suspense>
+        </ErrorBoundary>
       </main>
     </>
   );
