@@ -9,6 +9,9 @@ use tokio::time::{Instant, sleep_until};
 /// Shorter pauses add up first, since a timer cannot keep them.
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 
+/// The time in which a step passes between threads or reaches a socket, roughly. The step cannot measure it.
+const STEP_OVERHEAD: Duration = Duration::from_micros(25);
+
 /// The time of writing and compressing a byte, roughly.
 const BYTE_TIME: Duration = Duration::from_nanos(10);
 
@@ -44,7 +47,7 @@ impl Pacer {
 
 impl PacerTurn {
     pub(super) fn charge(mut self, work: Duration) {
-        *self.settled_at += work * self.parts;
+        *self.settled_at += (work + STEP_OVERHEAD) * self.parts;
     }
 
     pub(super) fn charge_bytes(self, bytes: usize) {
