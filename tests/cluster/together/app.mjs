@@ -82,6 +82,7 @@ export function application({ version, receiver }) {
       },
     },
     slices: {
+      owned: ["purse-*"],
       members: "SELECT user, subject FROM members",
       readers: "SELECT subject, team FROM shares",
       everyone: "SELECT subject FROM listed",

@@ -71,6 +71,7 @@ export class Model {
   /** Returns true if a user may read a stream, or write to it, after a position, in a version of the application. */
   may(user, stream, { version, at = Infinity, toWrite = false }) {
     if (!toWrite && this.isReader(user, stream, { version, at })) return true;
+    if (stream.startsWith("purse-")) return this.#eventsOf(stream, at)[0]?.everviewuser === user.name;
     const account = this.account(stream, at);
     if (account?.closed && hidesClosed(version)) return false;
     return this.hasGroup(user, account?.team ?? stream, { version, at, needsMembers: account === undefined });

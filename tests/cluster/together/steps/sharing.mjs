@@ -1,4 +1,4 @@
-// Accounts that other groups or all users read.
+// Accounts that other groups or all users read, and those of a single user.
 
 import assert from "node:assert/strict";
 
@@ -31,5 +31,19 @@ export const sharedAccounts = {
     await world.append(["Unlisted", listed, {}], ["Unshared", shared, { team: EVERYBODY }]);
     await world.append(...[listed, shared].map((account) => ["Deposited", account, { cents: 1 }]));
     goOnline();
+  },
+};
+
+/** A purse stays with the user who opened it, whichever group its row names. */
+export const ownedAccount = {
+  async run(world, dice) {
+    const [owner, other] = dice.shuffled(world.devices);
+    const purse = world.newName("purse");
+    const endsAs = (command, outcome) =>
+      eventually(`${command.type} is ${outcome}`, () => assert.equal(command.outcome, outcome));
+    await endsAs(owner.send("Open", purse, { team: EVERYBODY }), "accepted");
+    await endsAs(other.send("Withdraw", purse, { cents: 1 }), "not-allowed");
+    await world.append(["Moved", purse, { team: NOBODY }]);
+    await endsAs(owner.send("Deposit", purse, { cents: 1 }), "accepted");
   },
 };
