@@ -33,6 +33,7 @@ mod middleware;
 mod problem;
 pub(crate) mod routes;
 mod service;
+#[cfg(feature = "static-files")]
 mod site;
 
 use std::sync::Arc;
@@ -56,6 +57,7 @@ use middleware::{authorization, body_limits, cors, forward, gzip, log_switch, pr
 use problem::Problem;
 pub use service::NodeService;
 pub(crate) use service::ServiceOwner;
+#[cfg(feature = "static-files")]
 pub(crate) use site::StaticSite;
 
 /// Returns the service that answers all requests, from the first check to the dashboard.

@@ -15,7 +15,7 @@ use crate::auth::AccessControl;
 use crate::cluster::CopyProgress;
 use crate::http::routes::starting;
 use crate::http::{
-    self, AccessGuard, AllowedOrigins, Forwarder, Listener, NodeService, ServiceOwner, StaticSite,
+    self, AccessGuard, AllowedOrigins, Forwarder, Listener, NodeService, ServiceOwner,
 };
 use crate::node::{AuditAction, EndedPart, Node};
 use crate::platform::file_watch::CHECK_INTERVAL;
@@ -45,11 +45,14 @@ pub(super) enum ServiceScope {
     Nowhere,
 }
 
+/// Puts the files of a page before the routes of a node.
+pub(super) type SiteLayer = Arc<dyn Fn(Router) -> Router + Send + Sync>;
+
 /// The address of a node, and the checks for all who come in there.
 pub(crate) struct ListenerSetup {
     pub(super) address: Option<SocketAddr>,
     pub(super) allowed: AllowedOrigins,
-    pub(super) site: Option<Arc<StaticSite>>,
+    pub(super) site: Option<SiteLayer>,
     pub(super) access: Option<Arc<AccessControl>>,
     pub(super) certificate: Option<Arc<Certificate>>,
     pub(super) tls: Option<Arc<ReloadingAcceptor>>,
@@ -98,7 +101,7 @@ impl ListenerSetup {
         let (begin, first) = oneshot::channel();
         let routes = Arc::new(OnceLock::new());
         let site = self.site.clone();
-        let with_site = move |node| site.iter().fold(node, |node, site| site.before(node));
+        let with_site = move |node| site.iter().fold(node, |node, site| site(node));
         let ready: Box<dyn FnOnce(Router)> = if let Some(copied) = copied {
             runtime.spawn(print_progress(copied.clone()));
             let progress = (copied, self.access.clone());

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use super::app_file::AppFile;
 use super::engine::{add_views, checking_reactions, new_engine};
 use super::everview::Everview;
-use super::running::{ListenerSetup, ServiceScope};
+use super::running::{ListenerSetup, ServiceScope, SiteLayer};
 use super::views_file::{self, ViewsFile};
 use super::{Running, ServeError, Server, keys};
 use crate::auth::AccessControl;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
-use crate::http::{Forwarder, StaticSite};
+use crate::http::Forwarder;
 use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
 use crate::node::{DefinitionsText, NodeSetup};
 use crate::platform::tls::{Certificate, CertificateError, ReloadingAcceptor};
@@ -176,10 +176,15 @@ impl Server {
         } else {
             ServiceScope::Loopback
         };
+        let site = self.site.as_deref().map(|folder| {
+            self.open_site(folder)
+                .map_err(|error| ServeError::File { file: folder.display().to_string(), error })
+        });
+        let site = site.transpose()?;
         Ok(ListenerSetup {
             address,
             allowed: self.allowed.checked()?,
-            site: self.open_site()?,
+            site,
             access,
             certificate,
             tls,
@@ -190,15 +195,20 @@ impl Server {
         })
     }
 
-    fn open_site(&self) -> Result<Option<Arc<StaticSite>>, ServeError> {
-        let Some(folder) = &self.site else { return Ok(None) };
+    #[cfg(feature = "static-files")]
+    fn open_site(&self, folder: &Path) -> std::io::Result<SiteLayer> {
         let files = [&self.access, &self.log_keys, &self.log_subjects].into_iter().flatten();
         let secrets = files.chain(self.certificate.iter().flatten()).chain([&self.folder]);
-        let site = StaticSite::open(folder, secrets).map_err(|error| ServeError::File {
-            file: folder.display().to_string(),
-            error: std::io::Error::other(error),
-        })?;
-        Ok(Some(site.into()))
+        let site = Arc::new(
+            crate::http::StaticSite::open(folder, secrets).map_err(std::io::Error::other)?,
+        );
+        Ok(Arc::new(move |node| site.before(node)))
+    }
+
+    #[cfg(not(feature = "static-files"))]
+    #[expect(clippy::unused_self, reason = "only the feature reads the settings")]
+    fn open_site(&self, _: &Path) -> std::io::Result<SiteLayer> {
+        Err(std::io::Error::other(crate::platform::missing_feature("static-files")))
     }
 }
 
