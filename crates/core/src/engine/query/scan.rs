@@ -5,6 +5,7 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::mem::take;
+use core::panic::{RefUnwindSafe, UnwindSafe};
 
 use super::source::RowSource;
 use crate::engine::ViewSet;
@@ -24,6 +25,10 @@ pub struct Scan {
     identity: Rc<()>,
     progress: ScanProgress,
 }
+
+// A scan only reads the engine's views, so a panic leaves no change of them half done.
+impl UnwindSafe for Scan {}
+impl RefUnwindSafe for Scan {}
 
 #[derive(Debug)]
 enum ScanProgress {
