@@ -90,4 +90,11 @@ test("a site", async (context) => {
     assert.match(error("assets"), /expected a folder with index.html/);
     assert.match(error("."), /would publish data/);
   });
+
+  await context.test("must not contain the secrets of reactions", () => {
+    write("secrets.toml", "");
+    const words = ["serve", "--listen", "127.0.0.1:0", "--reaction-secrets", "secrets.toml", "--static", "."];
+    const { stderr } = spawnSync(process.env.EVERVIEW, words, { cwd: dist, timeout: 30_000 });
+    assert.match(`${stderr}`, /would publish secrets\.toml/);
+  });
 });

@@ -197,7 +197,9 @@ impl Server {
 
     #[cfg(feature = "static-files")]
     fn open_site(&self, folder: &Path) -> std::io::Result<SiteLayer> {
-        let files = [&self.access, &self.log_keys, &self.log_subjects].into_iter().flatten();
+        let reaction_secrets = &self.reactions.secrets_file;
+        let files = [&self.access, &self.log_keys, &self.log_subjects, reaction_secrets];
+        let files = files.into_iter().flatten();
         let secrets = files.chain(self.certificate.iter().flatten()).chain([&self.folder]);
         let site = Arc::new(
             crate::http::StaticSite::open(folder, secrets).map_err(std::io::Error::other)?,
