@@ -1,6 +1,7 @@
 //! Makes the views stale that read the events of a source's stale tables.
 
 use everview_core::{Engine, View};
+use everview_protocol::definitions::slices::OWNED;
 use everview_protocol::definitions::sources::is_table_view;
 
 use crate::feed::StaleTables;
@@ -8,7 +9,9 @@ use crate::feed::StaleTables;
 /// Returns true if other views are stale than before.
 pub(super) fn mark(engine: &mut Engine, tables: &StaleTables) -> bool {
     let is_stale = |view: &&str| tables.keys().any(|place| reads_table(engine, view, place));
-    let names: Vec<_> = engine.views().map(View::name).filter(is_stale).map(String::from).collect();
+    // The view of owners reads every event type, but no later event changes the owner of a stream.
+    let views = engine.views().map(View::name).filter(|view| *view != OWNED);
+    let names: Vec<_> = views.filter(is_stale).map(String::from).collect();
     engine.set_behind(&names)
 }
 
