@@ -1,4 +1,4 @@
-// What a form needs of `send`: all problems of its data, and the moment at which the page has accepted it.
+// `send` tells a form about all problems of its data, and when the page has accepted the command.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
