@@ -74,7 +74,7 @@ pub(crate) use archive::ViewArchive;
 use bounded_engine::MemoryPressure;
 pub(crate) use budget::{JOB_BYTES, MemoryBudget, ReactionMemory};
 use dry_run::DryRunRequest;
-pub(crate) use dry_run::{DryRunError, ReactionForecast};
+pub(crate) use dry_run::{DryRunDraft, DryRunError, ReactionForecast};
 use erasure::ErasureStep;
 pub(crate) use erasure::effects::ErasureEffect;
 pub(crate) use erasure::{ErasureObjection, ErasurePlan, ErasurePreparation};
@@ -301,11 +301,10 @@ impl ViewsHandle {
     /// Replays the log with a draft, while other work goes on. Dropping this future ends the dry run.
     pub(crate) async fn dry_run(
         &self,
-        text: String,
-        event: Option<u64>,
+        draft: DryRunDraft,
         forecast: ReactionForecast,
     ) -> Result<Result<DryRun, DryRunError>, NodeStopped> {
-        self.ask(|reply| ViewsMessage::DryRun(DryRunRequest { text, event, forecast, reply })).await
+        self.ask(|reply| ViewsMessage::DryRun(DryRunRequest { draft, forecast, reply })).await
     }
 
     /// Runs a closure like [`ViewsHandle::run_on_latest`] that also asks about the evicted events.

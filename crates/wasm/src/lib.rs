@@ -48,6 +48,7 @@ pub use live::{
 };
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
+pub use noticed::app_notices;
 pub use projector::Definition;
 pub use reader::Reader;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -13,17 +13,7 @@ impl Engine {
     /// are not in the order of their times, names in views that match no event, and warnings about
     /// views. `intake` has the refused records.
     pub fn notices(&mut self) -> Result<Vec<String>, JsValue> {
-        self.ask(|engine| {
-            let noticed = engine.notices().iter().map(ToString::to_string);
-            let order = engine.log().out_of_order().map(|found| found.to_string());
-            let unmatched = sources::unmatched(engine);
-            let warnings = engine.warnings().into_iter().map(|warning| warning.to_string());
-            noticed
-                .chain(order)
-                .chain(unmatched.iter().map(ToString::to_string))
-                .chain(warnings)
-                .collect()
-        })
+        app_notices(self, false)
     }
 
     /// Returns the types of events that no view reads, in the order of their first events.
@@ -39,4 +29,20 @@ impl Engine {
     pub fn order_by_time(&mut self) -> Result<(), JsValue> {
         self.take(everview_core::Engine::order_by_time)?.map_err(with_code(Code::StorageFailed))
     }
+}
+
+/// Returns [`Engine::notices`] for an application, which may have declared its events.
+#[wasm_bindgen(js_name = appNotices, skip_typescript)]
+pub fn app_notices(engine: &mut Engine, has_event_schemas: bool) -> Result<Vec<String>, JsValue> {
+    engine.ask(|engine| {
+        let noticed = engine.notices().iter().map(ToString::to_string);
+        let order = engine.log().out_of_order().map(|found| found.to_string());
+        let unmatched = sources::unmatched_in_app(engine, has_event_schemas);
+        let warnings = engine.warnings().into_iter().map(|warning| warning.to_string());
+        noticed
+            .chain(order)
+            .chain(unmatched.iter().map(ToString::to_string))
+            .chain(warnings)
+            .collect()
+    })
 }

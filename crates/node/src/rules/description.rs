@@ -19,7 +19,7 @@ pub(crate) struct AppDescription {
     pub(super) deciders: Vec<DeciderDescription>,
     pub(super) critical: Vec<String>,
     #[serde(flatten)]
-    pub(super) events: EventsDescription,
+    pub(crate) events: EventsDescription,
 }
 
 /// The facts about a module's events on which the notices of views depend.

@@ -41,11 +41,23 @@ impl From<FoldError> for DryRunError {
 /// Returns the effect on reactions, from the views in use and those of the draft.
 pub(crate) type ReactionForecast = Box<dyn Fn(&Engine, &Engine) -> Vec<ReactionChange> + Send>;
 
+/// The definitions that a dry run tries.
+pub(crate) struct DryRunDraft {
+    pub(crate) text: String,
+    /// An event that is to be listed if it is refused.
+    pub(crate) event: Option<u64>,
+    pub(crate) has_event_schemas: bool,
+}
+
+impl DryRunDraft {
+    fn comparison(&self, before: &Engine, after: &Engine) -> Comparison {
+        Comparison::new(before, after).with_event_schemas(self.has_event_schemas)
+    }
+}
+
 /// A request for a dry run.
 pub(super) struct DryRunRequest {
-    pub(super) text: String,
-    /// An event that is to be listed if it is refused.
-    pub(super) event: Option<u64>,
+    pub(super) draft: DryRunDraft,
     pub(super) forecast: ReactionForecast,
     pub(super) reply: oneshot::Sender<Result<DryRun, DryRunError>>,
 }
@@ -71,10 +83,12 @@ impl DryRuns {
     /// Begins a dry run. A mistake is answered at once, also while another one is under way.
     pub(super) fn begin(&mut self, request: DryRunRequest, engine: &mut Engine) {
         self.0.take_if(|run| run.request.reply.is_closed());
-        let outcome = match check(engine, &request.text) {
+        let DryRunDraft { text, event, .. } = &request.draft;
+        let outcome = match check(engine, text) {
             Err(mistake) => Err(mistake.into()),
             Ok(draft) if draft == *engine.definitions() => {
-                let mut run = Comparison::of_same(engine, &request.text, request.event);
+                let comparison = request.draft.comparison(engine, engine);
+                let mut run = comparison.report(engine, engine, text, *event);
                 run.reactions = (request.forecast)(engine, engine);
                 Ok(run)
             }
@@ -150,7 +164,9 @@ impl DryRunReplay {
                 return Err(no_room(archive).into());
             }
             return match engine.failed_definition().filter(|_| purpose == ReplayPurpose::DryRun) {
-                Some(error) => Err(Mistake::of_defining(&self.request.text, &error, None).into()),
+                Some(error) => {
+                    Err(Mistake::of_defining(&self.request.draft.text, &error, None).into())
+                }
                 None => Ok(None),
             };
         }
@@ -159,14 +175,15 @@ impl DryRunReplay {
         else {
             return Ok(None);
         };
+        let draft = &self.request.draft;
         let mut comparison =
-            self.comparison.take().unwrap_or_else(|| Comparison::new(before, after));
+            self.comparison.take().unwrap_or_else(|| draft.comparison(before, after));
         if !comparison.step(before, after, STEP_ROWS) {
             self.comparison = Some(comparison);
             return Ok(None);
         }
         let reactions = (self.request.forecast)(before, after);
-        let mut run = comparison.finish((before, after), &self.request.text, self.request.event);
+        let mut run = comparison.finish((before, after), &draft.text, draft.event);
         run.reactions = reactions;
         Ok(Some(run))
     }

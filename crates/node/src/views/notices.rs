@@ -91,9 +91,7 @@ fn found(engine: &Engine, slices: &Slices, events: &EventsDescription) -> Vec<Vi
         ViewsNotice::plain(text.clone(), text)
     });
     let warnings = engine.warnings().into_iter().map(ViewsNotice::of_warning);
-    let mut unmatched = sources::unmatched(engine);
-    // A declared event or an optional field has merely not occurred yet.
-    unmatched.retain(|it| !events.has_event_schemas || it.is_misspelt());
+    let unmatched = sources::unmatched_in_app(engine, events.has_event_schemas);
     let unmatched = unmatched.iter().map(|it| {
         ViewsNotice::plain(format!("{} {} {}", it.view, it.place, it.name), it.to_string())
     });

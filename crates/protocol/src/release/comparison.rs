@@ -25,6 +25,7 @@ pub struct Comparison {
     /// draft, then those in use.
     view: usize,
     done: usize,
+    has_event_schemas: bool,
 }
 
 impl Comparison {
@@ -34,7 +35,14 @@ impl Comparison {
         let names = after.views().chain(removed).map(View::name);
         let mut views: Vec<_> = names.map(|name| outline(name, before, after)).collect();
         while mark_readers(&mut views, after) {}
-        Self { views, view: 0, done: 0 }
+        Self { views, view: 0, done: 0, has_event_schemas: false }
+    }
+
+    /// Sets whether the draft declares its events. Those that have not occurred then get no warning.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_event_schemas(self, has_event_schemas: bool) -> Self {
+        Self { has_event_schemas, ..self }
     }
 
     /// Compares up to so many rows. Returns true if all are compared.
@@ -77,10 +85,15 @@ impl Comparison {
         Self::new(engine, engine).report(engine, engine, text, event)
     }
 
-    fn report(self, before: &Engine, after: &Engine, text: &str, event: Option<u64>) -> DryRun {
+    /// Returns the result without the effects of refused events, which equal definitions do not have.
+    #[doc(hidden)]
+    pub fn report(self, before: &Engine, after: &Engine, text: &str, event: Option<u64>) -> DryRun {
         // A window lacks most events, so it would miss names that the log has.
-        let unmatched =
-            if after.log().is_window() { Vec::new() } else { sources::unmatched(after) };
+        let unmatched = if after.log().is_window() {
+            Vec::new()
+        } else {
+            sources::unmatched_in_app(after, self.has_event_schemas)
+        };
         let warnings = unmatched.iter().take(MAX_LISTED).map(|it| Mistake::of_unmatched(text, it));
         let position = after.position().get();
         let mut views = self.views;

@@ -313,6 +313,15 @@ pub fn unmatched(engine: &Engine) -> Vec<Unmatched> {
     all
 }
 
+/// Returns [`unmatched`] for an application. If it has schemas of events, its build has checked the names in its
+/// views, so an event or an optional field that the log lacks has merely not occurred yet.
+#[doc(hidden)]
+pub fn unmatched_in_app(engine: &Engine, has_event_schemas: bool) -> Vec<Unmatched> {
+    let mut all = unmatched(engine);
+    all.retain(|it| !has_event_schemas || it.is_misspelt());
+    all
+}
+
 /// Returns true if a view is the one that one of `[tables]` becomes.
 #[doc(hidden)]
 pub fn is_table_view(engine: &Engine, name: &str) -> bool {

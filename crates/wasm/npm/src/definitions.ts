@@ -78,6 +78,8 @@ export interface Definitions {
   imported?: string;
   /** For an application: the text with its slices, which tells its versions apart. */
   ofNode?: string | undefined;
+  /** True for an application whose build checks the names in its views against the schemas of its events. */
+  hasEventSchemas?: boolean;
 }
 
 /** Separates views that are functions from those that can be written down. */

@@ -9,6 +9,7 @@ export function showPosted(engine: object, command: object, expected: string | u
 export function forgetUser(engine: object): void;
 export function notePosted(engine: object, key: string, stage: number): boolean;
 export function predictedRejections(engine: object): string;
+export function appNotices(engine: object, hasEventSchemas: boolean): string[];
 export function ruleExceptions(engine: object): string[];
 export function findRows(engine: object, query: object, position?: number, aggregates?: string): import("./query/table.js").Table;
 export function pollList(engine: object, number: number, query: object): import("./query/change.js").Change | undefined;

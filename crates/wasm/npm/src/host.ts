@@ -4,7 +4,7 @@ import type { App } from "./app.js";
 import { coded } from "./border.js";
 import { ConnectionLimit } from "./host/connection-limit.js";
 import type { Definitions } from "./definitions.js";
-import { findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted } from "./everview_bg.js";
+import { appNotices, findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
 import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome, ReadOptions } from "./exports.js";
 import type { FollowingEngine } from "./host/following-engine.js";
@@ -268,7 +268,7 @@ export class Host {
     this.#headStart?.end();
     this.#following?.__connection?.loadPast();
     if (this.#isOpening && !this.#node) this.#following?.define(text);
-    this.#definitions = { ...this.#definitions, text, ofNode: undefined };
+    this.#definitions = { ...this.#definitions, text, ofNode: undefined, hasEventSchemas: false };
   }
 
   seek(position: number): void {
@@ -324,7 +324,9 @@ export class Host {
     // A node writes its audit into every log with logins, and few applications read it.
     const types = this.#engine.ignoredTypes().filter((type) => !type.startsWith("everview."));
     const unread = types.map((type) => `no view reads events of the type \`${type}\``);
-    return [...ruleExceptions(this.#engine), ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...this.#engine.notices()];
+    const notices = appNotices(this.#engine, this.#definitions.hasEventSchemas ?? false);
+    notices.push(...(this.#node?.__connection.notices() ?? []));
+    return [...ruleExceptions(this.#engine), ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */

@@ -106,7 +106,7 @@ test("with `expect`, a command is queued although the page's decider would rejec
 });
 
 test("an optional field or a declared event that has not occurred gets no notice", async (context) => {
-  const { project, site, page } = await open(context);
+  const { project, site, page, load } = await open(context);
   const declared = `events: { Posted: v.object({ link: v.optional(v.string()) }), Hidden: v.object({}) },
     views: { hidden: { key: "subject", on: { Hidden: {} } }, links: { key: "id", on: { Posted: { set: { link: "data.link" } } } },`;
   project.write("app.mjs", APP.replace("views: {", declared));
@@ -116,4 +116,13 @@ test("an optional field or a declared event that has not occurred gets no notice
   await (await page()).send("Post", "a", { title: "", tags: [] });
 
   assert.deepEqual((await site.ask("GET", "/views")).notices, []);
+  assert.deepEqual((await site.ask("POST", "/app/dry-run", project.read("app.js"))).warnings, []);
+  project.write("declared.mjs", project.read("app.mjs"));
+  const { default: app } = await load("declared.mjs");
+  for (const events of [app.events, undefined]) {
+    const db = await Everview.open({ app: { ...app, events } });
+    context.after(() => db.close());
+    await db.add({ type: "Posted", subject: "a", data: {} });
+    assert.match(`${await db.ignored()}`, events ? /^$/ : /no event has/);
+  }
 });

@@ -17,7 +17,7 @@ use crate::http::middleware::authorization::NoOperator;
 use crate::node::{MAX_STORED_TEXT_BYTES, Node, ReplaceError, for_viewers};
 use crate::rules::{AppModule, CommandChange};
 use crate::services::Services;
-use crate::views::DryRunError;
+use crate::views::{DryRunDraft, DryRunError};
 use crate::writer::CommandShape;
 
 /// The query of a dry run.
@@ -65,31 +65,29 @@ pub(crate) async fn dry_run(
     }
     let in_use = services.node.definitions().await;
     let in_use = if is_no_operator { for_viewers(in_use) } else { in_use };
-    replay(&services, &in_use, text, event, Problem::from).await.map(Json)
+    let draft = DryRunDraft { text, event, has_event_schemas: false };
+    replay(&services, &in_use, draft, Problem::from).await.map(Json)
 }
 
 async fn replay(
     services: &Services,
     in_use: &str,
-    draft: String,
-    event: Option<u64>,
+    draft: DryRunDraft,
     problem_of: fn(Mistake) -> Problem,
 ) -> Result<DryRun, Problem> {
     let unavailable = |code, error: DryRunError| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, code, error.to_string())
     };
-    let removed = removed_parts(in_use, &draft);
-    let copied = newly_read(in_use, &draft);
-    let warnings = services.outdated_row_warnings(&draft).await?;
-    let forecast = services.forecast_reactions(&draft).await?;
+    let removed = removed_parts(in_use, &draft.text);
+    let copied = newly_read(in_use, &draft.text);
+    let warnings = services.outdated_row_warnings(&draft.text).await?;
+    let forecast = services.forecast_reactions(&draft.text).await?;
     let mut run =
-        services.node.views.dry_run(draft, event, forecast).await?.map_err(
-            |error| match error {
-                DryRunError::Mistake(mistake) => problem_of(mistake),
-                DryRunError::Busy => unavailable("dry-run-busy", error),
-                DryRunError::GivenUp(_) => unavailable("dry-run-given-up", error),
-            },
-        )?;
+        services.node.views.dry_run(draft, forecast).await?.map_err(|error| match error {
+            DryRunError::Mistake(mistake) => problem_of(mistake),
+            DryRunError::Busy => unavailable("dry-run-busy", error),
+            DryRunError::GivenUp(_) => unavailable("dry-run-given-up", error),
+        })?;
     run.removed = removed;
     run.copied = copied;
     run.warnings.extend(warnings);
@@ -142,7 +140,9 @@ pub(crate) async fn dry_run_app(
         Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "definitions-invalid", mistake.message)
     };
     let in_use = services.node.definitions().await;
-    let views = replay(&services, &in_use, description.definitions, None, without_line).await?;
+    let has_event_schemas = description.events.has_event_schemas;
+    let draft = DryRunDraft { text: description.definitions, event: None, has_event_schemas };
+    let views = replay(&services, &in_use, draft, without_line).await?;
     Ok(Json(AppDryRun { commands, views }))
 }
 

@@ -17,6 +17,7 @@ export interface FollowingEngine extends HostedEngine, Pick<Live, "close" | "ser
     loadPast(blocks?: number): void;
     release(isPatient: boolean): void;
     notePage(change: PageChange): void;
+    notices(): string[];
     reconnect(): void;
     renew(): void;
     sync(key: string, signal: AbortSignal): Promise<unknown>;
