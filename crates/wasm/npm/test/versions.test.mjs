@@ -16,7 +16,8 @@ test("an open page is outdated only by a release that changes rows which it read
   await db.send("Spend", "a", { euros: 5 });
   const total = db.live({ sql: "SELECT SUM(sum) AS sum FROM debts" });
   const closed = db.live({ view: "closed" });
-  await until(() => total.isCurrent);
+  const inDebt = db.live({ view: "closed", where: "0 < (SELECT SUM(sum) FROM debts)" });
+  await until(() => total.isCurrent && inDebt.isCurrent);
   const states = statesOf(total, "sum");
 
   await site.release({ hasMemo: true });
@@ -30,6 +31,7 @@ test("an open page is outdated only by a release that changes rows which it read
   await site.release(CENTS);
   await until(() => db.connection.outdated);
   assert.deepEqual([db.connection.outdated, total.isCurrent, closed.isCurrent], [OUTDATED, false, true]);
+  assert.equal(inDebt.isCurrent, false);
   await site.release();
   await until(() => !db.connection.outdated && total.isCurrent);
 });

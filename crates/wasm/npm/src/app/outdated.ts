@@ -12,13 +12,12 @@ export interface Outdated {
   readonly commands: readonly string[];
 }
 
-/** Returns true if a query may read a view. */
-export function mayReadView({ view, sql }: Asked, name: string): boolean {
-  const words =
-    String(textOf(sql))
-      .toLowerCase()
-      .match(/'[^']*'|"[^"]*"|[\p{L}\p{N}_]+/gu) ?? [];
-  return view === name || (sql !== undefined && words.some((word) => word.replaceAll('"', "") === name.toLowerCase()));
+/** Returns true if a query may read a view, also through a subquery. */
+export function mayReadView({ view, sql, where }: Asked, name: string): boolean {
+  const words: string[] =
+    `${textOf(sql) ?? ""} ${textOf(where) ?? ""}`.toLowerCase().match(/'[^']*'|"[^"]*"|[\p{L}\p{N}_]+/gu) ?? [];
+  const isNamed = words.some((word) => word.replaceAll('"', "") === name.toLowerCase());
+  return view === name || (isNamed && words.includes("select"));
 }
 
 /** The parts of its application that a page has used so far. */
