@@ -8,6 +8,7 @@ import type { DevAccess } from "./access.js";
 import type { NodeFolder } from "./folder.js";
 import { print, printError, printLine } from "./output.js";
 import { spawnNode } from "./process.js";
+import { TaskQueue } from "./task-queue.js";
 
 /** A built module, with the name of its source. */
 interface BuiltModule {
@@ -30,7 +31,7 @@ export class DevNode {
   #unsent: BuiltModule | undefined;
   /** The last module that the node has taken. */
   #accepted: BuiltModule | undefined;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new TaskQueue();
 
   /** `setup` is called when the node has taken the first module, and again for each new log. */
   constructor(folder: NodeFolder, options: readonly string[], setup: () => Promise<void>) {
@@ -41,7 +42,7 @@ export class DevNode {
   }
 
   start(): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#queue.run(async () => {
       if (!this.#folder.hasLog) {
         await this.#kill();
         if (this.#process) print("The log was deleted, so the node begins a new one. Reload your pages");
@@ -54,7 +55,7 @@ export class DevNode {
   }
 
   stop(): Promise<void> {
-    return this.#enqueue(() => this.#kill());
+    return this.#queue.run(() => this.#kill());
   }
 
   /** Stops or starts the node at the developer's request, and says so. */
@@ -65,7 +66,7 @@ export class DevNode {
 
   /** Gives the node a module, now or at its next start. */
   replaceModule(module: BuiltModule): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#queue.run(async () => {
       this.#unsent = module;
       await this.#send();
     });
@@ -88,13 +89,6 @@ export class DevNode {
   }
 
   /** Runs a task after the earlier ones, since edits, keys and requests come at any time. */
-  #enqueue(task: () => Promise<void>): Promise<void> {
-    const done = this.#queue.then(task);
-    // The caller gets the error.
-    this.#queue = done.catch(() => {});
-    return done;
-  }
-
   #fetch(path: string, options?: RequestInit): Promise<Response> {
     if (!this.url) throw new Error("the node is stopped");
     return fetch(this.url + path, { ...options, headers: { authorization: this.access.developer() } });

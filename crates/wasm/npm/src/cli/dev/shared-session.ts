@@ -4,6 +4,7 @@
 
 import type { DevOptions } from "./options.js";
 import { DevSession } from "./session.js";
+import { TaskQueue } from "./task-queue.js";
 
 const projects = new Map<string, SharedSession>();
 
@@ -13,7 +14,7 @@ export class SharedSession {
   readonly #root: string;
   readonly #servers = new Set<object>();
   #options: DevOptions | undefined;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new TaskQueue();
 
   static of(root: string): SharedSession {
     const shared = projects.get(root) ?? new SharedSession(root);
@@ -27,7 +28,7 @@ export class SharedSession {
 
   /** Adds a server. If its options come from another load of the configuration, all servers get a new session. */
   join(server: object, options: DevOptions): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#queue.run(async () => {
       if (options !== this.#options) await this.#close();
       this.current ??= await DevSession.start(this.#root, options);
       this.#options = options;
@@ -37,7 +38,7 @@ export class SharedSession {
 
   /** Removes a server, and ends the session with the last one. */
   leave(server: object): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#queue.run(async () => {
       this.#servers.delete(server);
       if (this.#servers.size === 0) await this.#close();
     });
@@ -47,12 +48,5 @@ export class SharedSession {
     const session = this.current;
     this.current = undefined;
     await session?.close();
-  }
-
-  #enqueue(task: () => Promise<void>): Promise<void> {
-    const done = this.#queue.then(task);
-    // The caller gets the error.
-    this.#queue = done.catch(() => {});
-    return done;
   }
 }
