@@ -362,7 +362,8 @@ fn chosen_views(
     options: &ReplayOptions,
     definitions: &Definitions,
 ) -> Result<Vec<String>, ReplayError> {
-    let known: Vec<&String> = definitions.views.iter().map(|(name, _)| name).collect();
+    let mut known: Vec<&String> = definitions.views.iter().map(|(name, _)| name).collect();
+    known.retain(|name| definitions::public::marked_by(name).is_none());
     let mut names: Vec<String> = known.iter().copied().cloned().collect();
     if !options.names.is_empty() {
         let mut chosen = BTreeSet::new();

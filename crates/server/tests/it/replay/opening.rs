@@ -143,3 +143,11 @@ fn a_file_that_is_nearly_cloudevents_asks_for_a_mapping() {
     let run = replay(&written("nearly.ndjson", lines), &streams(), &[]);
     check_errors(&run, 2, &["--map time=timestamp", "--map data=payload"]);
 }
+
+#[test]
+fn a_single_public_view_is_the_only_view() {
+    let views = written("public.toml", b"[views.v]\nkey = 'subject'\non.Sold = {}\npublic = true");
+    let file = written("sold.ndjson", event(1, "Sold", "").as_bytes());
+    let run = replay(&file, &views, &["--format", "csv"]);
+    assert!(run.out.starts_with("subject"), "{}", run.err);
+}
