@@ -315,7 +315,7 @@ test("after the keys are retired, an erasure still reaches the archive of a drop
   const { archive } = await compact(node);
   everview("log-key", newKeys, "--retire", oldKeys);
   assert.match(move().stderr, /delete any other file or store of secrets/);
-  await erase("between");
+  assert.match(run("erase", "ticket-between", "--node", node.url).stderr, /erased the events in the archives/);
   await node.kill();
   assert.equal(move().status, 0);
   node.command[node.command.indexOf(oldKeys)] = newKeys;

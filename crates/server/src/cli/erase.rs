@@ -80,11 +80,16 @@ impl EraseOptions {
         let status = response.status().as_u16();
         let body = response.bytes().map_err(unreachable)?;
         let response_json: Value = serde_json::from_slice(&body).unwrap_or_default();
+        // A stream that was erased before gets no new name.
+        let were_erased = response_json["streams"]
+            .as_array()
+            .is_some_and(|names| names.iter().all(Value::is_null));
         let done = match (status, response_json["events"].as_u64()) {
             (200, _) if self.dry_run && response_json["views"].is_array() => {
                 "this was a dry run, and nothing was erased".to_owned()
             }
-            (200, Some(0)) => "the subjects are erased already".to_owned(),
+            (200, Some(0)) if were_erased => "the subjects are erased already".to_owned(),
+            (200, Some(0)) => "erased the events in the archives of compactions".to_owned(),
             (200, Some(1)) => "erased 1 event".to_owned(),
             (200, Some(events)) => format!("erased {events} events"),
             _ if response_json["code"] == "stream-erased" => {
