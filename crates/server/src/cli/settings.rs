@@ -17,7 +17,7 @@ use super::Arguments;
 const PREFIX: &str = "EVERVIEW_";
 
 /// The other commands that work on a node's data, and the options that they take from its settings.
-const COMMANDS: [&str; 5] = ["backup", "restore", "import", "verify", "source"];
+const COMMANDS: [&str; 6] = ["backup", "restore", "import", "verify", "source", "compact"];
 const SHARED: [&str; 7] =
     ["data", "log", "log-keys", "log-subjects", "log-trust", "log-certificate", "log-credentials"];
 
@@ -125,9 +125,15 @@ fn grammar(has_variables: bool) -> Command {
 
 /// Returns the name of an option, if it can be set.
 fn name_of<'a>(command: &str, option: &'a Arg) -> Option<&'a str> {
+    // These commands read the node's own log, so its secrets are theirs.
+    if option.get_long() == Some("secrets") && matches!(command, "verify" | "compact") {
+        return Some("log-subjects");
+    }
     option.get_long().filter(|name| match *name {
         "help" | "check" => false,
         "config" => true,
+        // This is the folder of the new log, and not that of the node.
+        "data" if command == "compact" => false,
         _ => {
             !option.is_hide_set()
                 && (matches!(command, "serve" | "source") || SHARED.contains(name))
@@ -170,7 +176,7 @@ impl ServeSettings {
                     }
                     (None, None) => continue,
                 };
-            let arguments = values.and_then(|values| arguments(&name, &option, values));
+            let arguments = values.and_then(|values| arguments(&option, values));
             let arguments = arguments
                 .map_err(|problem| SettingsError::Value { origin: source.clone(), problem })?;
             settings.insert(name, Setting { source, arguments });
@@ -180,7 +186,8 @@ impl ServeSettings {
             let has = |id| matches!(given.try_contains_id(id), Ok(true));
             let has_store = has("log") || settings.contains_key("log");
             settings.retain(|name, _| {
-                !(has("node") || has("file") && name != "log-keys" || has_store && name == "data")
+                let unlocks = name == "log-keys" || name == "log-subjects";
+                !(has("node") || has("file") && !unlocks || has_store && name == "data")
             });
         }
         Ok(Self(settings))
@@ -288,8 +295,8 @@ fn from_table(value: Value, option: &Arg, folder: &Path) -> SettingValues {
 }
 
 /// Returns the arguments that give an option these values.
-fn arguments(name: &str, option: &Arg, values: Vec<OsString>) -> SettingValues {
-    let flag = format!("--{name}");
+fn arguments(option: &Arg, values: Vec<OsString>) -> SettingValues {
+    let flag = format!("--{}", option.get_long().unwrap_or_default());
     let range = option.get_num_args().unwrap_or_default();
     if let ([value], 0) = (&values[..], range.min_values()) {
         let is_flag = !range.takes_values();

@@ -143,7 +143,7 @@ impl SubjectSecrets {
             self.failed(format!(
                 "expected the keys of more than {slot} subjects, found {found}: put back the latest \
                  copy of this file, or name it with --log-subjects (--secrets for a log that is \
-                 imported or verified)"
+                 imported, verified or compacted)"
             ))
         })?;
         Ok(Some(secret).filter(|secret| secret != ERASED_SECRET && !slots.hidden.contains(&slot)))

@@ -182,6 +182,23 @@ fn sighup_does_not_bring_back_a_file_that_has_been_replaced() {
 }
 
 #[test]
+fn compact_takes_the_keys_from_the_settings_but_not_the_data_folder() {
+    let machine = Machine::new();
+    machine.run("log-key keys");
+    machine.write("node.toml", "data = 'old'\nlog-keys = 'keys'\nlog-subjects = 'apart'");
+    assert_eq!(machine.serve("serve --config node.toml").pay("a", 7), 201);
+    let compact = "compact old --config node.toml --before 2020-01-01T00:00:00Z";
+
+    let (code, said) = machine.run(compact);
+    assert!(code == 2 && said.contains("--data <FOLDER>"), "{said}");
+
+    let (code, said) = machine.run(&format!("{compact} --data new"));
+    assert_eq!(code, 0, "{said}");
+    let node = machine.serve("serve --config node.toml --data new");
+    assert!(node.get("/streams/a/events").1.contains("\"n\":7"));
+}
+
+#[test]
 fn the_secrets_of_subjects_may_lie_apart_from_the_keys() {
     let machine = Machine::new();
     machine.write("subjects/.keep", "");
@@ -195,6 +212,10 @@ fn the_secrets_of_subjects_may_lie_apart_from_the_keys() {
         assert!(code == 1 && said.contains("--log-subjects"), "{said}");
     }
     machine.run("backup backup");
+    for verify in ["verify --data everview", "verify backup"] {
+        let (code, said) = machine.run(&format!("{line} {verify}"));
+        assert_eq!(code, 0, "{said}");
+    }
     assert_eq!(machine.run(&format!("{line} restore backup --data other")).0, 0);
     let node = machine.serve(&format!("{line} serve --data other"));
     assert!(node.get("/streams/a/events").1.contains("\"n\":7"));
