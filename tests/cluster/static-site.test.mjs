@@ -91,10 +91,21 @@ test("a site", async (context) => {
     assert.match(error("."), /would publish data/);
   });
 
-  await context.test("must not contain the secrets of reactions", () => {
-    write("secrets.toml", "");
-    const words = ["serve", "--listen", "127.0.0.1:0", "--reaction-secrets", "secrets.toml", "--static", "."];
-    const { stderr } = spawnSync(process.env.EVERVIEW, words, { cwd: dist, timeout: 30_000 });
-    assert.match(`${stderr}`, /would publish secrets\.toml/);
+  await context.test("must not contain the node's secrets or settings", () => {
+    write("secret", "# one line");
+    const config = `${dist}.toml`;
+    writeFileSync(config, `allow-host = { file = ${JSON.stringify(join(dist, "secret"))} }`);
+    for (const [options, variables] of [
+      [["--reaction-secrets", "secret"]],
+      [["--log", "nats://127.0.0.1:1/shop", "--log-credentials", "secret"]],
+      [["--config", "secret"]],
+      [["--config", config]],
+      [[], { EVERVIEW_ALLOW_HOST_FILE: "secret" }],
+    ]) {
+      const words = ["serve", "--listen", "127.0.0.1:0", "--static", ".", ...options];
+      const env = { ...process.env, ...variables };
+      const { stderr } = spawnSync(process.env.EVERVIEW, words, { cwd: dist, env, timeout: 30_000 });
+      assert.match(`${stderr}`, /would publish \S*secret:/, `${options}`);
+    }
   });
 });

@@ -235,6 +235,13 @@ impl SharedLog {
         Certificate::of(self.log_certificate.as_deref()).map(drop)
     }
 
+    /// Returns the files with which the node proves who it is.
+    #[cfg(feature = "static-files")]
+    pub(crate) fn secret_files(&self) -> impl Iterator<Item = &PathBuf> {
+        let certificates = self.log_certificate.iter().chain(&self.node_certificate);
+        certificates.flatten().chain(&self.log_credentials)
+    }
+
     /// Returns the file with the certificates of the other nodes, and those of the one to show them.
     pub(crate) fn files_for_nodes(&self) -> (Option<PathBuf>, Option<Vec<PathBuf>>) {
         (self.node_trust.clone(), self.node_certificate.clone())

@@ -83,6 +83,7 @@ pub struct Server {
     tables: Domain,
     allowed: AllowedOrigins,
     site: Option<PathBuf>,
+    settings_files: Vec<PathBuf>,
     example: Option<f64>,
     example_past: ExamplePast,
     view_budget: Option<u64>,
@@ -122,6 +123,7 @@ impl Server {
             definitions: None,
             app: None,
             site: None,
+            settings_files: Vec::new(),
             first_definitions: None,
             register_commands: Box::new(|_| {}),
             register_views: Box::new(|_| Ok(())),
@@ -185,6 +187,13 @@ impl Server {
     /// then at `/everview/`, and the node's routes are there too. This has no effect on [`Running::service`].
     pub fn static_files(mut self, folder: impl Into<PathBuf>) -> Self {
         self.site = Some(folder.into());
+        self
+    }
+
+    /// Names the files that the settings came from. They may have passwords, so no site may publish them.
+    #[doc(hidden)]
+    pub fn settings_files(mut self, files: Vec<PathBuf>) -> Self {
+        self.settings_files = files;
         self
     }
 

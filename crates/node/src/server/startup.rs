@@ -199,8 +199,12 @@ impl Server {
     fn open_site(&self, folder: &Path) -> std::io::Result<SiteLayer> {
         let reaction_secrets = &self.reactions.secrets_file;
         let files = [&self.access, &self.log_keys, &self.log_subjects, reaction_secrets];
-        let files = files.into_iter().flatten();
-        let secrets = files.chain(self.certificate.iter().flatten()).chain([&self.folder]);
+        let secrets = (files.into_iter().flatten())
+            .chain(self.certificate.iter().flatten())
+            .chain(self.shared_log.iter().flat_map(SharedLog::secret_files))
+            .chain(self.region.iter().flat_map(|region| &region.peer_certificate).flatten())
+            .chain(&self.settings_files)
+            .chain([&self.folder]);
         let site = Arc::new(
             crate::http::StaticSite::open(folder, secrets).map_err(std::io::Error::other)?,
         );

@@ -58,7 +58,7 @@ pub struct Region {
 
     /// Show the peer this client certificate instead of that of --tls
     #[cfg_attr(feature = "clap", arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "number"))]
-    peer_certificate: Option<Vec<PathBuf>>,
+    pub(crate) peer_certificate: Option<Vec<PathBuf>>,
 
     /// The region that does the work of reactions; the nodes of both name the same one
     #[cfg_attr(feature = "clap", arg(long, value_name = "NUMBER", requires = "number"))]

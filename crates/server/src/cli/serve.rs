@@ -190,7 +190,7 @@ pub(super) fn run(
         logging::warn!("the variable {name} is ignored: `everview serve --help` names them all");
     }
     if options.check {
-        return check(extend(server(options)), settings);
+        return check(extend(server(options, settings)), settings);
     }
     let Err(error) = serve(options, settings, &lines, extend) else { return ExitCode::SUCCESS };
     if format == LineFormat::Json {
@@ -217,7 +217,7 @@ fn serve(
     let folder = options.data.clone().unwrap_or_else(usual_folder).display().to_string();
     logging::info!(version = env!("CARGO_PKG_VERSION"), data = folder, "the node starts");
     let _traces = TraceExport::start().map_err(ServeError::System)?;
-    let running = extend(server(options)).start()?;
+    let running = extend(server(options, settings)).start()?;
     let begin = || {
         let address = running.address();
         let pulse = running.node_heartbeat();
@@ -299,7 +299,7 @@ fn check(server: Server, settings: &ServeSettings) -> ExitCode {
     code
 }
 
-fn server(options: ServeOptions) -> Server {
+fn server(options: ServeOptions, settings: &ServeSettings) -> Server {
     let mut server = Server::new(options.data.unwrap_or_else(usual_folder)).listen(options.listen);
     if let Some(views) = options.views {
         server = server.definitions(views);
@@ -309,6 +309,7 @@ fn server(options: ServeOptions) -> Server {
     server = options.memory.map(|it| u64::from(it) << 20).into_iter().fold(server, Server::memory);
     server = options.max_ahead.into_iter().fold(server, Server::max_ahead);
     server = options.site.into_iter().fold(server, Server::static_files);
+    server = server.settings_files(settings.files.clone());
     server = options.origins.into_iter().fold(server, Server::allow_origin);
     server = options.hosts.into_iter().fold(server, Server::allow_host);
     server = options.webhooks.into_iter().fold(server, Server::allow_webhook);

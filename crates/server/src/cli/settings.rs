@@ -27,9 +27,13 @@ const OTHER_VARIABLES: [&str; 4] = ["KEY", "KEY_FILE", "TOKEN", "TO_LOG"];
 const SOURCES: &str = "An option that is not given is taken from its variable, or else from the file \
                        of --config. EVERVIEW_…_FILE names a file with the value, as for a secret.";
 
-/// The options that a command has from variables and from the file, by their names.
+/// The options that a command has from variables and from the file.
 #[derive(Default)]
-pub(super) struct ServeSettings(BTreeMap<String, Setting>);
+pub(super) struct ServeSettings {
+    by_name: BTreeMap<String, Setting>,
+    /// The file of `--config`, and the files that it or a variable names for a value.
+    pub(super) files: Vec<PathBuf>,
+}
 
 struct Setting {
     /// The variable or the file.
@@ -86,7 +90,7 @@ pub(super) fn read() -> Result<(Arguments, ServeSettings), SettingsError> {
     };
     // Before the others, which may end with `--`.
     let (first, rest) = words.split_at(words.len().min(2));
-    let added = settings.0.values().flat_map(|setting| &setting.arguments);
+    let added = settings.by_name.values().flat_map(|setting| &setting.arguments);
     let parsed = grammar(false).try_get_matches_from(first.iter().chain(added).chain(rest));
     match parsed.and_then(|matches| Arguments::from_arg_matches(&matches)) {
         Ok(arguments) => Ok((arguments, settings)),
@@ -158,6 +162,8 @@ impl ServeSettings {
         let named = env::var_os(variable_of("config")).map(PathBuf::from);
         let file = given.get_one::<PathBuf>("config").or(named.as_ref());
         let mut table = file.map(|file| read_table(file)).transpose()?.unwrap_or_default();
+        let folder = file.and_then(|file| file.parent()).unwrap_or(Path::new(""));
+        let files = file.cloned().into_iter().chain(value_files(&table, folder)).collect();
         let mut settings = BTreeMap::new();
         for (name, option) in options(command) {
             let source = given.value_source(option.get_id().as_str());
@@ -167,13 +173,10 @@ impl ServeSettings {
             let (source, values) =
                 match (from_variable(&name, &option), file.zip(table.remove(&name))) {
                     (Some(found), _) => found,
-                    (None, Some((file, value))) => {
-                        let folder = file.parent().unwrap_or(Path::new(""));
-                        (
-                            format!("`{name}` in {}", file.display()),
-                            from_table(value, &option, folder),
-                        )
-                    }
+                    (None, Some((file, value))) => (
+                        format!("`{name}` in {}", file.display()),
+                        from_table(value, &option, folder),
+                    ),
                     (None, None) => continue,
                 };
             let arguments = values.and_then(|values| arguments(&option, values));
@@ -190,21 +193,21 @@ impl ServeSettings {
                 !(has("node") || has("file") && !unlocks || has_store && name == "data")
             });
         }
-        Ok(Self(settings))
+        Ok(Self { by_name: settings, files })
     }
 
     /// Returns the names of the options, each with its source.
     pub(super) fn sources(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.iter().map(|(name, setting)| (&**name, &*setting.source))
+        self.by_name.iter().map(|(name, setting)| (&**name, &*setting.source))
     }
 
     /// Returns the names of the options that other settings give other values.
     pub(super) fn differences<'a>(&'a self, other: &'a Self) -> Vec<&'a str> {
         let of = |settings: &'a Self, name: &str| {
-            settings.0.get(name).map_or(&[][..], |it| &it.arguments)
+            settings.by_name.get(name).map_or(&[][..], |it| &it.arguments)
         };
-        let added = other.0.keys().filter(|name| !self.0.contains_key(*name));
-        let names = self.0.keys().chain(added).map(String::as_str);
+        let added = other.by_name.keys().filter(|name| !self.by_name.contains_key(*name));
+        let names = self.by_name.keys().chain(added).map(String::as_str);
         names.filter(|name| of(self, name) != of(other, name)).collect()
     }
 }
@@ -221,6 +224,14 @@ pub(super) fn unknown_variables() -> Vec<String> {
             && !name.contains("_SERVICE_")
     };
     env::vars_os().filter_map(|(name, _)| name.into_string().ok()).filter(is_unknown).collect()
+}
+
+/// Returns the files that variables and the entries of the file name in place of values.
+fn value_files(table: &Table, folder: &Path) -> Vec<PathBuf> {
+    let names = options("serve").into_keys().chain(["key".into()]);
+    let of_variables = names.filter_map(|name| env::var_os(variable_of(&name) + "_FILE"));
+    let of_table = table.values().filter_map(|value| value.get("file")?.as_str());
+    of_variables.map(PathBuf::from).chain(of_table.map(|file| folder.join(file))).collect()
 }
 
 fn read_table(file: &Path) -> Result<Table, SettingsError> {
