@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -11,6 +11,8 @@ import { Team } from "../source.mjs";
 import { token, writeAccess } from "../users.mjs";
 import { eventually, PATIENCE } from "./patience.mjs";
 import { SECRET } from "./receiver.mjs";
+
+export const START_PAGE = "<title>Bank</title>";
 
 export class Bank extends Team {
   /** The options that name the keys of the log. */
@@ -34,7 +36,10 @@ export class Bank extends Team {
       CREATE TYPE risk AS ENUM ('low', 'medium', 'high'); CREATE TABLE loans (id serial PRIMARY KEY, risk risk);
       INSERT INTO loans (risk) VALUES ('low'), ('medium'), ('high')`,
     );
-    options.push("--reaction-secrets", secrets, "--source", this.url);
+    const site = this.newPath("site");
+    mkdirSync(site);
+    writeFileSync(join(site, "index.html"), START_PAGE);
+    options.push("--reaction-secrets", secrets, "--source", this.url, "--static", site);
     await this.start(createStore(), {
       count: isCluster ? 2 : 1,
       rate: 0,

@@ -73,7 +73,7 @@ export class World {
     await this.bank.settle();
     await Promise.all([...this.devices, this.auditor, this.jsonAuditor].map((device) => device.start(this.bank.nodes)));
     const where = "subject IN (SELECT subject FROM catalogue WHERE subject NOT LIKE '$%')";
-    this.catalogue = new Rows(this.bank.nodes.map(({ url }) => url)).live({
+    this.catalogue = new Rows(this.bank.nodes.map(({ url }) => `${url}/everview`)).live({
       view: "catalogue",
       where,
       orderBy: "subject",

@@ -1,7 +1,8 @@
-// A visitor without a token follows the listed accounts.
+// A visitor without a token opens the site, and follows the listed accounts.
 
 import assert from "node:assert/strict";
 
+import { START_PAGE } from "../bank.mjs";
 import { eventually } from "../patience.mjs";
 
 export async function visitorsSeeTheListedAccountsAndNoOthers({ bank, catalogue, ledger: { version } }, { model }) {
@@ -14,4 +15,8 @@ export async function visitorsSeeTheListedAccountsAndNoOthers({ bank, catalogue,
   });
   for (const { url } of bank.nodes)
     assert.equal((await fetch(`${url}/views/accounts`, { method: "HEAD" })).status, 401);
+}
+
+export async function everyNodeServesTheSite({ bank }) {
+  for (const { url } of bank.nodes) assert.equal(await (await fetch(`${url}/accounts/7`)).text(), START_PAGE);
 }
