@@ -281,7 +281,7 @@ tests:
         alertname: EverviewSourceStopped
         exp_alerts:
           - exp_labels: { severity: critical, job: everview-ill, instance: a }
-            exp_annotations: { summary: "a has stopped reading its database" }
+            exp_annotations: { summary: "a has stopped reading its database, or one of its tables" }
   - interval: 1m
     input_series:
       - { series: 'everview_source_retained_wal_bytes{job="everview-well",instance="a"}', values: 1000x40 }

@@ -136,7 +136,7 @@ groups:
         expr: everview_source_stopped == 1
         for: 1m
         labels: { severity: critical }
-        annotations: { summary: "{{ $labels.instance }} has stopped reading its database" }
+        annotations: { summary: "{{ $labels.instance }} has stopped reading its database, or one of its tables" }
       - alert: EverviewSourceRetainsWal
         expr: everview_source_retained_wal_bytes > 512 * 2^20
         for: 10m

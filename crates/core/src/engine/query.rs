@@ -298,7 +298,7 @@ impl Engine {
             return Err(ReadError::SubscribeAfter);
         }
         if selection.is_computed() {
-            let problem = SqlError::unsupported("a SELECT in a subscription; open a list", 0);
+            let problem = SqlError::unsupported("a SELECT in a subscription; use a live query", 0);
             return Err(ReadError::Sql { place: "sql", problem });
         }
         let view = self.views.number(selection.view())?;

@@ -16,7 +16,7 @@ pub(super) fn mark(engine: &mut Engine, tables: &StaleTables) -> bool {
 }
 
 /// Returns true if a view may depend on the table with a place such as `tables.issues`.
-pub(crate) fn reads_table(engine: &Engine, view: &str, place: &str) -> bool {
+fn reads_table(engine: &Engine, view: &str, place: &str) -> bool {
     let basis = engine.basis(&[view]);
     match place.strip_prefix("tables.") {
         Some(name) => {

@@ -84,8 +84,8 @@ fn places(text: &str) -> BTreeSet<String> {
 }
 
 /// Returns the parts that the current definitions have and the next ones lack, sorted: `app`,
-/// `events.NAME`, `reactions.NAME`, `slices.NAME`, `tables.NAME`, `upcasters.TYPE`, `views.NAME` and
-/// `views.NAME.group`.
+/// `events.NAME`, `reactions.NAME`, `slices.NAME`, `tables.NAME`, `upcasters.TYPE`, `views.NAME`,
+/// `views.NAME.group` and `views.NAME.public`.
 pub fn removed_parts(current: &str, next: &str) -> Vec<String> {
     places(current).difference(&places(next)).cloned().collect()
 }

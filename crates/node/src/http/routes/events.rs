@@ -36,7 +36,7 @@ pub(super) struct EventsQuery {
     /// The position or cursor to begin after. A compacted log takes only a cursor or 0.
     #[param(example = "0")]
     after: Option<String>,
-    /// Only events of this stream.
+    /// Only events of this stream, unless the path names one.
     stream: Option<String>,
     /// Only events of these types, separated by commas.
     #[serde(rename = "type")]

@@ -242,8 +242,8 @@ struct RowsPage {
     errors: Option<usize>,
     /// The reason for one of those.
     error: Option<String>,
-    /// The number of source rows that quarantined events make stale, if there are any. For a limited key, the
-    /// number of its own rows of the view that are stale.
+    /// The number of source rows that are stale, if there are any: those with quarantined events, and those of a
+    /// table of `--source` that is not being read. For a limited key, the number of its own rows of the view that are stale.
     stale: Option<usize>,
     /// The number of events up to the time in `at` that the rows leave out, since they came late.
     left_out: Option<u64>,
