@@ -213,11 +213,11 @@ async function eraseInArchive(context, store) {
     await desk.agree();
     await Promise.all(desk.nodes.map((node) => node.kill("SIGTERM")));
   };
-  const dropped = ["reused", "early", "late", "left"].map((name) => ["Closed", `ticket-${name}`]);
+  const dropped = ["reused", "early", "late", "last", "left"].map((name) => ["Closed", `ticket-${name}`]);
   await write(first, ["Opened", "ticket-kept", ticket("acme")], ...dropped);
   await jobsOf(second, 2);
   await stop();
-  const said = await desk.expect(0, /drops 4 whole streams/, documented("compaction.md"));
+  const said = await desk.expect(0, /drops 5 whole streams/, documented("compaction.md"));
   assert.match(said, /erasures do not reach the secrets in the old store.*--secrets data.new.copy.subjects/s);
   everview("backup", join(desk.folder, "archive"), "--data", join(desk.folder, "B"));
   for (const old of ["A", "B"]) rmSync(join(desk.folder, old), { recursive: true });
@@ -237,10 +237,20 @@ async function eraseInArchive(context, store) {
   assert.equal((await second.append("ticket-early", "again", {})).status, 410);
   await stop();
 
+  const oldKeys = desk.keys[1];
+  const newKeys = `${oldKeys}.new`;
+  everview("log-key", newKeys, "--retire", oldKeys);
+  const rekey = `"$EVERVIEW" import fourth --from-keys keys --log-keys keys.new --log '${store.urlOf("rekeyed")}'`;
+  await desk.expect(0, /events/, rekey);
+  first.command[first.command.indexOf(oldKeys)] = newKeys;
+  await desk.serve(first, "rekeyed", "fifth");
+  assert.deepEqual([await erase("late"), await erase("last")], [410, 200]);
+  await first.kill("SIGTERM");
+
   await desk.expect(
     0,
     /events/,
-    "everview import archive --secrets fourth/copy/subjects --data past --log-subjects past.subjects",
+    "everview import archive --secrets fifth/copy/subjects --data past --log-subjects past.subjects",
   );
   const past = new Cluster();
   context.after(() => past.end());
@@ -285,7 +295,7 @@ async function moveGroup(context, store, isEncrypted) {
 
 describe("new logs", { concurrency: 3 }, () => {
   for (const [index, [name, createStore]] of Object.entries(STORES).entries()) {
-    test(`${name}: erasures reach the archive, also after a second compaction`, (context) =>
+    test(`${name}: erasures reach the archive, also after a second compaction and new keys`, (context) =>
       eraseInArchive(context, createStore()));
     // The quick form has each procedure on both stores, and encrypted on one of them.
     for (const isEncrypted of [false, true]) {
