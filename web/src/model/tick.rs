@@ -13,6 +13,9 @@ mod tests;
 /// The maximum number of ticks on a line.
 const MAX_TICKS: i64 = 9;
 
+/// The same for ticks with seconds, whose texts are longer.
+const MAX_TICKS_WITH_SECONDS: i64 = 6;
+
 /// The least distance between two ticks, in percent of the line, so that their texts do not overlap.
 const APART: f64 = 7.0;
 
@@ -122,7 +125,8 @@ fn in_order(moments: &[Moment], line: &TimeScale) -> Vec<(u64, i64)> {
 /// Returns the shortest step with which a line does not have too many ticks.
 fn step(from: i64, to: i64) -> TickStep {
     let length = to.saturating_sub(from);
-    let short = STEPS_MS.into_iter().find(|step| length / step <= MAX_TICKS);
+    let max_ticks = |step| if step < MINUTE_MS { MAX_TICKS_WITH_SECONDS } else { MAX_TICKS };
+    let short = STEPS_MS.into_iter().find(|&step| length / step <= max_ticks(step));
     let month_ms = 30 * DAY_MS;
     let months = || {
         let fits = |months: &usize| {

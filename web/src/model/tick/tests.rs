@@ -37,6 +37,12 @@ fn a_time_zone_moves_the_dates() {
 }
 
 #[test]
+fn seconds_are_named_only_if_their_texts_have_room() {
+    let found = ticks(&moments((1..290).map(|second| second * 1_000)), &line(289), |_| 0);
+    assert_eq!(texts(&found), ["00:01", "00:02", "00:03", "00:04"]);
+}
+
+#[test]
 fn every_month_names_its_year() {
     let day = 24 * HOUR_MS;
     let found = ticks(&moments((0..200).map(|at| 1_569_888_000_000 + at * day)), &line(200), |_| 0);
