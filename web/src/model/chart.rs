@@ -206,8 +206,10 @@ pub(crate) fn sentence(page: &ChartPage) -> Option<(String, String)> {
     }
     let column = words(&page.column);
     let name = name(largest, page.unit_ms);
+    let is_tied = page.bars.iter().filter(|bar| largest.value <= bar.value).count() > 1;
+    let verb = if is_tied { "ties for" } else { "has" };
     Some((
-        format!("{name} has the most {column}:"),
+        format!("{name} {verb} the most {column}:"),
         cell(&largest.text, Unit::of_column(&page.column)),
     ))
 }

@@ -93,3 +93,9 @@ fn a_curve_goes_in_steps() {
     assert!(area.ends_with("V100.0H0z"));
     assert_eq!(curve(&[(0.0, 1.0), (1.0, 2.0)]), None);
 }
+
+#[test]
+fn a_tie_has_no_single_winner() {
+    let (text, _) = sentence(&days(&[10, 40, 40])).unwrap();
+    assert_eq!(text, "Wed 2 Oct 2019 ties for the most revenue:");
+}
