@@ -16,7 +16,7 @@ test("an open page is outdated only by a release that changes rows which it read
   await db.send("Spend", "a", { euros: 5 });
   const total = db.live({ sql: "SELECT SUM(sum) AS sum FROM debts" });
   const closed = db.live({ view: "closed" });
-  const inDebt = db.live({ view: "closed", where: "0 < (SELECT SUM(sum) FROM debts)" });
+  const inDebt = db.live({ view: "closed", where: "0 < (SELECT SUM(sum) /* it's */ FROM `debts`) AND 'a' = 'a'" });
   await until(() => total.isCurrent && inDebt.isCurrent);
   const states = statesOf(total, "sum");
 

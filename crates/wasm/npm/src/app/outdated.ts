@@ -12,11 +12,13 @@ export interface Outdated {
   readonly commands: readonly string[];
 }
 
+/** Comments, strings, quoted names and words. */
+const SQL_TOKENS = /--.*|\/\*[\s\S]*?\*\/|'[^']*'|"[^"]*"|`[^`]*`|[\p{L}\p{N}_]+/gu;
+
 /** Returns true if a query may read a view, also through a subquery. */
 export function mayReadView({ view, sql, where }: Asked, name: string): boolean {
-  const words: string[] =
-    `${textOf(sql) ?? ""} ${textOf(where) ?? ""}`.toLowerCase().match(/'[^']*'|"[^"]*"|[\p{L}\p{N}_]+/gu) ?? [];
-  const isNamed = words.some((word) => word.replaceAll('"', "") === name.toLowerCase());
+  const words: string[] = `${textOf(sql) ?? ""}\n${textOf(where) ?? ""}`.toLowerCase().match(SQL_TOKENS) ?? [];
+  const isNamed = words.some((word) => word.replace(/["`]/g, "") === name.toLowerCase());
   return view === name || (isNamed && words.includes("select"));
 }
 
