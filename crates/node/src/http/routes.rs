@@ -22,6 +22,7 @@ pub(super) mod slice;
 pub(crate) mod starting;
 mod state;
 mod status;
+mod view_list;
 mod view_reader;
 pub(super) mod views;
 
@@ -65,7 +66,7 @@ pub(super) fn interface() -> OpenApiRouter<RouteState> {
         .routes(routes!(compaction::dry_run_compaction))
         .routes(routes!(commands::known, batch::dispatch))
         .routes(routes!(commands::dispatch))
-        .routes(routes!(views::list))
+        .routes(routes!(view_list::list))
         .routes(routes!(views::read))
         .routes(routes!(changes::changes))
         .routes(routes!(boards::read, boards::save))

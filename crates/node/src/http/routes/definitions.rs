@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
 
-use super::views::BuildProgress;
+use super::view_list::BuildProgress;
 use crate::http::middleware::authorization::{CallerName, IsLimited, NoOperator};
 use crate::http::middleware::preconditions::precondition;
 use crate::http::{Problem, to_its_end};
