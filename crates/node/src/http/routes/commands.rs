@@ -146,8 +146,16 @@ pub(crate) async fn dispatch(
     let issues = Arc::clone(&dispatch.issues);
     let as_problem = |mut error| {
         // The writer knows the key only with the tag of its user.
+        let key = key.unwrap_or_default();
         if let WriteError::Command(DispatchError::KeyReused { key: tagged }) = &mut error {
-            key.unwrap_or_default().clone_into(tagged);
+            key.clone_into(tagged);
+        }
+        if let WriteError::Command(DispatchError::KeyLength { found }) = &error
+            && key.len() < *found
+        {
+            let added = found - key.len();
+            let detail = format!("{error}, with the {added} bytes that the node adds for a user");
+            return Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "command-invalid", detail);
         }
         match issues.get() {
             Some(issues) => Problem::from(error).with("issues", json!(issues)),

@@ -275,7 +275,7 @@ fn an_error_in_a_row_from_before_the_snapshot_closes_only_its_stream() {
 fn a_user_sends_commands_to_own_and_new_streams_with_keys_of_their_own() {
     let shop = start();
     let [ann, bob] = ["ann", "bob"].map(user);
-    let place = |by: &str, stream, key| {
+    let place = |by: &str, stream, key: &str| {
         shop.command(by, &format!("PlaceOrder?stream={stream}"), key, PLACE)
     };
     let add =
@@ -287,6 +287,8 @@ fn a_user_sends_commands_to_own_and_new_streams_with_keys_of_their_own() {
     let (_, reused) = place(&ann, "d", "k-1");
     assert_eq!(reused["code"], "key-reused");
     assert!(reused["detail"].as_str().unwrap().contains("`k-1`"), "{reused}");
+    let (_, too_long) = place(&ann, "d", &"k".repeat(234));
+    assert!(too_long["detail"].as_str().unwrap().contains("256, with the 22 bytes"), "{too_long}");
     shop.add(&["g Left north bob"]);
     assert_eq!([add(&bob, "b", "k-2").0, add(&bob, "a", "").0], [403, 403]);
     shop.add(&["b Joined north bob"]);
