@@ -17,11 +17,11 @@ fn start(machine: &Machine) -> Node {
     machine.serve(&format!("serve --views views.toml --example 0.01 --memory {MEMORY_MIB}"))
 }
 
-/// Returns parts with commas between them, as many as fit into a body.
-fn fill(part: impl Fn(usize) -> String) -> String {
+/// Returns parts with commas between them, as many as fill so many bytes.
+fn fill(bytes: usize, part: impl Fn(usize) -> String) -> String {
     let mut text = part(0);
     for number in 1.. {
-        if BODY_BYTES < text.len() {
+        if bytes < text.len() {
             break;
         }
         text.push(',');
@@ -178,13 +178,18 @@ fn batches_of_tiny_events_commands_and_lists_of_streams_stay_within_the_memory()
     }
     let machine = Machine::new();
     let node = start(&machine);
-    let batch = |source| {
-        format!("[{}]", fill(|id| format!(r#"{{"id":"{id:x}","source":"{source}","type":"T"}}"#)))
+    let batch = |bytes, source| {
+        format!(
+            "[{}]",
+            fill(bytes, |id| format!(r#"{{"id":"{id:x}","source":"{source}","type":"T"}}"#))
+        )
     };
     let command = format!(r#"{{"customer":"{}","region":"north"}}"#, "x".repeat(BODY_BYTES));
-    let list = format!("{{{}}}", fill(|number| format!(r#""order-{number}":1"#)));
+    let list = format!("{{{}}}", fill(BODY_BYTES, |number| format!(r#""order-{number}":1"#)));
 
-    assert_eq!(node.send_all("POST /streams/s/events", &JSON, &["a", "b"].map(batch)), [201; 2]);
+    assert_eq!(node.send_all("POST /streams/s/events", &JSON, &[batch(14 << 20, "a")]), [413]);
+    let largest = ["a", "b"].map(|source| batch(13 << 20, source));
+    assert_eq!(node.send_all("POST /streams/s/events", &JSON, &largest), [201; 2]);
     node.assert_peak_fits();
     let mut statuses =
         node.send_all("POST /commands/PlaceOrder?stream=o", &JSON, &vec![command; 4]);
