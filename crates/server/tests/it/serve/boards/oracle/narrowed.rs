@@ -264,8 +264,11 @@ fn check(case: &ReaderCase, ask: &mut dyn FnMut(Value) -> TileAnswer) {
         &case.sqlite,
         "SELECT region, sum(cents), count(*) FROM revenue GROUP BY 1 ORDER BY 2 DESC, 1",
     );
+    let is_narrowed = !range["span"].is_null() || range["filters"] != json!([]);
     for (row, group) in groups.iter().enumerate() {
-        assert_eq!(why(&tiles[0], json!({ "group": group[0] })), group[1..]);
+        // Without a filter or range, a bar is one row of the view, which has a Why of its own.
+        let listed = if is_narrowed { &group[2] } else { "1" };
+        assert_eq!(why(&tiles[0], json!({ "group": group[0] })), [&group[1], listed]);
         if reading.tiles[1].is_recomputed {
             assert_eq!(
                 why(&tiles[1], json!({ "cell": { "row": row, "column": "cents" } })),
