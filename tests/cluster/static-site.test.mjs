@@ -98,6 +98,9 @@ test("a site", async (context) => {
     for (const [options, variables] of [
       [["--reaction-secrets", "secret"]],
       [["--log", "nats://127.0.0.1:1/shop", "--log-credentials", "secret"]],
+      [["--log", "postgres://127.0.0.1:1/shop?sslcert=../certificate&sslkey=secret"]],
+      [["--log", "postgres://127.0.0.1:1/shop"], { PGSERVICEFILE: "secret" }],
+      [["--source", "postgres://127.0.0.1:1/shop"], { PGPASSFILE: "secret" }],
       [["--config", "secret"]],
       [["--config", config]],
       [[], { EVERVIEW_ALLOW_HOST_FILE: "secret" }],

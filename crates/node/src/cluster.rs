@@ -107,7 +107,7 @@ pub struct SharedLog {
             help = "Share the log with other nodes: nats://HOST,HOST/NAME or postgres://HOST/NAME"
         )
     )]
-    log: String,
+    pub(crate) log: String,
 
     /// Which nodes take writes
     #[cfg_attr(feature = "clap", arg(long, value_enum, default_value_t, requires = "log"))]

@@ -56,20 +56,20 @@ pub(crate) struct StaticSite {
 
 impl StaticSite {
     /// Opens a folder, unless it has one of the node's own files, which need not exist yet.
-    pub(crate) fn open<'a>(
+    pub(crate) fn open(
         folder: &Path,
-        mut secrets: impl Iterator<Item = &'a PathBuf>,
+        mut secrets: impl Iterator<Item = PathBuf>,
     ) -> Result<Self, SiteError> {
         folder.join(&INDEX[1..]).metadata()?;
         let root = folder.canonicalize()?;
-        let is_inside = |path: &&PathBuf| {
+        let is_inside = |path: &PathBuf| {
             let path = std::path::absolute(path).unwrap_or_default();
             path.ancestors()
                 .find_map(|it| it.canonicalize().ok())
                 .is_some_and(|it| it.starts_with(&root))
         };
         if let Some(secret) = secrets.find(is_inside) {
-            return Err(SiteError::HasSecret(secret.clone()));
+            return Err(SiteError::HasSecret(secret));
         }
         let paths = routes::interface().into_openapi().paths.paths;
         Ok(Self {

@@ -204,7 +204,14 @@ impl Server {
             .chain(self.shared_log.iter().flat_map(SharedLog::secret_files))
             .chain(self.region.iter().flat_map(|region| &region.peer_certificate).flatten())
             .chain(&self.settings_files)
-            .chain([&self.folder]);
+            .chain([&self.folder])
+            .cloned();
+        #[cfg(feature = "postgres")]
+        let secrets = {
+            let addresses = (self.shared_log.iter().map(|shared| shared.log.as_str()))
+                .chain(self.source.iter().map(|source| source.url.as_str()));
+            secrets.chain(addresses.flat_map(crate::cluster::store::postgres::secret_files))
+        };
         let site = Arc::new(
             crate::http::StaticSite::open(folder, secrets).map_err(std::io::Error::other)?,
         );

@@ -24,6 +24,8 @@ use super::{
     StoreReport, unavailable,
 };
 use crate::log::LogError;
+#[cfg(feature = "static-files")]
+pub(crate) use connection_string::secret_files;
 pub(super) use hosts::connect;
 pub(crate) use login::HostLogin;
 pub(crate) use pooler::refuse_pooler;

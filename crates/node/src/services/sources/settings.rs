@@ -15,7 +15,7 @@ pub struct Source {
         feature = "clap",
         arg(help = "Read the tables that the definitions name from this PostgreSQL database")
     )]
-    pub(super) url: String,
+    pub(crate) url: String,
 
     /// The beginning of the names of the slot and the publications; without it, "everview"
     #[cfg_attr(

@@ -78,6 +78,16 @@ pub(super) fn unsuitable(problem: impl Into<String>) -> LogError {
     LogError::Unsuitable(problem.into())
 }
 
+/// Returns the files with keys or passwords that an address, its service or the variables name.
+#[cfg(feature = "static-files")]
+pub(crate) fn secret_files(address: &str) -> Vec<PathBuf> {
+    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    // The attempt to connect reports what is wrong with an address.
+    let parameters = ConnectionParameters::read(address, variable).unwrap_or_default();
+    let named = ["passfile", "sslkey"].into_iter().filter_map(|name| parameters.get(name));
+    named.map(PathBuf::from).chain(variable("PGSERVICEFILE").map(PathBuf::from)).collect()
+}
+
 impl ConnectionParameters {
     /// Reads a URL, or `NAME=VALUE` with spaces between.
     pub(super) fn read(
