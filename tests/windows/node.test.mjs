@@ -16,6 +16,9 @@ const MODULE = `export default {
   } }],
 };`;
 
+// A node warns of a variable with its prefix that is none of its options.
+delete process.env.EVERVIEW_FULL;
+
 const KEYS = ["--log-keys", "log.keys"];
 const [program, ...prefix] = [process.env.WINE, resolve(process.env.EVERVIEW)].filter(Boolean);
 const folder = mkdtempSync(join(tmpdir(), "everview-windows-"));
