@@ -156,7 +156,7 @@ test("a kept log goes with an erasure, another history and Delete", async ({ pag
 
   await page.goto(`${server.url}/#/settings`);
   await page.getByRole("button", { name: `Delete ${server.url}` }).click();
-  await expect(page.getByText("no longer kept")).toBeVisible();
+  await expect(page.getByText("Deleted from this browser")).toBeVisible();
   expect(await kept(page)).toEqual([]);
 });
 
