@@ -85,8 +85,7 @@ pub(super) fn install(_: &mut Gate) -> Result<()> {
     serve.args(["serve", "--listen", &address.to_string(), "--data"]).arg(root.join("data"));
     let mut node = in_own_group(&mut serve).spawn()?;
     let answer = wait_for_page(&mut node, || dashboard::is_served(address));
-    stop(&mut node)?;
-    answer
+    answer.and(stop(&mut node))
 }
 
 /// Returns the arguments of cargo in the command that installs from git.
@@ -122,8 +121,7 @@ fn serve_until_it_answers(line: &str) -> Result<()> {
     let mut bash = shell::command("bash");
     let mut child = in_own_group(bash.args(["-c", &script]).stdin(Stdio::null())).spawn()?;
     let answer = wait_for_page(&mut child, || is_served(address));
-    stop(&mut child)?;
-    answer
+    answer.and(stop(&mut child))
 }
 
 fn wait_for_page(child: &mut Child, is_served: impl Fn() -> io::Result<bool>) -> Result<()> {
