@@ -45,7 +45,9 @@ pub(super) fn component(_: &mut Gate) -> Result<()> {
 
 pub(super) fn chromium(gate: &mut Gate) -> Result<()> {
     let driver = chromium::driver()?.display().to_string();
-    run(gate, "it", &[("WASM_BINDGEN_USE_BROWSER", "1"), ("CHROMEDRIVER", &driver)])
+    // The default is 20 seconds for all tests, which a busy machine exceeds.
+    let timeout = ("WASM_BINDGEN_TEST_TIMEOUT", "300");
+    run(gate, "it", &[("WASM_BINDGEN_USE_BROWSER", "1"), ("CHROMEDRIVER", &driver), timeout])
 }
 
 fn run(gate: &mut Gate, tests: &str, variables: &[(&str, &str)]) -> Result<()> {
