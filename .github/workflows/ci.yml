@@ -22,7 +22,7 @@ env:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 240
     env:
       NATS_VERSION: v2.15.1
     steps:
