@@ -95,11 +95,12 @@ test("a site", async (context) => {
     write("secret", "# one line");
     const config = `${dist}.toml`;
     writeFileSync(config, `allow-host = { file = ${JSON.stringify(join(dist, "secret"))} }`);
-    for (const [options, variables] of [
+    for (const [options, variables, refusal = /would publish \S*secret:/] of [
       [["--reaction-secrets", "secret"]],
       [["--log", "nats://127.0.0.1:1/shop", "--log-credentials", "secret"]],
       [["--log", "postgres://127.0.0.1:1/shop?sslcert=../certificate&sslkey=secret"]],
       [["--log", "postgres://127.0.0.1:1/shop"], { PGSERVICEFILE: "secret" }],
+      [["--log", "postgres://127.0.0.1:1/shop"], { PGSYSCONFDIR: "." }, /would publish \S*pg_service.conf:/],
       [["--source", "postgres://127.0.0.1:1/shop"], { PGPASSFILE: "secret" }],
       [["--config", "secret"]],
       [["--config", config]],
@@ -108,7 +109,7 @@ test("a site", async (context) => {
       const words = ["serve", "--listen", "127.0.0.1:0", "--static", ".", ...options];
       const env = { ...process.env, ...variables };
       const { stderr } = spawnSync(process.env.EVERVIEW, words, { cwd: dist, env, timeout: 30_000 });
-      assert.match(`${stderr}`, /would publish \S*secret:/, `${options}`);
+      assert.match(`${stderr}`, refusal, `${options}`);
     }
   });
 });

@@ -56,6 +56,8 @@ const UNSUPPORTED: [&str; 4] = ["PGSSLCRL", "PGSSLCRLDIR", "PGREQUIREAUTH", "PGR
 pub(super) struct ConnectionParameters {
     values: BTreeMap<&'static str, String>,
     home: Option<PathBuf>,
+    /// The files that may define a service: the user's, then the system's.
+    service_files: Vec<PathBuf>,
 }
 
 /// One of the servers that the parameters name.
@@ -81,11 +83,11 @@ pub(super) fn unsuitable(problem: impl Into<String>) -> LogError {
 /// Returns the files with keys or passwords that an address, its service or the variables name.
 #[cfg(feature = "static-files")]
 pub(crate) fn secret_files(address: &str) -> Vec<PathBuf> {
-    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let variable = |name: &str| std::env::var(name).ok();
     // The attempt to connect reports what is wrong with an address.
     let parameters = ConnectionParameters::read(address, variable).unwrap_or_default();
     let named = ["passfile", "sslkey"].into_iter().filter_map(|name| parameters.get(name));
-    named.map(PathBuf::from).chain(variable("PGSERVICEFILE").map(PathBuf::from)).collect()
+    named.map(PathBuf::from).chain(parameters.service_files.iter().cloned()).collect()
 }
 
 impl ConnectionParameters {
@@ -100,10 +102,12 @@ impl ConnectionParameters {
             Some(rest) => found.read_url(rest)?,
             None => found.read_pairs(address)?,
         }
+        let own =
+            variable("PGSERVICEFILE").map(PathBuf::from).or(found.at_home(".pg_service.conf"));
+        let system = variable("PGSYSCONFDIR").map(|it| Path::new(&it).join("pg_service.conf"));
+        found.service_files = own.into_iter().chain(system).collect();
         if let Some(service) = found.values.get("service").cloned().or(variable("PGSERVICE")) {
-            let own = variable("PGSERVICEFILE").map(PathBuf::from);
-            let system = variable("PGSYSCONFDIR").map(|it| Path::new(&it).join("pg_service.conf"));
-            found.read_service(&service, &[own.or(found.at_home(".pg_service.conf")), system])?;
+            found.read_service(&service)?;
         }
         for (name, of) in KNOWN.into_iter().filter(|(_, of)| !of.is_empty()) {
             if let Some(value) = variable(of) {
@@ -250,9 +254,9 @@ impl ConnectionParameters {
     }
 
     /// Adds the parameters of a service, from the first file that has it.
-    fn read_service(&mut self, service: &str, files: &[Option<PathBuf>]) -> Result<(), LogError> {
+    fn read_service(&mut self, service: &str) -> Result<(), LogError> {
         let heading = format!("[{service}]");
-        for text in files.iter().flatten().filter_map(|file| fs::read_to_string(file).ok()) {
+        for text in self.service_files.iter().filter_map(|file| fs::read_to_string(file).ok()) {
             let mut lines = text.lines().map(str::trim);
             if !lines.any(|line| line == heading) {
                 continue;
