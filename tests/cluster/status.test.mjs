@@ -133,7 +133,7 @@ test("a restarted node knows the dead members and the outage, until an operator 
   const [last, other] = cluster.nodes.filter((node) => node !== leader);
   await leader.kill();
   await once(last, "/cluster", ({ incidents }) => incidents.some(({ failover }) => failover.from === leader.name));
-  // Within that time, the new leader has listed the members.
+  // Within that time, the node has saved the outage in its data folder.
   await once(last, "/status/history", ({ up }) => 1_500 < up.at(-1).to_ms - up.at(-1).from_ms);
   await Promise.all([last.kill(), other.kill()]);
 
@@ -154,3 +154,24 @@ test("a restarted node knows the dead members and the outage, until an operator 
   await leader.start();
   await once(last, "/status", ({ nodes }) => nodes.length === 3);
 });
+
+for (const [name, store, options] of [
+  ["JetStream, active-active", new JetStream({ servers: 1 }), []],
+  ["PostgreSQL, active-passive", new Postgres(), PASSIVE],
+]) {
+  test(`${name}: nodes stay members if all die right after their start`, async (context) => {
+    const cluster = new Cluster();
+    context.after(() => cluster.end());
+    await cluster.start(store, { count: 0, rate: 0 });
+    const first = await cluster.add(...options);
+    const second = await cluster.add(...options);
+    await Promise.all([first.kill(), second.kill()]);
+
+    const last = await cluster.add(...options);
+
+    assert.deepEqual((await last.ask("/status")).nodes.map(({ node }) => node).sort(), ["A", "B", "C"]);
+    for (const { url } of [first, second]) {
+      assert.equal((await last.ask("/status", { headers: { origin: url } })).status, 200);
+    }
+  });
+}

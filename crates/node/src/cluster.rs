@@ -256,6 +256,8 @@ pub struct Cluster {
     pub definitions: watch::Sender<Option<String>>,
     /// The thread that writes, which parks while it has nothing to do.
     pub(crate) writer: OnceLock<Thread>,
+    /// True once this node has sent its first heartbeat.
+    pub(crate) has_sent_heartbeat: watch::Sender<bool>,
     /// True once a part of the node has ended. The writer then ends too, and with it the heartbeats and the lease.
     pub(crate) has_left: AtomicBool,
 }

@@ -136,6 +136,7 @@ impl Replica {
             members: members.into(),
             definitions,
             writer: OnceLock::new(),
+            has_sent_heartbeat: watch::Sender::new(false),
             has_left: false.into(),
         });
         let mut store = StoreConnection::new(address, EntryCodec(keys.clone()), &cluster)?;
@@ -242,12 +243,13 @@ impl Replica {
             return Ok(());
         }
         members.check_name(now)?;
-        if is_due {
+        if is_due || !*cluster.has_sent_heartbeat.borrow() {
             members.own.role = members.role();
             let report = members.own.clone();
             let started = members.started;
             let erasure = Some(members.erasures.own);
             self.store.announce(&Gossip::Heartbeat { report, started, erasure });
+            cluster.has_sent_heartbeat.send_replace(true);
         }
         if let Some(gossip) = members.unsent.take() {
             self.store.announce(&Gossip::Bulletin(gossip.into()));

@@ -93,6 +93,7 @@ impl Server {
         if let Some(rate) = self.example {
             running.spawn("example", example::run(Arc::clone(&node), rate, self.example_past));
         }
+        running.runtime.block_on(running.everview().services().join_roster());
         Ok(running)
     }
 

@@ -22,6 +22,13 @@ pub(crate) struct ListedMember {
     url: Option<String>,
 }
 
+impl ListedMember {
+    fn running(role: MemberRole, url: Option<String>) -> Self {
+        let role = if role == MemberRole::Leader { MemberRole::Standby } else { role };
+        Self { role, silent_since_ms: None, url }
+    }
+}
+
 /// The silence from which the log records it. Restarts and pauses would only fill the log.
 const LASTING: Duration = Duration::from_secs(10);
 
@@ -52,16 +59,19 @@ impl ClusterMembers {
         }
     }
 
+    /// Adds this node to a list, or corrects its entry.
+    pub(crate) fn add_own_node(&self, roster: &mut Roster) {
+        let member = ListedMember::running(self.role(), self.own.address.clone());
+        roster.insert(self.own.node.clone(), member);
+    }
+
     /// Adds the nodes that run to a list, and notes since when others are down.
     pub(crate) fn update_roster(&self, roster: &mut Roster, now: Instant, now_ms: u64) {
-        let running = |role, url| {
-            let role = if role == MemberRole::Leader { MemberRole::Standby } else { role };
-            ListedMember { role, silent_since_ms: None, url }
-        };
-        roster.insert(self.own.node.clone(), running(self.role(), self.own.address.clone()));
+        self.add_own_node(roster);
         for node in self.peer_states(now) {
             if node.state == Liveness::Running {
-                roster.insert(node.report.node, running(node.report.role, node.report.address));
+                let member = ListedMember::running(node.report.role, node.report.address);
+                roster.insert(node.report.node, member);
             } else if let Some(member) = roster.get_mut(&node.report.node)
                 && node.state == Liveness::Down
                 && LASTING < now - node.at

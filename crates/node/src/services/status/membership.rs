@@ -4,13 +4,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::{log_failure, now_ms};
-use crate::cluster::{Cluster, Roster};
+use crate::cluster::{Cluster, Mode, Roster};
 use crate::log::LogError;
 use crate::log::metadata::MEMBERS;
 use crate::services::Services;
 use crate::writer::WriteError;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// How long a node that starts waits until the log lists it. It serves requests meanwhile.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Services {
     /// Reads the list from the log, and returns it with its number.
@@ -44,6 +47,24 @@ impl Services {
             let text = serde_json::json!(roster).to_string();
             self.node.writer.add_metadata_records(vec![(MEMBERS.name(number + 1), text)]).await?;
         }
+    }
+
+    /// Adds this node to the list, so that it stays a member if all nodes die right after its start.
+    ///
+    /// A read-only node may lack the permission to write. [`Self::keep_roster`] lists such a node,
+    /// and also one that starts while the store is away.
+    pub(crate) async fn join_roster(&self) {
+        let Some(cluster) = &self.node.cluster else { return };
+        if cluster.members().mode == Mode::ReadOnly || !self.node.is_in_sync() {
+            return;
+        }
+        let joining = async {
+            // The other nodes would report a listed member without a heartbeat as down.
+            let _ = cluster.has_sent_heartbeat.subscribe().wait_for(|has_sent| *has_sent).await;
+            let add = |roster: &mut Roster| cluster.members().add_own_node(roster);
+            log_failure("the list of members", self.change_roster(cluster, add).await);
+        };
+        let _ = tokio::time::timeout(JOIN_TIMEOUT, joining).await;
     }
 
     /// Follows the list. The node that saves the uptime also keeps it current.
