@@ -235,8 +235,8 @@ fn arithmetic(operator: &str, a: &V, b: &V) -> Outcome<V> {
     };
     match operator {
         "||" => return Ok(V::Text(text(a) + &text(b))),
-        "=" => return Ok(V::Bool(order(a, b).is_eq())),
-        "<>" => return Ok(V::Bool(order(a, b).is_ne())),
+        "=" => return Ok(V::Bool(is_equal(a, b))),
+        "<>" => return Ok(V::Bool(!is_equal(a, b))),
         "<" => return Ok(V::Bool(order(a, b).is_lt())),
         ">=" => return Ok(V::Bool(order(a, b).is_ge())),
         _ => {}
@@ -259,12 +259,34 @@ fn number(value: &V) -> Option<i64> {
     }
 }
 
-/// Compares two values. A boolean counts as 0 or 1 beside a number.
-fn order(a: &V, b: &V) -> Ordering {
-    match (number(a), number(b)) {
-        (Some(a), Some(b)) => a.cmp(&b),
-        _ => a.cmp(b),
+/// A string equals a number only if it is the number's printed form.
+fn is_equal(a: &V, b: &V) -> bool {
+    match (a, b) {
+        (V::Text(text), V::Int(number)) | (V::Int(number), V::Text(text)) => {
+            *text == number.to_string()
+        }
+        _ => order(a, b).is_eq(),
     }
+}
+
+/// Compares two values. Beside a number, a boolean counts as 0 or 1, and a numeric string as its value.
+fn order(a: &V, b: &V) -> Ordering {
+    match (a, b) {
+        (V::Text(text), V::Int(number)) => {
+            numeric_value(text).map_or(Ordering::Greater, |value| value.cmp(&(*number).into()))
+        }
+        (V::Int(_), V::Text(_)) => order(b, a).reverse(),
+        _ => number(a).zip(number(b)).map_or_else(|| a.cmp(b), |(a, b)| a.cmp(&b)),
+    }
+}
+
+/// Returns the value of a string of digits, saturated. There are no numbers from 10^309 on.
+fn numeric_value(text: &str) -> Option<i128> {
+    let (sign, digits) = text.strip_prefix('-').map_or((1, text), |digits| (-1, digits));
+    let is_numeric = !digits.is_empty()
+        && digits.bytes().all(|byte| byte.is_ascii_digit())
+        && digits.trim_start_matches('0').len() <= 309;
+    is_numeric.then(|| sign * digits.parse().unwrap_or(i128::MAX))
 }
 
 fn whole(number: usize) -> i64 {

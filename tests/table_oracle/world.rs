@@ -198,6 +198,7 @@ fn value() -> impl Strategy<Value = V> {
     prop_oneof![
         12 => (-3_i64..4).prop_map(V::Int),
         1 => prop::sample::select(vec!["a", "b", "[1,\"x\"]"]).prop_map(|text| V::Text(text.into())),
+        1 => prop::sample::select(vec!["-1", "2", "02"]).prop_map(|text| V::Text(text.into())),
         1 => any::<bool>().prop_map(V::Bool),
         2 => Just(V::Null),
         1 => prop::sample::select(vec![i64::MAX, 1 << 60, -(1 << 60) - 1]).prop_map(V::Int),
