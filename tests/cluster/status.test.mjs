@@ -175,3 +175,16 @@ for (const [name, store, options] of [
     }
   });
 }
+
+test("PostgreSQL: a node says so if its name is too long for a heartbeat", async (context) => {
+  const cluster = new Cluster();
+  context.after(() => cluster.end());
+  await cluster.start(new Postgres(), { count: 1, rate: 0 });
+  const [node] = cluster.nodes;
+  await node.kill();
+  node.command[node.command.indexOf("--name") + 1] = "é".repeat(5_000);
+
+  await node.start();
+
+  await until("the node warns", () => node.said.includes("shorten --name"));
+});

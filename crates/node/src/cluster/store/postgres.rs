@@ -24,6 +24,7 @@ use super::{
     StoreReport, unavailable,
 };
 use crate::log::LogError;
+use crate::platform::logging;
 #[cfg(feature = "static-files")]
 pub(crate) use connection_string::secret_files;
 pub(super) use hosts::connect;
@@ -208,6 +209,17 @@ impl SharedLogStore for PostgresStore {
         let notice = &notice[..];
         let sent =
             self.client.query_typed(notify, &[(channel, Type::TEXT), (&notice, Type::BYTEA)]).await;
+        // Unlike a lost notice, one that is too long is not made up for by the next.
+        if sent
+            .as_ref()
+            .is_err_and(|error| error.code() == Some(&SqlState::INVALID_PARAMETER_VALUE))
+        {
+            logging::warn!(
+                "PostgreSQL refuses a message of {} bytes to the other nodes, so they may report this \
+                 node as down: shorten --name and --advertise",
+                notice.len()
+            );
+        }
         sent.map(drop).map_err(unavailable)
     }
 }
