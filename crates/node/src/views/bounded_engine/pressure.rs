@@ -46,7 +46,7 @@ impl BoundedEngine {
         MemoryPressure { is_collecting: self.is_collecting(), ..self.pressure }
     }
 
-    pub(super) const fn is_collecting(&self) -> bool {
+    pub(in crate::views) const fn is_collecting(&self) -> bool {
         matches!(self.maintenance, Some(MaintenanceJob::GarbageCollection(_)))
     }
 

@@ -105,14 +105,17 @@ impl ViewsThread {
         if self.dry_runs.work(self.current.engine(), bytes, &mut self.archive) {
             give_back_memory();
         }
-        if let Some(position) = self.lacking() {
+        // A garbage collection holds both the garbage and a copy. A replay engine waits for its end,
+        // or it could fail for lack of the memory that is about to be freed.
+        let may_replay = !(self.current.is_collecting() && self.current.has_maintenance());
+        if let Some(position) = self.lacking().filter(|_| may_replay) {
             self.work_on_whole(position);
         }
         if self.current.engine().building().is_some() {
-            if self.current.engine().awaited().is_some() {
-                self.work_on_build();
-            } else {
+            if self.current.engine().awaited().is_none() {
                 self.current.folded.engine.build_step(STEP_EVENTS);
+            } else if may_replay {
+                self.work_on_build();
             }
             if self.current.engine().building().is_none() {
                 self.end_build();
