@@ -22,6 +22,9 @@ const GOSSIP_INTERVAL: Duration = Duration::from_secs(1);
 /// The time after a freeze or a broken line in which heartbeats may come from a buffer, and so be old.
 const BUFFER_DRAIN_TIME: Duration = Duration::from_millis(250);
 
+/// How long before the first heartbeat the observations of a node begin. Their times are rounded.
+const START_MARGIN_MS: u64 = 10;
+
 /// The time without any response after which waiting writes count as not accepted.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -81,7 +84,11 @@ impl Services {
     pub(crate) async fn observe(self: Arc<Self>) {
         let _task_lock = self.status.task_lock.lock().await;
         let now = Instant::now();
-        let started_ms = now_ms();
+        // The node has listened to the others while it started. If a fault follows at once, only
+        // those heartbeats show that the cluster was up.
+        let first_heard = self.oldest_heartbeat(now);
+        let listened_ms = first_heard.map_or(0, |heard| millis(now - heard) + START_MARGIN_MS);
+        let started_ms = now_ms().saturating_sub(listened_ms);
         let name = self.observed_name();
         *lock(&self.status.awake) = AwakeTime::default();
         self.read_uptime_file(started_ms).await;
@@ -93,7 +100,7 @@ impl Services {
             name,
             sampled: now,
             head: self.node.feed.head().get(),
-            trusts_heartbeats_from: now,
+            trusts_heartbeats_from: first_heard.unwrap_or(now),
             last_progress: now,
             unsent_latencies: LatencyCounts::default(),
             last_gossip: now,
@@ -108,6 +115,12 @@ impl Services {
             observer.sample(Instant::now(), now_ms());
             tokio::time::sleep(SAMPLE_INTERVAL).await;
         }
+    }
+
+    /// Returns the oldest of the times at which the other running nodes were last heard.
+    fn oldest_heartbeat(&self, now: Instant) -> Option<Instant> {
+        let others = self.node.cluster.as_ref()?.members().peer_states(now);
+        others.iter().filter(|other| other.state == Liveness::Running).map(|other| other.at).min()
     }
 
     /// Returns the name that this node has in observations.
@@ -193,7 +206,8 @@ impl StatusObserver {
         for peer in peers {
             let node = if peer.is_own { &self.name } else { &peer.status.node }.clone();
             let is_trusted = peer.is_own || self.trusts_heartbeats_from <= peer.heard;
-            let heard_ms = now_ms.saturating_sub(millis(awake.min(now - peer.heard)));
+            let age = if peer.is_own { awake.min(now - peer.heard) } else { now - peer.heard };
+            let heard_ms = now_ms.saturating_sub(millis(age));
             match peer.status.state {
                 Liveness::Down => {
                     facts.push((Fact::Missed { node, by: self.name.clone() }, now_ms));
