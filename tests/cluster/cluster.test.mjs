@@ -39,10 +39,13 @@ test("nothing is lost or doubled when leaders are killed, frozen or cut off, the
   const cluster = await started(context, new JetStream({ hasLinks: true }), { options: PASSIVE, hasLinks: true, hasClocks: true });
   const clients = await loaded(context, cluster);
   const sample = [["kill", "node"], ["freeze", "node"], ["kill", "log"], ["freeze", "both"]];
-  for (const fault of process.env.EVERVIEW_FULL ? FAULTS : sample) await clients.round(...fault);
+  const [killedLeader, ...otherFaults] = process.env.EVERVIEW_FULL ? FAULTS : sample;
+  await clients.round(...killedLeader);
+  // Later faults push this incident out of the list.
+  const { failover } = await incident(cluster.nodes[0], /fell silent, . took over/);
+  for (const fault of otherFaults) await clients.round(...fault);
 
   assert.deepEqual(await clients.violations(), []);
-  const { failover } = await incident(cluster.nodes[0], /fell silent/);
   assert.deepEqual(failover.phases.map(({ name }) => name), ["detect", "fence"]);
 });
 
