@@ -43,7 +43,9 @@ const writes = (node, stream, id, data = {}) =>
 async function intrude(store, text) {
   if (store instanceof JetStream) return (await publish(store.ports[0], "everview.log", text)).seq;
   const row = `coalesce(max(number), 0) + 1, '\\x${Buffer.from(text).toString("hex")}'`;
-  return Number.parseInt(store.sql(0, `INSERT INTO everview_log SELECT ${row} FROM everview_log RETURNING number`), 10);
+  const insert = `INSERT INTO everview_log SELECT ${row} FROM everview_log RETURNING number`;
+  // A node may take that number first, for a record of its own.
+  return soon("the row is inserted", () => Number.parseInt(store.sql(0, insert), 10));
 }
 
 /** Starts a replica that has everything so far, and gets nothing more. */
