@@ -60,10 +60,12 @@ impl Services {
         }
         let joining = async {
             // The other nodes would report a listed member without a heartbeat as down.
+            // The wait cannot fail, since `cluster` owns the sender.
             let _ = cluster.has_sent_heartbeat.subscribe().wait_for(|has_sent| *has_sent).await;
             let add = |roster: &mut Roster| cluster.members().add_own_node(roster);
             log_failure("the list of members", self.change_roster(cluster, add).await);
         };
+        // After a timeout, `keep_roster` lists the node. The writer reports a store that fails.
         let _ = tokio::time::timeout(JOIN_TIMEOUT, joining).await;
     }
 

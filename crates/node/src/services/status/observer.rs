@@ -86,8 +86,8 @@ impl Services {
         let now = Instant::now();
         // The node has listened to the others while it started. If a fault follows at once, only
         // those heartbeats show that the cluster was up.
-        let first_heard = self.oldest_heartbeat(now);
-        let listened_ms = first_heard.map_or(0, |heard| millis(now - heard) + START_MARGIN_MS);
+        let oldest_heartbeat = self.oldest_heartbeat(now);
+        let listened_ms = oldest_heartbeat.map_or(0, |at| millis(now - at) + START_MARGIN_MS);
         let started_ms = now_ms().saturating_sub(listened_ms);
         let name = self.observed_name();
         *lock(&self.status.awake) = AwakeTime::default();
@@ -100,7 +100,7 @@ impl Services {
             name,
             sampled: now,
             head: self.node.feed.head().get(),
-            trusts_heartbeats_from: first_heard.unwrap_or(now),
+            trusts_heartbeats_from: oldest_heartbeat.unwrap_or(now),
             last_progress: now,
             unsent_latencies: LatencyCounts::default(),
             last_gossip: now,
@@ -117,7 +117,7 @@ impl Services {
         }
     }
 
-    /// Returns the oldest of the times at which the other running nodes were last heard.
+    /// Returns when the oldest of the other running nodes' latest heartbeats was received.
     fn oldest_heartbeat(&self, now: Instant) -> Option<Instant> {
         let others = self.node.cluster.as_ref()?.members().peer_states(now);
         others.iter().filter(|other| other.state == Liveness::Running).map(|other| other.at).min()
