@@ -261,7 +261,7 @@ class Connection {
     this.#options.crowd?.noteUse();
     if (this.#options.keeping) options.written.then(() => this.#step("written", ticket));
     const login = options?.login ?? this.#options.currentLogin?.(this.#options.token);
-    this.#senders.set(ticket, { ticket, key: command.key, login, named: this.#named?.token });
+    this.#senders.set(ticket, { ticket, command, key: command.key, login, named: this.#named?.token });
     try {
       return await this.#wait(ticket, options?.signal, "send", expected, command);
     } finally {
@@ -327,6 +327,8 @@ class Connection {
     for (const [kind, number, one, other] of outputs) {
       const wait = this.#waits.get(number);
       if (kind === "fetch") void this.#fetch(number, one, ...other);
+      else if (kind === "pull" || kind === "listen") void this.#callBackend(kind, number, one);
+      else if (kind === "push") void this.#callBackend(kind, number, this.#senders.get(one).command);
       else if (kind === "abort") this.#requests.get(number)?.abort();
       else if (kind === "failed") wait?.reject(coded(one, other, number ? undefined : this.#cause));
       else if (kind === "undecided") wait?.reject(Object.assign(coded(one, other[0]), other[1] !== undefined && { field: other[1] }, JSON.parse(other[2] ?? "{}")));
@@ -361,6 +363,15 @@ class Connection {
     } catch (error) {
       this.close(error.message);
     }
+  }
+
+  /** Calls a method of the `BackendProxy`, which passes its results to `step`. */
+  async #callBackend(method, number, value) {
+    const request = new AbortController();
+    this.#requests.set(number, request);
+    const step = (kind, text) => request.signal.aborted || this.#step(kind, number, text);
+    await this.#options.backend[method]({ number, signal: request.signal, step }, value).catch((error) => step("end", error.message));
+    this.#requests.delete(number);
   }
 
   /** Makes a request, and passes on what becomes of it. */

@@ -8,6 +8,7 @@ export type { AppTypes, Cells, Checked, Found, RowOf, TypesOf } from "./app/typi
 export { Everview, type OpenOptions, type SendOptions, type SentCommand } from "./client.js";
 export type { Clause, Column, SqlView, TableView, Upcaster, Upcasters, Views } from "./definitions.js";
 export type { EventInput } from "./events.js";
+export type { Backend, BackendOptions, EventPage, PulledEvent, PushOutcome } from "./host/backend.js";
 export type { History, Key, RowChange, StreamEvent } from "./host/inquiries.js";
 export type { FollowOptions } from "./host/options.js";
 export type { Added, Connection, Expected } from "./host.js";

@@ -16,10 +16,11 @@ import { EncryptedStore, placeOf as partsOfKeep } from "./keep/encrypted-store.j
 import { QueueCallbacks } from "./keep/queue-callbacks.js";
 import { unsentCount } from "./keep/unsent-count.js";
 import { RowCache } from "./query/row-cache.js";
+import { type Backend, BackendCaller, type BackendCursor, type BackendOptions, type FollowTarget, addressOf, isBackend } from "./host/backend.js";
 import { lazyEngine } from "./host/lazy-engine.js";
 import { Listeners } from "./listeners.js";
 import { type LiveQuery, waitingQuery } from "./live.js";
-import { type Token, currentLogin } from "./host/login.js";
+import { type Token, currentLogin, tokenOrError } from "./host/login.js";
 import type { FollowOptions, OpenOptions, SendOptions, SentCommand } from "./host/options.js";
 import { AppUsage } from "./app/outdated.js";
 import type { Called, Forwarded, NoQuery, OnlyInCalls } from "./query/overloads.js";
@@ -65,6 +66,7 @@ export class Everview<Types extends AppTypes = any> {
   #target: number | undefined;
   #seeking: Promise<void> | undefined;
   #token: Token | undefined;
+  #backend: BackendCaller | undefined;
   #warnings = new Warnings(() => this.ignored());
   #notePage = (change: PageChange) => void this.#engine.call("notePage", change).catch(() => undefined);
 
@@ -382,6 +384,8 @@ export class Everview<Types extends AppTypes = any> {
     return at;
   }
 
+  /** Syncs with your own backend. Resolves when the views have its events, or those of `keep`. Throws as with a URL, and `follow-failed` for a malformed page. */
+  follow<Cursor extends BackendCursor = string>(backend: Backend<Cursor>, options?: BackendOptions): Promise<void>;
   /**
    * Adds the events of a server as they happen, and reconnects by itself: the address of server-sent events, or of
    * an Everview server. The log of an Everview server replaces events that were added before. `token` is an API key
@@ -394,14 +398,17 @@ export class Everview<Types extends AppTypes = any> {
   follow(url: string | URL | readonly (string | URL)[], options?: { token?: string | undefined }): Promise<void>;
   follow(url: string | URL | readonly (string | URL)[], options: { token?: Token | undefined; signal?: Signal | undefined }): Promise<void>;
   follow(url: string | URL | readonly (string | URL)[], options: FollowOptions): Promise<void>;
-  follow(url: string | URL | readonly (string | URL)[], { token, signal, start }: FollowOptions = {}): Promise<void> {
-    const whole = (one: string | URL) => new URL(one, globalThis.location?.href).href;
-    const address = Array.isArray(url) ? url.map(whole) : whole(url as string | URL);
+  follow(target: FollowTarget, options: FollowOptions & BackendOptions = {}): Promise<void> {
+    const { token, signal, start } = options;
+    const address = addressOf(target);
     this.#unwatchPage ??= watchPage(this.#notePage);
     return this.#during(signal, async (wait) => {
+      const backend = isBackend(target) ? new BackendCaller(wait, target, options, (response) => this.#engine.call("giveBackendResponse", response)) : undefined;
+      this.#backend?.close();
+      this.#backend = backend;
       this.#token = token;
       this.#handover.follow([address].flat());
-      await this.#queries.follow(address, this.#engine.call("follow", wait, address, typeof token === "function" || token, start));
+      await this.#queries.follow(address, this.#engine.call("follow", wait, address, typeof token === "function" || token, start, backend?.settings));
       // Storing a long log takes as long as loading it, so the rows show first.
       if (this.#keep !== undefined) await this.#engine.call("save");
     });
@@ -443,6 +450,7 @@ export class Everview<Types extends AppTypes = any> {
     const expected = expect && JSON.stringify([expect].flat());
     const submitted = { ...submittedOf(this.#app, { type, stream, data: JSON.stringify(data), key }), expected };
     this.#warnings.expect();
+    if (!post) this.#backend?.requirePush();
     if (!post) return this.#decide(type, submitted, signal);
     const reason = await call("show", submitted.command, expected);
     if (reason !== undefined) throw coded("command-rejected", reason);
@@ -472,6 +480,7 @@ export class Everview<Types extends AppTypes = any> {
   close(): void {
     this.#warnings.end();
     this.#unwatchPage?.();
+    this.#backend?.close();
     this.#closeStore?.().catch(() => undefined);
     this.#engine.end(coded("closed", "this Everview was closed"));
     this.#queries.stopKeeping();
@@ -558,13 +567,6 @@ export class Everview<Types extends AppTypes = any> {
     }
   }
 
-  async #giveToken(number: number): Promise<void> {
-    const token = this.#token;
-    const current = async () => String((typeof token === "function" ? await token() : token) ?? "");
-    const answer = await current().catch((error) => ({ code: String(error?.code ?? "failed"), message: String(error?.message ?? error) }));
-    await this.#engine.call("giveToken", number, answer).catch(() => undefined);
-  }
-
   /** Tells that there is no engine, and so no connection. */
   #end(problem: string | undefined): void {
     void this.#handover.end();
@@ -574,12 +576,13 @@ export class Everview<Types extends AppTypes = any> {
     tell();
   }
 
-  #take({ queries, tokens, keeping, ...state }: News): void {
+  #take({ queries, tokens, backendRequests, keeping, ...state }: News): void {
     if (keeping && keeping.removals !== this.#keeping.removals) this.#queries.saveAgain();
     if (keeping) this.#keeping = keeping;
     if (keeping) this.#handover.take(keeping.pending);
     if (keeping?.storage) void unsentCount(this.#keep!, keeping.unsent);
-    for (const number of tokens) void this.#giveToken(number);
+    for (const number of tokens) tokenOrError(this.#token).then((answer) => this.#engine.call("giveToken", number, answer)).catch(() => undefined);
+    this.#backend?.take(backendRequests);
     const before = this.#state;
     state.connection = this.#usage.describe(state.connection, state.outdatedViews);
     const [one, other] = [before.connection, state.connection];

@@ -2,6 +2,8 @@
 
 import type { App } from "./app.js";
 import { coded } from "./border.js";
+import type { BackendRequest, BackendResponse, BackendSettings } from "./host/backend-messages.js";
+import { BackendProxy } from "./host/backend-proxy.js";
 import { ConnectionLimit } from "./host/connection-limit.js";
 import type { Definitions } from "./definitions.js";
 import { appNotices, findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted } from "./everview_bg.js";
@@ -37,7 +39,7 @@ export interface Connection {
   readonly status: "live" | "stale" | "reconnecting" | "closed";
   /** The cause of a wait for events or for a command, or what else is wrong. */
   readonly problem: string | undefined;
-  /** The address of the Everview node that is followed. */
+  /** The address of the Everview node that is followed, or the name of the backend. */
   readonly node?: string;
   /** Present while the log of a node is loaded, and while the engine is at least 1,000 events behind. */
   readonly progress?: LoadProgress;
@@ -66,6 +68,7 @@ export interface News {
   queries: (readonly [number, Watch])[];
   /** The numbers of new requests for a token, which `giveToken` answers. A function cannot be passed to a worker. */
   tokens: number[];
+  backendRequests?: BackendRequest[] | undefined;
   /** The commands and the storage, if they have changed. */
   keeping: OfflineState | undefined;
 }
@@ -105,6 +108,7 @@ export class Host {
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
   #following: FollowingEngine | undefined;
   #headStart: HeadStart | undefined;
+  #backend: BackendProxy | undefined;
   /** True until it is known what is at the other end. */
   #isOpening = false;
   /** The functions that take the logins of commands, by the numbers of their waits. */
@@ -173,7 +177,7 @@ export class Host {
     } catch (error) {
       const problem = this.#findPanic();
       if (!problem) throw error;
-      return { ...this.#positions, connection: { status: "closed", problem }, queries: [], tokens: [], keeping: this.#keeper.news("[]") };
+      return { ...this.#positions, connection: { status: "closed", problem }, queries: [], tokens: [], backendRequests: this.#backend?.takeRequests(), keeping: this.#keeper.news("[]") };
     }
   }
 
@@ -196,7 +200,7 @@ export class Host {
     const reloads = this.#following?.state?.reloads ?? 0;
     const { hasOldViews, lacksLatest, outdatedViews } = ofNode?.__connection ?? {};
     this.#positions = { position, head, confirmed, serverPosition, reloads };
-    return { ...this.#positions, hasOldViews, lacksLatest, outdatedViews, connection: this.#connection(), queries, tokens, keeping };
+    return { ...this.#positions, hasOldViews, lacksLatest, outdatedViews, connection: this.#connection(), queries, tokens, backendRequests: this.#backend?.takeRequests(), keeping };
   }
 
   #connection(): Connection | undefined {
@@ -261,7 +265,7 @@ export class Host {
 
   /** Replaces the views that are written down, also for servers that are followed later. */
   define(text: string): void {
-    if (this.#definitions.text === undefined && (this.#node || this.#isOpening)) {
+    if (this.#definitions.text === undefined && !this.#backend && (this.#node || this.#isOpening)) {
       throw coded("define-refused", "the views are those of the followed server: open with `views` to have your own");
     }
     this.#engine.define(text);
@@ -330,8 +334,10 @@ export class Host {
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */
-  async follow(wait: number, url: string | string[], given: string | true | undefined, start?: "first" | "snapshot"): Promise<void> {
+  async follow(wait: number, url: string | string[], given: string | true | undefined, start?: "first" | "snapshot", settings?: BackendSettings): Promise<void> {
     this.#unfollow();
+    const backend = settings && new BackendProxy(settings, this.#keeper.pushLock(settings.name), this.#changed);
+    this.#backend = backend;
     forgetUser(this.#engine);
     const token = given === true ? () => this.#askForToken() : given;
     const engine = this.#newEngine();
@@ -352,6 +358,7 @@ export class Host {
     };
     const watch = () => {
       this.#headStart?.check();
+      backend?.noteReloads(engine.state.reloads);
       this.#keeper.changed();
       if (engine.state.progress) this.#schedulePast(PAST_DELAY_MS);
       clearTimeout(this.#rest);
@@ -370,7 +377,7 @@ export class Host {
       // Without `keep`, this engine takes the snapshot itself if the program wants one.
       const beforeEvents = (isAdvised: boolean) => (start === "snapshot" ? keeping : isAdvised) && this.#beginHeadStart(engine, options);
       const own = { keeping, signal, beforeEvents, messages: Array.isArray(url) ? undefined : read };
-      return followWith(engine, { ...options, ...own, ...(keeping && start === "snapshot" && { start: "first" }) });
+      return followWith(engine, { ...options, ...own, ...backend?.followOptions, ...(keeping && start === "snapshot" && { start: "first" }) });
     });
     this.#isOpening = true;
     const hasFailed = await opening.then(() => false, () => true);
@@ -412,6 +419,10 @@ export class Host {
     this.#tokens.delete(number);
     if (typeof answer === "string") waiting?.resolve(answer);
     else waiting?.reject(coded(answer.code, answer.message));
+  }
+
+  giveBackendResponse(response: BackendResponse): void {
+    this.#backend?.receive(response);
   }
 
   /** Lets the followed server decide a command. It shows at once, and its login follows with `giveLogin`. */

@@ -31,3 +31,12 @@ export function currentLogin(token: Token | undefined): Promise<string | undefin
       .then(() => clearTimeout(timer));
   });
 }
+
+/** Resolves to the current token, or to the error of its function in a form that can be posted to a worker. */
+export function tokenOrError(token: Token | undefined): Promise<string | { code: string; message: string }> {
+  const current = async () => String((typeof token === "function" ? await token() : token) ?? "");
+  return current().catch((error) => ({
+    code: String(error?.code ?? "failed"),
+    message: String(error?.message ?? error),
+  }));
+}

@@ -6,6 +6,7 @@ import { placeOf } from "./encrypted-store.js";
 import { EventCache, type EventProvider } from "./event-cache.js";
 import type { Keep } from "./option.js";
 import { type ConnectedServer, Outbox, type SendControl, type TargetServer } from "./outbox.js";
+import { PushLock } from "./push-lock.js";
 import type { OfflineState, PendingCommand, Submitted } from "./state.js";
 import { StorageQueue } from "./storage-queue.js";
 import { serverOf } from "./stored-commands.js";
@@ -13,7 +14,8 @@ import { serverOf } from "./stored-commands.js";
 /** The connection of `live.js`. */
 export type SyncConnection = EventProvider & Pick<ConnectedServer, "send"> & { user: string | undefined };
 
-const notFollowing = () => coded("not-following", "expected `post`, or an Everview server that is followed");
+const notFollowing = () =>
+  coded("not-following", "expected `post`, or an Everview server or a backend that is followed");
 
 export class OfflineSync {
   readonly outbox: Outbox;
@@ -21,6 +23,7 @@ export class OfflineSync {
   #storage: StorageQueue | undefined;
   #opening: Promise<void> | undefined;
   #log: EventCache | undefined;
+  #user = "";
   #servers: string[] = [];
   #destination: ConnectedServer | undefined;
   #hasNews = false;
@@ -65,9 +68,9 @@ export class OfflineSync {
 
   /** Opens the storage. `expected` is the number of commands that it had at the last visit. */
   keep(keep: Keep, expected: number, isForgotten: boolean): void {
-    const { user } = placeOf(keep);
+    this.#user = placeOf(keep).user;
     [this.#storage, this.#isOpen] = [new StorageQueue(keep, this.#changed, isForgotten), false];
-    this.#opening = this.outbox.keep(this.#storage, user, expected).then(() => {
+    this.#opening = this.outbox.keep(this.#storage, this.#user, expected).then(() => {
       this.#isOpen = true;
       this.#changed();
     });
@@ -94,6 +97,11 @@ export class OfflineSync {
     };
     const loaded = Promise.resolve(this.#opening).then(() => this.outbox.read());
     return loaded.then(() => log.load()).then(() => keeping);
+  }
+
+  /** Returns the lock for the pushes to a backend. Without a storage, tabs share no commands and need none. */
+  pushLock(backend: string): PushLock | undefined {
+    return this.#storage && new PushLock(this.#storage, this.#user, backend);
   }
 
   /** Notes that a connection has a whole log. */

@@ -1,0 +1,28 @@
+// The messages between a `BackendProxy` in the host and a `BackendCaller` on the page.
+
+import type { SentCommand } from "./options.js";
+
+export interface BackendSettings {
+  id: number;
+  name: string;
+  pollMs: number | undefined;
+}
+
+interface CallId {
+  /** The `id` of the settings. */
+  backend: number;
+  call: number;
+}
+
+export type BackendCall =
+  | { kind: "pull"; after: string | undefined }
+  | { kind: "listen"; after: string | undefined }
+  | { kind: "push"; command: SentCommand };
+
+export type BackendRequest = CallId & (BackendCall | { kind: "abort" });
+
+export interface BackendResponse extends CallId {
+  kind: "returned" | "threw" | "changed";
+  /** The JSON of a page, the reason for a rejection, or the message of an exception. */
+  text: string | undefined;
+}

@@ -1,0 +1,86 @@
+// The engine's end of a backend. It passes the calls that the follower decides on to the page's `BackendCaller`, and
+// turns their results into the follower's inputs.
+
+import type { Command } from "../exports.js";
+import type { PushLock } from "../keep/push-lock.js";
+import type { BackendCall, BackendRequest, BackendResponse, BackendSettings } from "./backend-messages.js";
+
+/** A request of the follower, as `live.js` passes it on. */
+interface FollowerRequest {
+  number: number;
+  signal: AbortSignal;
+  step(input: "pulled" | "sent" | "pushed" | "changed", text?: string): void;
+}
+
+/** `pull`, `push` and `listen` throw if the page's function does, and when their request is aborted. */
+export class BackendProxy {
+  #settings: BackendSettings;
+  #lock: PushLock | undefined;
+  #changed: () => void;
+  #unsent: BackendRequest[] = [];
+  #receivers = new Map<number, (response: BackendResponse) => void>();
+
+  constructor(settings: BackendSettings, lock: PushLock | undefined, changed: () => void) {
+    this.#settings = settings;
+    this.#lock = lock;
+    this.#changed = changed;
+  }
+
+  /** The options of `live.js` that make it follow this backend. */
+  get followOptions(): object {
+    const { name, pollMs } = this.#settings;
+    return { backend: this, isBackend: true, addresses: [name], pollMs };
+  }
+
+  /** Returns the requests that the page has yet to get. */
+  takeRequests(): BackendRequest[] {
+    return this.#unsent.splice(0);
+  }
+
+  receive(response: BackendResponse): void {
+    if (response.backend === this.#settings.id) this.#receivers.get(response.call)?.(response);
+  }
+
+  noteReloads(reloads = 0): void {
+    this.#lock?.noteReloads(reloads);
+  }
+
+  async pull(request: FollowerRequest, after: string | undefined): Promise<void> {
+    request.step("pulled", await this.#call(request, { kind: "pull", after }));
+  }
+
+  async push(request: FollowerRequest, { type, stream, data = "{}", key }: Command): Promise<void> {
+    const push = () => {
+      request.step("sent");
+      return this.#call(request, { kind: "push", command: { type, stream, data: JSON.parse(data), key } });
+    };
+    // The follower is still in the step that has asked for this.
+    await undefined;
+    request.step("pushed", await (this.#lock?.pushOnce(key, request.signal, push) ?? push()));
+  }
+
+  async listen(request: FollowerRequest, after: string | undefined): Promise<void> {
+    await this.#call(request, { kind: "listen", after });
+  }
+
+  #call({ number, signal, step }: FollowerRequest, call: BackendCall): Promise<string | undefined> {
+    const send = (request: BackendCall | { kind: "abort" }) => {
+      this.#unsent.push({ ...request, backend: this.#settings.id, call: number });
+      this.#changed();
+    };
+    return new Promise<string | undefined>((resolve, reject) => {
+      signal.throwIfAborted();
+      // This does not wait for the page's function, which may ignore its signal.
+      signal.addEventListener("abort", () => {
+        send({ kind: "abort" });
+        reject(signal.reason);
+      });
+      this.#receivers.set(number, ({ kind, text }) => {
+        if (kind === "changed") step("changed");
+        else if (kind === "returned") resolve(text);
+        else reject(new Error(text));
+      });
+      send(call);
+    }).finally(() => this.#receivers.delete(number));
+  }
+}

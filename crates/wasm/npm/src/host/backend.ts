@@ -1,0 +1,224 @@
+// Calls the functions of a program's own backend. They stay on the page, since a function cannot be posted to a worker.
+// The engine decides when each is called and for how long, and checks the pages of events.
+
+import { coded } from "../border.js";
+import type { EventInput } from "../events.js";
+import type { Signal } from "../exports.js";
+import type { BackendRequest, BackendResponse, BackendSettings } from "./backend-messages.js";
+import type { FollowOptions, SentCommand } from "./options.js";
+
+/** A place in the backend's order of events. Everview only stores it and passes it back. */
+export type BackendCursor = string | number | bigint;
+
+/** An event of a backend. */
+export interface PulledEvent<Cursor extends BackendCursor = string> extends EventInput {
+  /** An id that no other event ever gets. */
+  id: string;
+  /** The value of `after` for which `pull` returns the events that follow this one. */
+  cursor: Cursor;
+  /** The `key` of the command that has caused it. */
+  commandKey?: string | null | undefined;
+}
+
+/** The result of `pull`. */
+export interface EventPage<Cursor extends BackendCursor = string> {
+  events: readonly PulledEvent<Cursor>[];
+  /** True if more events may follow these already. */
+  hasMore: boolean;
+  /** When this changes, the client drops its events and pulls all of them again. */
+  generation?: string | number | undefined;
+}
+
+/** The result of `push`: nothing if the backend has accepted the command, or the reason for its rejection. */
+// biome-ignore lint/suspicious/noConfusingVoidType: a function without `return` gives `void`, which is not `undefined`
+export type PushOutcome = void | { rejected?: string | null | undefined };
+
+/** Your own server, for `follow`. A function that throws is called again, and its message is the connection's `problem`. */
+export interface Backend<Cursor extends BackendCursor = string> {
+  /** The name under which `keep` stores its events and commands. */
+  readonly name: string;
+  /** The milliseconds between two checks for events that `listen` has not announced; 10,000 by default. */
+  readonly pollMs?: number | undefined;
+  /** Returns the next events after a cursor, or the first ones. A page must have room for at least two. */
+  pull(after: Cursor | undefined, signal: Signal): EventPage<Cursor> | PromiseLike<EventPage<Cursor>>;
+  /** Lets the backend decide a command. All attempts with one `key` must have one outcome. */
+  push?(command: SentCommand, signal: Signal): PushOutcome | PromiseLike<PushOutcome>;
+  /** Calls `changed` whenever there may be new events, until the signal is aborted. */
+  listen?(changed: () => void, after: Cursor | undefined, signal: Signal): unknown;
+}
+
+/** The options of `follow` with a backend. */
+export interface BackendOptions {
+  /** Ends the wait for the first events. */
+  signal?: Signal | undefined;
+  /** Overrides the backend's `pollMs`. */
+  pollMs?: number | undefined;
+}
+
+type AnyBackend = Backend<BackendCursor>;
+
+export type FollowTarget = string | URL | readonly (string | URL)[] | AnyBackend;
+
+/** The engine stores cursors as texts. This prefix lets a number return to `pull` as a number. */
+const CURSOR_TYPE = /^(number|bigint|string):/;
+
+/** Returns true unless the target of `follow` is one or several URLs. */
+export function isBackend(target: unknown): target is AnyBackend {
+  return Object(target) === target && ("pull" in Object(target) || String(target) === "[object Object]");
+}
+
+/** Returns the whole URLs of a target. Stored records have these, so a backend gets one from its name. */
+export function addressOf(target: FollowTarget): string | string[] {
+  if (isBackend(target)) return `backend:${encodeURIComponent(target.name)}`;
+  const whole = (url: string | URL) => new URL(url, globalThis.location?.href).href;
+  return Array.isArray(target) ? target.map(whole) : whole(target as string | URL);
+}
+
+/** Carries out the requests of a `BackendProxy`. */
+export class BackendCaller {
+  readonly settings: BackendSettings;
+  #backend: AnyBackend;
+  #respond: (response: BackendResponse) => Promise<void>;
+  #running = new Map<number, AbortController>();
+
+  /** `id` differs for each `follow`. Throws `argument-invalid`. */
+  constructor(
+    id: number,
+    backend: AnyBackend,
+    options: BackendOptions & FollowOptions,
+    respond: (response: BackendResponse) => Promise<void>,
+  ) {
+    const { pollMs = backend.pollMs } = options;
+    check(backend, { ...options, pollMs });
+    this.settings = { id, name: backend.name, pollMs };
+    this.#backend = backend;
+    this.#respond = respond;
+  }
+
+  /** Throws `not-following` for a backend that only has events. */
+  requirePush(): void {
+    if (this.#backend.push) return;
+    throw coded("not-following", `expected a \`push\` function in the backend \`${this.settings.name}\`, found none`);
+  }
+
+  take(requests: readonly BackendRequest[] = []): void {
+    // A command for the backend that was followed before must not reach this one.
+    for (const request of requests.filter(({ backend }) => backend === this.settings.id)) {
+      if (request.kind === "abort") this.#abort(request.call);
+      else void this.#run(request);
+    }
+  }
+
+  /** Aborts all calls. */
+  close(): void {
+    for (const call of this.#running.keys()) this.#abort(call);
+  }
+
+  #abort(call: number): void {
+    this.#running.get(call)?.abort();
+    this.#running.delete(call);
+  }
+
+  async #run(request: Exclude<BackendRequest, { kind: "abort" }>): Promise<void> {
+    const { backend, call } = request;
+    const controller = new AbortController();
+    const { signal } = controller;
+    const respond = (kind: BackendResponse["kind"], text?: string) => {
+      // This fails only if the engine has ended.
+      if (!signal.aborted) this.#respond({ backend, call, kind, text }).catch(() => this.close());
+    };
+    this.#running.set(call, controller);
+    // The rest of the engine's message comes first. It may abort this call, or make a listener close the client.
+    await undefined;
+    if (signal.aborted) return;
+    try {
+      if (request.kind === "listen") {
+        await this.#backend.listen?.(() => respond("changed"), decodeCursor(request.after), signal);
+        return;
+      }
+      if (request.kind === "pull") {
+        respond("returned", pageJson(await this.#backend.pull(decodeCursor(request.after), signal)));
+      } else {
+        // An earlier release of the page may have stored the command.
+        this.requirePush();
+        respond("returned", rejectionOf(await this.#backend.push?.(request.command, signal)));
+      }
+      this.#running.delete(call);
+    } catch (error) {
+      respond("threw", messageOf(error));
+      this.#abort(call);
+    }
+  }
+}
+
+function check(backend: AnyBackend, { pollMs, token, start }: BackendOptions & FollowOptions): void {
+  const invalid = (expected: string, name: string, found: unknown) =>
+    coded("argument-invalid", `expected ${expected} for the \`${name}\` of a backend, found ${found}`);
+  const { name } = backend;
+  if (typeof name !== "string" || !name) throw invalid("a string", "name", name === "" ? "an empty one" : typeof name);
+  for (const method of ["pull", "push", "listen"] as const) {
+    const found = typeof backend[method];
+    if (found !== "function" && (method === "pull" || found !== "undefined"))
+      throw invalid("a function", method, found);
+  }
+  if (pollMs !== undefined && !(typeof pollMs === "number" && pollMs >= 1))
+    throw invalid("a number from 1", "pollMs", `the ${typeof pollMs} ${pollMs}`);
+  if (token !== undefined || start === "snapshot")
+    throw coded(
+      "argument-invalid",
+      "expected no `token` or `start` with a backend: its own functions make the requests",
+    );
+}
+
+function decodeCursor(text: string | undefined): BackendCursor | undefined {
+  if (text === undefined) return undefined;
+  const [prefix = "", type] = CURSOR_TYPE.exec(text) ?? [];
+  const value = text.slice(prefix.length);
+  if (type === "bigint") return BigInt(value);
+  return type === "number" ? Number(value) : value;
+}
+
+function withEncodedCursor(event: PulledEvent<BackendCursor>): PulledEvent<BackendCursor> {
+  const cursor = event?.cursor;
+  const needsType =
+    typeof cursor === "string" ? CURSOR_TYPE.test(cursor) : typeof cursor === "bigint" || Number.isFinite(cursor);
+  return needsType ? { ...event, cursor: `${typeof cursor}:${cursor}` } : event;
+}
+
+/** Returns whatever `pull` has returned as JSON, so that the engine can say what is wrong with it. */
+function pageJson(page: EventPage<BackendCursor>): string | undefined {
+  const encoded = Array.isArray(page?.events)
+    ? { events: page.events.map(withEncodedCursor), hasMore: page.hasMore, generation: page.generation }
+    : page;
+  try {
+    return JSON.stringify(encoded);
+  } catch {
+    // Event stores have positions as BigInts. A replacer is slow, so other pages do without it.
+    return JSON.stringify(encoded, (_, value) => (typeof value === "bigint" ? String(value) : value));
+  }
+}
+
+/** Returns the reason for a rejection. Throws for a result that may mean a failure, since accepting it loses the command. */
+function rejectionOf(outcome: unknown): string | undefined {
+  const { rejected, ok, status } = Object(outcome);
+  if (rejected || rejected === "") return messageOf(rejected) || "the backend has rejected the command";
+  if (outcome instanceof Error) throw outcome;
+  if (ok === false || outcome === false || (outcome && typeof outcome === "string")) {
+    const found = status === undefined ? JSON.stringify(outcome).slice(0, 60) : `a response with the status ${status}`;
+    throw new Error(`expected nothing or { rejected } from \`push\`, found ${found}`);
+  }
+  return undefined;
+}
+
+/** Returns the text of anything that a program may throw. */
+function messageOf(error: unknown): string {
+  if (Object(error) !== error) return String(error);
+  const { message, cause } = Object(error);
+  // In Node.js, only the cause says why `fetch` has failed.
+  if (typeof message === "string") return cause?.message ? `${message}: ${cause.message}` : message;
+  try {
+    return JSON.stringify(error) ?? typeof error;
+  } catch {
+    return "an object without a message";
+  }
+}

@@ -1,0 +1,95 @@
+// Spares a backend the repeats of a stored command, which every tab finds and would push. A tab holds a Web Lock during
+// a push, and leaves a receipt before it lets go. The next tab takes the outcome from that receipt.
+//
+// Only the number of requests depends on this. Where a lock or a receipt fails, the command is pushed again with its key.
+
+import { type EncryptedStore, nameOf } from "./encrypted-store.js";
+import type { StorageQueue } from "./storage-queue.js";
+
+const RECEIPTS = "receipts";
+const RECEIPTS_VERSION = 1;
+
+/** Tabs take turns, so one that runs is never far behind. */
+const MAX_RECEIPTS = 100;
+
+/** A tab that holds the lock for longer may be frozen, and loses it. */
+const LOCK_TIMEOUT_MS = 10_000;
+
+interface Receipt {
+  key: string;
+  time: number;
+  rejected?: string | undefined;
+}
+
+export class PushLock {
+  #storage: StorageQueue;
+  #scope: string;
+  #reloads = 0;
+  /** The backend may have lost the commands of receipts from before this visit, or before the last reload. */
+  #trustedSince = Date.now();
+
+  constructor(storage: StorageQueue, user: string, backend: string) {
+    this.#storage = storage;
+    this.#scope = JSON.stringify([user, backend]);
+  }
+
+  noteReloads(reloads: number): void {
+    if (reloads !== this.#reloads) this.#trustedSince = Date.now();
+    this.#reloads = reloads;
+  }
+
+  /** Pushes a command, unless another tab has. Resolves to the reason for its rejection, as `push` does. */
+  async pushOnce(
+    key: string,
+    signal: AbortSignal,
+    push: () => Promise<string | undefined>,
+  ): Promise<string | undefined> {
+    if (!globalThis.navigator?.locks || this.#storage.isEnded) return push();
+    const name = await nameOf(this.#scope);
+    const release = await acquire(`everview-push-${name}`, signal);
+    let writing: Promise<unknown> = Promise.resolve();
+    try {
+      const receipts = (await this.#tryStorage((store) => readReceipts(store, name))) ?? [];
+      const known = receipts.find((receipt) => receipt.key === key && receipt.time > this.#trustedSince);
+      if (known) return known.rejected;
+      const rejected = await push();
+      const latest = [{ key, time: Date.now(), rejected }, ...receipts].slice(0, MAX_RECEIPTS);
+      const text = JSON.stringify({ version: RECEIPTS_VERSION, receipts: latest });
+      writing = this.#tryStorage((store) => store.put(RECEIPTS, name, text));
+      return rejected;
+    } finally {
+      void writing.then(release);
+    }
+  }
+
+  /** Runs a task whose failure loses nothing, and so is no problem of the storage. */
+  #tryStorage<Result>(task: (store: EncryptedStore) => Promise<Result>): Promise<Result | undefined> {
+    return this.#storage.run(undefined, (store) => task(store).catch(() => undefined));
+  }
+}
+
+async function readReceipts(store: EncryptedStore, name: string): Promise<Receipt[]> {
+  const { version, receipts } = JSON.parse((await store.read(RECEIPTS, name)).get(name) ?? "{}");
+  return version === RECEIPTS_VERSION ? receipts : [];
+}
+
+/** Resolves to the function that releases a lock. Throws only if the signal is aborted. */
+async function acquire(name: string, signal: AbortSignal): Promise<() => void> {
+  const request = (options: LockOptions) =>
+    new Promise<() => void>((resolve, reject) => {
+      navigator.locks.request(name, options, () => new Promise<void>((release) => resolve(release))).catch(reject);
+    });
+  signal.throwIfAborted();
+  const waiting = new AbortController();
+  const timer = setTimeout(() => waiting.abort(), LOCK_TIMEOUT_MS);
+  signal.addEventListener("abort", () => waiting.abort());
+  try {
+    return await request({ signal: waiting.signal });
+  } catch {
+    signal.throwIfAborted();
+    // A sandboxed frame gets no locks at all.
+    return await request({ steal: true }).catch(() => () => {});
+  } finally {
+    clearTimeout(timer);
+  }
+}
