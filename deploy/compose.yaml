@@ -11,7 +11,8 @@ x-nats: &nats
 
 x-node: &node
   build: { context: .., dockerfile: deploy/Containerfile }
-  depends_on: [nats-1, nats-2, nats-3]
+  network_mode: service:nodes
+  depends_on: [nodes, nats-1, nats-2, nats-3]
   init: true
   restart: unless-stopped
   stop_grace_period: 1m
@@ -21,14 +22,14 @@ x-node: &node
       - CMD
       - bash
       - -c
-      - exec 3<>/dev/tcp/127.0.0.1/4300 && printf 'GET /readyz HTTP/1.0\r\nhost:localhost\r\n\r\n' >&3 && grep -q '^HTTP/1.. 200' <&3
+      - exec 3<>/dev/tcp/127.0.0.1/$${EVERVIEW_LISTEN##*:} && printf 'GET /readyz HTTP/1.0\r\nhost:localhost\r\n\r\n' >&3 && grep -q '^HTTP/1.. 200' <&3
     interval: 5s
     start_period: 30s
 
 x-settings: &settings
   EVERVIEW_LOG: nats://nats-1:4222,nats-2:4222,nats-3:4222/everview
   EVERVIEW_UNGUARDED: "true"
-  EVERVIEW_ALLOW_HOST: a,b,c
+  EVERVIEW_ALLOW_HOST: nodes
   EVERVIEW_LOG_FORMAT: json
 
 services:
@@ -45,21 +46,38 @@ services:
     environment: { NAME: nats-3 }
     volumes: ["nats-3:/data"]
 
+  # Browsers and the other nodes both reach a node at its advertised URL, so the nodes must share one `localhost`.
+  # This container only holds their network, so that each of them can stop on its own.
+  nodes:
+    image: docker.io/library/debian:bookworm-slim
+    command: [sleep, infinity]
+    init: true
+    ports: ["127.0.0.1:4301-4303:4301-4303"]
+    restart: unless-stopped
   a:
     <<: *node
-    environment: { <<: *settings, EVERVIEW_NAME: A, EVERVIEW_ADVERTISE: "http://localhost:4301" }
-    ports: ["127.0.0.1:4301:4300"]
-    volumes: ["a:/data"]
+    environment:
+      <<: *settings
+      EVERVIEW_NAME: A
+      EVERVIEW_LISTEN: 0.0.0.0:4301
+      EVERVIEW_ADVERTISE: http://localhost:4301
+    volumes: ["node-a:/data"]
   b:
     <<: *node
-    environment: { <<: *settings, EVERVIEW_NAME: B, EVERVIEW_ADVERTISE: "http://localhost:4302" }
-    ports: ["127.0.0.1:4302:4300"]
-    volumes: ["b:/data"]
+    environment:
+      <<: *settings
+      EVERVIEW_NAME: B
+      EVERVIEW_LISTEN: 0.0.0.0:4302
+      EVERVIEW_ADVERTISE: http://localhost:4302
+    volumes: ["node-b:/data"]
   c:
     <<: *node
-    environment: { <<: *settings, EVERVIEW_NAME: C, EVERVIEW_ADVERTISE: "http://localhost:4303" }
-    ports: ["127.0.0.1:4303:4300"]
-    volumes: ["c:/data"]
+    environment:
+      <<: *settings
+      EVERVIEW_NAME: C
+      EVERVIEW_LISTEN: 0.0.0.0:4303
+      EVERVIEW_ADVERTISE: http://localhost:4303
+    volumes: ["node-c:/data"]
 
   # With --profile monitoring
   prometheus:
@@ -76,4 +94,4 @@ configs:
   prometheus: { file: prometheus.yml }
   alerts: { file: alerts.yml }
 
-volumes: { nats-1: {}, nats-2: {}, nats-3: {}, a: {}, b: {}, c: {} }
+volumes: { nats-1: {}, nats-2: {}, nats-3: {}, node-a: {}, node-b: {}, node-c: {} }
