@@ -9,8 +9,7 @@
 const asset = ({ href }: URL) => import(/* @vite-ignore */ /* webpackIgnore: true */ href);
 
 export const parts: {
-  /** With the plugin of `vite.ts`, it is the URL of the module's file. */
-  wasm(): Promise<typeof import("./wasm.js")> | URL;
+  wasm(): Promise<typeof import("./wasm.js")>;
   script(): Promise<typeof import("./script.js")>;
   beside(): Promise<typeof import("./beside.js")>;
 } =

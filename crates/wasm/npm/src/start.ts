@@ -9,12 +9,7 @@ import { type Port, type Remote, connected, remote, serve } from "./port.js";
 import { unpack } from "./unpack.js";
 
 const common = new Compiled();
-const compiled = () => whole.module ?? common.compile(() => whole.replacement?.() ?? ownModule());
-
-async function ownModule(): Promise<Input> {
-  const found = await parts.wasm();
-  return found instanceof URL ? found : unpack(found);
-}
+const compiled = () => whole.module ?? common.compile(async () => whole.replacement?.() ?? unpack(await parts.wasm()));
 
 /**
  * Lets all engines use another module: one with deciders and projectors in Rust, from `export_domain!`. Call it once,

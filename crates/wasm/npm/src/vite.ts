@@ -13,23 +13,11 @@ import { SharedSession } from "./cli/dev/shared-session.js";
 
 export type { DevOptions, SetupNode } from "./cli/dev/options.js";
 
-/** Returns the id that Vite has for a script of this package. */
-const idOf = (name: string) => fileURLToPath(new URL(name, import.meta.url)).replaceAll("\\", "/");
-
-const TRIAL = idOf("trial.js");
-
-/**
- * The expressions that load the engine's module from scripts. A build gets the URL of its file in their place, since
- * browsers compile only a file while it streams, and cache only that code.
- */
-const MODULE_LOADERS = new Map([
-  [idOf("parts.js"), 'asset(new URL("./wasm.js", import.meta.url))'],
-  [idOf("index.js"), "unpack(wasm, seldom)"],
-]);
+const TRIAL = fileURLToPath(new URL("trial.js", import.meta.url)).replaceAll("\\", "/");
 
 /**
  * Returns a plugin that runs a node with your module, and serves it to pages at `/everview`. In the mode `production`,
- * and in Vitest, it starts nothing. A build for browsers gets the engine as a `.wasm` file.
+ * and in Vitest, it starts nothing.
  *
  * ```ts
  * export default defineConfig({ plugins: [everview({ app: "app.ts" })] });
@@ -37,7 +25,6 @@ const MODULE_LOADERS = new Map([
  */
 export function everview(options: DevOptions = {}): Plugin {
   let isProduction = true;
-  let buildsPages = false;
 
   async function attach(server: ViteDevServer | PreviewServer): Promise<void> {
     // Vite serves all files of a project, and with `--host` to other machines.
@@ -69,14 +56,8 @@ export function everview(options: DevOptions = {}): Plugin {
     name: "everview",
     // Vite would clear the URL of the dashboard, and the errors of rules.
     config: ({ clearScreen = false }) => ({ clearScreen, server: { watch: { ignored: [`**/${NODE_FOLDER}/**`] } } }),
-    configResolved({ mode, command, build }) {
+    configResolved({ mode }) {
       isProduction = mode === "production";
-      buildsPages = command === "build" && !build.lib;
-    },
-    transform(code, id, target) {
-      const loader = MODULE_LOADERS.get(id);
-      if (!loader || !buildsPages || target?.ssr) return null;
-      return { code: code.replace(loader, 'new URL("./everview_bg.wasm", import.meta.url)'), map: null };
     },
     configureServer: attach,
     configurePreviewServer: attach,

@@ -16,8 +16,9 @@ test("the template has no type errors, passes its test, and warns of trial users
   project.run(["node_modules/typescript/bin/tsc"]);
   assert.match(project.run(["node_modules/vitest/vitest.mjs", "run"]), /2 passed/);
   assert.match(project.run([VITE, "build"]), /uses everview\/trial, which throws in production/);
+  // The usual patterns of service workers cache scripts, but no `.wasm` file.
   const modules = readdirSync(join(project.folder, "dist/assets")).filter((name) => /wasm|seldom/.test(name));
-  assert.match(modules.join(), /^everview_bg-[\w-]+\.wasm$/);
+  assert.match(modules.join(), /^wasm-[\w-]+\.js$/);
   assert.ok(!readdirSync(project.folder).includes(".everview"));
 });
 
