@@ -131,6 +131,7 @@ export class Decider {
   #commands = new Map();
   #check;
   #checkEvent;
+  #parse;
   /** The part `writes` of its application. */
   #writes;
   /** The types of commands whose events had unknown fields. */
@@ -163,6 +164,7 @@ export class Decider {
     }
     this.#checkEvent = definition["~checkEvent"];
     this.#check = check;
+    this.#parse = definition["~parse"] ?? JSON.parse;
     this.#writes = definition["~writes"] ?? {};
   }
 
@@ -228,8 +230,8 @@ export class Decider {
    * Returns JSON: a list of `[type, data, stream?]`, the reason of a rejection, or `{ field, problem, issues }` for invalid data.
    */
   decide(command, events, row, marks, confirmed) {
-    const asked = JSON.parse(command);
-    const state = this.#fold(asked.stream, JSON.parse(events), marks, confirmed);
+    const asked = this.#parse(command);
+    const state = this.#fold(asked.stream, this.#parse(events), marks, confirmed);
     const { type, version, run } = this.#commands.get(asked.type);
     asked.type = type;
     // A reaction belongs to the module that runs, so its row needs no conversion.
@@ -256,7 +258,7 @@ export class Decider {
       globalThis.console?.warn(`the field \`${unknown}\` in an event of \`${command.type}\` is ignored: expected only type, data and stream`);
     }
     const draft = [event.type.toWellFormed(), event.data ?? {}];
-    this.#checkEvent?.(event.type, JSON.parse(written(draft[1])));
+    this.#checkEvent?.(event.type, this.#parse(written(draft[1])));
     const { stream } = event;
     if (!("stream" in event) || stream === command.stream) return draft;
     if (!Object.hasOwn(this.#writes, command.type)) {

@@ -108,6 +108,8 @@ export interface App {
   writes?: Readonly<Record<string, "own-groups" | "any-group">> | undefined;
   /** The views that no command may break, beside those that slices and reactions read. List those that rules read. */
   critical?: readonly string[] | undefined;
+  /** True gives deciders and schemas each integer beyond 2^53 as a `bigint`. Otherwise such integers are rounded. */
+  bigints?: boolean | undefined;
 }
 
 /** The sender of a command. Only a server knows more than `id`, so a rule that reads more is not predicted. */
@@ -283,7 +285,7 @@ export function defineApp<
   Whole = unknown,
   const Tables extends App["tables"] = undefined,
 >(
-  app: Pick<App, "upcasters" | "writes" | "critical" | "conversions" | "eventTables"> & {
+  app: Pick<App, "upcasters" | "writes" | "critical" | "conversions" | "eventTables" | "bigints"> & {
     slices?: Slices | OwnedSlices | undefined;
     events?: Events;
     views?: Given;

@@ -35,6 +35,8 @@ import { type Running, start } from "./start.js";
 import type { Asked, Table } from "./query/table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./app/typing.js";
 import type { Found, Opened, RowOf, RowsOf, Sent, ViewName } from "./app/typing.js";
+import { jsonCodecOf } from "./app/exact-json.js";
+import { versionNotices } from "./app/version-ambiguities.js";
 import { upcastersOf } from "./app/versions.js";
 import { Warnings } from "./warnings.js";
 
@@ -191,7 +193,7 @@ export class Everview<Types extends AppTypes = any> {
     if (!old) throw coded("argument-invalid", `expected the key of a command in \`rejected\`, found ${key}`);
     // Two clicks or tabs make the same key, so it is done once.
     const next = key.replace(/(?:~(\d+))?$/, (_, count = 0) => `~${Number(count) + 1}`);
-    const command = { type: old.type, stream: old.stream, data: JSON.stringify(data ?? old.data ?? {}), key: next };
+    const command = { type: old.type, stream: old.stream, data: jsonCodecOf(this.#app).stringify(data ?? old.data ?? {}), key: next };
     const submitted = data === undefined ? inVersion(command, old.version) : submittedOf(this.#app, command);
     return (await Promise.all([this.#decide(old.type, { ...submitted, isResent: true }), this.dismiss(key)]))[0];
   }
@@ -448,7 +450,7 @@ export class Everview<Types extends AppTypes = any> {
   async #send({ type, stream, data, key }: SentCommand, { expect, post, signal }: PostOptions): Promise<unknown> {
     const { call } = this.#engine;
     const expected = expect && JSON.stringify([expect].flat());
-    const submitted = { ...submittedOf(this.#app, { type, stream, data: JSON.stringify(data), key }), expected };
+    const submitted = { ...submittedOf(this.#app, { type, stream, data: jsonCodecOf(this.#app).stringify(data), key }), expected };
     this.#warnings.expect();
     if (!post) this.#backend?.requirePush();
     if (!post) return this.#decide(type, submitted, signal);
@@ -473,7 +475,7 @@ export class Everview<Types extends AppTypes = any> {
    * console shows each once.
    */
   ignored(): Promise<string[]> {
-    return this.#engine.call("ignored");
+    return this.#engine.call("ignored").then((found) => [...found, ...versionNotices(this.#app)]);
   }
 
   /** Ends the engine and its connection. Rows stay as they are. */

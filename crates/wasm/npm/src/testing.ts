@@ -3,6 +3,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { withIssues } from "./app/command-invalid.js";
+import { exactJson, jsonCodecOf } from "./app/exact-json.js";
 import { eventChecker } from "./app/schema.js";
 import { isRowEvent, type RowEvent } from "./app/source-tables.js";
 import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./app/typing.js";
@@ -11,9 +12,8 @@ import type { App, EventOf } from "./app.js";
 import { coded } from "./border.js";
 import { type BuildOutput, bundler } from "./cli/build.js";
 import { loadInSandbox } from "./cli/check/sandbox.js";
-import { exactJson } from "./cli/testing/exact-json.js";
 import { type Responder, TestNode, TIMEOUT_MS } from "./cli/testing/node.js";
-import { newId } from "./events.js";
+import { type EventInput, newId } from "./events.js";
 import { Everview } from "./everview.node.js";
 
 export { type CommandInvalidError, isCommandInvalid } from "./app/command-invalid.js";
@@ -138,8 +138,9 @@ export class TestApp<Module = Unknown> {
   /** Appends events without asking the rules. Throws for one that does not fit the application's `events`. */
   async given(...events: (TestEvent<Module> | RowEvent<Module>)[]): Promise<void> {
     const { events: schemas, deciders, tables } = this.#app;
+    const json = jsonCodecOf(this.#app);
     const all = (events as TestEvent<Unknown>[]).map(({ type, stream, data = {} }) => {
-      if (schemas && !isRowEvent(type, tables)) eventChecker(schemas)(type, JSON.parse(exactJson(data)));
+      if (schemas && !isRowEvent(type, tables)) eventChecker(schemas)(type, json.parse(exactJson(data)));
       const source = deciders?.[0]?.source ?? "/test";
       return { specversion: "1.0", id: newId(), source, type, subject: stream, time: this.#time, data };
     });
@@ -225,8 +226,9 @@ export class TestApp<Module = Unknown> {
 
   async #send(type: string, stream: string, data: unknown, token: string): Promise<unknown[]> {
     const path = `/commands/${encodeURIComponent(type)}?${new URLSearchParams({ stream })}`;
+    const json = jsonCodecOf(this.#app);
     const response = await this.#node
-      .request(path, { method: "POST", body: JSON.stringify(data) }, token)
+      .request(path, { method: "POST", body: json.stringify(data) }, token)
       .catch(async (error) => {
         if (error.code === "command-invalid") throw withIssues(error, type);
         throw error.code === "command-undecided" ? coded(error.code, await this.#node.exception(type, stream)) : error;
@@ -235,7 +237,9 @@ export class TestApp<Module = Unknown> {
     await this.work();
     if (positions.length === 0) return [];
     const lines = (await this.#node.request(`/events?after=${positions[0] - 1}`)).split("\n", positions.length);
-    return lines.map((line) => JSON.parse(line)).map(({ type, subject, data }) => ({ type, stream: subject, data }));
+    return lines
+      .map((line) => json.parse(line) as EventInput)
+      .map(({ type, subject, data }) => ({ type, stream: subject, data }));
   }
 
   async #rows(view: string, token: string): Promise<AnyRow[]> {

@@ -2,8 +2,9 @@
 
 import { commandChecker, decidersOf } from "../../../../wasm/npm/src/app/deciders.js";
 import { APP_PARTS, checkDeclarations } from "../../../../wasm/npm/src/app/declarations.js";
+import { jsonCodecOf } from "../../../../wasm/npm/src/app/exact-json.js";
 import { ambiguitiesOf } from "../../../../wasm/npm/src/app/version-ambiguities.js";
-import { type Conversions, upcastersOf, versionedTypes } from "../../../../wasm/npm/src/app/versions.js";
+import { type Conversions, detectionOf, upcastersOf, versionedTypes } from "../../../../wasm/npm/src/app/versions.js";
 import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/query/cell.js";
 import { Decider } from "../../../../wasm/src/decider.js";
 import { setClock } from "./clock.js";
@@ -35,6 +36,7 @@ interface App {
   deciders?: Functions[];
   writes?: Record<string, string>;
   critical?: string[];
+  bigints?: boolean;
 }
 
 /** Returns the line and the column at which a function begins. */
@@ -89,6 +91,7 @@ export function start(natives: Natives) {
   /** The state for the command that is decided. */
   let current: unknown;
   let rows = 0;
+  let parseEvents: (events: string) => { time?: string }[];
 
   function row(view: string, question: string) {
     const answer = rows < MOST_ROWS ? natives.row(view, question) : undefined;
@@ -110,6 +113,7 @@ export function start(natives: Natives) {
     /** Returns the description of the application, as JSON. */
     open(app: App) {
       check(app);
+      parseEvents = jsonCodecOf(app).parse as typeof parseEvents;
       const given = app.deciders ?? [];
       const checkData = commandChecker(app);
       const checkExact: typeof checkData = (type, data, version) =>
@@ -144,6 +148,7 @@ export function start(natives: Natives) {
         definitions: definitionsOf(app),
         deciders: described,
         critical: app.critical ?? [],
+        numbers: { has_bigints: app.bigints === true, rounds_decimals: detectionOf(app) === "deciders" },
         has_event_schemas: app.events !== undefined,
         ambiguities: ambiguitiesOf(app, (type) => describe(app.events?.[type])),
       });
@@ -152,7 +157,7 @@ export function start(natives: Natives) {
     /** Folds at least one event, and more until the node has other work. Returns their number. */
     fold(index: number, key: string, isNew: boolean, events: string) {
       let [state, count] = [take(index, key, isNew), 0];
-      for (const event of JSON.parse(events)) {
+      for (const event of parseEvents(events)) {
         state = deciders[index].evolve(state, event);
         count += 1;
         if (natives.isDue()) break;
@@ -165,7 +170,7 @@ export function start(natives: Natives) {
     decide(index: number, key: string, isNew: boolean, events: string, command: string, mayKeep: boolean) {
       const { evolve, decider } = deciders[index];
       let state = take(index, key, isNew);
-      for (const event of JSON.parse(events)) state = evolve(state, event);
+      for (const event of parseEvents(events)) state = evolve(state, event);
       const watch = mayKeep ? new Watch() : undefined;
       current = watch ? watch.lend(state) : state;
       rows = 0;

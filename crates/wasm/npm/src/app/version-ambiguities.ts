@@ -1,7 +1,9 @@
 // Finds the events that could be of an old version or of the latest, so that only a `version` in their upcaster can
-// tell. The server runs this file. The build prints the likely kinds, and a node those that its log has.
+// tell. The server runs this file. Pages and the build name the likely kinds. A node names those that its log has, and
+// those that releases read differently.
 
 import {
+  derivedVersion,
   detectionOf,
   fieldsReadByViews,
   marksOf,
@@ -22,6 +24,8 @@ export interface VersionAmbiguity {
   exceptSources: string[];
   /** True if the application itself suggests that there are such events. */
   isLikely: boolean;
+  /** True if the second release converted such events, and nothing tells whether the application was written for it. */
+  differsByRelease: boolean;
 }
 
 /** The fields that the schema of an event has, as its JSON Schema lists them. */
@@ -41,8 +45,20 @@ export function ambiguitiesOf(app: Upcasting, fieldsOf: (type: string) => EventF
     if (eventType === from || !upcasters[from] || upcasters[from].version !== undefined) return [];
     const marks = marksOf(upcasters, from);
     const found = [...ofFields(app, from, marks, fieldsOf(eventType)), ...ofOtherSources(app, from, marks)];
-    return found.map((it) => ({ eventType, present: [], absent: [], exceptSources: [], ...it }));
+    return found.map((it) => ({
+      eventType,
+      present: [],
+      absent: [],
+      exceptSources: [],
+      differsByRelease: false,
+      ...it,
+    }));
   });
+}
+
+/** Returns the notices of a page, which knows no JSON Schemas. */
+export function versionNotices(app: Upcasting = {}): string[] {
+  return ambiguitiesOf(app, () => ({})).flatMap(({ isLikely, notice }) => (isLikely ? notice : []));
 }
 
 function* ofFields(
@@ -63,11 +79,15 @@ function* ofFields(
     return;
   }
   if (["never", "cautious"].includes(detectionOf(app))) {
-    for (const field of oldFields)
-      yield { notice: cannotTell(`with \`${field}\``), present: [field], isLikely: hasDeciders };
-    for (const field of hasDeciders ? defaults : []) {
-      yield { notice: cannotTell(`without \`${field}\``), absent: [field], isLikely: true };
-    }
+    const differsByRelease = detectionOf(app) === "cautious";
+    const version = JSON.stringify(derivedVersion(app, from, hasDeciders ? "deciders" : "all"));
+    const ambiguity = (fields: string) => ({
+      notice: `${cannotTell(fields)}. If such events are old, write \`version: ${version}\``,
+      isLikely: hasDeciders,
+      differsByRelease,
+    });
+    for (const field of oldFields) yield { ...ambiguity(`with \`${field}\``), present: [field] };
+    for (const field of hasDeciders ? defaults : []) yield { ...ambiguity(`without \`${field}\``), absent: [field] };
     return;
   }
   for (const field of oldFields) {

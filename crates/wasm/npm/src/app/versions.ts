@@ -1,5 +1,7 @@
 // The versions of an application's commands and events. Pages and the server both run this file.
 
+import type { JsonCodec } from "./exact-json.js";
+
 /** Functions by the version of the command whose data they convert to the next one, such as `Spend.v1`. */
 // biome-ignore lint/suspicious/noExplicitAny: the schema of the old data is gone
 export type Conversions = Readonly<Record<string, (data: any) => unknown>>;
@@ -27,12 +29,18 @@ export function plainType(type: string): string {
 }
 
 /** Returns the data of a version as the latest version would send it. */
-export function converted(type: string, version: number, data: unknown, conversions: Conversions = {}): unknown {
+export function converted(
+  type: string,
+  version: number,
+  data: unknown,
+  json: JsonCodec,
+  conversions: Conversions = {},
+): unknown {
   const name = `${type}.v${version}`;
   if (!Object.hasOwn(conversions, name)) return data;
-  const next = JSON.stringify(conversions[name](data));
+  const next = json.stringify(conversions[name](data));
   if (next === undefined) throw new TypeError(`expected data from the conversion \`${name}\`, found undefined`);
-  return converted(type, version + 1, JSON.parse(next), conversions);
+  return converted(type, version + 1, json.parse(next), json, conversions);
 }
 
 export interface UpcasterSteps {
@@ -172,14 +180,20 @@ export function upcastersOf<Upcaster extends UpcasterSteps>(app: Upcasting<Upcas
   const { upcasters } = app;
   if (!upcasters || detectionOf(app) === "never") return upcasters;
   const withVersion = (from: string, upcaster: Upcaster): Upcaster => {
-    const condition = upcaster?.version === undefined && conditionOf(app, plainType(from), marksOf(upcasters, from));
-    return condition ? { ...upcaster, version: `CASE WHEN ${condition} THEN ${numberOf(from)} END` } : upcaster;
+    const version = upcaster?.version === undefined && derivedVersion(app, from, detectionOf(app));
+    return version ? { ...upcaster, version } : upcaster;
   };
   return Object.fromEntries(inOrder(upcasters).map(([from, upcaster]) => [from, withVersion(from, upcaster)]));
 }
 
+/** Returns the `version` that a way of detection gives an upcaster, or an empty text if it gives none. */
+export function derivedVersion(app: Upcasting, from: string, detection: VersionDetection): string {
+  const condition = conditionOf(app, plainType(from), marksOf(app.upcasters ?? {}, from), detection);
+  return condition && `CASE WHEN ${condition} THEN ${numberOf(from)} END`;
+}
+
 /** Returns the SQL that holds for the old events of a type, or an empty text if nothing tells them. */
-function conditionOf(app: Upcasting<unknown>, type: string, marks: VersionMarks): string {
+function conditionOf(app: Upcasting<unknown>, type: string, marks: VersionMarks, detection: VersionDetection): string {
   const { oldFields, replacements, defaults } = marks;
   // Unlike a path, `->` tells a field with null from a missing one.
   const member = (field: string) => `data -> ${literal(`$."${field}"`)}`;
@@ -187,7 +201,6 @@ function conditionOf(app: Upcasting<unknown>, type: string, marks: VersionMarks)
   const isEmpty = (field: string) => `data."${field.replaceAll('"', '""')}" IS NULL`;
   const lacksDefault = defaults.map(isEmpty);
   const anyMark = [...hasOld, ...lacksDefault].join(" OR ");
-  const detection = detectionOf(app);
   if (detection === "cautious") {
     const lacksNew = replacements.map((field) => ` AND ${member(field)} IS NULL`).join("");
     const isUsedAgain = fieldsReadByViews(app, type).some((field) => oldFields.includes(field));

@@ -6,6 +6,7 @@ import type { App } from "../../app.js";
 import { definitionsOf, type TableView } from "../../definitions.js";
 import { inferViews } from "../types/view-types.js";
 import { lostGroups } from "./lost-groups.js";
+import { responseQuotients } from "./response-quotients.js";
 import { eventSchemas, type JsonSchema, type LoadedApp, loadInSandbox } from "./sandbox.js";
 
 /** The calls that fail in a node. */
@@ -22,19 +23,28 @@ const NO_CODE = /"(\\.|[^"\\\n])*"|'(\\.|[^'\\\n])*'|\/\/.*|\/\*[\s\S]*?\*\//g;
 export async function lintApp(text: string, folder: string): Promise<{ errors: string[]; warnings: string[] }> {
   const loaded = loadInSandbox(text, folder);
   const schemas = eventSchemas(loaded.app, loaded.describe);
-  const { errors, warnings } = await inSql(loaded, schemas);
+  const { errors, warnings, views } = await inSql(loaded, schemas);
   const mistakes = [...errors, ...unknownNames(loaded.app, schemas), ...inRules(loaded, text), ...inUpcasters(loaded)];
   const ambiguities = loaded.ambiguities.filter(({ isLikely }) => isLikely).map(({ notice }) => notice);
-  if (loaded.app.events) return { errors: mistakes, warnings: [...warnings, ...ambiguities, ...lostGroups(loaded)] };
-  return { errors: [], warnings: [...mistakes, ...ambiguities, ...unmatchedEvents(loaded), ...lostGroups(loaded)] };
+  const risks = [...ambiguities, ...responseQuotients(loaded.app, views), ...undecidedEnums(loaded.app)];
+  if (loaded.app.events) return { errors: mistakes, warnings: [...warnings, ...risks, ...lostGroups(loaded)] };
+  return { errors: [], warnings: [...mistakes, ...risks, ...unmatchedEvents(loaded), ...lostGroups(loaded)] };
 }
 
 async function inSql({ app, definitions }: LoadedApp, schemas: ReadonlyMap<string, JsonSchema>) {
   try {
-    const { warnings } = await inferViews({ ...definitionsOf(app.views), text: definitions }, schemas);
-    return { errors: [], warnings };
+    const { warnings, views } = await inferViews({ ...definitionsOf(app.views), text: definitions }, schemas);
+    return { errors: [], warnings, views };
   } catch (error) {
-    return { errors: [(error as Error).message], warnings: [] };
+    return { errors: [(error as Error).message], warnings: [], views: new Map() };
+  }
+}
+
+/** Yields the tables with enums, unless the application says whether early clients have to follow. */
+function* undecidedEnums({ tables = {} }: App): Generator<string> {
+  if (Object.values(tables).some((table) => table?.enum_fallback !== undefined)) return;
+  for (const name of Object.keys(tables).filter((name) => tables[name]?.enums)) {
+    yield `tables.${name}: clients from before \`enums\` cannot use this table: write \`enum_fallback: true\` while you have such clients, and otherwise \`enum_fallback: false\``;
   }
 }
 

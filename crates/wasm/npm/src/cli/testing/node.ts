@@ -8,6 +8,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
+import { exactJson } from "../../app/exact-json.js";
 import type { AnyRow } from "../../app/typing.js";
 import { coded } from "../../border.js";
 import { withLastStatement } from "../check/sandbox.js";
@@ -15,7 +16,6 @@ import { type LogLine, printLine } from "../dev/output.js";
 import { spawnNode } from "../dev/process.js";
 import { TokenIssuer } from "../dev/token-issuer.js";
 import { findProgram } from "../server-binary.js";
-import { exactJson } from "./exact-json.js";
 
 /** The timeout of each wait for the node. */
 export const TIMEOUT_MS = 30_000;
