@@ -27,6 +27,9 @@ jobs:
       NATS_VERSION: v2.15.1
     steps:
       - uses: actions/checkout@v7
+        with:
+          # The full checks build the last release from its commit.
+          fetch-depth: 0
       - run: rustup toolchain install --profile minimal -c clippy,rustfmt -t wasm32-unknown-unknown,x86_64-unknown-none "$RUSTUP_TOOLCHAIN"
       - uses: actions/setup-node@v7
         with:
@@ -48,7 +51,11 @@ jobs:
       - if: github.event_name == 'push' || github.event_name == 'pull_request'
         run: .ci/run
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: cargo xtask test --full
+        # Without a terminal, the checks do not use sudo by themselves.
+        run: |
+          sudo apt-get update
+          sudo apt-get install --yes faketime gcc-mingw-w64-x86-64-win32 wine wine64
+          cargo xtask test --full
 
   other-systems:
     strategy:

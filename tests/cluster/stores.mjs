@@ -146,10 +146,10 @@ export class Postgres {
     this.folder = join(folder, "postgres");
     mkdirSync(this.folder);
     // PostgreSQL refuses to run as root.
-    this.options = { cwd: this.folder, ...(process.getuid() === 0 && { uid: 65534, gid: 65534 }) };
+    this.options = { cwd: this.folder, env: { ...process.env, LC_ALL: "C" }, ...(process.getuid() === 0 && { uid: 65534, gid: 65534 }) };
     if (this.options.uid) chownSync(this.folder, this.options.uid, this.options.gid);
     this.ports = [await freePort(), await freePort()];
-    this.run("initdb", "--no-sync", "--auth=trust", "--username=everview", ...this.initOptions, "primary");
+    this.run("initdb", "--no-sync", "--auth=trust", "--username=everview", "--locale=C", "--encoding=UTF8", ...this.initOptions, "primary");
     this.machines = ["primary", "replica"].map((data, index) => {
       const command = [join(process.env.POSTGRES, "postgres"), "-D", data, "-h", "127.0.0.1", "-p", this.ports[index], "-k", ""];
       return new Machine([...command, ...this.settings], /ready to accept/, this.options);

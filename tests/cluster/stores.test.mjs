@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer, request } from "node:https";
+import { join } from "node:path";
 import { test } from "node:test";
 
 import { everview } from "./cluster.mjs";
@@ -13,6 +14,7 @@ import { freePort, until } from "./machine.mjs";
 import { documented, Site, says } from "./site.mjs";
 import { publish } from "./stores.mjs";
 
+const REDIS_CLI = process.env.REDIS ? join(process.env.REDIS, "../redis-cli") : "redis-cli";
 const OWN_SCHEMA = documented("A schema of its own");
 const BEFOREHAND = documented("Tables made beforehand");
 const FOR_SERVERS = "subjectAltName = DNS:localhost, IP:127.0.0.1\nextendedKeyUsage = serverAuth";
@@ -331,7 +333,7 @@ test("Redis: a wrong password, a missing right, a cluster and an outage are told
   await countsAlone(await login("shop:wrong"), /Redis cannot count.*(authentication failed|WRONGPASS)/);
   for (const index of rights.keys()) {
     if (rights[index] === "+script|load")
-      execFileSync("redis-cli", ["-h", "127.0.0.1", "-p", redis.port, "script", "flush"]);
+      execFileSync(REDIS_CLI, ["-h", "127.0.0.1", "-p", redis.port, "script", "flush"]);
     const node = await login(`u${index}:secret`);
     await countsAlone(node, /Redis cannot count.*(no permissions|can't run)/);
     await node.kill();
@@ -349,8 +351,7 @@ test("Redis: a wrong password, a missing right, a cluster and an outage are told
   const shard = (bus) =>
     site.redis((port) => `port ${port}\ncluster-enabled yes\ncluster-port ${bus}\ncluster-config-file ${bus}.nodes`);
   const shards = await Promise.all(buses.map(shard));
-  const cluster = ({ port }, ...words) =>
-    execFileSync("redis-cli", ["-h", "127.0.0.1", "-p", port, "cluster", ...words]);
+  const cluster = ({ port }, ...words) => execFileSync(REDIS_CLI, ["-h", "127.0.0.1", "-p", port, "cluster", ...words]);
   for (const [index, one] of shards.entries()) cluster(one, "addslotsrange", index * 8_192, index * 8_192 + 8_191);
   cluster(shards[0], "meet", "127.0.0.1", shards[1].port, buses[1]);
   for (const one of shards) await countsAlone(await login("", one), /shard of a Redis Cluster/);

@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 
 import { planOf, QUICK_SEEDS } from "./together/plan.mjs";
 
-const { EVERVIEW_FULL, EVERVIEW_SEEDS } = process.env;
+const { EVERVIEW_FULL, EVERVIEW_SEEDS, RELEASED_PACKAGE } = process.env;
 const SCRIPT = fileURLToPath(new URL("together/seed.mjs", import.meta.url));
 
 /** The number of seeds that run at a time, since they mostly wait. */
@@ -24,6 +24,9 @@ function* chooseSeeds() {
   for (let seed = randomInt(QUICK_SEEDS.length, 1_000_000); performance.now() < FULL_MILLISECONDS; seed += 1)
     yield seed;
 }
+
+// The steps of compaction add these clients by themselves, in processes that cannot report a skip.
+if (!RELEASED_PACKAGE) test("released clients follow through compactions", { skip: "RELEASED_PACKAGE is not set" });
 
 test("a bank keeps its invariants", { concurrency: CONCURRENCY }, async (context) => {
   const seeds = chooseSeeds();

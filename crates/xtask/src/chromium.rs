@@ -2,9 +2,11 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 
-use crate::{packages, shell};
+use crate::programs::Origin::Browser;
+use crate::programs::{Program, SESSION_BUS};
+use crate::shell;
 
 /// The headless shell comes first: the whole browser builds a window for each test.
 const NAMES: [&str; 5] =
@@ -16,28 +18,24 @@ const PLACES: [&str; 3] = [
     r"C:\Program Files\Google\Chrome\Application\chrome.exe",
 ];
 
-/// Returns the path of Chromium. On Debian it is installed when missing.
+/// A headless shell must have the whole browser beside it. Some tests of pages start that, since the
+/// shell hides no tabs and has no back/forward cache.
+pub(crate) const CHROMIUM: Program = Program {
+    name: "Chromium or Chrome",
+    file: "chromium",
+    find_installed: |file| {
+        find().filter(|it| !it.ends_with(NAMES[0]) || shell::find(file).is_some())
+    },
+    origins: &[Browser(&["chromium", "chromium-headless-shell", SESSION_BUS])],
+};
+
+/// Debian's package brings the whole browser, which the driver needs.
+pub(crate) const DRIVER: Program =
+    Program::new("chromedriver", &[Browser(&["chromium-driver", SESSION_BUS])]);
+
+/// Returns the path of Chromium.
 pub(crate) fn browser() -> Result<PathBuf> {
-    if let Some(found) = find() {
-        return Ok(found);
-    }
-    packages::install(&["chromium-headless-shell"])?;
-    find().context("Chromium was installed but is not on the PATH")
-}
-
-/// Returns [`browser`], and makes sure that a headless shell has the whole browser beside it. Some tests of pages
-/// start that, since the shell hides no tabs and has no back/forward cache.
-pub(crate) fn for_pages() -> Result<PathBuf> {
-    let found = browser()?;
-    if found.ends_with(NAMES[0]) {
-        packages::require("chromium", "chromium")?;
-    }
-    Ok(found)
-}
-
-/// Returns the path of its driver. Debian's package brings the whole browser, which the driver needs.
-pub(crate) fn driver() -> Result<PathBuf> {
-    packages::require("chromedriver", "chromium-driver")
+    CHROMIUM.require()
 }
 
 fn find() -> Option<PathBuf> {

@@ -13,8 +13,9 @@
 //! | `cargo xtask fuzz` | searches for inputs that break an invariant |
 //! | `cargo xtask simulate` | searches for faults that break a promise |
 //! | `cargo xtask api` | checks that everything that a release offered still exists |
+//! | `cargo xtask last-release` | builds the last release, for tests that mix releases |
 //!
-//! Each command installs the tools that it needs.
+//! Each command fetches the tools that it needs. `programs.rs` explains where they go.
 //!
 //! `test/step.rs` lists the steps of both `lint` and `test`. Of the project's own checks,
 //! `test/tidy.rs` has the rules for files and crates, `test/layers.rs` the direction of imports,
@@ -36,6 +37,7 @@ mod demo;
 mod folder;
 mod fuzz;
 mod http;
+mod last_release;
 mod node;
 mod npm;
 mod packages;
@@ -70,10 +72,18 @@ enum Task {
     Fuzz(fuzz::FuzzOptions),
     Simulate(simulate::SimulateOptions),
     Api(api::ApiOptions),
+    /// Build the npm package and the command of the last release, and print their paths.
+    LastRelease,
 }
 
 fn main() -> ExitCode {
-    let done = match Task::parse() {
+    let code = run(Task::parse());
+    programs::remove_copies();
+    code
+}
+
+fn run(task: Task) -> ExitCode {
+    let done = match task {
         Task::Demo(options) => demo::run(&options),
         Task::Tracker => tracker::run(),
         Task::Cluster(options) => cluster::run(&options),
@@ -85,6 +95,7 @@ fn main() -> ExitCode {
         Task::Fuzz(options) => fuzz::run(&options),
         Task::Simulate(options) => simulate::run(&options),
         Task::Api(options) => api::run(&options),
+        Task::LastRelease => last_release::run(),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

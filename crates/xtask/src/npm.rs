@@ -248,6 +248,12 @@ fn manifest() -> Result<String> {
         manifest.shift_remove(key);
     }
     manifest.shift_insert(1, "version".to_owned(), project::version()?.into());
+    // Without `--git-dir`, a copy of the source would get the commit of a repository around it.
+    let mut git = shell::command("git");
+    git.args(["--git-dir=.git", "rev-parse", "--verify", "HEAD"]);
+    if let Some(commit) = shell::try_output(&mut git) {
+        manifest.insert("gitHead".to_owned(), commit.trim().into());
+    }
     Ok(serde_json::to_string_pretty(&manifest)?)
 }
 

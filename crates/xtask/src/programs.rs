@@ -1,70 +1,136 @@
-//! The servers that tests of clusters start. Each is installed if it is missing.
+//! The programs of other projects that the checks run.
+//!
+//! A [`Program`] that the machine has is used as it is. A missing one comes from the first of its
+//! [`Origin`]s that works here. Servers only ever go below `target`, because installing one would
+//! also start it at every boot. Each step names its programs, so that `test/setup.rs` can say what
+//! a run will fetch and skip before anything is built.
 
-use std::fs;
+mod origin;
+mod unprivileged;
+
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, anyhow};
 
-use crate::packages::{self, MissingProgram};
-use crate::{shell, tool};
+pub(crate) use self::origin::Origin;
+use self::origin::Origin::{Browser, Conda, Installed, Unpacked, Unstable};
+pub(crate) use self::unprivileged::remove_copies;
+use crate::packages::{MissingProgram, unpack};
+use crate::shell;
 
-/// The versions that are taken from conda-forge, where Debian's packages cannot be installed.
-const CONDA_POSTGRES: &str = "18";
-const CONDA_REDIS: &str = "8";
+pub(crate) const POSTGRES: Program = Program {
+    name: "PostgreSQL",
+    file: "initdb",
+    find_installed: find_postgres,
+    origins: &[Unpacked("postgresql"), Conda { package: "postgresql", version: "18" }],
+};
+pub(crate) const NATS: Program = Program {
+    name: "nats-server 2.12 or later",
+    file: "nats-server",
+    find_installed: find_nats,
+    origins: &[Unstable { package: "nats-server", folder: "usr/sbin" }],
+};
+pub(crate) const REDIS: Program = Program::new(
+    "redis-server",
+    &[Unpacked("redis-server"), Conda { package: "redis-server", version: "8" }],
+);
+pub(crate) const PGBOUNCER: Program = Program::new("pgbouncer", &[Unpacked("pgbouncer")]);
+pub(crate) const NGINX: Program = Program::new("nginx", &[Unpacked("nginx")]);
+pub(crate) const PGREP: Program = Program::new("pgrep", &[Installed(&["procps"])]);
+pub(crate) const FAKETIME: Program = Program::new("faketime", &[Installed(&["faketime"])]);
+pub(crate) const OPENSSL: Program = Program::new("openssl", &[Installed(&["openssl"])]);
+pub(crate) const FIREFOX: Program =
+    Program::new("firefox-esr", &[Browser(&["firefox-esr", SESSION_BUS])]);
+pub(crate) const WEBKIT: Program =
+    Program::new("WebKitWebDriver", &[Installed(&["webkit2gtk-driver", SESSION_BUS])]);
+pub(crate) const XVFB: Program = Program::new("xvfb-run", &[Installed(&["xvfb", "xauth"])]);
+
+/// Browsers depend on a session bus. The one that apt would choose brings systemd and its services.
+pub(crate) const SESSION_BUS: &str = "dbus-x11";
+
+/// A program, and the ways to get it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Program {
+    /// Its name in messages.
+    pub(crate) name: &'static str,
+    pub(crate) file: &'static str,
+    /// Returns the machine's own program for `file`, if it has one that will do.
+    pub(crate) find_installed: fn(&str) -> Option<PathBuf>,
+    pub(crate) origins: &'static [Origin],
+}
+
+impl Program {
+    pub(crate) const fn new(file: &'static str, origins: &'static [Origin]) -> Self {
+        Self { name: file, file, find_installed: find_on_path, origins }
+    }
+
+    /// Returns its path if it is installed or has been fetched.
+    pub(crate) fn find(&self) -> Option<PathBuf> {
+        let mut fetched = self.origins.iter().filter_map(|it| Some(it.folder()?.join(self.file)));
+        (self.find_installed)(self.file).or_else(|| fetched.find(|path| path.exists()))
+    }
+
+    /// Returns its path, after fetching it if necessary. The error is a [`MissingProgram`].
+    pub(crate) fn require(&self) -> Result<PathBuf> {
+        if let Some(found) = self.find() {
+            return Ok(found);
+        }
+        let mut failure = anyhow!("it cannot be fetched here");
+        for origin in self.usable_origins() {
+            eprintln!("Fetching {}.", self.name);
+            match origin.fetch().and_then(|()| self.find().context("its package lacks it")) {
+                Ok(found) => return Ok(found),
+                Err(error) => failure = error,
+            }
+        }
+        Err(failure.context(MissingProgram(self.hint())))
+    }
+
+    pub(crate) fn usable_origins(&self) -> impl Iterator<Item = Origin> {
+        self.origins.iter().copied().filter(|origin| origin.is_usable())
+    }
+
+    /// Says how the user gets it.
+    pub(crate) fn hint(&self) -> String {
+        let name = self.name;
+        match self.origins.last() {
+            Some(Conda { .. }) => format!("install {name}, or micromamba to fetch it"),
+            Some(Installed(packages) | Browser(packages)) => {
+                format!("install {name}, on Debian with `apt-get install {}`", packages.join(" "))
+            }
+            _ => format!("put {name} on the PATH"),
+        }
+    }
+}
 
 /// Returns the path of a NATS server that is new enough.
 pub(crate) fn nats() -> Result<PathBuf> {
-    let version = shell::try_output(shell::command("nats-server").arg("--version"));
-    let minor = version.and_then(|text| text.split('.').nth(1)?.parse::<u32>().ok());
-    if let Some(found) = shell::find("nats-server").filter(|_| Some(12) <= minor) {
-        return Ok(found);
-    }
-    let hint = "install nats-server 2.12 or later from https://nats.io/download, onto the PATH";
-    let unpacked = packages::from_unstable("nats-server").context(MissingProgram(hint.into()))?;
-    Ok(unpacked.join("usr/sbin/nats-server"))
+    NATS.require()
 }
 
-/// Returns the path of `PgBouncer`, which Debian has only on the search path of root.
+/// Returns the path of `PgBouncer`, which refuses to run as root.
 pub(crate) fn pgbouncer() -> Result<PathBuf> {
-    let program = shell::find("pgbouncer").unwrap_or_else(|| "/usr/sbin/pgbouncer".into());
-    if !program.exists() {
-        packages::install(&["pgbouncer"])?;
-    }
-    Ok(program)
+    unprivileged::reachable(PGBOUNCER.require()?)
 }
 
-/// Returns the folder with the programs of `PostgreSQL`, which Debian keeps off the search path.
+/// Returns the folder with the programs of `PostgreSQL`, which refuses that too.
 pub(crate) fn postgres() -> Result<PathBuf> {
-    let find = || {
-        let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
-        let debian = versions.map(|version| version.path().join("bin/initdb"));
-        debian.filter(|file| file.exists()).max().or_else(|| shell::find("initdb"))
-    };
-    let initdb = from_debian_or_conda("postgresql", "initdb", CONDA_POSTGRES, find)?;
+    let initdb = unprivileged::reachable(POSTGRES.require()?)?;
     initdb.parent().map(Path::to_owned).context("initdb is in no folder")
 }
 
-/// Returns the path of a Redis server.
-pub(crate) fn redis() -> Result<PathBuf> {
-    const NAME: &str = "redis-server";
-    from_debian_or_conda(NAME, NAME, CONDA_REDIS, || shell::find(NAME))
+/// Debian has `/usr/sbin` only on the search path of root.
+fn find_on_path(file: &str) -> Option<PathBuf> {
+    shell::find(file).or_else(|| Some(Path::new("/usr/sbin").join(file)).filter(|it| it.exists()))
 }
 
-/// Returns a program that `find` finds, if necessary after installing its package.
-fn from_debian_or_conda(
-    package: &str,
-    program: &str,
-    conda_version: &str,
-    find: impl Fn() -> Option<PathBuf>,
-) -> Result<PathBuf> {
-    if let Some(found) = find() {
-        return Ok(found);
-    }
-    if packages::has_apt() {
-        packages::install(&[package])?;
-        return find().with_context(|| format!("{package} was installed without {program}"));
-    }
-    let hint = format!("install {package} with {program} on the PATH, or micromamba to fetch it");
-    packages::from_conda_into(&tool::private_root(), package, program, conda_version)?
-        .context(MissingProgram(hint))
+fn find_postgres(file: &str) -> Option<PathBuf> {
+    let debian = unpack::postgres_folders(Path::new("/")).map(|folder| folder.join(file));
+    debian.filter(|path| path.exists()).max().or_else(|| shell::find(file))
+}
+
+fn find_nats(file: &str) -> Option<PathBuf> {
+    let version = shell::try_output(shell::command(file).arg("--version"))?;
+    let minor: u32 = version.split('.').nth(1)?.parse().ok()?;
+    shell::find(file).filter(|_| 12 <= minor)
 }

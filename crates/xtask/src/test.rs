@@ -17,6 +17,7 @@ mod python;
 mod readme;
 mod released;
 mod rust;
+mod setup;
 mod step;
 mod tidy;
 mod wasm;
@@ -100,6 +101,13 @@ fn run(tiers: &[&'static [Step]], choice: &Choice, mut gate: Gate) -> ExitCode {
             println!("{:14} {}", step.name, step.about);
         }
         return ExitCode::SUCCESS;
+    }
+    match setup::begin(&steps, &gate) {
+        Ok(programs) => gate.missing_programs = programs,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            return ExitCode::FAILURE;
+        }
     }
     let none_failed = run_all(&steps, &mut gate);
     println!("{}", gate.count);

@@ -7,21 +7,19 @@ use anyhow::{Result, bail, ensure};
 
 use super::gate::Gate;
 use super::step::Skipped;
-use crate::packages::MissingProgram;
-use crate::{packages, project, shell};
-
-/// A program for static analysis, from conda-forge.
-#[derive(Clone, Copy)]
-struct Analyzer {
-    program: &'static str,
-    version: &'static str,
-}
+use crate::programs::Origin::Conda;
+use crate::programs::Program;
+use crate::{project, shell};
 
 /// The programs and their versions, defined only here.
-const CARGO_DENY: Analyzer = Analyzer { program: "cargo-deny", version: "0.19.0" };
-const CARGO_AUDIT: Analyzer = Analyzer { program: "cargo-audit", version: "0.22.1" };
-const AST_GREP: Analyzer = Analyzer { program: "ast-grep", version: "0.41.0" };
-const ACTIONLINT: Analyzer = Analyzer { program: "actionlint", version: "1.7.12" };
+pub(super) const CARGO_DENY: Program =
+    Program::new("cargo-deny", &[Conda { package: "cargo-deny", version: "0.19.0" }]);
+pub(super) const CARGO_AUDIT: Program =
+    Program::new("cargo-audit", &[Conda { package: "cargo-audit", version: "0.22.1" }]);
+pub(super) const AST_GREP: Program =
+    Program::new("ast-grep", &[Conda { package: "ast-grep", version: "0.41.0" }]);
+pub(super) const ACTIONLINT: Program =
+    Program::new("actionlint", &[Conda { package: "actionlint", version: "1.7.12" }]);
 
 /// A snapshot of the `RustSec` advisory database.
 const ADVISORIES: &str = "../shared/data/rustsec-advisory-db.tar.xz";
@@ -92,13 +90,8 @@ pub(super) fn workflows(_: &mut Gate) -> Result<()> {
     shell::run(&mut shell::command(&program))
 }
 
-fn find(Analyzer { program, version }: Analyzer) -> Result<String> {
-    match packages::from_conda(program, version)? {
-        Some(path) => Ok(path.display().to_string()),
-        None => {
-            bail!(MissingProgram(format!("install {program} {version}, or micromamba to fetch it")))
-        }
-    }
+fn find(program: Program) -> Result<String> {
+    Ok(program.require()?.display().to_string())
 }
 
 /// Writes a file with a defect, and returns its path.

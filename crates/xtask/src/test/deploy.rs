@@ -2,20 +2,21 @@
 
 use std::{env, fs};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, ensure};
 
 use super::gate::Gate;
-use crate::packages::MissingProgram;
-use crate::{packages, programs, project, shell};
+use crate::programs::Origin::{Conda, Unstable};
+use crate::programs::{self, Program};
+use crate::{project, shell};
 
-/// The program and its version, defined only here.
-const COMPOSE: (&str, &str) = ("docker-compose", "5.5.1");
+pub(super) const PROMTOOL: Program =
+    Program::new("promtool", &[Unstable { package: "promtool", folder: "usr/bin" }]);
+pub(super) const COMPOSE: Program =
+    Program::new("docker-compose", &[Conda { package: "docker-compose", version: "5.5.1" }]);
+pub(super) const SYSTEMD: Program = Program::new("systemd-analyze", &[]);
 
 pub(super) fn alerts(_: &mut Gate) -> Result<()> {
-    let unpacked = || packages::from_unstable("promtool").map(|it| it.join("usr/bin/promtool"));
-    let Some(program) = shell::find("promtool").or_else(|| unpacked().ok()) else {
-        bail!(MissingProgram("install promtool, which comes with Prometheus".into()));
-    };
+    let program = PROMTOOL.require()?;
     for task in [["check", "config", "prometheus.yml"], ["test", "rules", "alerts.test.yml"]] {
         let mut promtool = shell::command(&program.display().to_string());
         shell::run(promtool.current_dir(project::path("deploy")).args(task))?;
@@ -24,9 +25,7 @@ pub(super) fn alerts(_: &mut Gate) -> Result<()> {
 }
 
 pub(super) fn compose(_: &mut Gate) -> Result<()> {
-    let Some(program) = packages::from_conda(COMPOSE.0, COMPOSE.1)? else {
-        bail!(MissingProgram("install docker-compose, or micromamba to fetch it".into()));
-    };
+    let program = COMPOSE.require()?;
     let mut compose = shell::command(&program.display().to_string());
     compose.args(["--file", "deploy/compose.yaml", "--profile", "monitoring"]);
     shell::run(compose.args(["config", "--quiet"]))?;
@@ -35,9 +34,7 @@ pub(super) fn compose(_: &mut Gate) -> Result<()> {
 }
 
 pub(super) fn unit(_: &mut Gate) -> Result<()> {
-    if shell::find("systemd-analyze").is_none() {
-        bail!(MissingProgram("install systemd, which has systemd-analyze".into()));
-    }
+    SYSTEMD.require()?;
     // The tool wants the program to exist, and any will do.
     let program = env::current_exe()?.display().to_string();
     let unit =

@@ -1,7 +1,6 @@
 //! Tests in a browser: of the dashboard, the example application and the tutorial.
 
 use std::env;
-use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Result;
@@ -11,9 +10,12 @@ use super::count::Runner;
 use super::gate::Gate;
 use super::{rust, wasm};
 use crate::build::Build;
-use crate::{chromium, http, node, npm, packages, programs, project, shell, tracker};
+use crate::{chromium, folder, http, node, npm, programs, project, shell, tracker};
 
 pub(super) const FOLDER: &str = "tests/e2e";
+
+/// The example with a backend of its own.
+pub(super) const ORDERS: &str = "examples/orders";
 
 pub(super) fn run(gate: &mut Gate) -> Result<()> {
     if !gate.is_full {
@@ -29,7 +31,7 @@ fn run_some(gate: &mut Gate, options: &[&str]) -> Result<()> {
     playwright
         .args(["--no-install", "playwright", "test"])
         .args(options)
-        .env("CHROMIUM", chromium::for_pages()?)
+        .env("CHROMIUM", chromium::browser()?)
         .env("NATS", programs::nats()?)
         .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
@@ -38,7 +40,7 @@ fn run_some(gate: &mut Gate, options: &[&str]) -> Result<()> {
         .env("DASHBOARD", gate.dashboard()?)
         .env("EVERVIEW", rust::server()?);
     if gate.is_full {
-        playwright.env("NGINX", nginx()?);
+        playwright.env("NGINX", programs::NGINX.require()?);
     }
     gate.run(Runner::Playwright, &mut playwright)
 }
@@ -58,11 +60,19 @@ pub(super) fn tracker(gate: &mut Gate) -> Result<()> {
     gate.run(Runner::Playwright, &mut of_example("tracker.spec.ts")?)
 }
 
+pub(super) fn orders(gate: &mut Gate) -> Result<()> {
+    let mut types = node::command(ORDERS, "node")?;
+    folder::mirror(&gate.package()?, &project::path(ORDERS).join("node_modules/everview"))?;
+    shell::run(types.arg("node_modules/typescript/bin/tsc"))?;
+    let mut test = of_example("orders.spec.ts")?;
+    gate.run(Runner::Playwright, test.env("POSTGRES", programs::postgres()?))
+}
+
 pub(super) fn seats(gate: &mut Gate) -> Result<()> {
     gate.dashboard()?;
     wasm::compile()?;
     let site = project::empty_target("seats")?;
-    for page in ["seats-page", "examples/faulty-page"] {
+    for page in ["seats-page", "examples/faulty-page", "examples/faulty-backend"] {
         Bindgen::new().input_path(Build::Quick.module(page)).web(true)?.generate(&site)?;
     }
     if gate.is_full {
@@ -79,7 +89,7 @@ pub(super) fn seats(gate: &mut Gate) -> Result<()> {
     let package = gate.package()?;
     gate.run(
         Runner::Playwright,
-        of_example("seats.spec.ts")?.env("SITE", site).env("PACKAGE", package),
+        of_example("example/seats")?.env("SITE", site).env("PACKAGE", package),
     )
 }
 
@@ -96,22 +106,12 @@ pub(super) fn tutorial(gate: &mut Gate) -> Result<()> {
     Ok(())
 }
 
-/// Returns the command that runs a spec of the folder `example`.
+/// Returns the command that runs the specs of the folder `example` whose paths contain `spec`.
 fn of_example(spec: &str) -> Result<Command> {
     let mut playwright = node::command(FOLDER, "npx")?;
     playwright
         .args(["--no-install", "playwright", "test", "--config", "example", spec])
-        .env("CHROMIUM", chromium::for_pages()?)
+        .env("CHROMIUM", chromium::browser()?)
         .env("EVERVIEW", rust::server()?);
     Ok(playwright)
-}
-
-/// Returns the path of nginx. Debian has it on the search path only for root.
-fn nginx() -> Result<PathBuf> {
-    let debian = PathBuf::from("/usr/sbin/nginx");
-    let found = shell::find("nginx");
-    if found.is_none() && !debian.exists() {
-        packages::install(&["nginx"])?;
-    }
-    Ok(found.unwrap_or(debian))
 }

@@ -9,8 +9,9 @@ use super::count::{Count, Runner};
 use super::{FULL_VARIABLE, e2e, rust, wasm};
 use crate::build::Build;
 use crate::packages::MissingProgram;
+use crate::programs::Program;
 use crate::shell::{self, Observed};
-use crate::{chromium, dashboard, node, npm, programs};
+use crate::{dashboard, node, npm};
 
 /// A run of the checks.
 #[derive(Debug, Default)]
@@ -20,6 +21,8 @@ pub(super) struct Gate {
     pub(super) count: Count,
     /// True if a program that cannot be installed fails its step.
     pub(super) requires_programs: bool,
+    /// The programs that the steps need and the machine lacked when the run began.
+    pub(super) missing_programs: Vec<Program>,
     /// The steps and parts of steps that were skipped, each with the reason.
     pub(super) skipped: Vec<String>,
     /// The reports of the steps that have failed.
@@ -98,14 +101,12 @@ impl Gate {
 
     /// Builds what the tests need. Other projects' programs are downloaded meanwhile.
     pub(super) fn build(&mut self) -> Result<()> {
+        let programs = self.missing_programs.clone();
         let download = || {
-            // A step that needs one of these tries again, and reports the error.
-            drop([
-                chromium::for_pages(),
-                programs::redis(),
-                programs::postgres(),
-                programs::nats(),
-            ]);
+            for program in programs {
+                // A step that needs it tries again, and reports the error.
+                drop(program.require());
+            }
             node::install(e2e::FOLDER)
         };
         let compile = || {

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 
+use super::e2e;
 use super::gate::Gate;
 use crate::{bench, dashboard, node, npm, project, shell, tracker};
 
@@ -28,8 +29,9 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
     let mut typed = sources(&["ts", "mts", "cts", "tsx"]);
     // The package imports the types of its WebAssembly, so its build checks it, also strictly.
     typed.retain(|file| !Path::new(file).starts_with(format!("{}/src", npm::SOURCES)));
-    // The example imports the package, so the step `tracker` checks it.
+    // The examples import the package, so the steps `tracker` and `orders` check them.
     typed.retain(|file| !Path::new(file).starts_with(tracker::FOLDER));
+    typed.retain(|file| !Path::new(file).starts_with(e2e::ORDERS));
     // So does the template, which `init.test.mjs` of the package checks.
     typed.retain(|file| !Path::new(file).starts_with(format!("{}/template", npm::SOURCES)));
     if typed.is_empty() {

@@ -4,22 +4,33 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-use anyhow::{Result, bail};
+use anyhow::{Result, anyhow};
 
 use super::count::Runner;
 use super::gate::Gate;
 use super::rust;
-use crate::packages::MissingProgram;
-use crate::{api, chromium, cluster, node, npm, packages, programs, project, shell};
+use crate::programs::{self, Origin, Program};
+use crate::{api, chromium, cluster, last_release, node, npm, project, shell};
 
 /// The arguments with which Node.js runs files of tests. These mostly wait, so two run at a time.
 const TESTS: [&str; 4] =
     ["--test", "--test-reporter=spec", "--test-concurrency=2", "--test-timeout=900000"];
 
 /// The newest release of Node.js with long-term support.
-const NEWEST_NODE: &str = "26";
+pub(super) const NEWEST_NODE: Program = Program {
+    name: "Node.js 26",
+    file: "node",
+    find_installed: |file| {
+        let version = shell::try_output(shell::command(file).arg("--version"))?;
+        shell::find(file).filter(|_| version.starts_with("v26."))
+    },
+    origins: &[Origin::Conda { package: "nodejs", version: "26" }],
+};
+
+const TEST_SUFFIX: &str = ".test.mjs";
 
 /// The files of the step `npm`, below `test` and without `.test.mjs`. They need no browser.
+/// The step `npm-slow` runs all others.
 const QUICK_FILES: &[&str] = &[
     "everview",
     "sources",
@@ -43,34 +54,12 @@ const QUICK_FILES: &[&str] = &[
     "forms",
 ];
 
-/// The files of the step `npm-slow`.
-const SLOW_FILES: &[&str] = &[
-    "package",
-    "border",
-    "live",
-    "network",
-    "types",
-    "cell-types/commands",
-    "first",
-    "queue",
-    "connections",
-    "build",
-    "same",
-    "behind",
-    "roads",
-    "dev",
-    "init",
-    "starter/templates",
-    "starter/recipes",
-    "keep/folder",
-    "keep/commands",
-    "keep/chromium",
-    "reactions/compaction",
-    "reactions/history",
-    "reactions/receivers",
-    "reactions/requests",
-    "reactions/services",
-];
+/// The folders below `test` that have npm packages and steps of their own.
+const PROJECT_FOLDERS: [&str; 3] = ["hosts", "promises", "setups"];
+
+/// The files of `tests/cluster` that only `--full` runs.
+const FULL_CLUSTER_FILES: &[&str] =
+    &["cluster", "entrance", "memory", "slips", "source-django", "stores", "traces", "upgrade"];
 
 pub(super) fn run(gate: &mut Gate) -> Result<()> {
     api::check_package(&gate.package()?)?;
@@ -84,18 +73,20 @@ pub(super) fn slow(gate: &mut Gate) -> Result<()> {
 }
 
 fn quick_tests(gate: &mut Gate) -> Result<Command> {
-    package_tests(gate, QUICK_FILES)
+    package_tests(gate, QUICK_FILES.iter().map(|name| format!("{name}{TEST_SUFFIX}")))
 }
 
 fn slow_tests(gate: &mut Gate) -> Result<Command> {
-    let mut test = package_tests(gate, SLOW_FILES)?;
+    let mut files = test_files(&project::path(npm::SOURCES).join("test"), QUICK_FILES)?;
+    files.retain(|file| !PROJECT_FOLDERS.iter().any(|folder| Path::new(file).starts_with(folder)));
+    let mut test = package_tests(gate, files)?;
     test.env("CHROMIUM", chromium::browser()?);
     Ok(test)
 }
 
-fn package_tests(gate: &mut Gate, files: &[&str]) -> Result<Command> {
+fn package_tests(gate: &mut Gate, files: impl IntoIterator<Item = String>) -> Result<Command> {
     let mut test = in_consumer(gate, npm::SOURCES)?;
-    test.args(files.iter().map(|name| format!("test/{name}.test.mjs")));
+    test.args(files.into_iter().map(|file| format!("test/{file}")));
     test.env("XTASK", project::target("debug/xtask")).env("EVERVIEW", rust::server()?);
     Ok(test)
 }
@@ -120,18 +111,14 @@ fn promise_tests(gate: &mut Gate) -> Result<Command> {
         let launcher = project::path(&format!("{}/test/promises/everview", npm::SOURCES));
         npm::pack_program(&launcher, &tarballs)?;
     }
-    let mut test = in_consumer(gate, &format!("{}/test/promises", npm::SOURCES))?;
-    test.args(["programs.test.mjs", "installers.test.mjs"]);
+    let mut test = project_tests(gate, "promises")?;
     test.env("EVERVIEW", server).env("TARBALLS", tarballs);
     Ok(test)
 }
 
 /// Repeats the tests of the package, which otherwise run on the Node.js of the machine.
 pub(super) fn on_newest_node(gate: &mut Gate) -> Result<()> {
-    let tools = project::target("tools");
-    let Some(node) = packages::from_conda_into(&tools, "nodejs", "node", NEWEST_NODE)? else {
-        bail!(MissingProgram(format!("install micromamba, which fetches Node.js {NEWEST_NODE}")));
-    };
+    let node = NEWEST_NODE.require()?;
     for tests in [quick_tests, slow_tests, promise_tests] {
         let mut test = with_node(&node, &tests(gate)?)?;
         gate.run(Runner::Node, &mut test)?;
@@ -154,23 +141,18 @@ fn with_node(node: &Path, command: &Command) -> Result<Command> {
 }
 
 pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
-    let mut test = in_consumer(gate, &format!("{}/test/setups", npm::SOURCES))?;
+    let mut test = project_tests(gate, "setups")?;
     test.env("CHROMIUM", chromium::browser()?);
-    gate.run(Runner::Node, test.arg("setups.test.mjs").env("EVERVIEW", rust::server()?))
+    gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
 
 pub(super) fn in_hosts(gate: &mut Gate) -> Result<()> {
-    packages::require("firefox-esr", "firefox-esr")?;
-    if ["WebKitWebDriver", "xvfb-run"].into_iter().any(|program| shell::find(program).is_none()) {
-        packages::install(&["webkit2gtk-driver", "xvfb", "xauth", "dbus-x11"])?;
+    for program in [programs::FIREFOX, programs::WEBKIT, programs::XVFB] {
+        program.require()?;
     }
-    let mut test = in_consumer(gate, &format!("{}/test/hosts", npm::SOURCES))?;
+    let mut test = project_tests(gate, "hosts")?;
     test.env("CHROMIUM", chromium::browser()?);
-    gate.run(
-        Runner::Node,
-        test.args(["hosts.test.mjs", "libraries.test.mjs", "expo.test.mjs"])
-            .env("EVERVIEW", rust::server()?),
-    )
+    gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
 
 /// Kills a leader on each store that can be had.
@@ -186,71 +168,76 @@ pub(super) fn failover(gate: &mut Gate) -> Result<()> {
 
 /// Runs the tests of clusters, with the package as their client.
 pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
+    programs::PGREP.require()?;
+    // That file has a step of its own.
+    let mut excluded = vec!["failover"];
     if gate.is_full {
-        packages::require("faketime", "faketime")?;
-        packages::require("openssl", "openssl")?;
+        programs::FAKETIME.require()?;
+        programs::OPENSSL.require()?;
+    } else {
+        excluded.extend(FULL_CLUSTER_FILES);
     }
     let mut test = cluster::script()?;
-    // Without names, Node.js runs every `*.test.mjs`.
-    let quick = [
-        "network.test.mjs",
-        "application.test.mjs",
-        "commands.test.mjs",
-        "compacted.test.mjs",
-        "compaction.test.mjs",
-        "damage.test.mjs",
-        "erasure.test.mjs",
-        "full.test.mjs",
-        "import.test.mjs",
-        "mounted.test.mjs",
-        "new-logs.test.mjs",
-        "releases.test.mjs",
-        "operate.test.mjs",
-        "operators.test.mjs",
-        "pooler.test.mjs",
-        "public-views.test.mjs",
-        "reactions.test.mjs",
-        "recipes.test.mjs",
-        "released.test.mjs",
-        "released-app.test.mjs",
-        "released-transfers.test.mjs",
-        "rights.test.mjs",
-        "slices.test.mjs",
-        "snapshots.test.mjs",
-        "rules.test.mjs",
-        "source.test.mjs",
-        "source-events.test.mjs",
-        "source-harm.test.mjs",
-        "source-migrations.test.mjs",
-        "source-pages.test.mjs",
-        "source-reactions.test.mjs",
-        "source-random.test.mjs",
-        "source-stale.test.mjs",
-        "source-types.test.mjs",
-        "start.test.mjs",
-        "static-site.test.mjs",
-        "transactions.test.mjs",
-        "update.test.mjs",
-    ];
-    let files: &[&str] = if gate.is_full { &[] } else { &quick };
     test.args(TESTS)
-        .args(files)
-        .env("REDIS", programs::redis()?)
+        .args(test_files(&project::path(cluster::SCRIPTS), &excluded)?)
+        .env("NGINX", programs::NGINX.require()?)
+        .env("REDIS", programs::REDIS.require()?)
         .env("PGBOUNCER", programs::pgbouncer()?)
         .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
         .env("EVERVIEW", rust::server()?);
-    gate.run(Runner::Node, &mut test)
+    run_with_last_release(gate, &mut test)
 }
 
 /// Runs the test of everything together. Its long form takes more time than [`TESTS`] allows.
 pub(super) fn together(gate: &mut Gate) -> Result<()> {
+    programs::PGREP.require()?;
     let mut test = cluster::script()?;
     test.args(["--test", "--test-reporter=spec", "--test-timeout=2400000", "together.mjs"])
         .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
         .env("EVERVIEW", rust::server()?);
-    gate.run(Runner::Node, &mut test)
+    run_with_last_release(gate, &mut test)
+}
+
+/// Runs tests, which with `--full` also get the package and the command of the last release.
+fn run_with_last_release(gate: &mut Gate, test: &mut Command) -> Result<()> {
+    if gate.is_full {
+        if let Some(variables) = last_release::variables()? {
+            test.envs(variables);
+        } else {
+            gate.skip("the tests that mix releases", &anyhow!(last_release::MISSING));
+        }
+    }
+    gate.run(Runner::Node, test)
+}
+
+/// Returns the test files below a folder, as paths from there. `excluded` has such paths without
+/// their suffix.
+fn test_files(root: &Path, excluded: &[&str]) -> Result<Vec<String>> {
+    let mut files = Vec::new();
+    let mut folders = vec![String::new()];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(root.join(&folder))? {
+            let entry = entry?;
+            let path = format!("{folder}{}", entry.file_name().display());
+            if path.strip_suffix(TEST_SUFFIX).is_some_and(|name| !excluded.contains(&name)) {
+                files.push(path);
+            } else if entry.file_type()?.is_dir() && entry.file_name() != "node_modules" {
+                folders.push(path + "/");
+            }
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
+/// Returns the tests of one of [`PROJECT_FOLDERS`].
+fn project_tests(gate: &mut Gate, name: &str) -> Result<Command> {
+    let folder = format!("{}/test/{name}", npm::SOURCES);
+    let mut test = in_consumer(gate, &folder)?;
+    test.args(test_files(&project::path(&folder), &[])?);
+    Ok(test)
 }
 
 /// Returns the test runner of Node.js in a folder, with a project that has installed the package.
@@ -274,4 +261,24 @@ fn install(gate: &mut Gate) -> Result<PathBuf> {
     install.arg(tarball).args(["esbuild", "valibot", "zod"].map(locked));
     shell::run(&mut install)?;
     Ok(consumer)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::test_files;
+
+    #[test]
+    fn every_test_file_is_found_unless_it_is_excluded_or_a_dependency() {
+        let root = tempfile::tempdir().unwrap();
+        for file in ["a.test.mjs", "a/a.test.mjs", "b.test.mjs", "c.mjs", "node_modules/d.test.mjs"]
+        {
+            let path = root.path().join(file);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, "").unwrap();
+        }
+
+        assert_eq!(test_files(root.path(), &["a"]).unwrap(), ["a/a.test.mjs", "b.test.mjs"]);
+    }
 }

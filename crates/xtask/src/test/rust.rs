@@ -85,7 +85,7 @@ pub(super) fn test(gate: &mut Gate) -> Result<()> {
     let (runner, mut test) = test_runner()?;
     test.args(SLOW_TESTS.iter().flat_map(|name| ["--skip", name]));
     // Without what they need these tests would say so, but be counted as passed.
-    if let Some(redis) = gate.available("rate limits in Redis", programs::redis())? {
+    if let Some(redis) = gate.available("rate limits in Redis", programs::REDIS.require())? {
         test.env("REDIS", redis);
     } else {
         test.args(["--skip", "together_in_redis"]);

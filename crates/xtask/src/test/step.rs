@@ -9,6 +9,12 @@ use super::{
     analysis, deploy, e2e, javascript, manual, openapi, package, python, readme, released, rust,
     tidy, wasm, windows,
 };
+use crate::chromium::{self, CHROMIUM};
+use crate::programs::{
+    FAKETIME, FIREFOX, NATS, NGINX, OPENSSL, PGBOUNCER, PGREP, POSTGRES, Program, REDIS, WEBKIT,
+    XVFB,
+};
+use crate::python::PYTHON;
 use crate::{api, bench, simulate};
 
 /// A step.
@@ -19,9 +25,21 @@ pub(super) struct Step {
     pub(super) run: fn(&mut Gate) -> Result<()>,
     /// True if the later steps do not wait for it.
     pub(super) is_beside: bool,
+    /// The programs of other projects that it runs.
+    pub(super) programs: &'static [Program],
+    /// Those that it runs only with `--full`.
+    pub(super) full_programs: &'static [Program],
 }
 
 impl Step {
+    pub(super) const fn needs(self, programs: &'static [Program]) -> Self {
+        Self { programs, ..self }
+    }
+
+    pub(super) const fn needs_if_full(self, full_programs: &'static [Program]) -> Self {
+        Self { full_programs, ..self }
+    }
+
     /// Lets the later steps run beside this one, which keeps only one core busy.
     pub(super) const fn beside(self) -> Self {
         Self { is_beside: true, ..self }
@@ -43,7 +61,7 @@ pub(super) const fn step(
     about: &'static str,
     run: fn(&mut Gate) -> Result<()>,
 ) -> Step {
-    Step { name, about, run, is_beside: false }
+    Step { name, about, run, is_beside: false, programs: &[], full_programs: &[] }
 }
 
 /// The steps of `cargo xtask lint`.
@@ -52,11 +70,15 @@ pub(super) const LINT: &[Step] = &[
     step("tidy", "dependencies, versions, file lengths, headings, layers", tidy::run),
     step("manual", "the links, the index and the error codes of the docs", manual::run),
     step("javascript", "format, lints and types of new scripts", javascript::run),
-    step("python", "format, lints and types of new Python", python::run),
-    step("deny", "licences and sources of the dependencies", analysis::deny),
-    step("advisories", "known vulnerabilities", analysis::advisories),
-    step("rules", "SQL from text, HTML from data, secrets in logs", analysis::rules),
-    step("workflows", "the workflows of GitHub Actions", analysis::workflows),
+    step("python", "format, lints and types of new Python", python::run).needs(&[PYTHON]),
+    step("deny", "licences and sources of the dependencies", analysis::deny)
+        .needs(&[analysis::CARGO_DENY]),
+    step("advisories", "known vulnerabilities", analysis::advisories)
+        .needs(&[analysis::CARGO_AUDIT]),
+    step("rules", "SQL from text, HTML from data, secrets in logs", analysis::rules)
+        .needs(&[analysis::AST_GREP]),
+    step("workflows", "the workflows of GitHub Actions", analysis::workflows)
+        .needs(&[analysis::ACTIONLINT]),
     step("clippy", "lints, on this machine's target", rust::clippy),
     step("clippy-wasm", "lints, on WebAssembly", rust::clippy_wasm),
     step("no-std", "core, cluster and the example in Rust without std", rust::no_std),
@@ -65,10 +87,12 @@ pub(super) const LINT: &[Step] = &[
 /// The steps of `cargo xtask test`.
 pub(super) const TEST: &[Step] = &[
     step("build", "the dashboard, the npm package, the server and the tests", Gate::build),
-    step("test", "Rust's unit, property and integration tests", rust::test),
+    step("test", "Rust's unit, property and integration tests", rust::test).needs(&[REDIS]),
     step("npm", "the npm package, installed and used", package::run),
-    step("failover", "a failover on PostgreSQL and on NATS", package::failover),
-    step("seats", "the example in Rust: its Leptos page, its module and the dashboard", e2e::seats),
+    step("failover", "a failover on PostgreSQL and on NATS", package::failover)
+        .needs(&[POSTGRES, NATS]),
+    step("seats", "the example in Rust: its Leptos page, its module and the dashboard", e2e::seats)
+        .needs(&[CHROMIUM]),
 ];
 
 /// The steps that `cargo xtask test --slow` adds.
@@ -77,37 +101,55 @@ pub(super) const SLOW: &[Step] = &[
     step("test-slow", "the Rust tests that search many states or move much data", rust::slow_tests),
     step("doc-tests", "the examples in Rust's docs and in the manual", rust::doc_tests),
     step("wasm-node", "the tests of WebAssembly modules, in Node.js", wasm::node).beside(),
-    step("npm-slow", "the npm package in Chromium, on bad networks, and its tools", package::slow),
+    step("npm-slow", "the npm package in Chromium, on bad networks, and its tools", package::slow)
+        .needs(&[CHROMIUM]),
     step("promises", "programs of earlier releases; package managers", package::promises),
-    step("cluster", "clusters on NATS and PostgreSQL; disks of releases", package::in_cluster),
-    step("together", "one application with all features, under faults", package::together),
-    step("e2e", "the dashboard, in Chromium", e2e::run),
-    step("tracker", "the example application: its types, and in Chromium", e2e::tracker),
+    step("cluster", "clusters on NATS and PostgreSQL; disks of releases", package::in_cluster)
+        .needs(&[POSTGRES, NATS, REDIS, PGBOUNCER, NGINX, PGREP])
+        .needs_if_full(&[FAKETIME, OPENSSL]),
+    step("together", "one application with all features, under faults", package::together)
+        .needs(&[POSTGRES, NATS, PGREP]),
+    step("e2e", "the dashboard, in Chromium", e2e::run)
+        .needs(&[CHROMIUM, POSTGRES, NATS])
+        .needs_if_full(&[NGINX]),
+    step("tracker", "the example application: its types, and in Chromium", e2e::tracker)
+        .needs(&[CHROMIUM]),
+    step("orders", "the example with its own backend: its types, and in Chromium", e2e::orders)
+        .needs(&[CHROMIUM, POSTGRES]),
 ];
 
 /// The steps that only `cargo xtask test --full` runs.
 pub(super) const FULL: &[Step] = &[
     step("released", "a program of the first release still works", released::run),
     step("doc", "the API documentation builds without warnings", rust::doc),
-    step("wasm-chromium", "the tests of the npm package's crate, in Chromium", wasm::chromium),
-    step("bundlers", "the npm package in bundlers and frameworks", package::in_bundlers),
+    step("wasm-chromium", "the tests of the npm package's crate, in Chromium", wasm::chromium)
+        .needs(&[chromium::DRIVER]),
+    step("bundlers", "the npm package in bundlers and frameworks", package::in_bundlers)
+        .needs(&[CHROMIUM]),
     step(
         "hosts",
         "the npm package in other runtimes, browsers and test runners",
         package::in_hosts,
-    ),
-    step("newest-node", "`npm` and `promises` on the newest Node.js", package::on_newest_node),
-    step("component", "the WebAssembly component, from Python", wasm::component),
+    )
+    .needs(&[CHROMIUM, FIREFOX, WEBKIT, XVFB]),
+    step("newest-node", "`npm` and `promises` on the newest Node.js", package::on_newest_node)
+        .needs(&[CHROMIUM, package::NEWEST_NODE]),
+    step("component", "the WebAssembly component, from Python", wasm::component).needs(&[PYTHON]),
     step("small", "a module without SQL is small", wasm::small),
     step("sizes", "the downloads are as large as the docs say", |_| bench::check_sizes()),
     step("simulate", "10,000 seeds, a million resumes, controls", |_| simulate::gate()),
-    step("openapi", "a node responds as /openapi.json says, by Schemathesis", openapi::run),
-    step("windows", "the command for Windows, under Wine", windows::run),
+    step("openapi", "a node responds as /openapi.json says, by Schemathesis", openapi::run)
+        .needs(&[PYTHON]),
+    step("windows", "the command for Windows, under Wine", windows::run)
+        .needs(&[windows::MINGW, windows::WINE]),
     step("readme", "the commands in README.md, with the packaged crates", readme::run),
-    step("tutorial", "`npx everview init` and the tutorial, from the tarballs", e2e::tutorial),
-    step("alerts", "the alert rules fire when they should, by promtool", deploy::alerts),
-    step("compose", "the Compose file and its settings for NATS are valid", deploy::compose),
-    step("unit", "the systemd unit is valid", deploy::unit),
+    step("tutorial", "`npx everview init` and the tutorial, from the tarballs", e2e::tutorial)
+        .needs(&[CHROMIUM]),
+    step("alerts", "the alert rules fire when they should, by promtool", deploy::alerts)
+        .needs(&[deploy::PROMTOOL]),
+    step("compose", "the Compose file and its settings for NATS are valid", deploy::compose)
+        .needs(&[deploy::COMPOSE, NATS]),
+    step("unit", "the systemd unit is valid", deploy::unit).needs(&[deploy::SYSTEMD]),
     step("trunk", "the dashboard alone, by trunk serve", readme::trunk),
     step("install", "the README's command installs the dashboard from git", readme::install),
 ];

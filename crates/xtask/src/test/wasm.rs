@@ -38,13 +38,14 @@ pub(super) fn small(gate: &mut Gate) -> Result<()> {
 }
 
 pub(super) fn component(_: &mut Gate) -> Result<()> {
+    crate::python::PYTHON.require()?;
     let log = super::rust::server()?.with_file_name("examples/conformance-log");
     let mut test = crate::component::host()?;
     shell::run(test.arg("tests/component/test_engine.py").env("LOG", log))
 }
 
 pub(super) fn chromium(gate: &mut Gate) -> Result<()> {
-    let driver = chromium::driver()?.display().to_string();
+    let driver = chromium::DRIVER.require()?.display().to_string();
     // The default is 20 seconds for all tests, which a busy machine exceeds.
     let timeout = ("WASM_BINDGEN_TEST_TIMEOUT", "300");
     run(gate, "it", &[("WASM_BINDGEN_USE_BROWSER", "1"), ("CHROMEDRIVER", &driver), timeout])

@@ -10,20 +10,22 @@ use anyhow::{Result, bail};
 use super::count::Runner;
 use super::gate::Gate;
 use super::step::Skipped;
-use crate::{packages, project, shell, tool};
+use crate::programs::Origin::Installed;
+use crate::programs::Program;
+use crate::{project, shell, tool};
 
 const TARGET: &str = "x86_64-pc-windows-gnu";
-const COMPILER: &str = "x86_64-w64-mingw32-gcc";
+pub(super) const MINGW: Program =
+    Program::new("x86_64-w64-mingw32-gcc", &[Installed(&["gcc-mingw-w64-x86-64-win32"])]);
+pub(super) const WINE: Program = Program::new("wine", &[Installed(&["wine", "wine64"])]);
 
 pub(super) fn run(gate: &mut Gate) -> Result<()> {
     if (OS, ARCH) != ("linux", "x86_64") {
         bail!(Skipped("it needs Linux on x86-64".into()));
     }
     tool::require_target(TARGET)?;
-    packages::require(COMPILER, "gcc-mingw-w64-x86-64-win32")?;
-    if shell::find("wine").is_none() {
-        packages::install(&["wine", "wine64"])?;
-    }
+    MINGW.require()?;
+    WINE.require()?;
     let mut build =
         shell::cargo("build --package everview-server --config profile.dev.debug=false");
     shell::run(build.args(["--target", TARGET]))?;
@@ -32,7 +34,7 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
     fs::create_dir_all(&folder)?;
     // A prefix has a link to the root of the file system, which linters would follow from the project.
     let prefix = tempfile::tempdir()?;
-    let mut library = shell::command(COMPILER);
+    let mut library = shell::command(MINGW.file);
     library.args(["-shared", "tests/windows/bcryptprimitives.c", "-ladvapi32", "-o"]);
     shell::run(library.arg(folder.join("bcryptprimitives.dll")))?;
 

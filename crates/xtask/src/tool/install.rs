@@ -40,9 +40,10 @@ pub(super) fn install(tool: Tool, version: &str, found: Option<&str>) -> Result<
 /// Links a program of a package from conda-forge. Returns false if there is none to be had.
 #[cfg(unix)]
 fn from_conda(package: &str, program: &str, version: &str, root: &Path) -> bool {
-    let Ok(Some(built)) = crate::packages::from_conda_into(root, package, program, version) else {
+    let built = crate::packages::conda_programs(root, package, version).join(program);
+    if !built.exists() && crate::packages::from_conda(root, package, version).is_err() {
         return false;
-    };
+    }
     let link = root.join("bin").join(program);
     // Usually there is no earlier version.
     let _ = std::fs::remove_file(&link);
