@@ -4,13 +4,15 @@ import type { TypedRows } from "./app/column-types.js";
 import { decidersOf } from "./app/deciders.js";
 import { APP_PARTS, checkDeclarations } from "./app/declarations.js";
 import type { EventTable, SourceTable, WithTables } from "./app/source-tables.js";
-import type { AnyRow, DataOf, IsGiven, RowsOf, Schema, Unknown } from "./app/typing.js";
+import type { WithKnownNames } from "./app/strict.js";
+import type { AnyRow, DataOf, Fixed, IsGiven, RowsOf, Schema, Unknown } from "./app/typing.js";
 import type { Conversions } from "./app/versions.js";
 import { coded } from "./border.js";
 import type { Upcasters, Views } from "./definitions.js";
 import type { ContextDecider, DecideContext, DecidedEvent, RowKey } from "./exports.js";
 
 export type { Condition, Sql } from "./app/condition.js";
+export { type Projection, projection } from "./app/projection.js";
 export type { AppTypes, Cells, Schema, TypesOf } from "./app/typing.js";
 export type { DecideContext, DecidedEvent } from "./exports.js";
 export { type SqlValue, sql } from "./sql.js";
@@ -194,9 +196,6 @@ type State<First> = unknown extends First
           ? boolean
           : First;
 
-/** Keeps the compiler from inferring a type here, as `NoInfer` does from TypeScript 5.4. */
-type Fixed<Type> = [Type][Type extends unknown ? 0 : never];
-
 type Output<Given> = Given extends Schema<unknown, infer Data> ? Data : unknown;
 
 /** A decider for some of an application's commands. */
@@ -284,9 +283,12 @@ export function defineApp<
   Events extends App["events"] = undefined,
   Whole = unknown,
   const Tables extends App["tables"] = undefined,
+  Strict extends boolean = false,
 >(
   app: Pick<App, "upcasters" | "writes" | "critical" | "conversions" | "eventTables" | "bigints"> & {
     slices?: Slices | OwnedSlices | undefined;
+    /** True lets the compiler check the names of events in `on`, `add` and `expect`, and each plain `data.field`. */
+    strict?: Strict;
     events?: Events;
     views?: Given;
     tables?: Tables;
@@ -300,12 +302,14 @@ export function defineApp<
       >;
     };
     reactions?: Readonly<Record<string, Fixed<ReactionOf<WithTables<Given, Tables>, Commands>>>>;
-  } & WithKnownFields<Whole>,
+  } & WithKnownFields<Whole> &
+    WithKnownNames<Strict, Given, Events, Tables>,
 ): Omit<App, "views" | "commands" | "events" | "tables"> & {
   views: Given;
   commands: Commands;
 } & ([Tables] extends [object] ? { tables: Tables } : unknown) &
-  ([Events] extends [object] ? { events: Events } : unknown) {
+  ([Events] extends [object] ? { events: Events } : unknown) &
+  ([Strict] extends [true] ? { strict: true } : unknown) {
   const refuse = (expected: string, found: unknown) => {
     throw coded("argument-invalid", `expected ${expected} for \`defineApp\`, found \`${found}\``);
   };

@@ -34,7 +34,7 @@ import { inVersion, submittedOf } from "./app/outgoing-command.js";
 import { type Running, start } from "./start.js";
 import type { Asked, Table } from "./query/table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./app/typing.js";
-import type { Found, Opened, RowOf, RowsOf, Sent, ViewName } from "./app/typing.js";
+import type { EventName, Found, Opened, RowOf, RowsOf, Sent, SqlRowOf, ViewName } from "./app/typing.js";
 import { jsonCodecOf } from "./app/exact-json.js";
 import { versionNotices } from "./app/version-ambiguities.js";
 import { upcastersOf } from "./app/versions.js";
@@ -212,7 +212,7 @@ export class Everview<Types extends AppTypes = any> {
    * Throws `argument-invalid`, `mapping-invalid` and, while an Everview server is followed, `add-refused`.
    */
   async add(
-    events: EventInput | readonly EventInput[] | Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>,
+    events: EventInput<EventName<Types>> | readonly EventInput<EventName<Types>>[] | Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>,
     options?: ReadOptions,
   ): Promise<Added> {
     while (this.#reading) await this.#reading;
@@ -299,7 +299,7 @@ export class Everview<Types extends AppTypes = any> {
   /** Returns aggregates over the rows of a query by their names, such as `{ orders: "COUNT(*)", cents: "SUM(cents)" }`. */
   async aggregate<Name extends string, const Given extends Readonly<Record<string, string>>>(
     query: { view: ViewName<Types, Name>; where?: Condition | undefined },
-    aggregates: Given & Aggregates<Given, RowOf<Types, Name>>,
+    aggregates: Given & Aggregates<Given, SqlRowOf<Types, Name>>,
   ): Promise<Record<keyof Given, Cell>> {
     const { names, text } = aggregatesOf(aggregates);
     const [cells] = (await this.#find(requireQuery(query), undefined, text)).rows;
@@ -431,16 +431,16 @@ export class Everview<Types extends AppTypes = any> {
     type: CommandName<Types, Name>,
     stream: string,
     data: CommandData<Types, Name>,
-    options: SendOptions & { post: (command: SentCommand) => Promise<Answer> },
+    options: SendOptions<EventName<Types>> & { post: (command: SentCommand) => Promise<Answer> },
   ): Promise<Answer>;
   /** A command that only your own API knows needs no declaration, if it has `expect`. */
   async send<Answer, Name extends string>(
     type: Exclude<Name, keyof Types["commands"]>,
     stream: string,
     data: unknown,
-    options: SendOptions & { expect: object; post: (command: SentCommand) => Promise<Answer> },
+    options: SendOptions<EventName<Types>> & { expect: object; post: (command: SentCommand) => Promise<Answer> },
   ): Promise<Answer>;
-  async send<Name extends string>(type: CommandName<Types, Name>, stream: string, ...rest: Sent<CommandData<Types, Name>, SendOptions>): Promise<Outcome>;
+  async send<Name extends string>(type: CommandName<Types, Name>, stream: string, ...rest: Sent<CommandData<Types, Name>, SendOptions<EventName<Types>>>): Promise<Outcome>;
   async send(type: string, stream: string, data: unknown = {}, options: PostOptions = {}): Promise<unknown> {
     const { key = newId(), onQueued } = options;
     const result = this.#send({ type, stream, data, key }, options);
@@ -470,7 +470,7 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /**
-   * Returns probable mistakes, a sentence each: exceptions of rules, refused records, event types that no view reads, rows that queries
+   * Returns probable mistakes, a sentence each: exceptions of rules and function views, refused records, event types that no view reads, rows that queries
    * lack, spellings of PostgreSQL that mean something else, and names in views that no event has. In development, the
    * console shows each once.
    */

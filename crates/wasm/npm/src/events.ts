@@ -3,9 +3,9 @@
 import { coded } from "./border.js";
 
 /** An event. What is left out is filled in. */
-export interface EventInput {
+export interface EventInput<EventType extends string = string> {
   /** Its type, such as `OrderPlaced`. */
-  type: string;
+  type: EventType;
   /** The stream that it belongs to, such as the id of an order. */
   subject?: string | undefined;
   data?: unknown;

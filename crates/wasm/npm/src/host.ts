@@ -12,12 +12,13 @@ import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome, Re
 import type { FollowingEngine } from "./host/following-engine.js";
 import { HeadStart, NEED_PAST } from "./host/head-start.js";
 import type { HostedEngine } from "./host/hosted-engine.js";
-import { type Inquiries, inquiries } from "./host/inquiries.js";
+import { type Inquiries, type InquirySource, inquiries } from "./host/inquiries.js";
 import { OfflineSync } from "./keep/offline-sync.js";
 import type { Keep } from "./keep/option.js";
 import type { OfflineState, Submitted } from "./keep/state.js";
 import { loginOf } from "./host/login.js";
 import { SseReader } from "./host/sse-reader.js";
+import { ProjectionStates } from "./host/projection.js";
 import { QueryNotices } from "./host/query-notices.js";
 import type { Outdated } from "./app/outdated.js";
 import type { PageChange } from "./host/page.js";
@@ -26,10 +27,10 @@ import { type Asked, type Table, withTexts } from "./query/table.js";
 import { type Watch, Watched } from "./watched.js";
 
 /** An event that a command is expected to cause. */
-export interface Expected {
+export interface Expected<EventType extends string = string> {
   /** By default, the stream of the command. */
   stream?: string | undefined;
-  type: string;
+  type: EventType;
   data?: unknown;
 }
 
@@ -103,6 +104,7 @@ export class Host {
   #definitions: Definitions = { text: undefined, projectors: [] };
   #deciders: readonly ContextDecider[] = [];
   #queries = new Map<number, Watched>();
+  #states = new ProjectionStates();
   #notices = new QueryNotices();
   #inputs = new Map<number, { reader: Reader; before: Intake }>();
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
@@ -191,6 +193,7 @@ export class Host {
       let change = watched.changed(engine);
       if (change && "message" in change && this.#loadPast()) change = watched.changed(engine) ?? change;
       if (change && "rows" in change) this.#notices.note(watched.query, change);
+      if (change && "rows" in change) this.#states.attachTo(change);
       return change ? [[number, change] as const] : [];
     });
     const ended = performance.now();
@@ -219,6 +222,7 @@ export class Host {
 
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
     [this.#definitions, this.#deciders] = definitions.imported ? withImported(definitions, this.app) : [definitions, deciders];
+    this.#states.arePosted = definitions.imported !== undefined;
     this.#prepare(this.#engine);
   }
 
@@ -248,6 +252,7 @@ export class Host {
     const query = withTexts(asked);
     const table = findRows(this.#early ?? this.#engine, query, position, aggregates);
     this.#notices.note(query, table);
+    this.#states.attachTo(table);
     return table;
   }
 
@@ -256,7 +261,7 @@ export class Host {
   }
 
   inquire(name: keyof Inquiries, values: unknown[]): unknown {
-    return (inquiries[name] as (engine: HostedEngine, ...values: unknown[]) => unknown)(this.#engine, ...values);
+    return (inquiries[name] as (source: InquirySource, ...values: unknown[]) => unknown)({ engine: this.#engine, states: this.#states }, ...values);
   }
 
   serverPosition(position: number): number | undefined {
@@ -492,9 +497,9 @@ export class Host {
 
   #prepare(engine: HostedEngine): void {
     const { text } = this.#definitions;
-    this.#definitions.projectors.forEach(([name, projector]) => engine.register(name, projector));
+    this.#definitions.projectors.forEach(([name, projector]) => engine.register(name, this.#states.projectorOf(projector)));
     if (text !== undefined) engine.define(text);
-    this.#deciders.forEach((decider) => engine.registerDecider(decider));
+    this.#deciders.forEach((decider) => engine.registerDecider(this.#states.deciderOf(decider)));
   }
 
   /** Returns true if the followed server may decide otherwise, since it has events that are not here. */

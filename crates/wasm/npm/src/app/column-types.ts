@@ -1,6 +1,7 @@
 // The types of columns that follow from the schemas of events. Where the compiler cannot tell, a column stays a `Cell`.
 
 import type { Cell } from "../exports.js";
+import type { Projection } from "./projection.js";
 import type { AnyRow, Each, Flat, IsPath, LastField, RowsOf, Trimmed } from "./typing.js";
 
 /** The rows of views. `Events` has the data of each type of event. */
@@ -73,7 +74,7 @@ type ValueOf<Text, Data> =
 
 type Arithmetic<Operands> = [Operands] extends [number | null] ? number | Extract<Operands, null> : Cell;
 
-type Listed<Types, Events> = Types extends `${infer First},${infer Rest}`
+export type Listed<Types, Events> = Types extends `${infer First},${infer Rest}`
   ? Listed<First, Events> | Listed<Rest, Events>
   : Trimmed<Types> extends "*"
     ? keyof Events
@@ -187,9 +188,16 @@ type ItemOf<Item, Row, Empty> = Item extends `${infer Call}(${infer Operand}) AS
 /** The row of the only view in `FROM`. */
 type SourceOf<From, Views, Events> = From extends `${infer Name} ${infer Rest}`
   ? Rest extends `${"WHERE" | "GROUP" | "ORDER" | "LIMIT"}${string}`
-    ? TypedRow<Views, Events, Name>
+    ? SourceRow<Views, Events, Name>
     : AnyRow
-  : TypedRow<Views, Events, From>;
+  : SourceRow<Views, Events, From>;
+
+/** SQL reads the cells of a projection, and not its states. */
+type SourceRow<Views, Events, Name> = Name extends keyof Views
+  ? Views[Name] extends Projection<infer Row>
+    ? { [Column in keyof Row]-?: AsCell<Row[Column]> }
+    : TypedRow<Views, Events, Name>
+  : AnyRow;
 
 type SelectRow<Sql, Views, Events> = Sql extends `SELECT ${string}SELECT${string}`
   ? AnyRow

@@ -15,6 +15,7 @@ export const APP_PARTS = [
   "conversions",
   "tables",
   "eventTables",
+  "strict",
   "bigints",
 ];
 

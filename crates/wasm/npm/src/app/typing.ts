@@ -5,7 +5,9 @@ import type { Nested } from "../query/cell.js";
 import type { RowQuery } from "../query/query.js";
 import type { TypedRows } from "./column-types.js";
 import type { Condition } from "./condition.js";
+import type { Projection } from "./projection.js";
 import type { WithTables } from "./source-tables.js";
+import type { StrictTypes } from "./strict.js";
 
 /** The rows of an application's views and the data of its commands, by their names. `any` allows every name. */
 export interface AppTypes {
@@ -31,7 +33,10 @@ export interface Cells {
 
 /** True for a part of an application that is given. Without `strictNullChecks`, `undefined` extends `object` too. */
 export type IsGiven<Part> = [Part] extends [object] ? ([Part] extends [undefined] ? IsAny<Part> : true) : false;
-type IsAny<Type> = 0 extends 1 & Type ? true : false;
+export type IsAny<Type> = 0 extends 1 & Type ? true : false;
+
+/** Keeps the compiler from inferring a type here, as `NoInfer` does from TypeScript 5.4. */
+export type Fixed<Type> = [Type][Type extends unknown ? 0 : never];
 
 export type Flat<Fields> = { [Name in keyof Fields]: Fields[Name] } & {};
 export type Each<OneOrList> = OneOrList extends readonly (infer One)[] ? One : OneOrList;
@@ -64,7 +69,7 @@ type KeyColumns<Key> = Key extends string | readonly [string]
   ? KeyColumn<Unindexed<Trimmed<Each<Key>>>, "key">
   : PartColumns<Key>;
 
-type Keys<Fields> = Fields extends object ? keyof Fields : never;
+export type Keys<Fields> = Fields extends object ? keyof Fields : never;
 type Changed<Clause> = Clause extends object
   ? Keys<Clause[keyof Clause & ("set" | "add" | "max" | "min" | "append")]>
   : never;
@@ -86,7 +91,9 @@ type RowWith<View, Key, Others> = string extends Key | Others
           : NonNullable<CellOf<View, Column>>;
     }>;
 
-type RowOfView<View> = View extends { key: readonly (infer Key)[]; columns: readonly (infer Column)[] }
+type RowOfView<View> = [IsAny<View>, View] extends [false, Projection<infer Row>] ? Row : RowOfTable<View>;
+
+type RowOfTable<View> = View extends { key: readonly (infer Key)[]; columns: readonly (infer Column)[] }
   ? string extends Key | Column
     ? AnyRow
     : { [Name in (Key | Column) & string]: Cell }
@@ -114,20 +121,34 @@ export type DataOf<Commands> =
 
 type TablesOf<App> = App extends { tables: infer Tables } ? Tables : undefined;
 
+type ProjectionNames<Views> = {
+  [Name in keyof Views]: "~reducer" extends Keys<Views[Name]>
+    ? IsAny<Views[Name]> extends true
+      ? never
+      : Name
+    : never;
+}[keyof Views];
+
+/** The further member of the types of views with projections: the fields of each that SQL can name. */
+type ProjectionTypes<Views> = [ProjectionNames<Views>] extends [never]
+  ? unknown
+  : { sqlColumns: { [Name in ProjectionNames<Views>]: "id" | Each<Views[Name][keyof Views[Name] & "columns"]> } };
+
 /** The types that can be inferred from the result of `defineApp`. */
 export type TypesOf<App> = {
   views: App extends { views: infer Views extends object; events: infer Events extends object }
     ? TypedRows<WithTables<Views, TablesOf<App>>, DataOf<Events>>
     : RowsOf<WithTables<App extends { views: infer Views } ? Views : undefined, TablesOf<App>>>;
   commands: DataOf<App extends { commands: infer Commands } ? Commands : undefined>;
-};
+} & StrictTypes<App> &
+  (App extends { views: infer Views extends object } ? ProjectionTypes<Views> : unknown);
 
 /** The types of an opened `Everview`: those that were named, else those of its application or its views. */
 export type Opened<Types, Views, App> = [Types] extends [never]
   ? [App] extends [object]
     ? TypesOf<App>
     : [Views] extends [object]
-      ? { views: RowsOf<Views>; commands: Unknown }
+      ? { views: RowsOf<Views>; commands: Unknown } & ProjectionTypes<Views>
       : Unknown
   : Types;
 
@@ -143,6 +164,15 @@ export type Among<Name, Names> = string extends Names
 export type ViewName<Types extends AppTypes, Name> = Among<Name, keyof Types["views"] & string>;
 export type CommandName<Types extends AppTypes, Name> = Among<Name, keyof Types["commands"] & string>;
 
+/**
+ * The `type` of an event for `add` and `expect`. Where `Types` is a type parameter, the compiler takes the keys of the
+ * constraint, so generic functions may pass any string.
+ */
+export type EventName<Types> = keyof (Types extends { eventTypes: infer Known extends Record<string, unknown> }
+  ? Known
+  : Record<string, unknown>) &
+  string;
+
 type Entry<Entries, Name, Otherwise> = 0 extends 1 & Entries
   ? Otherwise
   : Name extends keyof Entries
@@ -153,6 +183,14 @@ type Entry<Entries, Name, Otherwise> = 0 extends 1 & Entries
 export type RowOf<Types extends AppTypes, Name> = Entry<Types["views"], Name, AnyRow>;
 export type ColumnName<Types extends AppTypes, Name, Column> = Among<Column, keyof RowOf<Types, Name> & string>;
 export type CommandData<Types extends AppTypes, Name> = Entry<Types["commands"], Name, unknown>;
+
+/** A row as far as sorting and aggregates can name its fields. */
+export type SqlRowOf<Types extends AppTypes, Name> = [IsAny<Types>, Types] extends [
+  false,
+  { sqlColumns: Record<Name & string, infer Column extends string> },
+]
+  ? Record<Column, Cell>
+  : RowOf<Types, Name>;
 
 /** The last arguments of `send`. The data may be left out if it needs no field. */
 export type Sent<Data, Options> =
@@ -188,7 +226,7 @@ export type Checked<Types extends AppTypes, Row, Name, Dates, Order> = RowQuery<
   orderBy?:
     | (string extends Order | keyof RowOf<Types, Name>
         ? Order
-        : Without<Order, SortedStrangers<Order, RowOf<Types, Name>>>)
+        : Without<Order, SortedStrangers<Order, SqlRowOf<Types, Name>>>)
     | undefined;
 };
 

@@ -9,6 +9,7 @@ import { type BuildResult, context, type Message, type Plugin, stop } from "esbu
 
 import { retryWhileBusy } from "../keep/file-retry.js";
 import { lintApp } from "./check/lint.js";
+import { VERSION_BANNER } from "./version.js";
 
 /**
  * Builds an application, and prints the result. Returns false after an error. With `watch`, it builds at each change
@@ -81,6 +82,7 @@ export function bundler(source: string, out: string, finish: (built: BuildOutput
     outfile: resolve(out),
     bundle: true,
     format: "esm",
+    banner: { js: VERSION_BANNER },
     // The server gets the same code of each package as a page does.
     platform: "browser",
     define: { "process.env.NODE_ENV": '"production"' },

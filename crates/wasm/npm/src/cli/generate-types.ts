@@ -1,5 +1,6 @@
 // Writes the types of views and commands as TypeScript.
 
+import { isProjection } from "../app/projection.js";
 import type { Engine } from "../index.js";
 import type { NodeCommand, TypeSource } from "./type-source.js";
 import { withEngine } from "./types/outline.js";
@@ -25,19 +26,28 @@ const FIELDS = new Map([
 export const isGeneratedFromModule = (text: string) => text.startsWith(`${HEADER}.\n`);
 
 /** Returns a file that exports `Types`. It imports only types, so it adds nothing to a page. */
-export async function generateTypes({ definitions, commands, schemas }: TypeSource): Promise<string> {
+export async function generateTypes({ definitions, commands, module, schemas }: TypeSource): Promise<string> {
+  const ofModule = (part: string) =>
+    `everview.TypesOf<typeof import(${JSON.stringify(module?.path)}).default>["${part}"]`;
+  const projections = definitions.projectors.filter(([, view]) => isProjection(view)).map(([name]) => name);
   const inferred = schemas && (await inferViews(definitions, schemas));
   const views = await withEngine(definitions, (engine) => {
     engine.define(definitions.text ?? "");
     const written = engine.views().filter(({ name }) => !INTERNAL_VIEW.test(name));
     return written.map(({ name, columns, keyColumns }) => {
+      if (projections.includes(name)) return `${propertyName(name)}: ${ofModule("views")}[${JSON.stringify(name)}];`;
       const known = schemas?.size ? inferred?.views.get(name) : undefined;
       const cells =
         known?.map(({ type, isNested }) => typeText(type, isNested)) ?? cellsWithoutSchemas(engine, name, keyColumns);
       return `${propertyName(name)}: ${block(columns.map((column, at) => `${propertyName(column)}: ${cells[at]};`))};`;
     });
   });
-  const types = block([`views: ${block(views)};`, `commands: ${commandTypes(commands)};`]);
+  const types = block([
+    `views: ${block(views)};`,
+    `commands: ${module?.app.commands ? ofModule("commands") : commandTypes(commands)};`,
+    ...(projections.length > 0 ? [`sqlColumns: ${ofModule("sqlColumns")};`] : []),
+    ...(module?.app.strict ? [`eventTypes: ${ofModule("eventTypes")};`] : []),
+  ]);
   const imports = types.includes("everview.") ? 'import type * as everview from "everview";\n\n' : "";
   return `${HEADER}${schemas ? "" : " from definitions"}.\n\n${imports}export interface Types ${types}\n`;
 }
@@ -51,8 +61,6 @@ function cellsWithoutSchemas(engine: Engine, view: string, keyColumns: number): 
 }
 
 function commandTypes(commands: TypeSource["commands"]): string {
-  if (typeof commands === "string")
-    return `everview.TypesOf<typeof import(${JSON.stringify(commands)}).default>["commands"]`;
   // Commands that go to another server with `post` are not known here.
   if (!commands?.length) return "Record<string, unknown>";
   return block(commands.map((command) => `${propertyName(command.type)}: ${dataType(command)};`));

@@ -22,8 +22,10 @@ export interface NodeCommand {
 
 export interface TypeSource {
   definitions: Definitions;
-  /** The commands of a node, or the path from which the generated file imports an application with schemas. */
-  commands?: NodeCommand[] | string | undefined;
+  /** The commands of a node. */
+  commands?: NodeCommand[] | undefined;
+  /** The application of a module, and the path from which the generated file imports it. */
+  module?: { app: App & { strict?: boolean }; path: string };
   /** The schemas of events by their types. Only a module has this field. */
   schemas?: ReadonlyMap<string, JsonSchema>;
 }
@@ -65,10 +67,10 @@ export function moduleTypeSource(app: App, path: string, out: string): TypeSourc
   const from = relative(dirname(resolve(out)), resolve(path))
     .replaceAll("\\", "/")
     .replace(/\.([cm]?)[jt]sx?$/, ".$1js");
-  const commands = app.commands && (from.startsWith("../") ? from : `./${from}`);
-  if (typeof app.views === "string") return { definitions, commands };
+  const module = { app, path: from.startsWith("../") ? from : `./${from}` };
+  if (typeof app.views === "string") return { definitions, module };
   const text = JSON.stringify({ views: {}, ...JSON.parse(definitions.text ?? "{}"), slices: app.slices });
-  return { definitions: { ...definitions, text }, commands, schemas: eventSchemas(app, startHost().describe) };
+  return { definitions: { ...definitions, text }, module, schemas: eventSchemas(app, startHost().describe) };
 }
 
 async function get(node: string, name: string): Promise<string> {

@@ -4,6 +4,12 @@ import type { AnyRow, Unknown } from "../app/typing.js";
 import { counted } from "../border.js";
 import type { Cell, Delta, RecordedEvent } from "../exports.js";
 import type { HostedEngine } from "./hosted-engine.js";
+import type { ProjectionStates } from "./projection.js";
+
+export interface InquirySource {
+  engine: HostedEngine;
+  states: ProjectionStates;
+}
 
 /** The key of a row: its value, or a list of its parts. */
 export type Key = Cell | readonly Cell[];
@@ -29,28 +35,35 @@ export interface StreamEvent extends Omit<RecordedEvent, "data"> {
 }
 
 const partsOf = (key: Key) => [key].flat() as Cell[];
-const rowOf = (columns: string[], cells: Cell[]): AnyRow =>
-  Object.fromEntries(cells.map((cell, at) => [columns[at], cell]));
 
-function rowChange(columns: string[], { key, before, after }: Delta): RowChange {
-  return { key, before: before && rowOf(columns, before), after: after && rowOf(columns, after) };
+function rowChange(columns: string[], { key, before, after }: Delta, states: ProjectionStates): RowChange {
+  const rowOf = (cells: Cell[]) => states.rowOf(Object.fromEntries(cells.map((cell, at) => [columns[at], cell])));
+  return { key, before: before && rowOf(before), after: after && rowOf(after) };
 }
 
 export const inquiries = {
-  history(engine: HostedEngine, view: string, key: Key, limit: number | undefined): History {
+  history({ engine, states }: InquirySource, view: string, key: Key, limit: number | undefined): History {
     const { columns, written, hasEarlier } = engine.history(view, partsOf(key), counted(limit, "limit"));
-    return { changes: written.map(({ position, delta }) => ({ position, ...rowChange(columns, delta) })), hasEarlier };
+    return {
+      changes: written.map(({ position, delta }) => ({ position, ...rowChange(columns, delta, states) })),
+      hasEarlier,
+    };
   },
 
-  why: (engine: HostedEngine, view: string, key: Key, column: string, limit: number | undefined) =>
+  why: ({ engine }: InquirySource, view: string, key: Key, column: string, limit: number | undefined) =>
     engine.why(view, partsOf(key), column, counted(limit, "limit")),
 
-  diff(engine: HostedEngine, view: string, from: number, to: number | undefined): RowChange[] {
+  diff({ engine, states }: InquirySource, view: string, from: number, to: number | undefined): RowChange[] {
     const { columns, deltas } = engine.diff(view, counted(from, "from"), counted(to, "to") ?? engine.position);
-    return deltas.map((delta) => rowChange(columns, delta));
+    return deltas.map((delta) => rowChange(columns, delta, states));
   },
 
-  events(engine: HostedEngine, stream: string, after: number | undefined, limit: number | undefined): StreamEvent[] {
+  events(
+    { engine }: InquirySource,
+    stream: string,
+    after: number | undefined,
+    limit: number | undefined,
+  ): StreamEvent[] {
     const events = engine.streamEvents(stream, counted(after, "after"), counted(limit, "limit"));
     return events.map((event) => ({
       ...event,
@@ -62,6 +75,6 @@ export const inquiries = {
 
 export type Inquiries = typeof inquiries;
 
-/** The arguments of an inquiry after the engine. */
+/** The arguments of an inquiry after its source. */
 export type Values<Name extends keyof Inquiries> =
-  Parameters<Inquiries[Name]> extends [HostedEngine, ...infer Rest] ? Rest : never;
+  Parameters<Inquiries[Name]> extends [InquirySource, ...infer Rest] ? Rest : never;

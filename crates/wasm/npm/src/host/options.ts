@@ -50,9 +50,9 @@ export interface SentCommand {
   key: string;
 }
 
-export interface SendOptions {
+export interface SendOptions<EventType extends string = string> {
   /** The events that the command will presumably cause. They show until those of the server arrive. */
-  expect?: Expected | readonly Expected[] | undefined;
+  expect?: Expected<EventType> | readonly Expected<EventType>[] | undefined;
   key?: string | undefined;
   /**
    * Called once when this page has accepted the command, also offline: its schema and deciders have no objection, its

@@ -19,13 +19,24 @@ export interface Summary {
   readonly stale?: number | undefined;
 }
 
+/** The last column of a projection in the engine. `sql/state_index.rs` of core has this name too. */
+export const STATE_INDEX = "(state index)";
+
+/** The cells of a row. Those of a projection carry the object that programs get in their place. */
+type RowCells = Cell[] & { state?: object };
+
 /** A new row, or the previous rows from one index up to another. */
-export type RowEdit = Cell[] | { readonly from: number; readonly to: number };
+export type RowEdit = RowCells | { readonly from: number; readonly to: number };
 
 /** The rows of a query in terms of its previous ones. The engine and nodes both send this. */
 export interface Change extends Summary {
   readonly columns: readonly string[];
   readonly rows: readonly RowEdit[];
+}
+
+/** Returns true for the rows of a projection. */
+export function hasStates({ columns }: Change): boolean {
+  return columns.at(-1) === STATE_INDEX;
 }
 
 /** Returns only the properties of a summary that are present. */
@@ -37,7 +48,7 @@ export function summaryOf({ count, leftOut, stale }: Summary = {}): Summary {
 export function edited<Row>(
   before: readonly Row[],
   parts: readonly RowEdit[],
-  make: (row: Cell[]) => Row,
+  make: (row: RowCells) => Row,
 ): readonly Row[] {
   const rows: Row[] = [];
   for (const part of parts) {
@@ -54,10 +65,11 @@ export function applied<Row>(
   dates: ReadonlySet<string>,
 ): readonly Row[] {
   return edited(before, rows, (row) => {
-    const entries = row.map((cell, at) => {
-      const column = columns[at];
-      return [column, dates.has(column) && typeof cell === "string" ? new Date(cell) : cell];
-    });
+    if (row.state && dates.size === 0) return row.state as Row;
+    const entries = row.state
+      ? Object.entries(row.state)
+      : row.map((cell, at) => [columns[at], cell] as [string, unknown]);
+    for (const entry of entries) if (dates.has(entry[0]) && typeof entry[1] === "string") entry[1] = new Date(entry[1]);
     return Object.fromEntries(entries) as Row;
   });
 }

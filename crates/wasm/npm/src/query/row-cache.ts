@@ -1,6 +1,7 @@
 // Caches the last rows of live queries for the next visit.
 
 import { type EncryptedStore, nameOf, ROWS } from "../keep/encrypted-store.js";
+import { hasStates } from "./change.js";
 import { InitialRows, type SavedRows } from "./initial-rows.js";
 import { type Table, toJson } from "./table.js";
 
@@ -44,6 +45,8 @@ export class RowCache {
   }
 
   save(query: string, table: Table, position: number, server: string): void {
+    // JSON would lose the Dates and Maps of a state, and its index means nothing to the next visit.
+    if (hasStates(table)) return;
     this.#due.set(query, { table, position, server });
     this.#timer ??= setTimeout(() => this.flush(), WRITE_DELAY_MS);
   }

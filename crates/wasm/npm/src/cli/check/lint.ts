@@ -6,6 +6,7 @@ import type { App } from "../../app.js";
 import { definitionsOf, type TableView } from "../../definitions.js";
 import { inferViews } from "../types/view-types.js";
 import { lostGroups } from "./lost-groups.js";
+import { pageViewsOf } from "./page-views.js";
 import { responseQuotients } from "./response-quotients.js";
 import { eventSchemas, type JsonSchema, type LoadedApp, loadInSandbox } from "./sandbox.js";
 
@@ -17,26 +18,35 @@ const UNAVAILABLE =
 const NO_CODE = /"(\\.|[^"\\\n])*"|'(\\.|[^'\\\n])*'|\/\/.*|\/\*[\s\S]*?\*\//g;
 
 /**
- * Returns the mistakes in the text of a built module. Without `events`, all are warnings, since such modules were
- * built before there were checks. Throws if a node could not load it.
+ * Returns the mistakes in the text of a built module. Without `events`, all but those of projections are warnings,
+ * since such modules were built before there were checks. Throws if a node could not load it.
  */
-export async function lintApp(text: string, folder: string): Promise<{ errors: string[]; warnings: string[] }> {
+export async function lintApp(
+  text: string,
+  folder: string,
+): Promise<Record<"errors" | "warnings" | "pageViews", string[]>> {
   const loaded = loadInSandbox(text, folder);
   const schemas = eventSchemas(loaded.app, loaded.describe);
-  const { errors, warnings, views } = await inSql(loaded, schemas);
+  const { errors, warnings, views, outlines } = await inSql(loaded, schemas);
+  const ofPages = pageViewsOf(loaded.app, outlines);
   const mistakes = [...errors, ...unknownNames(loaded.app, schemas), ...inRules(loaded, text), ...inUpcasters(loaded)];
   const ambiguities = loaded.ambiguities.filter(({ isLikely }) => isLikely).map(({ notice }) => notice);
   const risks = [...ambiguities, ...responseQuotients(loaded.app, views), ...undecidedEnums(loaded.app)];
-  if (loaded.app.events) return { errors: mistakes, warnings: [...warnings, ...risks, ...lostGroups(loaded)] };
-  return { errors: [], warnings: [...mistakes, ...risks, ...unmatchedEvents(loaded), ...lostGroups(loaded)] };
+  const { events } = loaded.app;
+  const doubts = events ? [...warnings, ...risks] : [...mistakes, ...risks, ...unmatchedEvents(loaded)];
+  return {
+    errors: [...(events ? mistakes : []), ...ofPages.errors],
+    warnings: [...doubts, ...lostGroups(loaded), ...ofPages.warnings],
+    pageViews: ofPages.names,
+  };
 }
 
 async function inSql({ app, definitions }: LoadedApp, schemas: ReadonlyMap<string, JsonSchema>) {
   try {
-    const { warnings, views } = await inferViews({ ...definitionsOf(app.views), text: definitions }, schemas);
-    return { errors: [], warnings, views };
+    const { warnings, views, outlines } = await inferViews({ ...definitionsOf(app.views), text: definitions }, schemas);
+    return { errors: [], warnings, views, outlines };
   } catch (error) {
-    return { errors: [(error as Error).message], warnings: [], views: new Map() };
+    return { errors: [(error as Error).message], warnings: [], views: new Map(), outlines: [] };
   }
 }
 

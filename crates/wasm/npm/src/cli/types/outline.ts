@@ -1,6 +1,7 @@
 // The bound form of views, as `Engine::outline` of core writes it. Names are resolved, and subqueries are joins.
 
 import type { Definitions } from "../../definitions.js";
+import { ProjectionStates } from "../../host/projection.js";
 import { Engine, init } from "../../index.js";
 
 /** A step of a path into JSON. */
@@ -85,7 +86,8 @@ export async function withEngine<Result>(
   await init();
   const engine = new Engine();
   try {
-    for (const [name, projector] of projectors) engine.register(name, projector);
+    const states = new ProjectionStates();
+    for (const [name, view] of projectors) engine.register(name, states.projectorOf(view));
     return use(engine);
   } finally {
     engine.free();

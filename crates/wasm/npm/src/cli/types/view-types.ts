@@ -18,6 +18,7 @@ export interface ColumnType {
 export interface InferredViews {
   /** It has internal views too. */
   views: Map<string, ColumnType[]>;
+  outlines: ViewOutline[];
   warnings: string[];
 }
 
@@ -58,7 +59,7 @@ export async function inferViews(
     });
     views.set(name, columns);
   }
-  return { views, warnings: [...warnings] };
+  return { views, outlines, warnings: [...warnings] };
 }
 
 function textWarning(

@@ -1,0 +1,68 @@
+// The texts that a projection exchanges with `projector.rs`: events come in, and cells go out.
+
+/** The texts of an event, in this order. The last has its other attributes, as JSON without the braces. */
+const [ID, SOURCE, TYPE, SUBJECT, TIME, DATA, ATTRIBUTES, TEXTS] = [0, 1, 2, 3, 4, 5, 6, 7];
+
+/** The places of two numbers of an event, and how many it has. */
+const [POSITION, VERSION, NUMBERS] = [0, 2, 3];
+
+/** The engine's decimals have 38 digits. */
+const NUMBER_LIMIT = 1e38;
+
+const ACTION_FIELDS = ["type", "payload", "meta", "error"];
+
+export interface EventBatch {
+  text: string;
+  /** Where each text ends. */
+  ends: Uint32Array;
+  numbers: Float64Array;
+}
+
+export type PlainEvent = { type: string; subject: string };
+
+export function eventsOf({ text, ends, numbers }: EventBatch): PlainEvent[] {
+  const events: PlainEvent[] = [];
+  const field = (offset: number) => {
+    const at = events.length * TEXTS + offset;
+    return text.slice(at === 0 ? 0 : ends[at - 1], ends[at]);
+  };
+  for (let first = 0; first < numbers.length; first += NUMBERS) {
+    const event = {
+      id: field(ID),
+      source: field(SOURCE),
+      type: field(TYPE),
+      subject: field(SUBJECT),
+      time: field(TIME) || undefined,
+      data: JSON.parse(field(DATA)),
+      position: numbers[first + POSITION],
+      version: numbers[first + VERSION],
+    };
+    const attributes = field(ATTRIBUTES);
+    events.push(attributes ? withAttributes(event, JSON.parse(`{${attributes}}`)) : event);
+  }
+  return events;
+}
+
+function withAttributes(event: PlainEvent & { data: unknown }, attributes: object): PlainEvent {
+  const whole = { ...event, ...attributes };
+  // The entity adapters of Redux Toolkit take an action that lists any other field for an entity.
+  if ("payload" in attributes && event.data === null) {
+    const others = Object.keys(whole).filter((name) => !ACTION_FIELDS.includes(name));
+    for (const name of others) Object.defineProperty(whole, name, { enumerable: false });
+  }
+  return whole;
+}
+
+/** Returns a field as JSON for its column. The engine rounds floats, and stores lists and objects as this text. */
+export function cellText(value: unknown, column: string): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value !== "bigint" && !Number.isFinite(value)) return JSON.stringify(value, asJson) ?? "null";
+  if (Math.abs(Number(value)) < NUMBER_LIMIT) return String(value);
+  throw new RangeError(`expected at most 38 digits in the column \`${column}\`, found ${value}`);
+}
+
+function asJson(_name: string, value: unknown): unknown {
+  if (value instanceof Set) return [...value];
+  if (value instanceof Map) return Object.fromEntries(value);
+  return typeof value === "bigint" ? String(value) : value;
+}

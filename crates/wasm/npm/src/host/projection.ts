@@ -1,0 +1,154 @@
+// Runs the reducers of `projection`, and turns the engine's rows back into their states.
+//
+// States are never serialised. They stay in a list here, and the engine's row has the key, the `columns` and an index
+// into that list. Seeks and rollbacks restore the index like any other cell, so nothing has to report them to this file.
+//
+// An index is never reused, not even by the next engine of a host. So rows with equal cells have the same state.
+
+import { isProjection, type Projection } from "../app/projection.js";
+import type { AnyRow } from "../app/typing.js";
+import type { ContextDecider, DecideContext, Projector } from "../exports.js";
+import { type Change, hasStates, STATE_INDEX } from "../query/change.js";
+import { evolveFrozen, freezeState, hasFields } from "./frozen-state.js";
+import { cellText, type EventBatch, eventsOf, type PlainEvent } from "./projection-batch.js";
+
+/** The result of an event that changes no row. */
+const UNCHANGED = "[]";
+
+/** Returns the index in the row with a key, as it was before the batch. Both are JSON. */
+type FindIndex = (key: string) => string | undefined;
+
+/** A row while a batch is folded. Its state is null while it does not exist. */
+interface BatchRow {
+  keyText: string;
+  state: unknown;
+}
+
+type RowContext = DecideContext & { rows(view: string, range: object): AnyRow[] };
+
+/** The states of all projections of an `Everview`. */
+export class ProjectionStates {
+  /** True in a worker, whose rows reach the page as copies. */
+  arePosted = false;
+  #hasProjections = false;
+  #states: unknown[] = [];
+
+  /** Returns a function view as an engine takes it. `projector.js` calls `~run` in place of its own loop. */
+  projectorOf(view: Projector): Projector {
+    if (!isProjection(view)) return view;
+    this.#hasProjections = true;
+    const { key, columns, events, project } = view;
+    const projector = { key, columns: [...columns, STATE_INDEX], events, project, "~run": this.#run.bind(this, view) };
+    return projector;
+  }
+
+  /** Returns a decider whose `row` and `rows` give states. Call it after `projectorOf`. */
+  deciderOf(decider: ContextDecider): ContextDecider {
+    if (!this.#hasProjections) return decider;
+    const functions = Object.entries(decider?.decide ?? {});
+    // The engine says what is wrong with a decider.
+    if (functions.length === 0 || functions.some(([, run]) => typeof run !== "function")) return decider;
+    const decide = functions.map(([type, run]) => [
+      type,
+      (state: unknown, data: unknown, context: RowContext) => {
+        const { row, rows } = context;
+        const reads: Pick<RowContext, "row" | "rows"> = {
+          row: (view, key) => this.rowOf(row(view, key)),
+          rows: (view, range) => rows(view, range).map((found) => this.rowOf(found)),
+        };
+        return run(state, data, Object.assign(context, reads));
+      },
+    ]);
+    return Object.create(decider, { decide: { value: Object.fromEntries(decide) } });
+  }
+
+  /** Returns the state that a row of the engine stands for. Rows of other views stay as they are. */
+  rowOf<Row extends AnyRow | undefined>(row: Row): Row {
+    return row && STATE_INDEX in row ? (this.#withId(row.id, row[STATE_INDEX]) as Row) : row;
+  }
+
+  /** Gives the new rows of a query their states, if it reads a projection. */
+  attachTo(change: Change): void {
+    if (!hasStates(change)) return;
+    for (const row of change.rows) if (Array.isArray(row)) row.state = this.#withId(row[0], row.at(-1));
+  }
+
+  #withId(id: unknown, index: unknown): object {
+    const fields = fieldsOf(this.#states[index as number]);
+    return Object.setPrototypeOf({ ...fields, id: fields.id ?? id }, Object.getPrototypeOf(fields));
+  }
+
+  /** Folds a batch. Returns JSON with the changes of each event, or the message of its exception. */
+  #run(view: Projection, batch: EventBatch, find: FindIndex, messageOf: (error: unknown) => string): string {
+    const rows = new Map<string | number, BatchRow>();
+    const rowWith = (key: string | number) => {
+      let row = rows.get(key);
+      if (!row) {
+        const keyText = `[${cellText(key, "id")}]`;
+        const index = find(keyText);
+        row = { keyText, state: index === undefined ? null : this.#states[Number(index)] };
+        rows.set(key, row);
+      }
+      return row;
+    };
+    const heldStreams = new Set<string>();
+    const results = eventsOf(batch).map((event) => {
+      const { subject } = event;
+      if (heldStreams.has(subject)) return UNCHANGED;
+      try {
+        const key = keyOf(view, event);
+        return key === undefined ? UNCHANGED : this.#apply(view, rowWith(key), event);
+      } catch (error) {
+        heldStreams.add(subject);
+        return JSON.stringify(messageOf(error));
+      }
+    });
+    return `[${results.join()}]`;
+  }
+
+  /** Folds an event into its row, and returns the change. After an exception, the row is as it was. */
+  #apply(view: Projection, row: BatchRow, event: PlainEvent): string {
+    const state = nextState(view, row.state, event);
+    if (Object.is(state, row.state)) return UNCHANGED;
+    let cells = "null";
+    if (state !== null) {
+      freezeState(state, row.state, this.arePosted ? checkPostable : undefined);
+      const fields = fieldsOf(state);
+      cells = "[";
+      for (const column of view.columns) cells += `${cellText(fields[column], column)},`;
+      cells += `${this.#states.push(state) - 1}]`;
+    }
+    row.state = state;
+    return `[[${row.keyText},${cells}]]`;
+  }
+}
+
+function fieldsOf(state: unknown): Record<string, unknown> {
+  return hasFields(state) ? state : { value: state };
+}
+
+function keyOf(view: Projection, event: PlainEvent): string | number | undefined {
+  // A node writes its audit into the log, and no existing reducer expects that.
+  if (view.events === "*" && event.type.startsWith("everview.")) return undefined;
+  const key = view["~reducer"].key(event);
+  if (key === undefined || typeof key === "string" || (typeof key === "number" && Number.isFinite(key))) return key;
+  throw new TypeError(`expected a string, a number or undefined from \`key\`, found ${String(key)}`);
+}
+
+function nextState({ "~reducer": { evolve, initial } }: Projection, state: unknown, event: PlainEvent): unknown {
+  const next = evolveFrozen(evolve, state ?? (initial ? initial() : null), event);
+  if (next instanceof Promise) throw new TypeError("`evolve` must not be asynchronous");
+  if (next === undefined && state !== null) {
+    throw new TypeError("expected a state or null from `evolve`, found undefined: list the types it knows in `events`");
+  }
+  return next ?? null;
+}
+
+/** Throws for an object that would reach the page without its methods, or not at all. */
+function checkPostable(instance: object): void {
+  if (Object.getPrototypeOf(structuredClone(instance)) === Object.getPrototypeOf(instance)) return;
+  const found = instance.constructor.name;
+  throw new TypeError(
+    `expected plain data in a worker, found an object of the class ${found}: open without \`worker\``,
+  );
+}
