@@ -8,18 +8,19 @@ import { parseArgs } from "node:util";
 import { buildApp } from "./cli/build.js";
 import { init } from "./cli/dev/init.js";
 import { DevSession } from "./cli/dev/session.js";
-import { PLAIN, REACT } from "./cli/dev/templates.js";
+import { LOCAL, PLAIN, REACT } from "./cli/dev/templates.js";
 import { generateTypes } from "./cli/generate-types.js";
 import { runProgram } from "./cli/server-binary.js";
 import { readTypeSource } from "./cli/type-source.js";
 
-const USAGE = `usage: npx everview init [--react] [--no-install]
+const USAGE = `usage: npx everview init [--local | --react] [--no-install]
        npx everview dev [APP] [--port PORT] [--access FILE] [--allow-webhook HOST] [--source URL]
        npx everview build APP [--out FILE] [--watch]
        npx everview types SOURCE [--out FILE]
 
 init writes a small application with a test into this folder, and installs its packages. It overwrites no file.
 
+  --local       a React page without a server, which stores its data in the browser
   --react       a React site with a login, a public page, and scripts for production
   --no-install  install nothing
 
@@ -91,8 +92,9 @@ try {
   if (command === "help" || given.includes("--help") || given.includes("-h")) console.log(USAGE);
   else if (command === "dev") await dev(args);
   else if (command === "init") {
-    const { values } = parseArgs({ args, options: { react: { type: "boolean" }, "no-install": { type: "boolean" } } });
-    init(values.react ? REACT : PLAIN, !values["no-install"]);
+    const flag = { type: "boolean" } as const;
+    const { values } = parseArgs({ args, options: { local: flag, react: flag, "no-install": flag } });
+    init(values.local ? LOCAL : values.react ? REACT : PLAIN, !values["no-install"]);
   } else await buildOrTypes();
   // The application's module may have left timers or connections.
   process.exit(0);

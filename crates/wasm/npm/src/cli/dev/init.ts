@@ -14,9 +14,12 @@ type Manifest = Partial<Record<"scripts" | "dependencies" | "devDependencies", R
 /** Writes the files that are missing, completes `package.json`, and installs the packages if it may. */
 export function init(template: Template, mayInstall: boolean): void {
   const { scripts } = completeManifest(template);
-  const steps = [...template.files.flatMap((file) => copy(template, file)), ...stepsForProgram()];
+  const steps = template.files.flatMap((file) => copy(template, file));
+  if (template.hasServer) steps.push(...stepsForProgram());
   if (!/\bvite\b/.test(scripts?.dev ?? ""))
-    steps.push('run `npx vite`, or `npx everview dev` beside your script "dev"');
+    steps.push(
+      template.hasServer ? 'run `npx vite`, or `npx everview dev` beside your script "dev"' : "run `npx vite`",
+    );
   if (process.versions.pnp)
     steps.push("set `nodeLinker: node-modules` in .yarnrc.yml, since TypeScript 7 cannot read Yarn's Plug'n'Play");
   const installer = packageManager();

@@ -12,6 +12,7 @@ export interface Template {
   /** Folders of the package. A file, or an entry of `package.json`, comes from the first one that has it. */
   folders: string[];
   files: TemplateFile[];
+  hasServer: boolean;
   /** Returns the last line that `init` prints. `run` is the command that runs a script. */
   hint(run: string): string;
 }
@@ -19,13 +20,15 @@ export interface Template {
 const SHARED_FILES: TemplateFile[] = [
   { name: "app.test.ts" },
   { name: "tsconfig.json", needs: { text: "allowImportingTsExtensions", advice: "set `allowImportingTsExtensions`" } },
-  {
-    name: "vite.config.mts",
-    others: /^vite\.config\.[cm]?[jt]s$/,
-    needs: { text: "everview/vite", advice: 'add `everview()` from "everview/vite" to the plugins' },
-  },
   { name: ".gitignore" },
 ];
+
+const VITE_CONFIG: TemplateFile = { name: "vite.config.mts", others: /^vite\.config\.[cm]?[jt]s$/ };
+
+const VITE_CONFIG_WITH_NODE: TemplateFile = {
+  ...VITE_CONFIG,
+  needs: { text: "everview/vite", advice: 'add `everview()` from "everview/vite" to the plugins' },
+};
 
 export const PLAIN: Template = {
   folders: ["template"],
@@ -34,7 +37,9 @@ export const PLAIN: Template = {
     { name: "index.html", needs: { text: 'src/main.ts"', advice: "load a script that opens Everview" } },
     { name: "src/main.ts", needs: { text: "Everview.open", advice: "call `Everview.open` and `follow`" } },
     ...SHARED_FILES,
+    VITE_CONFIG_WITH_NODE,
   ],
+  hasServer: true,
   hint: () => "For React with a login and a public page, run `npx everview init --react` in a new project.",
 };
 
@@ -56,7 +61,29 @@ export const REACT: Template = {
     { name: "src/client.ts" },
     { name: "src/style.css" },
     ...SHARED_FILES,
+    VITE_CONFIG_WITH_NODE,
   ],
+  hasServer: true,
   hint: (run) =>
     `For production: \`${run} build\`, then \`${run} start\`. \`npx everview key NAME --role user\` adds a user.`,
+};
+
+export const LOCAL: Template = {
+  folders: ["template/local", "template"],
+  files: [
+    { name: "app.ts", needs: { text: "TaskRenamed", advice: "add the views and commands that the page in src uses" } },
+    { name: "index.html", needs: { text: 'src/main.tsx"', advice: "load src/main.tsx" } },
+    {
+      name: "src/main.tsx",
+      needs: { text: "<TaskPage", advice: "open Everview with `local`, and render `<TaskPage />`" },
+    },
+    { name: "src/task-page.tsx" },
+    { name: "src/toolbar.tsx" },
+    { name: "src/use-draft.ts" },
+    { name: "src/style.css" },
+    ...SHARED_FILES,
+    VITE_CONFIG,
+  ],
+  hasServer: false,
+  hint: (run) => `\`${run} build\` writes a static site into dist. It needs no server of its own.`,
 };
