@@ -22,10 +22,11 @@ use crate::build::Build;
 use crate::{node, npm, project, shell, test};
 
 /// The crates that programs use.
-const CRATES: [&str; 6] = ["core", "cluster", "protocol", "derive", "server", "everview"];
+const CRATES: [&str; 8] =
+    ["core", "cluster", "protocol", "client", "derive", "node", "server", "everview"];
 
 /// Pairs of a crate that programs use and a crate to which some of its items have moved.
-const MOVED_TO: &[(&str, &str)] = &[("protocol", "sync"), ("server", "node")];
+const MOVED_TO: &[(&str, &str)] = &[("protocol", "sync"), ("client", "sync"), ("server", "node")];
 
 /// The name of the npm package's list.
 const NPM: &str = "npm";
@@ -94,6 +95,7 @@ fn offers() -> Result<BTreeMap<String, Offer>> {
         let manifest: toml::Table = project::read(&format!("crates/{name}/Cargo.toml"))?.parse()?;
         let library = if name == "everview" { name.to_owned() } else { format!("everview_{name}") };
         let mut offer = Offer::of(&source, &library);
+        offer.remove_hidden(&listed(&project::read(&list(name))?));
         let features = manifest.get("features").and_then(toml::Value::as_table);
         let features = features.into_iter().flat_map(toml::Table::keys);
         offer.lines.extend(features.map(|feature| format!("{library}: feature {feature}")));
@@ -268,6 +270,20 @@ mod tests {
         ] {
             assert_eq!(lost(BEFORE, &BEFORE.replace(from, to)), [told]);
         }
+    }
+
+    #[test]
+    fn a_hidden_item_is_offered_only_if_a_release_has_listed_it() {
+        let source = Source::of_text(
+            "#[doc(hidden)] pub mod parts { pub fn open() {} pub fn internal() {} }
+             #[doc(hidden)] pub use parts::{open as begin, internal};
+             pub use parts::open;",
+        );
+        let mut offer = Offer::of(&source, "shop");
+
+        offer.remove_hidden(&listed("shop::begin: fn()"));
+
+        assert_eq!(written(&offer.lines), "shop::begin: fn()\nshop::open: fn()\n");
     }
 
     #[test]

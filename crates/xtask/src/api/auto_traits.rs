@@ -22,8 +22,8 @@ const PRELUDE: &str = "use std::panic::*; fn any<T>() -> T { loop {} }";
 /// The compiler's code for a trait that is not implemented.
 const UNSATISFIED: &str = "E0277";
 
-/// The module that only builds for WebAssembly have.
-const NOT_BUILT: &str = "everview_protocol::javascript::";
+/// The modules that only builds for WebAssembly have.
+const NOT_BUILT: [&str; 2] = ["everview_protocol::javascript::", "everview_client::leptos::"];
 
 /// A line of the list, and the code that compiles if it is true.
 struct Claim {
@@ -57,7 +57,7 @@ fn libraries() -> Result<Vec<String>> {
 
 fn claims(items: &BTreeSet<String>) -> Vec<Claim> {
     let mut claims = Vec::new();
-    let built = items.iter().filter(|item| !item.starts_with(NOT_BUILT));
+    let built = items.iter().filter(|item| !NOT_BUILT.iter().any(|it| item.starts_with(it)));
     for (path, what) in built.filter_map(|item| item.split_once(": ")) {
         let value = type_of(path, what).map(|name| format!("any::<{name}>()"));
         let Some(value) = value.or_else(|| opaque_call(path, what, items)) else { continue };

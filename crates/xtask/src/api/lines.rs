@@ -13,7 +13,7 @@ use syn::{
     ReceiverKind, ReturnType, Signature, Token, TraitItem, Type, TypeParamBound,
 };
 
-use super::source::{ModulePath, Source, Target, is_public};
+use super::source::{ModulePath, Source, Target, attributes, is_hidden, is_public};
 
 /// The items of a crate that programs can use.
 #[derive(Debug, Default)]
@@ -21,6 +21,8 @@ pub(super) struct Offer {
     pub(super) lines: BTreeSet<String>,
     /// The names of types by their aliases.
     pub(super) aliases: BTreeMap<String, String>,
+    /// The paths that have `#[doc(hidden)]`.
+    pub(super) hidden: BTreeSet<String>,
 }
 
 /// The public items of a crate, by module and name, each with the paths that lead to it.
@@ -47,11 +49,30 @@ impl Offer {
         offer
     }
 
+    /// Removes the hidden items, which are public only for our other crates. Those in `listed` stay,
+    /// since the old names of released items are hidden too.
+    pub(super) fn remove_hidden(&mut self, listed: &BTreeSet<String>) {
+        let path_of = |line: &String| line.split(": ").next().unwrap_or_default().to_owned();
+        let released: BTreeSet<String> = listed.iter().map(path_of).collect();
+        self.lines.retain(|line| {
+            let is_hidden =
+                line.match_indices(':').any(|(at, _)| self.hidden.contains(&line[..at]));
+            !is_hidden || released.contains(&path_of(line))
+        });
+    }
+
+    fn note_hidden(&mut self, path: &str, attributes: &[Attribute]) {
+        if is_hidden(attributes) {
+            self.hidden.insert(path.to_owned());
+        }
+    }
+
     fn add(&mut self, path: &str, what: &str) {
         self.lines.insert(format!("{path}: {what}"));
     }
 
     fn item(&mut self, path: &str, item: Option<&Item>) {
+        self.note_hidden(path, item.map_or(&[], attributes));
         match item {
             Some(Item::Struct(item)) => {
                 self.add(path, &format!("struct{}", generics(&item.generics)));
@@ -181,6 +202,8 @@ impl Offer {
                     match item {
                         ImplItem::Fn(item) if is_public(&item.vis) => {
                             let path = format!("{path}::{}", item.sig.ident);
+                            self.note_hidden(&path, &block.attrs);
+                            self.note_hidden(&path, &item.attrs);
                             self.function(&path, &item.sig, &condition);
                         }
                         ImplItem::Const(item) if is_public(&item.vis) => {
@@ -217,6 +240,7 @@ impl Offer {
 
 /// Finds the public items of a module. Adds those of other crates to the offer at once.
 fn find(source: &Source, module: &[String], path: &str, found: &mut Paths, offer: &mut Offer) {
+    offer.hidden.extend(source.hidden_names(module).map(|name| format!("{path}::{name}")));
     for (name, origin) in source.foreign_exports(module) {
         offer.add(&format!("{path}::{name}"), &format!("use {origin}"));
     }

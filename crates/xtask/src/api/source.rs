@@ -33,6 +33,7 @@ struct ParsedModule {
 struct Import {
     path: Vec<String>,
     is_public: bool,
+    is_hidden: bool,
 }
 
 /// The target of a path.
@@ -97,9 +98,10 @@ impl Source {
                 }
                 Item::Use(used) => {
                     let is_public = is_public(&used.vis);
+                    let is_hidden = is_hidden(&used.attrs);
                     import(&used.tree, &mut Vec::new(), &mut |name, path| {
                         if name != GLOB {
-                            module.imports.insert(name, Import { path, is_public });
+                            module.imports.insert(name, Import { path, is_public, is_hidden });
                         } else if is_public {
                             module.globs.push(path);
                         }
@@ -139,6 +141,17 @@ impl Source {
         foreign.map(|(name, path)| (name, path.join("::"))).collect()
     }
 
+    /// Returns the names in a module that have `#[doc(hidden)]`.
+    pub(super) fn hidden_names(&self, module: &[String]) -> impl Iterator<Item = String> {
+        let imports = self.modules.get(module).into_iter().flat_map(|module| &module.imports);
+        let imported = imports.filter(|(_, it)| it.is_hidden).map(|(name, _)| name.clone());
+        let items = self.items(module).iter().filter(|item| is_hidden(attributes(item)));
+        imported.chain(items.filter_map(|item| match item {
+            Item::Mod(child) => Some(child.ident.to_string()),
+            _ => item_name(item),
+        }))
+    }
+
     /// Returns all `impl` blocks, each with its module.
     pub(super) fn impls(&self) -> impl Iterator<Item = (&[String], &ItemImpl)> {
         self.modules.iter().flat_map(|(path, module)| {
@@ -173,6 +186,10 @@ impl Source {
             return self.resolve(&child, rest);
         }
         let import = self.modules.get(module).and_then(|module| module.imports.get(name));
+        // `use name::name` names another crate, and `use name` a macro.
+        if import.is_some_and(|import| import.path.first().is_some_and(|first| first == name)) {
+            return Target::Elsewhere;
+        }
         match import.map(|import| self.resolve(module, &import.path)) {
             Some(Target::Module(path)) => self.resolve(&path, rest),
             Some(target) if rest.is_empty() => target,
@@ -222,15 +239,22 @@ pub(super) fn is_public(visibility: &Visibility) -> bool {
     matches!(visibility, Visibility::Public(_))
 }
 
-fn is_test(attributes: &[Attribute]) -> bool {
-    let is_test = |attribute: &Attribute| {
-        attribute.path().is_ident("cfg")
-            && attribute.parse_args::<syn::Path>().is_ok_and(|path| path.is_ident("test"))
-    };
-    attributes.iter().any(is_test)
+pub(super) fn is_hidden(attributes: &[Attribute]) -> bool {
+    has_attribute(attributes, "doc", "hidden")
 }
 
-fn attributes(item: &Item) -> &[Attribute] {
+fn is_test(attributes: &[Attribute]) -> bool {
+    has_attribute(attributes, "cfg", "test")
+}
+
+fn has_attribute(attributes: &[Attribute], name: &str, argument: &str) -> bool {
+    attributes.iter().any(|attribute| {
+        attribute.path().is_ident(name)
+            && attribute.parse_args::<syn::Path>().is_ok_and(|path| path.is_ident(argument))
+    })
+}
+
+pub(super) fn attributes(item: &Item) -> &[Attribute] {
     match item {
         Item::Const(item) => &item.attrs,
         Item::Enum(item) => &item.attrs,
