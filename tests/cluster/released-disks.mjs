@@ -59,7 +59,8 @@ export function releasedDisks(release, port, nodeOptions = []) {
   });
 
   async function ask(user, path, { headers, ...options } = {}) {
-    const all = { authorization: `Bearer ${keyOf(user)}`, "content-type": "application/json", ...headers };
+    const login = user && { authorization: `Bearer ${keyOf(user)}` };
+    const all = { ...login, "content-type": "application/json", ...headers };
     const answer = await fetch(nodeUrl + path, { ...options, headers: all });
     const body = await answer.text();
     return [answer.status, body && parsed(body)];
@@ -72,11 +73,11 @@ export function releasedDisks(release, port, nodeOptions = []) {
     return ask(user, `/commands/${type}?stream=${stream}`, options);
   }
 
-  async function withNode(options, use) {
+  async function withNode(options, use, variables = {}) {
     const address = `127.0.0.1:${await freePort()}`;
     const rights = ["--access", "access.toml", "--allow-webhook", `127.0.0.1:${port}`];
     const command = [process.env.EVERVIEW, "serve", "--listen", address, ...rights, ...nodeOptions, ...options];
-    const node = new Machine(command, /everview: http:/, { cwd: folder });
+    const node = new Machine(command, /everview: http:/, { cwd: folder, env: { ...process.env, ...variables } });
     nodeUrl = `http://${address}`;
     await node.start();
     try {

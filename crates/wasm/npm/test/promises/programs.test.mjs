@@ -65,14 +65,21 @@ function compile(compiler, files, settings) {
   run([compiler]);
 }
 
+const isOfStarter = (file) => file.startsWith("starter/");
 const allFiles = programs.map(({ file }) => file);
+const nodeFiles = allFiles.filter((file) => !isOfStarter(file));
+
+test("the programs that extend the React starter compile with its settings for bundlers", () => {
+  const settings = { strict: true, module: "preserve", types: ["node", "vite/client"] };
+  compile(ofPackage("typescript/bin/tsc"), allFiles.filter(isOfStarter), settings);
+});
 
 // The second is the one that the template installs.
 for (const compiler of [own("typescript-oldest"), ofPackage("typescript"), own("typescript-newest")]) {
   const { version } = JSON.parse(readFileSync(join(compiler, "package.json")));
 
   test(`the programs and forms compile with TypeScript ${version}`, () => {
-    const typed = allFiles.filter((file) => !file.endsWith(".js"));
+    const typed = nodeFiles.filter((file) => !file.endsWith(".js"));
     compile(join(compiler, "bin/tsc"), ["forms.ts", "waiting.ts", ...typed], { strict: true });
   });
 
@@ -80,7 +87,7 @@ for (const compiler of [own("typescript-oldest"), ofPackage("typescript"), own("
   const tier = compiler === own("typescript-oldest") ? full : {};
 
   test(`the programs compile with TypeScript ${version} without \`strict\`, also those in JavaScript`, tier, () => {
-    compile(join(compiler, "bin/tsc"), allFiles, { strict: false, checkJs: true });
+    compile(join(compiler, "bin/tsc"), nodeFiles, { strict: false, checkJs: true });
   });
 }
 
