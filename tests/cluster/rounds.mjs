@@ -28,9 +28,9 @@ export class Clients {
   #commands = 0;
   #direction = 1;
 
-  async start(cluster) {
+  async start(cluster, open = connect) {
     this.cluster = cluster;
-    const one = (_, index) => connect(cluster.nodes[index % cluster.nodes.length].url);
+    const one = (_, index) => open(cluster.nodes[index % cluster.nodes.length].url);
     this.followers = await Promise.all(Array.from({ length: 10 }, one));
     return this;
   }
