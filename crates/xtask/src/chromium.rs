@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 
 use crate::programs::Origin::Browser;
-use crate::programs::{Program, SESSION_BUS};
+use crate::programs::Program;
 use crate::shell;
 
 /// The headless shell comes first: the whole browser builds a window for each test.
@@ -26,12 +26,11 @@ pub(crate) const CHROMIUM: Program = Program {
     find_installed: |file| {
         find().filter(|it| !it.ends_with(NAMES[0]) || shell::find(file).is_some())
     },
-    origins: &[Browser(&["chromium", "chromium-headless-shell", SESSION_BUS])],
+    origins: &[Browser(&["chromium", "chromium-headless-shell"])],
 };
 
 /// Debian's package brings the whole browser, which the driver needs.
-pub(crate) const DRIVER: Program =
-    Program::new("chromedriver", &[Browser(&["chromium-driver", SESSION_BUS])]);
+pub(crate) const DRIVER: Program = Program::new("chromedriver", &[Browser(&["chromium-driver"])]);
 
 /// Returns the path of Chromium.
 pub(crate) fn browser() -> Result<PathBuf> {

@@ -39,14 +39,10 @@ pub(crate) const NGINX: Program = Program::new("nginx", &[Unpacked("nginx")]);
 pub(crate) const PGREP: Program = Program::new("pgrep", &[Installed(&["procps"])]);
 pub(crate) const FAKETIME: Program = Program::new("faketime", &[Installed(&["faketime"])]);
 pub(crate) const OPENSSL: Program = Program::new("openssl", &[Installed(&["openssl"])]);
-pub(crate) const FIREFOX: Program =
-    Program::new("firefox-esr", &[Browser(&["firefox-esr", SESSION_BUS])]);
+pub(crate) const FIREFOX: Program = Program::new("firefox-esr", &[Browser(&["firefox-esr"])]);
 pub(crate) const WEBKIT: Program =
-    Program::new("WebKitWebDriver", &[Installed(&["webkit2gtk-driver", SESSION_BUS])]);
+    Program::new("WebKitWebDriver", &[Installed(&["webkit2gtk-driver", "dbus-x11"])]);
 pub(crate) const XVFB: Program = Program::new("xvfb-run", &[Installed(&["xvfb", "xauth"])]);
-
-/// Browsers depend on a session bus. The one that apt would choose brings systemd and its services.
-pub(crate) const SESSION_BUS: &str = "dbus-x11";
 
 /// A program, and the ways to get it.
 #[derive(Debug, Clone, Copy)]

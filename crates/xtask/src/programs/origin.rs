@@ -45,7 +45,7 @@ impl Origin {
             Self::Conda { package, version } => {
                 packages::from_conda(&tool::private_root(), package, version)
             }
-            Self::Installed(packages) | Self::Browser(packages) => system::install(packages),
+            Self::Installed(_) | Self::Browser(_) => system::install(&self.system_packages()),
         }
     }
 
@@ -63,10 +63,14 @@ impl Origin {
     }
 
     /// Returns the packages that it installs into the system.
-    pub(crate) const fn system_packages(self) -> &'static [&'static str] {
+    pub(crate) fn system_packages(self) -> Vec<&'static str> {
         match self {
-            Self::Installed(packages) | Self::Browser(packages) => packages,
-            Self::Unpacked(_) | Self::Unstable { .. } | Self::Conda { .. } => &[],
+            // A browser depends on a session bus. The one that apt would choose brings systemd.
+            Self::Browser(packages) if shell::find("dbus-daemon").is_none() => {
+                [packages, &["dbus-x11"]].concat()
+            }
+            Self::Installed(packages) | Self::Browser(packages) => packages.to_vec(),
+            Self::Unpacked(_) | Self::Unstable { .. } | Self::Conda { .. } => Vec::new(),
         }
     }
 

@@ -32,7 +32,7 @@ pub(super) fn begin(steps: &[&Step], gate: &Gate) -> Result<Vec<Program>> {
         "--require-programs allows no test to be skipped for a missing program"
     );
     let origins = needs.iter().filter_map(|need| need.origin);
-    let packages: BTreeSet<_> = origins.flat_map(Origin::system_packages).copied().collect();
+    let packages: BTreeSet<_> = origins.flat_map(Origin::system_packages).collect();
     if !packages.is_empty() && !system::is_root() {
         eprintln!("If you decline, the tests that need an installation are skipped.");
         match system::install(&Vec::from_iter(packages)) {
