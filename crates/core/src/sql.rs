@@ -28,6 +28,7 @@ mod error;
 mod eval;
 pub(crate) mod outline;
 mod parser;
+mod state_index;
 
 pub(crate) use ast::aggregate::{
     ListAggregate, ListForm, Percentile, PercentileChoice, VarianceKind,
@@ -57,6 +58,7 @@ pub use parser::rollup::{Rollup, RollupColumn, RollupKind};
 pub(crate) use parser::select::{parse_select, parse_select_over};
 pub(crate) use parser::source::changed_view;
 pub(crate) use parser::terms::parse_order;
+pub(crate) use state_index::{STATE_INDEX, has_state_index, known_columns};
 
 #[cfg(test)]
 mod tests;

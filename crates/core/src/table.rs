@@ -133,6 +133,7 @@ pub(crate) struct TableState {
     cells: PagedRows<Cell>,
     len: usize,
     digest: Option<Digest>,
+    digest_width: usize,
     /// The number of changes in the history that it includes.
     pub(crate) applied: usize,
 }
@@ -158,9 +159,9 @@ impl TableState {
         self.digest.get_or_insert_with(|| match other {
             Some(Self { cells: before, digest: Some(known), .. }) => {
                 let mut rows = cells.unshared(before).map(|row| (before.get(row), cells.get(row)));
-                digest::changed(*known, &mut rows, dictionary)
+                digest::changed(*known, &mut rows, self.digest_width, dictionary)
             }
-            _ => digest::of(cells, dictionary),
+            _ => digest::of(cells, self.digest_width, dictionary),
         });
     }
 }
@@ -205,6 +206,7 @@ impl Table {
     pub(crate) fn new(columns: Vec<String>, key_width: usize) -> Self {
         Self {
             cells: PagedRows::new(columns.len() + 1),
+            digest: RowsDigest::new(&columns).into(),
             columns: columns.into(),
             key_width,
             slots: KeySlots::default(),
@@ -215,7 +217,6 @@ impl Table {
             is_touched: PagedList::default(),
             len: 0,
             order: KeyOrder::default(),
-            digest: RefCell::default(),
             blocked: BlockedKeys::default(),
             quarantine_effects: QuarantineEffects::default(),
             retention: None,
@@ -352,7 +353,8 @@ impl Table {
         debug_assert!(self.touched.slots.is_empty(), "the table is settled");
         let cells = self.cells.clone();
         let digest = self.digest.borrow_mut().kept(&cells, dictionary);
-        TableState { cells, len: self.len, digest, applied: self.history.applied() }
+        let digest_width = self.digest.borrow().width;
+        TableState { cells, len: self.len, digest, digest_width, applied: self.history.applied() }
     }
 
     /// Goes back to an earlier state. It is settled at once, unless its changes are needed.
@@ -513,7 +515,7 @@ impl Table {
         debug_assert!(self.touched.slots.is_empty(), "the table is settled");
         let mut known = self.digest.borrow_mut();
         known.kept(&self.cells, dictionary).unwrap_or_else(|| {
-            let digest = digest::of(&self.cells, dictionary);
+            let digest = digest::of(&self.cells, known.width, dictionary);
             known.set(Some(digest));
             digest
         })

@@ -145,6 +145,14 @@ impl<'a> Context<'a> {
         Some(self.row(view, &key?).into_iter().collect())
     }
 
+    /// Adds a hint to the error that the command gets if a row cannot be read.
+    #[doc(hidden)]
+    pub fn set_read_hint(&self, hint: String) {
+        if let Some(row_reads) = self.row_reads() {
+            row_reads.hint.get_or_init(|| hint);
+        }
+    }
+
     /// Returns the type and data that upcasters give an event, or none if no upcaster applies.
     ///
     /// # Errors

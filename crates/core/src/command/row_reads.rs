@@ -18,6 +18,8 @@ pub(super) struct RowReads {
     pub(super) has_read: Cell<bool>,
     /// The first reason why a row could not be read.
     pub(super) failure: OnceCell<String>,
+    /// The likely cause of that failure, as the decider knows it.
+    pub(super) hint: OnceCell<String>,
     pub(super) is_off_thread: AtomicBool,
 }
 
@@ -42,6 +44,10 @@ impl RowReads {
     /// Returns the reason why a read has failed. A decision that follows must not count.
     pub(super) fn failure(&self) -> Option<String> {
         let off_thread = || self.is_off_thread.load(Ordering::Relaxed).then(|| OTHER_THREAD.into());
-        self.failure.get().cloned().or_else(off_thread)
+        let with_hint = |failure: &String| match self.hint.get() {
+            Some(hint) => [failure.as_str(), hint].join("; "),
+            None => failure.clone(),
+        };
+        self.failure.get().map(with_hint).or_else(off_thread)
     }
 }

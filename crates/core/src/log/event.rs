@@ -117,6 +117,12 @@ impl Event<'_> {
         Json::from_checked(&self.raw).get(USER_ATTRIBUTE)?.as_str()
     }
 
+    /// Returns the original record, without checking its JSON again.
+    #[doc(hidden)]
+    pub fn record(&self) -> Json<'_> {
+        Json::from_checked(&self.raw)
+    }
+
     /// Returns the event without its position, to be appended to another log.
     pub fn to_new(&self) -> NewEvent {
         NewEvent {

@@ -4,7 +4,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::{ReadError, Selection};
-use crate::sql::{SourceKind, has_subquery, operations, parse_select, quote_name, sql_enclosed};
+use crate::sql::{
+    STATE_INDEX, SourceKind, has_state_index, has_subquery, operations, parse_select, quote_name,
+    sql_enclosed,
+};
 use crate::{SqlError, dataflow};
 
 /// The name under which such a condition reads the `SELECT` of its selection.
@@ -41,20 +44,30 @@ impl Selection {
 
     /// Returns the `SELECT` that computes a condition with a subquery.
     pub(crate) fn subquery_select(&self) -> Option<String> {
-        let condition = self.subquery_condition.as_ref()?;
-        Some(self.subquery_prefix() + condition)
+        self.subquery_select_over(&[])
     }
 
-    fn subquery_prefix(&self) -> String {
-        ["SELECT * FROM ", &quote_name(self.filtered_name()), " WHERE "].concat()
+    /// Returns that `SELECT` for a view with these columns. Unlike `*` alone, it passes on the index of a state.
+    pub(crate) fn subquery_select_over(&self, columns: &[String]) -> Option<String> {
+        let condition = self.subquery_condition.as_ref()?;
+        Some(self.subquery_prefix(columns) + condition)
+    }
+
+    fn subquery_prefix(&self, columns: &[String]) -> String {
+        let view = quote_name(self.filtered_name());
+        let mut items = String::from("*");
+        if has_state_index(columns) {
+            items += &[", ", &view, ".", &quote_name(STATE_INDEX)].concat();
+        }
+        ["SELECT ", &items, " FROM ", &view, " WHERE "].concat()
     }
 
     /// Moves an error of that `SELECT` to its place in the condition.
-    pub(crate) fn place_in_condition(&self, error: ReadError) -> ReadError {
+    pub(crate) fn place_in_condition(&self, error: ReadError, columns: &[String]) -> ReadError {
         let ReadError::Sql { problem: SqlError { offset, problem }, .. } = error else {
             return error;
         };
-        let offset = offset.saturating_sub(self.subquery_prefix().len() + "(".len());
+        let offset = offset.saturating_sub(self.subquery_prefix(columns).len() + "(".len());
         ReadError::Sql { place: "where", problem: SqlError { offset, problem } }
     }
 

@@ -1,15 +1,19 @@
 //! The digest of a table's rows. It is brought up to date when it is read, so events do not wait for it.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::{ChangedRows, Slot, Table, is_bulk, present};
 use crate::Digest;
 use crate::collections::paged::{PagedList, PagedRows};
+use crate::sql::has_state_index;
 use crate::value::cell::{Cell, Dictionary};
 
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(super) struct RowsDigest {
+    /// The number of leading columns that are hashed.
+    pub(super) width: usize,
     /// The digest at an earlier settling, unless it is quicker to begin anew.
     known: Option<Digest>,
     /// The rows that changed since, as they were then.
@@ -18,6 +22,11 @@ pub(super) struct RowsDigest {
 }
 
 impl RowsDigest {
+    pub(super) fn new(columns: &[String]) -> Self {
+        let width = columns.len() - usize::from(has_state_index(columns));
+        Self { width, known: None, since: ChangedRows::default(), is_noted: PagedList::default() }
+    }
+
     /// Replaces the digest, because the table has other rows now.
     pub(super) fn set(&mut self, digest: Option<Digest>) {
         self.since.forget(&mut self.is_noted);
@@ -43,8 +52,12 @@ impl RowsDigest {
         dictionary: &Dictionary,
     ) -> Option<Digest> {
         let change = |(slot, before)| (Some(before), cells.get(slot as usize));
-        let digest =
-            changed(self.known?, &mut self.since.iter(cells.width()).map(change), dictionary);
+        let digest = changed(
+            self.known?,
+            &mut self.since.iter(cells.width()).map(change),
+            self.width,
+            dictionary,
+        );
         self.set(Some(digest));
         self.known
     }
@@ -68,13 +81,14 @@ impl Table {
         slots: Range<Slot>,
         dictionary: &Dictionary,
     ) -> Digest {
-        changed(digest, &mut slots.map(|slot| (None, self.cells.get(slot as usize))), dictionary)
+        let mut rows = slots.map(|slot| (None, self.cells.get(slot as usize)));
+        changed(digest, &mut rows, self.digest.borrow().width, dictionary)
     }
 }
 
 /// Returns the digest of all rows.
-pub(super) fn of(cells: &PagedRows<Cell>, dictionary: &Dictionary) -> Digest {
-    changed(Digest::default(), &mut cells.rows().map(|row| (None, Some(row))), dictionary)
+pub(super) fn of(cells: &PagedRows<Cell>, width: usize, dictionary: &Dictionary) -> Digest {
+    changed(Digest::default(), &mut cells.rows().map(|row| (None, Some(row))), width, dictionary)
 }
 
 /// The cells of a row before and after, if its page exists.
@@ -84,12 +98,13 @@ type DigestChange<'a> = (Option<&'a [Cell]>, Option<&'a [Cell]>);
 pub(super) fn changed(
     digest: Digest,
     changes: &mut dyn Iterator<Item = DigestChange<'_>>,
+    width: usize,
     dictionary: &Dictionary,
 ) -> Digest {
     let mut buffer = Vec::new();
     let mut of = |row: Option<&[Cell]>| {
         row.and_then(present)
-            .map_or_else(Digest::default, |row| of_row(row, dictionary, &mut buffer))
+            .map_or_else(Digest::default, |row| of_row(&row[..width], dictionary, &mut buffer))
     };
     let changes = changes.filter(|(before, after)| before != after);
     changes.fold(digest, |digest, (before, after)| digest.without(of(before)).with(of(after)))

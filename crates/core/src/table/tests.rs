@@ -27,7 +27,10 @@ fn digest_and_order_are_right_however_seldom_they_are_read() {
                 _ => {}
             }
             if rng.below(apart) == 0 {
-                assert_eq!(table.digest(&dictionary), digest::of(&table.cells, &dictionary));
+                assert_eq!(
+                    table.digest(&dictionary),
+                    digest::of(&table.cells, table.columns.len(), &dictionary)
+                );
                 let mut slots: Vec<_> = table.rows().map(|(slot, ..)| slot).collect();
                 slots.sort_by(|a, b| table.by_key(*a, *b, &dictionary));
                 assert!(table.ordered(&dictionary).eq(slots), "{apart} apart, step {step}");

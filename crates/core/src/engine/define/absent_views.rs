@@ -34,16 +34,24 @@ impl RustCode {
         absent.retain(|name| {
             definitions.view(name).is_none() && self.projectors.iter().all(|(own, _)| own != name)
         });
+        definitions.with_readers(absent)
+    }
+}
+
+impl Definitions {
+    /// Returns the names of some views, followed by those that read them directly or through others.
+    #[doc(hidden)]
+    pub fn with_readers(&self, mut names: Vec<String>) -> Vec<String> {
         let mut before = 0;
-        while before < absent.len() {
-            before = absent.len();
-            for (name, view) in &definitions.views {
-                if !absent.contains(name) && sources(view).iter().any(|it| absent.contains(it)) {
-                    absent.push(name.clone());
+        while before < names.len() {
+            before = names.len();
+            for (name, view) in &self.views {
+                if !names.contains(name) && sources(view).iter().any(|it| names.contains(it)) {
+                    names.push(name.clone());
                 }
             }
         }
-        absent
+        names
     }
 }
 

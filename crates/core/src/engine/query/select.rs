@@ -42,8 +42,10 @@ impl PrivateSelect {
         let mut own = Self { views: ViewSet::default(), sources: Vec::new(), first_bytes: None };
         own.views.budget.chosen =
             Some(selection.budget.unwrap_or(u64::MAX).min(engine.budget.bytes()));
-        let filtering = selection.subquery_select();
-        let in_condition = |error| selection.place_in_condition(error);
+        let filtered = engine.index(selection.filtered_name());
+        let columns = filtered.map(|view| &*engine.all[view].table.columns).unwrap_or_default();
+        let filtering = selection.subquery_select_over(columns);
+        let in_condition = |error| selection.place_in_condition(error, columns);
         if let Some(sql) = &selection.select {
             own.add_sources(sql, None, engine)?;
         }

@@ -8,6 +8,7 @@ use crate::dataflow::{CellOrigin, OriginRow};
 use crate::engine::{Engine, FoldStrategy, ViewSet, ViewState};
 use crate::log::EventText;
 use crate::projection::{EventScope, TracedCell};
+use crate::sql::known_columns;
 use crate::table::{Slot, Table};
 use crate::value::cell::Cell;
 use crate::{Epoch, Key, Log, Position, ReadError, Value};
@@ -276,7 +277,7 @@ impl ViewSet {
         let found = table.columns.iter().position(|known| known == column);
         let column = found.ok_or_else(|| WhyError::UnknownColumn {
             column: column.to_string(),
-            known: table.columns.join(", "),
+            known: known_columns(&table.columns),
         })?;
         let slot = table.find_values(key, &self.dictionary).filter(|it| table.row(*it).is_some());
         let slot = slot.ok_or_else(|| WhyError::NoRow { view: name.clone(), position })?;

@@ -11,6 +11,7 @@ use super::aggregate::{ListAggregate, Percentile, VarianceKind};
 use super::function::Function;
 use crate::Value;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
+use crate::sql::known_columns;
 
 /// An expression over leaves of type `L`.
 #[derive(Debug, Clone, PartialEq)]
@@ -202,7 +203,7 @@ impl SqlError {
             let construct = format!("a path into a column; write {column} ->> '${path}'");
             return Self::unsupported(construct, name.offset);
         }
-        let known = if known.is_empty() { "none".into() } else { known.join(", ") };
+        let known = known_columns(known);
         let problem = SqlProblem::UnknownColumn { name: name.to_string(), known };
         Self { offset: name.offset, problem }
     }
