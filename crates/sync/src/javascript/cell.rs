@@ -106,6 +106,7 @@ mod tests {
         for (value, json) in [
             (Value::Int(-5), "-5"),
             (decimal("524.96"), "524.96"),
+            (decimal("3.3000000000000003"), "3.3000000000000003"),
             (decimal("0.000000000000000001"), "1e-18"),
             (decimal("12345678901234567.8"), "\"12345678901234567.8\""),
             (decimal("-4503599627370.497"), "-4503599627370.497"),
@@ -125,7 +126,9 @@ mod tests {
         ) {
             let number = Decimal::new(i128::from(mantissa >> shift), scale).unwrap();
             if let Some(float) = exact_float(number) {
-                prop_assert_eq!(float.to_string(), number.to_string());
+                // Only with a precision does Rust break a tie between two spellings as JavaScript does.
+                let even = format!("{float:.*}", number.scale() as usize);
+                prop_assert!([float.to_string(), even].contains(&number.to_string()), "{number}");
             } else {
                 // A float has all numbers of 15 digits.
                 prop_assert!(10_u128.pow(15) <= number.mantissa().unsigned_abs(), "{number}");
