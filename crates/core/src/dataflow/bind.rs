@@ -91,17 +91,14 @@ pub(crate) fn bind(
         }
     }
     let columns = bound[0].columns.clone();
-    let mut enums = vec![None; columns.len()];
-    for (one, select) in bound.iter_mut().zip(&statement.selects) {
-        for (all, own) in enums.iter_mut().zip(&mut one.enums) {
-            *all = EnumLabels::common(all.take(), own.take(), select.offset)?;
-        }
-    }
+    let enums = common_enums(statement, &mut bound)?;
     let terms = if bound.len() == 1 {
         core::mem::take(&mut bound[0].terms)
     } else {
         column_terms(statement, &columns, &enums)?
     };
+    let uses_enum_order = bound.iter().any(|one| one.branch.uses_enum_order)
+        || terms.iter().any(|term| term.collation.is_some());
     let skipped = statement.skipped;
     let limit = statement.limit.map(|limit| limit.saturating_add(skipped));
     let top = |limit| TopK::new(Vec::new(), terms.clone(), limit);
@@ -132,6 +129,7 @@ pub(crate) fn bind(
             inputs,
             nesting,
             enums,
+            uses_enum_order,
             identity,
             result,
             errors,
@@ -141,6 +139,20 @@ pub(crate) fn bind(
         },
         columns,
     ))
+}
+
+/// Returns the labels of each column that is an enum in any branch.
+fn common_enums(
+    statement: &Statement,
+    bound: &mut [BoundSelect],
+) -> Result<Vec<Option<EnumLabels>>, SqlError> {
+    let mut enums = vec![None; bound[0].columns.len()];
+    for (one, select) in bound.iter_mut().zip(&statement.selects) {
+        for (all, own) in enums.iter_mut().zip(&mut one.enums) {
+            *all = EnumLabels::common(all.take(), own.take(), select.offset)?;
+        }
+    }
+    Ok(enums)
 }
 
 /// Sets what distinguishes the branches of a UNION ALL: the prefixes of their keys and the numbers
@@ -286,7 +298,6 @@ fn bind_select(
         },
     };
     let items = ResultItems::new(exprs, canonical_from, 0);
-    let prefix = Vec::new();
     let mut branch = SelectBranch {
         reads: Vec::new(),
         places: Vec::new(),
@@ -294,9 +305,10 @@ fn bind_select(
         plan,
         items,
         group_row: Vec::new(),
-        prefix,
+        prefix: Vec::new(),
         key_width,
         stage: 0,
+        uses_enum_order: names.uses_enum_order,
     };
     joins.finish(&mut branch, shapes);
     Ok(BoundSelect { branch, columns, nesting, enums, identity, qualify, window_fns, terms })
@@ -365,6 +377,7 @@ impl WideRowPlan<'_> {
         term: &SortTerm,
         terms: &mut Vec<TopKSortKey>,
     ) {
+        self.names.uses_enum_order |= labels.is_some();
         if term.nulls.is_some() {
             // `… IS NULL` is sorted by first: false comes before true.
             let column = self.column(Expr::IsNull(Box::new(expr.clone())));

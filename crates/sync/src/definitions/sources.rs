@@ -16,8 +16,19 @@ use super::DefinitionsError;
 use super::tree::{self, KnownFields, TreeNode, UnplacedError};
 use crate::wire::AUDIT_TYPE;
 
-pub(super) const TABLE: [&str; 10] =
-    ["key", "columns", "table", "indexes", "group", "public", "json", "enums", "stream", "where"];
+pub(super) const TABLE: [&str; 11] = [
+    "key",
+    "columns",
+    "table",
+    "indexes",
+    "group",
+    "public",
+    "json",
+    "enums",
+    "enum_fallback",
+    "stream",
+    "where",
+];
 const EVENTS: [&str; 6] = ["layout", "map", "columns", "order", "tenant", "table"];
 
 /// A table of the database.
@@ -38,6 +49,8 @@ pub struct SourceTable {
     pub condition: Option<String>,
     /// The columns that are enums, each with its labels in their order.
     pub enums: Vec<(String, Vec<String>)>,
+    /// Whether clients from before `enums` must be able to follow, if the table says so.
+    pub(super) enum_fallback: Option<bool>,
 }
 
 /// The places of an event's parts in a row.
@@ -208,6 +221,7 @@ fn read(file: &TreeNode<'_>) -> Result<Vec<SourceTable>, UnplacedError> {
                 layout,
                 condition,
                 enums,
+                enum_fallback: fields.get("enum_fallback").map(TreeNode::truth).transpose()?,
             });
         }
     }
@@ -228,7 +242,7 @@ fn enums(fields: KnownFields<'_, '_>) -> Result<Vec<(String, Vec<String>)>, Unpl
     Ok(all)
 }
 
-fn column_value(column: &str, enums: &[(String, Vec<String>)]) -> String {
+pub(super) fn column_value(column: &str, enums: &[(String, Vec<String>)]) -> String {
     let mut value = ["data.", &quote_name(column)].concat();
     let Some((_, labels)) = enums.iter().find(|(name, _)| name == column) else { return value };
     for label in labels {

@@ -10,7 +10,8 @@ use crate::dataflow::aggregate::AggregateStates;
 use crate::dataflow::{Operand, TopKSortKey};
 use crate::sql::{
     Aggregation, EnumLabels, Expr, Function, HIDDEN, JsonNesting, Leaf, MAX_COLUMNS, OF_EACH,
-    PathStep, QualifiedName, Select, SelectItem, SqlError, SqlProblem, too_many_columns,
+    PathStep, QualifiedName, STATE_INDEX, Select, SelectItem, SqlError, SqlProblem,
+    too_many_columns,
 };
 use crate::value::cell::Dictionary;
 
@@ -53,6 +54,8 @@ pub(super) struct SelectNames<'a> {
     pub(super) nesting: Vec<JsonNesting>,
     /// The order of the first source.
     pub(super) order: Option<&'a [TopKSortKey]>,
+    /// True once an expression sorts or compares by the order of an enum.
+    pub(super) uses_enum_order: bool,
 }
 
 impl<'a> SelectNames<'a> {
@@ -72,6 +75,7 @@ impl<'a> SelectNames<'a> {
             group,
             aggregates,
             stand_ins: Vec::new(),
+            uses_enum_order: false,
             nesting: Vec::new(),
             order: None,
         }
@@ -120,7 +124,9 @@ impl<'a> SelectNames<'a> {
                     for input in self.inputs.iter().filter(is_meant) {
                         for (column, name) in input.columns.iter().enumerate() {
                             if of.is_none() && input.merged.contains(&column)
-                                || (name == HIDDEN || name.starts_with(OF_EACH))
+                                || (name == HIDDEN
+                                    || name == STATE_INDEX
+                                    || name.starts_with(OF_EACH))
                                     && !select.is_numbering()
                             {
                                 continue;
@@ -231,7 +237,7 @@ impl<'a> SelectNames<'a> {
                 .iter()
                 .any(|other| find(other.columns, name).is_some_and(|column| other.is_plain(column)))
         };
-        let shared = input.columns.iter().filter(is_shared);
+        let shared = input.columns.iter().filter(|name| *name != STATE_INDEX).filter(is_shared);
         shared.map(|name| QualifiedName::of(vec![name.clone()], self.select.offset)).collect()
     }
 
@@ -365,6 +371,7 @@ impl<'a> SelectNames<'a> {
         let labels = argument.and_then(|entry| self.listed_labels(entry));
         let mut argument = argument.map(|argument| self.scalar(argument)).transpose()?;
         if let (Aggregation::List(list), Some(entry)) = (&mut aggregate, &mut argument) {
+            self.uses_enum_order |= list.is_distinct && labels.is_some();
             self.sort_by_default(list, entry, labels)?;
         }
         let keys = self.group.as_ref().map_or(0, Vec::len);
