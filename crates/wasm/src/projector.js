@@ -199,7 +199,7 @@ function written(value) {
       if (value === null || value === undefined) {
         return "null";
       }
-      throw new TypeError(`expected null, a boolean, a number, a bigint or a string, found ${typeof value}`);
+      throw new TypeError(`expected null, a boolean, a number, a bigint or a string, found ${typeof value}: for lists, objects and Dates, use \`projection\` of "everview/app"`);
   }
 }
 
@@ -257,7 +257,10 @@ export class Projector {
     if (definition === null || typeof definition !== "object") {
       throw new TypeError("expected a projector: an object with `key`, `columns` and handlers");
     }
-    const { key, columns, events, project, on } = definition;
+    if (definition["~reducer"]) throw new TypeError("expected a projector, found a `projection`, which only `Everview.open` takes");
+    const { key, columns, events, project, on, "~run": run } = definition;
+    this.keepsStates = run !== undefined;
+    if (run) this.run = (text, ends, numbers, find) => run({ text, ends: ends.slice(), numbers: numbers.slice() }, find, message);
     this.key = names(key, "key");
     this.columns = names(columns, "columns");
     if (this.key.length === 0) {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use everview_core::json::Json;
+use everview_core::json::{Json, quote};
 use everview_core::{BatchProjector, Event, ProjectError, Row, RowChange, Value};
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -79,6 +79,9 @@ extern "C" {
     #[wasm_bindgen(method, getter)]
     fn columns(this: &Handlers) -> Vec<String>;
 
+    #[wasm_bindgen(method, getter, js_name = keepsStates)]
+    fn keeps_states(this: &Handlers) -> bool;
+
     #[wasm_bindgen(method)]
     fn reads(this: &Handlers, event_type: &str) -> bool;
 
@@ -132,8 +135,19 @@ impl BatchProjector for Projector {
         events: &[Event<'_>],
         row: &dyn Fn(&[Value]) -> Option<Row>,
     ) -> Vec<Result<Vec<RowChange>, ProjectError>> {
-        let batch = EncodedBatch::of(events);
-        let find = |key: String| Some(written(&row(&values(Json::parse(&key).ok()?)?)?));
+        let keeps_states = self.handlers.keeps_states();
+        let mut batch = EncodedBatch::default();
+        for event in events {
+            batch.add_event(event);
+            if keeps_states {
+                batch.add(&extension_attributes(event));
+            }
+        }
+        let find = |key: String| {
+            let row = row(&values(Json::parse(&key).ok()?)?)?;
+            // A projection needs only the index of its state.
+            Some(if keeps_states { row.last()?.to_string() } else { written(&row) })
+        };
         match self.handlers.run(&batch.text, &batch.ends, &batch.numbers, &find) {
             Ok(results) => read(&results),
             Err(error) => vec![refused(&format!("{error:?}"))],
@@ -154,19 +168,14 @@ struct EncodedBatch {
 
 impl EncodedBatch {
     #[expect(clippy::cast_precision_loss, reason = "positions are far below 2^53")]
-    fn of(events: &[Event<'_>]) -> Self {
-        let mut batch = Self::default();
-        for event in events {
-            let time = event.time.map(|time| time.to_string()).unwrap_or_default();
-            let texts =
-                [&event.id, event.source, event.event_type, event.subject, &time, &event.data];
-            for text in texts {
-                batch.add(text);
-            }
-            let numbers = [event.position.get(), event.epoch.get(), event.version];
-            batch.numbers.extend(numbers.map(|number| number as f64));
+    fn add_event(&mut self, event: &Event<'_>) {
+        let time = event.time.map(|time| time.to_string()).unwrap_or_default();
+        let texts = [&event.id, event.source, event.event_type, event.subject, &time, &event.data];
+        for text in texts {
+            self.add(text);
         }
-        batch
+        let numbers = [event.position.get(), event.epoch.get(), event.version];
+        self.numbers.extend(numbers.map(|number| number as f64));
     }
 
     fn add(&mut self, text: &str) {
@@ -175,6 +184,20 @@ impl EncodedBatch {
         self.end += u32::try_from(units).unwrap_or(u32::MAX);
         self.ends.push(self.end);
     }
+}
+
+/// Returns the members of an event's record that a batch has no field for, as JSON without its braces.
+fn extension_attributes(event: &Event<'_>) -> String {
+    let mut out = String::new();
+    for (name, value) in event.record().members() {
+        if !matches!(&*name, "specversion" | "id" | "source" | "type" | "subject" | "time" | "data")
+        {
+            out.push_str(if out.is_empty() { "" } else { "," });
+            quote(&name, &mut out);
+            out.extend([":", value.text()]);
+        }
+    }
+    out
 }
 
 /// Returns a row as JSON. An integer that JavaScript would round is inside an object.

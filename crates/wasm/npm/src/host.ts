@@ -6,7 +6,7 @@ import type { BackendRequest, BackendResponse, BackendSettings } from "./host/ba
 import { BackendProxy } from "./host/backend-proxy.js";
 import { ConnectionLimit } from "./host/connection-limit.js";
 import type { Definitions } from "./definitions.js";
-import { appNotices, findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted } from "./everview_bg.js";
+import { appNotices, findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted, viewExceptions } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
 import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome, ReadOptions } from "./exports.js";
 import type { FollowingEngine } from "./host/following-engine.js";
@@ -335,7 +335,8 @@ export class Host {
     const unread = types.map((type) => `no view reads events of the type \`${type}\``);
     const notices = appNotices(this.#engine, this.#definitions.hasEventSchemas ?? false);
     notices.push(...(this.#node?.__connection.notices() ?? []));
-    return [...ruleExceptions(this.#engine), ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
+    const thrown = this.#definitions.projectors.flatMap(([name]) => viewExceptions(this.#engine, name));
+    return [...ruleExceptions(this.#engine), ...thrown, ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */

@@ -165,7 +165,8 @@ fn values_that_a_row_cannot_hold_refuse_their_event() {
         ("'\\ud800'", "RangeError: a text with half of a surrogate pair is no Unicode"),
         (
             "[1]",
-            "TypeError: expected null, a boolean, a number, a bigint or a string, found object",
+            "TypeError: expected null, a boolean, a number, a bigint or a string, found object: \
+             for lists, objects and Dates, use `projection` of \"everview/app\"",
         ),
     ] {
         let source = format!(
