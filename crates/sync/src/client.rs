@@ -15,7 +15,7 @@
 //! client then loads the log up to that position: from its start, from stored events or from a
 //! snapshot. While it follows, it compares its rows with the digests in heartbeats, and reloads the
 //! log if a difference lasts; a projector's view is reported as outdated instead. [`TRANSITIONS`]
-//! lists these phases.
+//! lists these phases. [`Client::of_backend`] follows an application's own backend instead of a node.
 //!
 //! # Invariants
 //!
@@ -33,7 +33,9 @@
 //!   upcaster needs.
 
 mod agreement;
+mod backend;
 mod backoff;
+mod command_keys;
 mod command_queue;
 mod digests;
 mod final_response;
@@ -61,6 +63,8 @@ use everview_core::{Engine, Position, Timestamp};
 
 use crate::wire::{Link, Mirror, MirrorError, Mirrored};
 use agreement::ViewAgreement;
+use backend::BackendState;
+pub use backend::{BackendCall, BackendInput, EventPage, PageError, PulledEvent, PushOutcome};
 use backoff::Timeouts;
 use command_queue::CommandQueue;
 use following::EventSubscription;
@@ -92,7 +96,7 @@ const STALE_MS: i64 = 2_000;
 /// The number of events by which a client that follows may lag before it counts as catching up.
 const CATCH_UP_LAG: u64 = 1_000;
 
-/// A client of a cluster, of a single node, or of any source of server-sent events.
+/// A client of a cluster, of a single node, of a backend, or of any source of server-sent events.
 ///
 /// After each [`Client::step`], the driver calls [`Client::apply`] while there is news, then
 /// [`Client::compare`], and carries out every [`Client::next_output`].
@@ -141,6 +145,7 @@ pub struct Client {
     queue: CommandQueue,
     keeping: KeepState,
     snapshot: SnapshotState,
+    backend: BackendState,
     /// The reason why no events come.
     problem: Option<String>,
     outputs: VecDeque<ClientOutput>,
@@ -149,11 +154,19 @@ pub struct Client {
 impl Client {
     /// Creates a client. `seed` is for the jitter of backoffs, and `now` is the time of a monotonic clock.
     pub fn new(target: Target, seed: u64, now: Timestamp) -> Self {
+        if target.may_be_other && target.addresses.len() == 1 {
+            return Self::in_phase(Phase::Probing, target, seed, now);
+        }
+        let mut client = Self::in_phase(Phase::Finding, target, seed, now);
+        client.read_urls(false);
+        client
+    }
+
+    fn in_phase(phase: Phase, target: Target, seed: u64, now: Timestamp) -> Self {
         let now = now.millis();
-        let is_unknown = target.may_be_other && target.addresses.len() == 1;
-        let mut client = Self {
+        Self {
             target,
-            phase: if is_unknown { Phase::Probing } else { Phase::Finding },
+            phase,
             now,
             until: now,
             received_at: now,
@@ -175,13 +188,10 @@ impl Client {
             queue: CommandQueue::default(),
             keeping: KeepState::default(),
             snapshot: SnapshotState::default(),
+            backend: BackendState::default(),
             problem: None,
             outputs: VecDeque::new(),
-        };
-        if !is_unknown {
-            client.read_urls(false);
         }
-        client
     }
 
     /// Keeps trying to reach the server however long that takes, unless it refuses.
@@ -214,6 +224,9 @@ impl Client {
             ClientInput::Close { problem } => self.close(problem.map(Into::into)),
         }
         self.expire();
+        if self.has_backend() {
+            return self.call_backend();
+        }
         if self.resubscription.pace == FeedPace::Away {
             return;
         }
@@ -241,13 +254,17 @@ impl Client {
 
     /// Returns true if there are changes to apply to the engine.
     pub fn has_news(&self) -> bool {
-        self.mirror.as_ref().is_some_and(Mirror::has_news) || self.snapshot.has_arrived()
+        self.mirror.as_ref().is_some_and(Mirror::has_news)
+            || self.snapshot.has_arrived()
+            || self.has_pulled_events()
     }
 
     /// Returns true if these changes only append to the log, so that the views need not be settled for them.
     #[doc(hidden)]
     pub fn only_appends(&self) -> bool {
-        self.mirror.as_ref().is_some_and(Mirror::has_only_blocks) && !self.snapshot.has_arrived()
+        self.mirror.as_ref().is_some_and(Mirror::has_only_blocks)
+            && !self.snapshot.has_arrived()
+            && !self.has_pulled_events()
     }
 
     /// Applies them, as [`Mirror::apply`] does.
@@ -269,6 +286,7 @@ impl Client {
         if self.snapshot.has_arrived() {
             mirrored.has_events = self.restore(engine);
         }
+        mirrored.has_events |= self.apply_pulled(engine)?;
         self.check_regions();
         Ok(mirrored)
     }
@@ -283,6 +301,7 @@ impl Client {
         let is_followed = self.is_followed() || self.resubscription.is_under_way;
         match self.phase {
             Phase::Closed => Status::Closed,
+            Phase::Following if self.has_backend() => self.backend_status(),
             // Other servers need not send heartbeats.
             Phase::Listening if self.is_streaming() => Status::Live,
             Phase::Following if is_followed && self.now - self.received_at > STALE_MS => {
@@ -377,7 +396,11 @@ impl Client {
         self.timeouts.forget_misses();
         self.wake_handshake();
         if self.mirror.is_some() && self.phase != Phase::Closed {
-            self.wake_subscription();
+            if self.has_backend() {
+                self.wake_backend();
+            } else {
+                self.wake_subscription();
+            }
             self.retry_commands_now();
         }
     }

@@ -4,8 +4,8 @@ use std::mem::take;
 
 use everview_core::{Digest, Position, Timestamp};
 use everview_sync::client::{
-    AnswerHead, CachedTables, Client, ClientInput, ClientOutput, CommandStage, FeedPace, Identity,
-    Predictions, Status, Target,
+    AnswerHead, BackendCall, BackendInput, CachedTables, Client, ClientInput, ClientOutput,
+    CommandStage, EventPage, FeedPace, Identity, Predictions, PushOutcome, Status, Target,
 };
 use everview_sync::definitions;
 use everview_sync::javascript::{Command, Outcome, moment};
@@ -46,15 +46,23 @@ pub struct Follower {
 #[wasm_bindgen]
 impl Follower {
     /// Sets what is followed. `options` has `hasViews`, `messages`, `start`, and the text of the definitions as `app`.
+    /// With `isBackend` it has only `pollMs`, and the address is the name of the backend.
     pub fn begin(&mut self, addresses: Vec<String>, options: &JsValue, now: f64) {
         let option = |name: &str| Reflect::get(options, &name.into()).unwrap_or_default();
+        let seed = Math::random().to_bits();
+        if option("isBackend").is_truthy() {
+            let poll_ms = option("pollMs").as_f64().map(argument::count);
+            let poll_ms = poll_ms.map(|it| it.try_into().unwrap_or(u32::MAX));
+            self.client = Client::of_backend(&addresses.concat(), poll_ms, seed, moment(now));
+            return;
+        }
         let mut target = Target::nodes(addresses);
         target.starts_from_snapshot = option("start") == "snapshot";
         target.has_views = option("hasViews").is_truthy();
         target.may_be_other = option("messages").is_truthy();
         target.app = option("app").as_string().map(|text| Digest::of(text.as_bytes()).to_string());
         self.has_views = target.has_views;
-        self.client = Client::new(target, Math::random().to_bits(), moment(now));
+        self.client = Client::new(target, seed, moment(now));
     }
 
     /// Lets a client that has just begun keep, and go on from a kept head and its events if there are some, maybe with
@@ -76,7 +84,7 @@ impl Follower {
         let blocks = &mut blocks.inspect(|block| bytes += block.len());
         let tables = tables.as_ref().map(|bytes| CachedTables { bytes, blocks: covered_blocks });
         let mut is_resumed = self.client.resume_head(&head)
-            && self.client.next_output().is_some_and(|it| self.carry_out(engine, it).is_ok());
+            && self.client.next_output().is_none_or(|it| self.carry_out(engine, it).is_ok());
         engine.change(&mut |engine| {
             is_resumed = is_resumed && self.client.resume_blocks(engine, &head, blocks, tables);
         });
@@ -138,7 +146,12 @@ impl Follower {
         let command = &mut None;
         let status = count.and_then(|it| it.try_into().ok()).unwrap_or_default();
         let head = AnswerHead { status, headers: text.unwrap_or("") };
-        let input = match &*input.get(0).as_string().unwrap_or_default() {
+        let kind = input.get(0).as_string().unwrap_or_default();
+        if let Some(input) = backend_input(&kind, request, text) {
+            self.client.step_backend(now, input);
+            return Ok(self.report(engine, now, text.map_or(0, str::len)));
+        }
+        let input = match &*kind {
             "wake" => ClientInput::Wake,
             "renew" => ClientInput::Renew,
             "stream" => ClientInput::Pace(FeedPace::Stream),
@@ -151,9 +164,10 @@ impl Follower {
             "end" => ClientInput::End { request, error: text },
             "resume" => ClientInput::Resume { id: text, retry_ms: count },
             "sync" => {
-                // Such a node answers when it has all that its database had, so no event comes later.
-                let has_source = self.client.is_source_current().is_some();
-                let stage = if has_source { CommandStage::Done } else { CommandStage::Overdue };
+                // A backend, or a node with a source, responds with all that its database had, so no event comes later.
+                let is_final =
+                    self.client.has_backend() || self.client.is_source_current().is_some();
+                let stage = if is_final { CommandStage::Done } else { CommandStage::Overdue };
                 self.keys.push((request, text.unwrap_or("").into(), stage));
                 ClientInput::Send { ticket: request, command: None }
             }
@@ -162,15 +176,8 @@ impl Follower {
                 ClientInput::Tick
             }
             "send" => {
-                self.load_past(engine, usize::MAX);
                 let command = command.insert(argument::read(&value, Command::from_json)?);
-                let key = command.idempotency_key.clone().unwrap_or_default();
-                self.keys.push((request, key, CommandStage::Done));
-                let shown = (command.clone(), text.map(Into::into));
-                let date = moment(Date::now());
-                engine.predict(|all, ahead| all.show(ahead, shown, CommandStage::Queued, date));
-                self.changes += u32::from(engine.head() > engine.confirmed());
-                ClientInput::Send { ticket: request, command: Some(command) }
+                self.show(engine, request, command, text)
             }
             "written" => ClientInput::Written { ticket: request },
             "cancel" => ClientInput::Cancel { ticket: self.finish(engine, request) },
@@ -183,7 +190,7 @@ impl Follower {
 
     /// Carries out all that follows from a step in which so many bytes have come.
     fn report(&mut self, engine: &mut Engine, now: Timestamp, bytes: usize) -> Array {
-        let report = Array::of1(&JsValue::NULL);
+        let mut report = Array::of1(&JsValue::NULL);
         let mut done = self.receive(engine, bytes);
         loop {
             if let Err(error) = done {
@@ -199,6 +206,9 @@ impl Follower {
             let head = engine.inner.head();
             engine.predict(Predictions::settle);
             self.changes += u32::from(head != engine.inner.head());
+        }
+        while let Some(call) = self.client.next_call() {
+            report.extend(call_entry(call));
         }
         report.set(0, self.state(now));
         report
@@ -233,6 +243,27 @@ impl Follower {
             is_unsettled: false,
             unread: 0,
         }
+    }
+
+    /// Predicts a command and returns the input that queues it, unless the log already has its events.
+    fn show<'c>(
+        &mut self,
+        engine: &mut Engine,
+        ticket: u64,
+        command: &'c everview_core::Command,
+        expected: Option<&str>,
+    ) -> ClientInput<'c> {
+        self.load_past(engine, usize::MAX);
+        if self.client.confirm_from_log(ticket, command, engine.inner.log()) {
+            return ClientInput::Tick;
+        }
+        let key = command.idempotency_key.clone().unwrap_or_default();
+        self.keys.push((ticket, key, CommandStage::Done));
+        let shown = (command.clone(), expected.map(Into::into));
+        let date = moment(Date::now());
+        engine.predict(|all, ahead| all.show(ahead, shown, CommandStage::Queued, date));
+        self.changes += u32::from(engine.head() > engine.confirmed());
+        ClientInput::Send { ticket, command: Some(command) }
     }
 
     /// Calls [`Client::load_past`].
@@ -366,6 +397,33 @@ impl Follower {
             client.lacks_past().into(),
         ])
     }
+}
+
+/// Reads an input that is the result of a backend's call. Its text is a page, or the reason for a rejection.
+fn backend_input(kind: &str, request: u64, text: Option<&str>) -> Option<BackendInput> {
+    Some(match kind {
+        "pulled" => BackendInput::Pulled {
+            request,
+            page: EventPage::from_json(text.unwrap_or("undefined")),
+        },
+        "pushed" => {
+            let outcome = text.map_or(PushOutcome::Accepted, |it| PushOutcome::Rejected(it.into()));
+            BackendInput::Pushed { request, outcome }
+        }
+        "changed" => BackendInput::Changed,
+        _ => return None,
+    })
+}
+
+/// Returns a call for `live.js`: its kind, its number, and its cursor or ticket.
+fn call_entry(call: BackendCall) -> Option<JsValue> {
+    let (kind, request, value) = match call {
+        BackendCall::Pull { request, after } => ("pull", request, after.into()),
+        BackendCall::Push { request, ticket, .. } => ("push", request, exact(ticket).into()),
+        BackendCall::Listen { request, after } => ("listen", request, after.into()),
+        _ => return None,
+    };
+    Some(list(&[kind.into(), exact(request).into(), value]))
 }
 
 fn list(values: &[JsValue]) -> JsValue {

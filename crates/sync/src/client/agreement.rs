@@ -133,6 +133,9 @@ impl Client {
     /// Compares the definitions and the rows of an engine with the server's. Rows are compared only
     /// while its views are at the last event of the server, and show no predictions.
     pub fn compare(&mut self, engine: &Engine) {
+        if self.has_backend() {
+            return self.index_some_keys(engine.log());
+        }
         self.check_own_views(engine);
         self.note_upcasters(engine);
         let Some(is_slice) = self.link().map(|link| link.proof().is_some()) else { return };
@@ -241,6 +244,7 @@ impl Client {
             notices.append(&mut definitions::slices::notices(engine.definitions()));
         }
         notices.extend(self.snapshot.notice());
+        notices.extend(self.backend.notice.clone());
         notices
     }
 

@@ -6,6 +6,7 @@
 //! failover may have lost them.
 
 mod batch;
+mod push;
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -69,6 +70,8 @@ struct QueuedCommand {
     since: i64,
     /// The outcome of an accepted command, the last position of its events, and the time of the response.
     accepted: Option<(Outcome, Position, i64)>,
+    /// True if a backend had accepted it when the latest catch-up began.
+    precedes_catch_up: bool,
 }
 
 impl CommandQueue {
@@ -115,6 +118,7 @@ impl Client {
             is_held,
             since,
             accepted: None,
+            precedes_catch_up: false,
         });
         if self.phase == Phase::Closed {
             self.end_queue();
@@ -159,6 +163,11 @@ impl Client {
         }
     }
 
+    pub(super) fn send_all_again(&mut self) {
+        self.queue.all.iter_mut().for_each(|queued| queued.accepted = None);
+        self.begin_next();
+    }
+
     fn begin_next(&mut self) {
         self.abort(&is_command);
         let queue = &mut self.queue;
@@ -199,6 +208,7 @@ impl Client {
             (Some(_), _) if self.phase == Phase::Loading => return None,
             (Some(_), _) => "its events have not arrived",
             (None, Some(problem)) => problem,
+            (None, None) if self.has_backend() => "`push` has not returned",
             (None, None) => "no node has answered it",
         };
         let wait_ms =
@@ -273,8 +283,7 @@ impl Client {
             let is_overdue = self.received_at - at > self.timeouts.response_timeout_ms(STALE_MS);
             if is_overdue && self.status() == Status::Live && head.is_some_and(|it| it < *last) {
                 // A failover may have lost the events. If not, the responses will be the same.
-                self.queue.all.iter_mut().for_each(|queued| queued.accepted = None);
-                self.begin_next();
+                self.send_all_again();
             }
             return;
         }
@@ -324,7 +333,7 @@ impl Client {
         }
     }
 
-    fn try_again(&mut self, node: usize, failure: RequestFailure) {
+    pub(super) fn try_again(&mut self, node: usize, failure: RequestFailure) {
         let queue = &mut self.queue;
         if let Some(backoff) = failure.retry_ms {
             queue.retry_after[node] = self.now + backoff + self.timeouts.jitter_ms(backoff / 4);

@@ -87,6 +87,9 @@ impl Client {
         if let Some(mirror) = &mut self.mirror {
             mirror.start_over(link);
         }
+        if self.has_backend() {
+            self.reload_backend();
+        }
         self.signal(Signal::Difference);
     }
 

@@ -32,7 +32,7 @@ const MAX_NODES: usize = 255;
 pub(super) struct Handshake {
     pub(super) retries_forever: bool,
     /// True once a node has answered. Before that, the URL is probably wrong.
-    is_found: bool,
+    pub(super) is_found: bool,
     /// The time of the next attempt, and the earliest one that the server allows.
     due: i64,
     allowed: i64,

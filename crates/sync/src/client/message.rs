@@ -164,7 +164,7 @@ pub enum ClientOutput {
     /// Another server has answered, or the engine has every event that a node had at the start.
     /// This can come twice, since another server may turn out to be a node.
     Ready {
-        /// True for a node.
+        /// True for a node or a backend.
         is_node: bool,
     },
     /// A command has left the queue. If it was accepted, the engine has its events.

@@ -43,6 +43,9 @@ pub(super) enum RequestPurpose {
     Command(u64),
     /// The next commands of the queue.
     Batch,
+    /// The calls of a backend. Its push is a `Command`.
+    Pull,
+    Listen,
 }
 
 /// A request, with as much of its response as has come.
@@ -100,6 +103,14 @@ impl Client {
         headers: Vec<(&'static str, String)>,
         body: Option<String>,
     ) {
+        let request = self.begin_request(purpose, node);
+        let check = self.user_check_url(purpose, node).filter(|_| body.is_some());
+        let fetch = Fetch { request, address, headers, body, check };
+        self.outputs.push_back(ClientOutput::Fetch(fetch));
+    }
+
+    /// Notes that a request is in flight, and returns its number.
+    pub(super) fn begin_request(&mut self, purpose: RequestPurpose, node: usize) -> u64 {
         self.last_request += 1;
         self.in_flight.push(PendingRequest {
             number: self.last_request,
@@ -113,9 +124,7 @@ impl Client {
             retry_ms: None,
             body: Vec::new(),
         });
-        let check = self.user_check_url(purpose, node).filter(|_| body.is_some());
-        let fetch = Fetch { request: self.last_request, address, headers, body, check };
-        self.outputs.push_back(ClientOutput::Fetch(fetch));
+        self.last_request
     }
 
     /// Asks for a path of a node.
@@ -144,7 +153,12 @@ impl Client {
         self.in_flight.iter().any(|pending| pending.is_stream)
     }
 
-    fn place_of(&self, request: u64) -> Option<usize> {
+    /// Notes that a request has ended, and returns its purpose unless it was aborted.
+    pub(super) fn take_request(&mut self, request: u64) -> Option<RequestPurpose> {
+        self.place_of(request).map(|at| self.in_flight.remove(at).purpose)
+    }
+
+    pub(super) fn place_of(&self, request: u64) -> Option<usize> {
         self.in_flight.iter().position(|pending| pending.number == request)
     }
 
@@ -259,6 +273,8 @@ impl Client {
         let PendingRequest { purpose, is_sent, status, is_stream, .. } = self.in_flight[at];
         let has_others = self.nodes.len() > 1 && self.phase != Phase::Loading;
         let min_ms = match purpose {
+            RequestPurpose::Listen => return i64::from(i32::MAX),
+            RequestPurpose::Pull => return self.backend.pull_timeout_ms(),
             _ if !is_sent => return LONG_TIMEOUT_MS,
             RequestPurpose::Source if is_stream => return i64::from(i32::MAX),
             RequestPurpose::Source => return LONG_TIMEOUT_MS,
@@ -285,7 +301,8 @@ impl Client {
                 _ => {}
             }
             let pending = self.abort_at(at);
-            let reason = if is_sent { "it has been silent for too long" } else { NO_TOKEN };
+            let lacks_token = !is_sent && !self.has_backend();
+            let reason = if lacks_token { NO_TOKEN } else { "it has been silent for too long" };
             self.conclude(&pending, Some(reason));
             // Concluding it may have aborted other requests.
             at = 0;
@@ -295,6 +312,7 @@ impl Client {
     /// Returns the cause, if a request has been silent for a noticeable time.
     pub(super) fn silence(&self) -> Option<String> {
         let silent = self.in_flight.iter().find(|pending| match pending.purpose {
+            RequestPurpose::Listen | RequestPurpose::Command(_) if self.has_backend() => false,
             RequestPurpose::Source if pending.is_stream => false,
             RequestPurpose::Command(_) | RequestPurpose::Batch | RequestPurpose::SliceCheck
                 if pending.is_sent =>
@@ -313,6 +331,9 @@ impl Client {
     /// Passes the result of a request that has ended to the part that made it.
     fn conclude(&mut self, pending: &PendingRequest, error: Option<&str>) {
         let PendingRequest { purpose, node, status, retry_ms, is_stream, .. } = *pending;
+        if self.has_backend() {
+            return self.lose_call(purpose, pending.begun, error.unwrap_or("it has ended"));
+        }
         let name = self.name_of(node);
         let text = String::from_utf8_lossy(&pending.body);
         let json = Json::parse(&text).unwrap_or(Json::NULL);

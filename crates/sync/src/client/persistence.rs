@@ -14,6 +14,7 @@ use core::panic::AssertUnwindSafe;
 use everview_core::json::{Json, quote};
 use everview_core::{Engine, Position};
 
+use super::backend::LogTail;
 use super::command_queue::is_command;
 use super::handshake::{add, add_members};
 use super::pending_request::{RequestPurpose, text_at};
@@ -73,7 +74,7 @@ impl Client {
             .is_some()
     }
 
-    /// Does the first half of [`Client::resume`], after which the only output has the definitions. Give the engine its
+    /// Does the first half of [`Client::resume`], after which the only output has a node's definitions. Give the engine its
     /// views, and call [`Client::resume_blocks`].
     #[doc(hidden)]
     pub fn resume_head(&mut self, head: &str) -> bool {
@@ -99,6 +100,12 @@ impl Client {
 
     fn read_head<'h>(&mut self, head: &'h str) -> Option<Json<'h>> {
         let head = Json::parse(head).ok().filter(|_| self.phase != Phase::Closed)?;
+        if self.has_backend() {
+            self.backend.tail = LogTail::from_json(head.get("backend")?)?;
+            self.keeping.hidden = Some(self.now);
+            self.keeping.is_behind = true;
+            return Some(head);
+        }
         for node in head.get("nodes")?.elements() {
             add(&mut self.nodes, &node.as_str()?);
         }
@@ -134,6 +141,7 @@ impl Client {
     /// Returns the state to keep, if a node is followed and the engine has all changes.
     pub fn kept(&mut self) -> Option<Kept> {
         let is_slice = self.needs_slice();
+        let tail = self.has_backend().then(|| self.backend.tail.to_json());
         let mirror = self.mirror.as_mut().filter(|mirror| {
             self.phase != Phase::Closed
                 && !mirror.has_news()
@@ -141,6 +149,12 @@ impl Client {
         })?;
         let mut head = String::from("{");
         mirror.link().write_cursor(&mut head);
+        let count = mirror.link().count();
+        let unchanged = mirror.unchanged.take().map(Position::get);
+        if let Some(tail) = tail {
+            head.extend([",\"backend\":", &tail, "}"]);
+            return Some(Kept { head, count, unchanged });
+        }
         let Identity { name, has_slice, tag } = &self.identity;
         for (member, text) in [
             (",\"definitions\":", Some(&self.agreement.text)),
@@ -163,8 +177,7 @@ impl Client {
         }
         head.pop();
         head.push_str("]}");
-        let unchanged = mirror.unchanged.take().map(Position::get);
-        Some(Kept { head, count: mirror.link().count(), unchanged })
+        Some(Kept { head, count, unchanged })
     }
 
     /// Returns [`Kept::head`] for a driver that keeps [`Engine::store`] instead of texts. Returns none

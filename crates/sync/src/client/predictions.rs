@@ -1,10 +1,11 @@
 //! Matches confirmed events with the predictions that they replace.
 //!
-//! An event belongs to a command if its id has the command's key, as a node's events do. Other
-//! servers choose their own ids. For a command that went to one of them, an event of its stream
-//! counts if it has the predicted type and data. One with other data may be somebody else's, so it
-//! counts only after the response. Each event replaces at most one predicted event, unless it is of
-//! a node's transaction: that arrives at once, and a filter or slice may never get the rest of it.
+//! An event belongs to a command if it carries the command's key. For a posted command whose server
+//! returns no keys, `by_content` guesses. Each event replaces at most one predicted event, unless it
+//! has a `commandKey` or is of a node's transaction: such events arrive together, and a filter or
+//! slice may never get the rest of them.
+
+mod by_content;
 
 use alloc::borrow::Cow;
 use alloc::format;
@@ -18,12 +19,13 @@ use everview_core::command::{
 };
 use everview_core::json::{Json, quote};
 use everview_core::{
-    Command, CommandBus, DispatchError, Engine, Event, Log, Outcome, Position, Timestamp, Value,
+    Command, CommandBus, DispatchError, Engine, Event, Log, Outcome, Position, Timestamp,
 };
 use foldhash::fast::FixedState;
 use hashbrown::HashSet;
 
 use super::Identity;
+use super::command_keys::{KeyIndex, command_key};
 use crate::wire::{own_key, transaction};
 
 /// The type of the commands whose data is the events that are expected.
@@ -36,7 +38,7 @@ const MANY_EVENTS: u64 = 256;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CommandStage {
-    /// It is in the queue of a client, so a node names its events.
+    /// It is in the queue of a client, which knows when its events have arrived.
     Queued,
     /// The program sends it in its own way.
     Posted,
@@ -83,6 +85,8 @@ pub struct Predictions {
     tag: Option<String>,
     /// True if a command has left the queue for a stage in which it needs the list of its predicted events.
     lacks_events: bool,
+    /// The keys in the log, once a command has been posted.
+    keys: KeyIndex,
 }
 
 #[derive(Debug)]
@@ -138,17 +142,19 @@ impl Predictions {
             return None;
         }
         let named = self.named(&key);
-        if ahead.engine.log().stream(&command.stream).any(|event| is_named(&event.id, &named))
-            && (expected.is_some() || named != key)
-        {
-            return None;
+        if stage != CommandStage::Queued {
+            let log = ahead.engine.log();
+            self.keys.extend(log, ahead.outbox.position(), usize::MAX);
+            let is_logged = |key: &str| !self.keys.events(log, key, Position::START).is_empty();
+            if is_logged(&key) || named != key && is_logged(&named) {
+                return None;
+            }
         }
         if let Some(events) = expected {
-            command.command_type = EXPECTED.into();
-            command.data = events;
+            command = Self::expecting(ahead.bus, command, events);
         }
-        // This fails from the second time on.
-        let _ = ahead.bus.register(EchoDecider);
+        // `settle` needs it for a command of which only some events have arrived.
+        EchoDecider::add_to(ahead.bus);
         ahead.outbox.hide_halves();
         // Without a decider for it, a command shows only once the server has decided it.
         let rejection = match ahead.predict(&command, stage, now).ok()? {
@@ -176,19 +182,39 @@ impl Predictions {
         });
         let at = self.shown.len() - 1;
         self.read_outbox(ahead, at);
-        // A command that is sent again may have its events only in other streams.
-        let others = self.shown.get(at).map_or(&[][..], |shown| &shown.streams[1..]);
+        // A node's events are in the predicted streams, so its followers need no index of the log.
+        let streams = self.shown.get(at).map_or(&[][..], |shown| &shown.streams);
         let is_own = |event: Event<'_>| event.position <= after && is_named(&event.id, &named);
-        if others.iter().any(|stream| ahead.engine.log().stream(stream).any(is_own)) {
+        if streams.iter().any(|stream| ahead.engine.log().stream(stream).any(is_own)) {
             self.shown[at].stage = CommandStage::Done;
             self.settle(ahead);
         }
         rejection
     }
 
+    /// Returns a command that a bus decides to cause these events, a JSON list as for [`Predictions::show`].
+    #[doc(hidden)]
+    pub fn expecting(bus: &mut CommandBus, command: Command, events: String) -> Command {
+        EchoDecider::add_to(bus);
+        Command { command_type: EXPECTED.into(), data: events, ..command }
+    }
+
     /// Returns true if events are predicted for the command with this key.
     pub fn is_shown(&self, key: &str) -> bool {
         self.shown.iter().any(|shown| shown.key == key)
+    }
+
+    /// Returns a sentence for each posted command that was accepted a while ago, and still lacks events.
+    #[doc(hidden)]
+    pub fn notices(&self) -> impl Iterator<Item = String> {
+        self.shown.iter().filter(|shown| shown.stage == CommandStage::Overdue).map(|shown| {
+            format!(
+                "the posted command `{}` for `{}` was accepted, but its events have not arrived, so \
+                 the rows still show the expected ones: give its events that key as `commandKey`, or \
+                 follow a backend with `push`",
+                shown.key, shown.command.stream
+            )
+        })
     }
 
     /// Notes how far the command with this key has come.
@@ -214,6 +240,7 @@ impl Predictions {
     pub fn settle(&mut self, ahead: &mut Ahead<'_>) {
         let confirmed = ahead.outbox.position();
         let seen = core::mem::replace(&mut self.seen, confirmed);
+        self.keys.truncate(confirmed);
         if self.shown.is_empty() {
             return;
         }
@@ -274,48 +301,32 @@ impl Predictions {
 
     /// Gives an event to the command that it belongs to, if there is one.
     fn place(&mut self, event: &Event<'_>) {
-        // An event without a subject has its source for one.
-        let is_in = |stream: &String| event.subject == stream || event.subject == event.source;
-        let is_near = |shown: &ShownPrediction| shown.streams.iter().any(is_in);
-        let is_marked = transaction::is_marked(&event.raw);
-        let is_open = |shown: &ShownPrediction| {
-            is_near(shown) && shown.stage != CommandStage::Queued && shown.after < event.position
+        let attribute = command_key(event);
+        let is_numbered = event.id.starts_with("command/");
+        let is_whole = attribute.is_some() || is_numbered && transaction::is_marked(&event.raw);
+        let has_its_key = |shown: &ShownPrediction| {
+            let is_posted = shown.stage != CommandStage::Queued;
+            attribute.as_deref() == Some(&shown.key)
+                // Another server does not know the user's tag.
+                || is_posted && is_named(&event.id, &shown.key)
+                || (is_posted || is_whole && is_numbered || shown.is_near(event))
+                    && is_named(&event.id, &self.named(&shown.key))
         };
-        let has_key = event.id.starts_with("command/");
-        let is_same_type =
-            |it: &PredictedEvent| it.draft.event_type == event.event_type && is_in(&it.stream);
-        let is_equal = |it: &PredictedEvent| {
-            let data = || Json::parse(&it.draft.data).ok().zip(Json::parse(&event.data).ok());
-            is_same_type(it) && data().is_some_and(|(one, other)| agree(one, other))
-        };
-        let tests: [&dyn Fn(&ShownPrediction) -> bool; 3] = [
-            &|shown| {
-                (is_near(shown) || has_key && (is_marked || shown.stage != CommandStage::Queued))
-                    && (is_named(&event.id, &self.named(&shown.key))
-                        // Another server does not know the user's tag.
-                        || shown.stage != CommandStage::Queued && is_event_of(&shown.key, &event.id))
-            },
-            &|shown| !has_key && is_open(shown) && shown.events.iter().any(is_equal),
-            &|shown| {
-                let is_answered =
-                    matches!(shown.stage, CommandStage::Answered | CommandStage::Overdue);
-                !has_key && is_open(shown) && is_answered && shown.events.iter().any(is_same_type)
-            },
-        ];
-        if let Some(at) = tests.iter().find_map(|test| self.shown.iter().position(test)) {
-            let ShownPrediction { stage, events, is_changed, has_candidate, .. } =
-                &mut self.shown[at];
-            let same =
-                events.iter().position(is_equal).or_else(|| events.iter().position(is_same_type));
-            if *stage == CommandStage::Queued || has_key && is_marked {
-                events.clear();
-            } else if !events.is_empty() {
-                events.remove(same.unwrap_or(0));
+        let mut cause = self.shown.iter().position(has_its_key);
+        if cause.is_none() && attribute.is_none() && !is_numbered {
+            cause = by_content::likely_cause(&self.shown, event);
+        }
+        if let Some(at) = cause {
+            let shown = &mut self.shown[at];
+            if shown.stage == CommandStage::Queued || is_whole {
+                shown.events.clear();
+            } else {
+                shown.replace_closest(event);
             }
-            *is_changed = true;
-            *has_candidate = true;
+            shown.is_changed = true;
+            shown.has_candidate = true;
         } else if let Some(shown) =
-            self.shown.iter_mut().find(|it| is_open(it) && !it.has_candidate)
+            self.shown.iter_mut().find(|it| it.may_have_caused(event) && !it.has_candidate)
         {
             shown.has_candidate = true;
         }
@@ -361,6 +372,11 @@ impl Predictions {
 }
 
 impl ShownPrediction {
+    /// Returns true if an event is in one of its streams.
+    fn is_near(&self, event: &Event<'_>) -> bool {
+        self.streams.iter().any(|stream| is_in(event, stream))
+    }
+
     fn pending_key(&self) -> &str {
         self.command.idempotency_key.as_deref().unwrap_or_default()
     }
@@ -390,26 +406,20 @@ fn is_named(id: &str, key: &str) -> bool {
     id == key || is_event_of(key, id)
 }
 
-/// Returns true if two values are equal, apart from members that only one of them has.
-fn agree(one: Json<'_>, other: Json<'_>) -> bool {
-    let kind = |json: Json<'_>| json.text().bytes().next();
-    match (kind(one), kind(other)) {
-        (Some(b'{'), Some(b'{')) => {
-            one.members().all(|(name, value)| other.get(&name).is_none_or(|it| agree(value, it)))
-        }
-        (Some(b'['), Some(b'[')) => {
-            one.elements().count() == other.elements().count()
-                && one.elements().zip(other.elements()).all(|(one, other)| agree(one, other))
-        }
-        _ => {
-            one == other
-                || Value::from_json(one).is_some_and(|it| Some(it) == Value::from_json(other))
-        }
-    }
+/// Returns true if an event may belong to a stream. One without a subject has its source for one.
+fn is_in(event: &Event<'_>, stream: &str) -> bool {
+    event.subject == stream || event.subject == event.source
 }
 
 /// Decides that a command causes the events that are its data.
 struct EchoDecider;
+
+impl EchoDecider {
+    fn add_to(bus: &mut CommandBus) {
+        // This fails from the second time on.
+        let _ = bus.register(Self);
+    }
+}
 
 impl AnyDecider for EchoDecider {
     fn command_types(&self) -> Vec<Cow<'static, str>> {

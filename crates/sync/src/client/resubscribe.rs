@@ -49,6 +49,9 @@ impl Client {
 
     /// Ends the request for events, and asks the same node again after a delay.
     pub(super) fn resubscribe(&mut self, delay_ms: i64) {
+        if self.has_backend() {
+            return self.restart_backend();
+        }
         self.resubscription.is_under_way |= self.is_followed();
         self.abort(&|purpose| matches!(purpose, RequestPurpose::Events(_)));
         self.is_due(self.now + delay_ms);

@@ -1,5 +1,6 @@
 //! A client on a made-up clock, whose requests the tests answer.
 
+mod backend;
 mod backoff;
 mod blocks;
 mod chunks;

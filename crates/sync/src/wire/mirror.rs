@@ -7,6 +7,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::ops::Range;
 
+use everview_cluster::{Cursor, History, Lineage, Term};
 use everview_core::json::Json;
 use everview_core::{Engine, Epoch, Position, Timestamp};
 
@@ -160,6 +161,24 @@ impl Mirror {
             }
         }
         wanted
+    }
+
+    /// Appends the events of a backend, a line each. The link only counts them, as a log with a single
+    /// term, so that they are stored like a node's. After an error, it has counted none of them.
+    pub(crate) fn append_pulled(
+        &mut self,
+        engine: &mut Engine,
+        lines: &str,
+    ) -> Result<(), MirrorError> {
+        let term =
+            Term { lineage: Lineage::default(), epoch: Epoch::new(1), first: Position::new(1) };
+        let position = Position::new(self.link.count() + lines.lines().count() as u64);
+        let merger = self.merger.get_or_insert_with(|| Merger::new(engine.limits()));
+        EventLines { text: lines.into(), epoch: term.epoch, last: position }
+            .take(engine, merger)?;
+        let history = History::from_iter([term]);
+        self.link.follower.resume_from(Cursor { history, position, ..Cursor::default() });
+        Ok(())
     }
 
     /// Returns true if there are changes to apply to the engine.

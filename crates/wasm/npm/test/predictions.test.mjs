@@ -77,6 +77,34 @@ test("a command that is aborted, or was done before, does not show", async (cont
   assert.equal((await row()).n, 1);
 });
 
+test("an event with a command's key confirms it in any stream, before or after it is posted", async (context) => {
+  const decider = { source: "/shop", initial() {}, evolve() {}, decide: { Add: () => expecting(5) } };
+  for (const carried of [{ id: "k" }, { id: "command/k/1" }, { commandKey: "k" }]) {
+    const event = { ...added(7), subject: "elsewhere", ...carried };
+    const { shop } = await opened(context, [decider]);
+    const sums = async () => (await shop.query({ view: "sums" })).map(({ n }) => n);
+    void shop.send("Add", "a", {}, { key: "k", post: never });
+    assert.deepEqual(await sums(), [5]);
+
+    await shop.add(event);
+    assert.deepEqual(await sums(), [7]);
+
+    for (const expect of [undefined, expecting(5)]) {
+      await shop.send("Add", "a", {}, { key: "k", expect, post: async () => undefined });
+      assert.deepEqual(await sums(), [7]);
+    }
+  }
+});
+
+test("an accepted command has a notice until its events arrive", async (context) => {
+  const { shop, sums } = await opened(context);
+  await shop.send("Add", "a", {}, { key: "k", post: async () => undefined, expect: expecting(1, 2) });
+
+  await until(async () => /`k` for `a` was accepted/.test(await shop.ignored()));
+
+  assert.deepEqual([await sums({ ...added(9), commandKey: "k" }), await shop.ignored()], [[9], []]);
+});
+
 test("a prediction in several streams is never doubled", async (context) => {
   const legs = Object.entries({ a: -5, b: 5 }).map(([stream, n]) => ({ stream, type: "Added", data: { n } }));
   const debit = { ...added(-5, "command/k/1"), source: "/bank", everviewmore: true };

@@ -1,0 +1,208 @@
+//! Collects the pages of a catch-up, and gives them to the engine together.
+
+use alloc::format;
+use alloc::string::{String, ToString as _};
+
+use everview_core::{Engine, Log, NewEvent, Position};
+
+use super::page::PageProblem;
+use super::tail::PageFit;
+use super::{BackendCall, EventPage, LogTail, PageError, is_listen};
+use crate::client::pending_request::{RequestFailure, RequestPurpose};
+use crate::client::{Client, ClientError, ClientOutput, Phase, Signal};
+use crate::wire::MirrorError;
+
+/// The maximum backoff after a failed pull, in milliseconds.
+const MAX_BACKOFF_MS: i64 = 2_000;
+
+/// The time for which a backend may lack the last event before that counts as lost. A replica may lag.
+const MAX_LAG_MS: i64 = 5_000;
+
+/// The maximum size of the events that wait for the end of their catch-up. A load needs no such buffer.
+const MAX_WAITING_BYTES: usize = 128 << 20;
+
+/// A catch-up that is under way, or goes on after a backoff.
+#[derive(Debug, Default)]
+pub(super) struct CatchUp {
+    /// The events that the engine lacks, a line each, and their end.
+    lines: String,
+    tail: LogTail,
+    /// True if only time has caused it.
+    is_poll: bool,
+    stage: CatchUpStage,
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+enum CatchUpStage {
+    #[default]
+    Pulling,
+    /// A page of a load waits for the engine, and more follow.
+    HasPage,
+    /// All events wait for the engine.
+    Complete,
+}
+
+impl Client {
+    /// Begins a catch-up, after the pages that a failed one has left.
+    pub(super) fn begin_catch_up(&mut self) {
+        self.queue.note_catch_up();
+        let backend = &mut self.backend;
+        let new = || CatchUp { tail: backend.tail.clone(), ..CatchUp::default() };
+        let mut catch_up = backend.catch_up.take().unwrap_or_else(new);
+        catch_up.is_poll = !core::mem::take(&mut backend.is_requested);
+        self.pull(catch_up);
+    }
+
+    fn pull(&mut self, catch_up: CatchUp) {
+        let request = self.begin_request(RequestPurpose::Pull, 0);
+        self.note_sent(request);
+        let after = catch_up.tail.before.clone();
+        self.backend.calls.push_back(BackendCall::Pull { request, after });
+        self.backend.catch_up = Some(catch_up);
+    }
+
+    pub(super) fn receive_page(&mut self, page: Result<EventPage, PageError>) {
+        let Some(mut catch_up) = self.backend.catch_up.take() else { return };
+        let empty_since = self.backend.empty_since.take().unwrap_or(self.now);
+        match page.and_then(|page| catch_up.tail.advance(page, &mut catch_up.lines)) {
+            Err(error) => self.refuse_page(&error),
+            Ok(PageFit::Continues { has_more }) => self.continue_catch_up(catch_up, has_more),
+            Ok(PageFit::Empty) if self.now - empty_since < MAX_LAG_MS => {
+                let name = self.name_of(0);
+                self.retry_pull(format!("`pull` of `{name}` no longer returns the last event"));
+                self.backend.empty_since = Some(empty_since);
+                self.backend.pulls.due = self.backend.pulls.due.min(empty_since + MAX_LAG_MS);
+                self.backend.catch_up = Some(catch_up);
+            }
+            Ok(PageFit::Empty | PageFit::OtherEvent) => {
+                let message = format!(
+                    "`pull` of `{}` has not returned the event at the cursor `{}` again with the \
+                     same id, type, subject and data, so all events were loaded anew",
+                    self.name_of(0),
+                    catch_up.tail.cursor.unwrap_or_default(),
+                );
+                self.backend.notice = Some(message.clone());
+                self.reload();
+                self.retry_pull(message);
+            }
+            Ok(PageFit::OtherGeneration) => {
+                self.reload();
+                self.retry_pull(format!("`{}` has a new `generation`", self.name_of(0)));
+            }
+        }
+    }
+
+    fn continue_catch_up(&mut self, mut catch_up: CatchUp, has_more: bool) {
+        self.received_at = self.now;
+        if !has_more || self.phase != Phase::Following {
+            catch_up.stage = if has_more { CatchUpStage::HasPage } else { CatchUpStage::Complete };
+            self.backend.catch_up = Some(catch_up);
+        } else if catch_up.lines.len() <= MAX_WAITING_BYTES {
+            self.pull(catch_up);
+        } else {
+            self.reload();
+        }
+    }
+
+    pub(in crate::client) fn has_pulled_events(&self) -> bool {
+        self.backend.catch_up.as_ref().is_some_and(|it| it.stage != CatchUpStage::Pulling)
+    }
+
+    /// Gives the engine the events that wait for it, all or none. Returns true if it has new ones.
+    pub(in crate::client) fn apply_pulled(
+        &mut self,
+        engine: &mut Engine,
+    ) -> Result<bool, MirrorError> {
+        let waiting = self.backend.catch_up.take_if(|it| it.stage != CatchUpStage::Pulling);
+        let (Some(catch_up), Some(mirror)) = (waiting, &mut self.mirror) else { return Ok(false) };
+        let CatchUp { lines, tail, is_poll, stage } = catch_up;
+        let before = engine.head();
+        match mirror.append_pulled(engine, &lines) {
+            Err(MirrorError::Refused { .. }) => {
+                let id = first_missing_id(engine.log(), before, &lines).unwrap_or_default();
+                engine.rewind(before);
+                self.refuse_page(&PageProblem::NotLogged { id }.into());
+            }
+            Err(error) => return Err(error),
+            Ok(()) => {
+                // A reload takes back all progress, so a load that causes one after another has to end.
+                if self.reloads == 0 {
+                    self.handshake.note_progress(self.now);
+                }
+                self.backend.tail = tail.clone();
+                if stage == CatchUpStage::HasPage {
+                    self.pull(CatchUp { tail, ..CatchUp::default() });
+                } else {
+                    let is_unannounced = is_poll && !lines.is_empty() && !self.backend.is_requested;
+                    self.end_catch_up(engine.log(), is_unannounced);
+                }
+            }
+        }
+        self.call_backend();
+        Ok(before < engine.head())
+    }
+
+    fn end_catch_up(&mut self, log: &Log, is_unannounced: bool) {
+        let was_live = core::mem::replace(&mut self.backend.is_live, true);
+        if is_unannounced || !was_live {
+            // Its connection may have ended without a sign.
+            self.abort(&is_listen);
+        }
+        // Only a pull with an overlap shows that the next one will not cause another reload.
+        if self.phase == Phase::Following {
+            self.backend.pulls.failures = 0;
+        }
+        if self.phase == Phase::Loading {
+            self.outputs.push_back(ClientOutput::Ready { is_node: true });
+        }
+        self.signal(Signal::CaughtUp);
+        // The problem of a `listen` that has failed stays during its backoff.
+        if !was_live || self.backend.listens.due <= self.now {
+            self.problem = None;
+        }
+        self.keeping.is_behind = false;
+        self.backend.poll_at = self.now + self.backend.poll_ms;
+        let compared = core::mem::replace(&mut self.backend.compared, log.head());
+        self.confirm_pushed(log, compared);
+    }
+
+    /// Reports a faulty page. A program that waits for its first events gets that as an error.
+    fn refuse_page(&mut self, error: &PageError) {
+        let message = ["`pull` of `", self.name_of(0), "`: ", &error.to_string()].concat();
+        if self.phase == Phase::Loading && !self.handshake.retries_forever {
+            self.fail(ClientError::new("follow-failed", message));
+        } else {
+            self.retry_pull(message);
+        }
+    }
+
+    pub(super) fn retry_pull(&mut self, message: String) {
+        let backend = &mut self.backend;
+        backend.pulls.due =
+            self.now + self.timeouts.backoff_ms(backend.pulls.failures, MAX_BACKOFF_MS);
+        backend.pulls.failures += 1;
+        backend.is_requested = true;
+        backend.is_live = false;
+        self.note_failure(RequestFailure::lost(message));
+    }
+
+    /// Does the backend's part of a reload. Accepted commands may be lost too, so they are pushed again.
+    pub(in crate::client) fn reload_backend(&mut self) {
+        self.restart_backend();
+        self.send_all_again();
+        self.handshake.goal = None;
+        let backend = &mut self.backend;
+        backend.tail = LogTail::default();
+        backend.catch_up = None;
+        backend.is_live = false;
+        backend.compared = Position::START;
+        backend.keys.truncate(Position::START);
+    }
+}
+
+/// Returns the id of the first line that a log does not have in its place after a position.
+fn first_missing_id(log: &Log, after: Position, lines: &str) -> Option<String> {
+    let mut logged = log.after(after);
+    let mut ids = lines.lines().filter_map(|line| Some(NewEvent::from_json(line).ok()?.id));
+    ids.find(|id| logged.next().is_none_or(|event| event.id != *id))
+}

@@ -1,0 +1,141 @@
+//! The result of a backend's `pull`.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use everview_core::json::{Json, JsonError, quote};
+use everview_core::{NewEvent, RefuseReason};
+
+use crate::client::command_keys::KEY_ATTRIBUTE;
+
+/// The number of characters that an error quotes of what it has found.
+const EXCERPT_CHARS: usize = 120;
+
+/// Consecutive events of a backend, the oldest first.
+///
+/// ```
+/// use everview_sync::client::EventPage;
+///
+/// let page = EventPage::from_json(r#"{
+///     "events": [{ "id": "e-1", "cursor": "1", "type": "Paid", "subject": "order-7", "data": {} }],
+///     "hasMore": false
+/// }"#)?;
+/// assert_eq!(page.events.len(), 1);
+/// # Ok::<(), everview_sync::client::PageError>(())
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EventPage {
+    /// The events.
+    pub events: Vec<PulledEvent>,
+    /// True if the backend has later events.
+    pub has_more: bool,
+    /// A text that changes whenever earlier events do, as after an erasure or a change of permissions.
+    pub generation: Option<String>,
+}
+
+/// An event with its place in the order of its backend.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PulledEvent {
+    /// A JSON object, which is checked when the page is read.
+    pub(super) json: String,
+    /// A string or a number, as JSON.
+    pub(super) cursor: String,
+}
+
+/// The reason why the result of a pull cannot be used.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error(transparent)]
+pub struct PageError(#[from] PageProblem);
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(super) enum PageProblem {
+    #[error("expected a page of events in JSON, found `{found}`: {error}")]
+    Json { error: JsonError, found: String },
+    #[error("expected {expected}, found `{found}`")]
+    Shape { expected: &'static str, found: String },
+    #[error("the event at the cursor `{cursor}` cannot be read: {reason}")]
+    Event { cursor: String, reason: RefuseReason },
+    #[error(
+        "expected to advance beyond the cursor `{cursor}`, found it again: \
+         return only the events after `after`, each with a cursor of its own"
+    )]
+    RepeatedCursor { cursor: String },
+    #[error(
+        "expected to advance, found `hasMore` and no new event: a page needs room for two events"
+    )]
+    NoProgress,
+    #[error("expected an event with a new id and at most 16 MiB, found that with the id `{id}`")]
+    NotLogged { id: String },
+}
+
+impl EventPage {
+    /// Creates a page without a generation.
+    pub const fn new(events: Vec<PulledEvent>, has_more: bool) -> Self {
+        Self { events, has_more, generation: None }
+    }
+
+    /// Sets the generation. When it changes, a follower loads all events anew.
+    pub fn generation(self, generation: impl Into<String>) -> Self {
+        Self { generation: Some(generation.into()), ..self }
+    }
+
+    /// Reads an object with `events`, `hasMore` and maybe `generation`. Each event has an `id`, a
+    /// `cursor` and a `type`, and may have `subject`, `data`, `commandKey` and further attributes.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`PageError`] if the text has another shape.
+    pub fn from_json(text: &str) -> Result<Self, PageError> {
+        let page =
+            Json::parse(text).map_err(|error| PageProblem::Json { error, found: excerpt(text) })?;
+        let list = page.get("events").filter(|list| list.text().starts_with('['));
+        let list = list.ok_or_else(|| unexpected("a page with the list `events`", page))?;
+        let has_more = page.get("hasMore").and_then(Json::as_bool);
+        let has_more = has_more.ok_or_else(|| unexpected("true or false as `hasMore`", page))?;
+        let mut events = Vec::new();
+        for event in list.elements() {
+            events.push(PulledEvent::read(event)?);
+        }
+        let generation = page.get("generation").filter(|it| !it.is_null());
+        let generation = generation.map(|it| it.as_str().unwrap_or(it.text().into()).into());
+        Ok(Self { events, has_more, generation })
+    }
+}
+
+impl PulledEvent {
+    /// Gives an event its cursor, which `pull` gets back as `after`.
+    pub fn new(event: &NewEvent, cursor: impl Into<String>) -> Self {
+        let mut quoted = String::new();
+        quote(&cursor.into(), &mut quoted);
+        Self { json: event.to_json(), cursor: quoted }
+    }
+
+    /// Sets the idempotency key of the command that has caused the event.
+    pub fn command_key(mut self, key: &str) -> Self {
+        self.json.pop();
+        self.json.extend([",\"", KEY_ATTRIBUTE, "\":"]);
+        quote(key, &mut self.json);
+        self.json.push('}');
+        self
+    }
+
+    fn read(event: Json<'_>) -> Result<Self, PageProblem> {
+        let cursor = event
+            .get("cursor")
+            .map(Json::text)
+            .filter(|it| matches!(it.as_bytes(), [b'"' | b'0'..=b'9' | b'-', ..]))
+            .ok_or_else(|| unexpected("an event with an `id` and a `cursor`", event))?;
+        let source = if event.get("source").is_some() { "" } else { "\"source\":\"/\"," };
+        Ok(Self { json: format!("{{{source}{}", &event.text()[1..]), cursor: cursor.into() })
+    }
+}
+
+fn unexpected(expected: &'static str, found: Json<'_>) -> PageProblem {
+    PageProblem::Shape { expected, found: excerpt(found.text()) }
+}
+
+fn excerpt(text: &str) -> String {
+    text.chars().take(EXCERPT_CHARS).collect()
+}
