@@ -15,8 +15,8 @@ interface CallId {
 }
 
 export type BackendCall =
-  | { kind: "pull"; after: string | undefined }
-  | { kind: "listen"; after: string | undefined }
+  | { kind: "pull"; after: string | number | undefined }
+  | { kind: "listen"; after: string | number | undefined }
   | { kind: "push"; command: SentCommand };
 
 export type BackendRequest = CallId & (BackendCall | { kind: "abort" });

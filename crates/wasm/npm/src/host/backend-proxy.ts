@@ -12,6 +12,9 @@ interface FollowerRequest {
   step(input: "pulled" | "sent" | "pushed" | "changed", text?: string): void;
 }
 
+/** The follower keeps a cursor as JSON, so that a number returns to the backend as a number. */
+const cursorOf = (json: string | undefined) => json && JSON.parse(json);
+
 /** `pull`, `push` and `listen` throw if the page's function does, and when their request is aborted. */
 export class BackendProxy {
   #settings: BackendSettings;
@@ -46,7 +49,7 @@ export class BackendProxy {
   }
 
   async pull(request: FollowerRequest, after: string | undefined): Promise<void> {
-    request.step("pulled", await this.#call(request, { kind: "pull", after }));
+    request.step("pulled", await this.#call(request, { kind: "pull", after: cursorOf(after) }));
   }
 
   async push(request: FollowerRequest, { type, stream, data = "{}", key }: Command): Promise<void> {
@@ -60,7 +63,7 @@ export class BackendProxy {
   }
 
   async listen(request: FollowerRequest, after: string | undefined): Promise<void> {
-    await this.#call(request, { kind: "listen", after });
+    await this.#call(request, { kind: "listen", after: cursorOf(after) });
   }
 
   #call({ number, signal, step }: FollowerRequest, call: BackendCall): Promise<string | undefined> {

@@ -8,7 +8,7 @@ import type { BackendRequest, BackendResponse, BackendSettings } from "./backend
 import type { FollowOptions, SentCommand } from "./options.js";
 
 /** A place in the backend's order of events. Everview only stores it and passes it back. */
-export type BackendCursor = string | number | bigint;
+export type BackendCursor = string | number;
 
 /** An event of a backend. */
 export interface PulledEvent<Cursor extends BackendCursor = string> extends EventInput {
@@ -58,9 +58,6 @@ export interface BackendOptions {
 type AnyBackend = Backend<BackendCursor>;
 
 export type FollowTarget = string | URL | readonly (string | URL)[] | AnyBackend;
-
-/** The engine stores cursors as texts. This prefix lets a number return to `pull` as a number. */
-const CURSOR_TYPE = /^(number|bigint|string):/;
 
 /** Returns true unless the target of `follow` is one or several URLs. */
 export function isBackend(target: unknown): target is AnyBackend {
@@ -133,11 +130,11 @@ export class BackendCaller {
     if (signal.aborted) return;
     try {
       if (request.kind === "listen") {
-        await this.#backend.listen?.(() => respond("changed"), decodeCursor(request.after), signal);
+        await this.#backend.listen?.(() => respond("changed"), request.after, signal);
         return;
       }
       if (request.kind === "pull") {
-        respond("returned", pageJson(await this.#backend.pull(decodeCursor(request.after), signal)));
+        respond("returned", pageJson(await this.#backend.pull(request.after, signal)));
       } else {
         // An earlier release of the page may have stored the command.
         this.requirePush();
@@ -170,31 +167,13 @@ function check(backend: AnyBackend, { pollMs, token, start }: BackendOptions & F
     );
 }
 
-function decodeCursor(text: string | undefined): BackendCursor | undefined {
-  if (text === undefined) return undefined;
-  const [prefix = "", type] = CURSOR_TYPE.exec(text) ?? [];
-  const value = text.slice(prefix.length);
-  if (type === "bigint") return BigInt(value);
-  return type === "number" ? Number(value) : value;
-}
-
-function withEncodedCursor(event: PulledEvent<BackendCursor>): PulledEvent<BackendCursor> {
-  const cursor = event?.cursor;
-  const needsType =
-    typeof cursor === "string" ? CURSOR_TYPE.test(cursor) : typeof cursor === "bigint" || Number.isFinite(cursor);
-  return needsType ? { ...event, cursor: `${typeof cursor}:${cursor}` } : event;
-}
-
 /** Returns whatever `pull` has returned as JSON, so that the engine can say what is wrong with it. */
-function pageJson(page: EventPage<BackendCursor>): string | undefined {
-  const encoded = Array.isArray(page?.events)
-    ? { events: page.events.map(withEncodedCursor), hasMore: page.hasMore, generation: page.generation }
-    : page;
+function pageJson(page: unknown): string | undefined {
   try {
-    return JSON.stringify(encoded);
+    return JSON.stringify(page);
   } catch {
     // Event stores have positions as BigInts. A replacer is slow, so other pages do without it.
-    return JSON.stringify(encoded, (_, value) => (typeof value === "bigint" ? String(value) : value));
+    return JSON.stringify(page, (_, value) => (typeof value === "bigint" ? String(value) : value));
   }
 }
 
