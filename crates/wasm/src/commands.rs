@@ -210,7 +210,7 @@ impl Engine {
 }
 
 /// Returns the error for a command without a decision.
-fn undecided(error: DispatchError) -> JsValue {
+pub(crate) fn undecided(error: DispatchError) -> JsValue {
     let DispatchError::InvalidCommand { error: MessageError::Invalid { field, .. }, .. } = &error
     else {
         return Code::DispatchFailed.error(error);

@@ -10,8 +10,14 @@ use wasm_bindgen::{JsCast as _, JsValue};
 pub(crate) enum Code {
     /// An argument has another type than declared.
     ArgumentInvalid,
+    /// A critical view cannot fold the events of a command.
+    CommandBreaksView,
     /// A schema refuses the data of a command.
     CommandInvalid,
+    /// The decider of a local log has failed.
+    CommandUndecided,
+    /// A local log has no decider for a command.
+    CommandUnknown,
     /// The definitions cannot be read or make no sense.
     DefinitionsInvalid,
     /// A cursor is damaged or belongs to another query.
@@ -24,6 +30,8 @@ pub(crate) enum Code {
     FollowFailed,
     /// Events cannot be inserted at this position.
     InsertRefused,
+    /// Another command had the same idempotency key.
+    KeyReused,
     /// A mapping has a path that cannot be read.
     MappingInvalid,
     /// A query's condition, order or aggregates cannot be read.
@@ -48,13 +56,17 @@ impl Code {
     const fn text(self) -> &'static str {
         match self {
             Self::ArgumentInvalid => "argument-invalid",
+            Self::CommandBreaksView => "command-breaks-view",
             Self::CommandInvalid => "command-invalid",
+            Self::CommandUndecided => "command-undecided",
+            Self::CommandUnknown => "command-unknown",
             Self::DefinitionsInvalid => "definitions-invalid",
             Self::CursorRefused => "cursor-refused",
             Self::DispatchFailed => "dispatch-failed",
             Self::ForkRefused => "fork-refused",
             Self::FollowFailed => "follow-failed",
             Self::InsertRefused => "insert-refused",
+            Self::KeyReused => "key-reused",
             Self::MappingInvalid => "mapping-invalid",
             Self::QueryInvalid => "query-invalid",
             Self::RowUnknown => "row-unknown",

@@ -27,6 +27,7 @@ mod follower;
 mod fork;
 mod lists;
 mod live;
+mod local_log;
 mod mapping;
 mod memory;
 mod noticed;
@@ -46,9 +47,10 @@ pub use live::{
     connect, follow_with, forget_user, note_posted, predicted_rejections, rule_exceptions,
     show_posted,
 };
+pub use local_log::{draft_command, draft_input, event_lines};
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
-pub use noticed::app_notices;
+pub use noticed::{app_notices, view_exceptions};
 pub use projector::Definition;
 pub use reader::Reader;
 use wasm_bindgen::prelude::wasm_bindgen;

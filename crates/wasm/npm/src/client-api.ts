@@ -13,7 +13,7 @@ export type { History, Key, RowChange, StreamEvent } from "./host/inquiries.js";
 export type { FollowOptions } from "./host/options.js";
 export type { Added, Connection, Expected } from "./host.js";
 export type { Keep } from "./keep/option.js";
-export type { PendingCommand, RejectedCommand, StorageState } from "./keep/state.js";
+export type { PendingCommand, RejectedCommand, StorageState, UndoState } from "./keep/state.js";
 export type { LiveQuery } from "./live.js";
 export type { Nested } from "./query/cell.js";
 export type { LeftOut } from "./query/change.js";

@@ -6,7 +6,10 @@ import { type EventInput, newId } from "./events.js";
 import type { AtTime, Cell, Outcome, ReadOptions, Signal, Why } from "./exports.js";
 import { initialRowsOf } from "./query/initial-rows.js";
 import type { Added, Connection, News } from "./host.js";
-import { partsOf } from "./input.js";
+import { abortable } from "./host/abortable.js";
+import { InputSender } from "./host/input-sender.js";
+import { postCommand } from "./host/posted-command.js";
+import { openLocalLog, streamOf } from "./keep/local-log/page.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./host/inquiries.js";
 import { isOutdated } from "./keep/stored-commands.js";
 import { CommandHandover } from "./keep/handover.js";
@@ -53,6 +56,7 @@ export class Everview<Types extends AppTypes = any> {
   #usage!: AppUsage;
   #unwatchPage: (() => void) | undefined;
   #keep: Keep | undefined;
+  #isLocal = false;
   #isForgotten = false;
   #keeping: OfflineState = { pending: [], queued: [], rejected: [], storage: undefined, unsent: 0, removals: 0 };
   #handover = new CommandHandover(() => this.#listeners.call());
@@ -60,10 +64,9 @@ export class Everview<Types extends AppTypes = any> {
   #closeStore: (() => Promise<void>) | undefined;
   #listeners = new Listeners();
   #queries!: LiveQueries;
-  /** The last number of a query, an input or a wait. */
+  /** The last number of a query or a wait. */
   #last = 0;
-  /** Settles when an input that is read in parts is complete. */
-  #reading: Promise<unknown> | undefined;
+  #inputs = new InputSender();
   /** The position that is sought at the moment. */
   #target: number | undefined;
   #seeking: Promise<void> | undefined;
@@ -83,17 +86,18 @@ export class Everview<Types extends AppTypes = any> {
    * Starts an engine with views. Their types are inferred, or are those of `npx everview types`: `open<Types>(…)`.
    *
    * Throws `definitions-invalid`, `argument-invalid` and `not-loaded`. With `keep` or `rows`, it resolves before the
-   * engine has loaded; calls wait for the engine then, and throw these errors.
+   * engine has loaded; calls wait for the engine then, and throw these errors. With `local`, it waits for the log, or throws `storage-failed`.
    */
   static open<Types extends AppTypes = never, const Given extends OpenOptions["views"] = OpenOptions["views"], GivenApp extends App | undefined = App | undefined>(
     options?: OpenOptions & { views?: Given; app?: GivenApp },
   ): Promise<Everview<Opened<Types, Given, GivenApp>>>;
   static async open(options: OpenOptions = {}): Promise<Everview> {
     const { definitions, deciders, worker } = planOf(options);
-    const { keep, rows } = options;
+    const { keep, rows, local = false } = options;
     const rendered = rows === undefined ? undefined : initialRowsOf(rows);
     const opened = new Everview();
-    const last = keep === undefined ? undefined : opened.#openStore(keep, definitions.text ?? "");
+    const last = keep === undefined || local ? undefined : opened.#openStore(keep, definitions.text ?? "");
+    opened.#isLocal = local;
     opened.#app = options.app;
     opened.#usage = new AppUsage(Object.keys(options.app?.views ?? {}));
     opened.#queries = new LiveQueries(definitions.text !== undefined || definitions.projectors.length > 0, rendered, last);
@@ -101,7 +105,8 @@ export class Everview<Types extends AppTypes = any> {
       const engine = await start(worker, (news) => opened.#take(news));
       try {
         await engine.call("open", definitions, deciders);
-        if (keep !== undefined) await engine.call("keep", keep, await unsentCount(keep), opened.#isForgotten);
+        if (local) await openLocalLog(engine, options);
+        else if (keep !== undefined) await engine.call("keep", keep, await unsentCount(keep), opened.#isForgotten);
       } catch (error) {
         engine.end(error as Error);
         throw error;
@@ -118,7 +123,7 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /**
-   * Deletes all that is kept for a user, also commands that were not sent. Pages that are open go on in memory.
+   * Deletes all that is kept for a user, also unsent commands and a local log. Open pages go on in memory, or with `local` stop writing.
    *
    * Throws `argument-invalid`, and the error of the storage.
    */
@@ -165,6 +170,16 @@ export class Everview<Types extends AppTypes = any> {
   /** The state of the storage of `keep`, once it has been opened. */
   get storage(): StorageState | undefined {
     return this.#keeping.storage;
+  }
+
+  /** True if the local log has a step for `undo`. */
+  get canUndo(): boolean {
+    return this.#keeping.canUndo ?? false;
+  }
+
+  /** True if the local log has a step for `redo`. */
+  get canRedo(): boolean {
+    return this.#keeping.canRedo ?? false;
   }
 
   /**
@@ -215,22 +230,24 @@ export class Everview<Types extends AppTypes = any> {
     events: EventInput<EventName<Types>> | readonly EventInput<EventName<Types>>[] | Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>,
     options?: ReadOptions,
   ): Promise<Added> {
-    while (this.#reading) await this.#reading;
-    const number = (this.#last += 1);
-    const { first, rest, format } = partsOf(events);
-    const read = async (part: string | Uint8Array, isLast: boolean) => {
-      const added = await this.#engine.call("read", number, part, isLast, { ...format, ...options });
-      if (isLast) this.#queries.loaded();
-      return added;
-    };
-    if (!rest) return read(first, true);
-    const reading = (async () => {
-      for await (const part of rest) await read(part, false);
-      return read("", true);
-    })();
-    const end = () => (this.#reading = undefined);
-    this.#reading = reading.then(end, end);
-    return reading;
+    const added = await this.#inputs.send(this.#engine, events, options);
+    this.#queries.loaded();
+    return added;
+  }
+
+  /** Removes the last `send` or `add` of any tab. Resolves to false if there is none. Throws `not-local` and `storage-failed`. */
+  undo(): Promise<boolean> {
+    return this.#engine.call("undo");
+  }
+
+  /** Brings back the step that was undone last. It resolves and throws as `undo` does. */
+  redo(): Promise<boolean> {
+    return this.#engine.call("redo");
+  }
+
+  /** Returns the local log without its undone events as NDJSON, which `add` imports. Throws `not-local`. */
+  async export(): Promise<ReadableStream<Uint8Array>> {
+    return streamOf(await this.#engine.call("export"));
   }
 
   /** Returns the rows of a `SELECT`, which follow the events until its `close` is called. */
@@ -402,6 +419,7 @@ export class Everview<Types extends AppTypes = any> {
   follow(url: string | URL | readonly (string | URL)[], options: FollowOptions): Promise<void>;
   follow(target: FollowTarget, options: FollowOptions & BackendOptions = {}): Promise<void> {
     const { token, signal, start } = options;
+    if (this.#isLocal) return Promise.reject(coded("follow-refused", "a local log does not sync: open without `local` to follow a server"));
     const address = addressOf(target);
     this.#unwatchPage ??= watchPage(this.#notePage);
     return this.#during(signal, async (wait) => {
@@ -448,25 +466,13 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   async #send({ type, stream, data, key }: SentCommand, { expect, post, signal }: PostOptions): Promise<unknown> {
-    const { call } = this.#engine;
     const expected = expect && JSON.stringify([expect].flat());
     const submitted = { ...submittedOf(this.#app, { type, stream, data: jsonCodecOf(this.#app).stringify(data), key }), expected };
     this.#warnings.expect();
     if (!post) this.#backend?.requirePush();
     if (!post) return this.#decide(type, submitted, signal);
-    const reason = await call("show", submitted.command, expected);
-    if (reason !== undefined) throw coded("command-rejected", reason);
-    try {
-      const answer = await this.#during(signal, () => post({ type: submitted.command.type, stream, data, key }));
-      if (answer instanceof Response && !answer.ok) {
-        throw coded("server-refused", `the server answers ${answer.status}`, answer);
-      }
-      await this.#during(signal, (wait) => call("accept", wait, key));
-      return answer;
-    } catch (error) {
-      await call("refuse", key).catch(() => undefined);
-      throw error;
-    }
+    const sent = { type: submitted.command.type, stream, data, key };
+    return postCommand(this.#engine, submitted, () => post(sent), (run) => this.#during(signal, run));
   }
 
   /**
@@ -529,19 +535,7 @@ export class Everview<Types extends AppTypes = any> {
   /** Runs a wait until it ends or a signal aborts it. */
   #during<Result>(signal: AbortSignal | undefined, run: (wait: number) => Promise<Result>): Promise<Result> {
     const wait = (this.#last += 1);
-    let abort: () => void;
-    return new Promise<Result>((resolve, reject) => {
-      abort = () => {
-        const problem = this.connection?.problem;
-        const error = coded("aborted", `the wait was aborted${problem ? `: ${problem}` : ""}`, signal?.reason);
-        const end = () => reject(Object.assign(error, { name: signal?.reason?.name ?? "AbortError" }));
-        // The rows are without the command before anybody is told.
-        this.#engine.call("abort", wait).then(end, end);
-      };
-      if (signal?.aborted) return abort();
-      signal?.addEventListener("abort", abort);
-      Promise.resolve(run(wait)).then(resolve, (error) => signal?.aborted || reject(error));
-    }).finally(() => signal?.removeEventListener("abort", abort));
+    return abortable(signal, { run: () => run(wait), abort: () => this.#engine.call("abort", wait), problem: () => this.connection?.problem });
   }
 
   async #page({ dates = [], ...query }: AnyQuery, position?: number): Promise<RowPage<unknown>> {
@@ -582,7 +576,7 @@ export class Everview<Types extends AppTypes = any> {
     if (keeping && keeping.removals !== this.#keeping.removals) this.#queries.saveAgain();
     if (keeping) this.#keeping = keeping;
     if (keeping) this.#handover.take(keeping.pending);
-    if (keeping?.storage) void unsentCount(this.#keep!, keeping.unsent);
+    if (keeping?.storage && this.#keep) void unsentCount(this.#keep, keeping.unsent);
     for (const number of tokens) tokenOrError(this.#token).then((answer) => this.#engine.call("giveToken", number, answer)).catch(() => undefined);
     this.#backend?.take(backendRequests);
     const before = this.#state;

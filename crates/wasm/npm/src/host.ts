@@ -13,6 +13,8 @@ import type { FollowingEngine } from "./host/following-engine.js";
 import { HeadStart, NEED_PAST } from "./host/head-start.js";
 import type { HostedEngine } from "./host/hosted-engine.js";
 import { type Inquiries, type InquirySource, inquiries } from "./host/inquiries.js";
+import { addedSince } from "./host/intake.js";
+import { LocalLog, requireLocal } from "./keep/local-log.js";
 import { OfflineSync } from "./keep/offline-sync.js";
 import type { Keep } from "./keep/option.js";
 import type { OfflineState, Submitted } from "./keep/state.js";
@@ -126,6 +128,7 @@ export class Host {
   #panic: string | undefined;
   #positions: Pick<News, "position" | "head" | "confirmed" | "serverPosition" | "reloads"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0 };
   #keeper: OfflineSync;
+  #local: LocalLog | undefined;
   /** The time before which progress alone is no news, and the timer that tells it then. */
   #restsUntil = 0;
   #rest: ReturnType<typeof setTimeout> | undefined;
@@ -198,7 +201,7 @@ export class Host {
     });
     const ended = performance.now();
     this.#restsUntil = ended + Math.max(REST_MS, REST_TIMES * (ended - begun));
-    const keeping = this.#keeper.news(predictedRejections(engine));
+    const keeping = this.#local ? this.#local.news() : this.#keeper.news(predictedRejections(engine));
     const tokens = this.#untoldTokens.splice(0);
     const reloads = this.#following?.state?.reloads ?? 0;
     const { hasOldViews, lacksLatest, outdatedViews } = ofNode?.__connection ?? {};
@@ -230,12 +233,34 @@ export class Host {
     this.#keeper.keep(keep, expected, isForgotten);
   }
 
+  async openLocal(keep: Keep | undefined, criticalViews: readonly string[]): Promise<void> {
+    this.#local = new LocalLog(this.#engine, criticalViews, this.#changed);
+    if (keep !== undefined) await this.#local.keep(keep);
+    this.#schedulePast(PAST_DELAY_MS);
+  }
+
+  notePersistence(isPersistent: boolean): void {
+    this.#local?.notePersistence(isPersistent);
+  }
+
+  undo(): Promise<boolean> {
+    return requireLocal(this.#local).undo();
+  }
+
+  redo(): Promise<boolean> {
+    return requireLocal(this.#local).redo();
+  }
+
+  export(): Promise<Uint8Array[]> {
+    return requireLocal(this.#local).export();
+  }
+
   dismiss(key: string): Promise<void> {
     return this.#keeper.outbox.dismiss(key);
   }
 
   withdraw(key: string): Promise<boolean> {
-    return this.#keeper.outbox.withdraw(key);
+    return (this.#local ?? this.#keeper.outbox).withdraw(key);
   }
 
   watch(number: number, query: Asked): void {
@@ -289,9 +314,11 @@ export class Host {
   }
 
   /** Reads a part of an input. Returns the result for the input so far. */
-  read(input: number, part: Uint8Array | string, isLast: boolean, options?: ReadOptions): Added {
+  read(input: number, part: Uint8Array | string, isLast: boolean, options?: ReadOptions): Added | Promise<Added> {
     if (this.#early ?? this.#node) throw coded("add-refused", "the events are those of the followed server: send it a command");
     const bytes = typeof part === "string" ? new TextEncoder().encode(part) : part;
+    if (this.#local) return this.#local.add(input, bytes, isLast, options).finally(() => this.#schedulePast());
+    this.#keeper.noteAdded();
     const begun = this.#inputs.get(input) ?? { reader: new Reader(options), before: this.#engine.intake() };
     const { reader, before } = begun;
     this.#inputs.set(input, begun);
@@ -302,13 +329,7 @@ export class Host {
       reader.free();
       this.#buildPast(0);
     }
-    const { accepted, duplicates, refused, refusals } = this.#engine.intake();
-    return {
-      accepted: accepted - before.accepted,
-      duplicates: duplicates - before.duplicates,
-      refused: refused - before.refused,
-      refusals: refusals.slice(before.refusals.length),
-    };
+    return addedSince(this.#engine, before);
   }
 
   /** Builds the past of a long load for so many events now, and for the others in steps between other tasks. */
@@ -434,7 +455,7 @@ export class Host {
   /** Lets the followed server decide a command. It shows at once, and its login follows with `giveLogin`. */
   send(wait: number, submitted: Submitted): Promise<Outcome> {
     const login = new Promise<string | undefined>((resolve) => this.#logins.set(wait, resolve));
-    return this.#during(wait, (signal) => this.#keeper.send(submitted, { signal, login }));
+    return this.#during(wait, (signal) => this.#local?.send(submitted, signal) ?? this.#keeper.send(submitted, { signal, login }));
   }
 
   giveLogin(wait: number, login: string | undefined): void {
@@ -444,6 +465,7 @@ export class Host {
 
   /** Shows a command that the program posts itself. Returns why it is rejected, if that is certain. */
   show(command: Command, expected: string | undefined): string | undefined {
+    if (this.#local) throw coded("argument-invalid", "expected no `post` with `local`, since commands are final on the device");
     const reason = showPosted(this.#engine, command, expected);
     if (reason !== undefined && !this.#mayLackEvents()) return reason;
     this.#keeper.outbox.list(command);
@@ -485,6 +507,7 @@ export class Host {
   close(): void {
     this.#unfollow();
     this.#keeper.close();
+    this.#local?.close();
     for (const wait of this.#logins.keys()) this.giveLogin(wait, undefined);
     this.#engine.free();
     this.#isClosed = true;

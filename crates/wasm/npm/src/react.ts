@@ -8,6 +8,8 @@ import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { type Shared, shared } from "./shared.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
+import type { UndoState } from "./keep/state.js";
+import { NO_UNDO, undoStateOf } from "./query/undo-state.js";
 import type { OptionalQuery } from "./query/table.js";
 import type { Timeline } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
@@ -58,6 +60,11 @@ function useShown(source: Source, query: OptionalQuery): { shown: Shared<unknown
     committed.current = { source, shape, shown };
   });
   return { shown, isStandIn };
+}
+
+/** Returns `canUndo` and `canRedo` of a local application. */
+export function useUndo(everview: Everview): UndoState {
+  return useSyncExternalStore(everview.subscribe, () => undoStateOf(everview), () => NO_UNDO);
 }
 
 /** Returns the state of the connection, and the number of pending commands. */

@@ -6,6 +6,8 @@ import type { Called, NoQuery, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { type ConnectionState, type Source, connectionOf } from "./query/source.js";
+import type { UndoState } from "./keep/state.js";
+import { undoStateOf } from "./query/undo-state.js";
 import type { OptionalQuery } from "./query/table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
@@ -43,6 +45,11 @@ export function useLiveQuery<Row extends object = AnyRow, Name extends string = 
 ): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
 export function useLiveQuery(source: Source, query: OptionalQuery | Readable<OptionalQuery>): Readable<LiveResult<unknown>> {
   return storeOf(source, query, ({ result }) => result);
+}
+
+/** Returns a store with `canUndo` and `canRedo` of a local application. */
+export function useUndo(everview: Everview): Readable<UndoState> {
+  return { subscribe: (run) => told(everview, () => undoStateOf(everview), run) };
 }
 
 /** Returns the state of the connection, and the number of pending commands. */

@@ -8,6 +8,8 @@ import type { Called, NoQuery, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
+import type { UndoState } from "./keep/state.js";
+import { NO_UNDO, undoStateOf } from "./query/undo-state.js";
 import type { OptionalQuery } from "./query/table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
@@ -44,6 +46,13 @@ export function useLiveQuery<Row extends object = AnyRow, Name extends string = 
 ): Readonly<ShallowRef<LiveResult<Found<Types, Row, Name, Dates>>>>;
 export function useLiveQuery(source: Source, query: MaybeRefOrGetter<OptionalQuery>): Readonly<ShallowRef<LiveResult<unknown>>> {
   return refOf(source, query, (result) => result);
+}
+
+/** Returns a ref with `canUndo` and `canRedo` of a local application. */
+export function useUndo(everview: Everview): Readonly<ShallowRef<UndoState>> {
+  const [state, isHydrating] = [shallowRef(undoStateOf(everview)), useHydrating()];
+  onEnd(everview.subscribe(() => (state.value = undoStateOf(everview))));
+  return computed(() => (isHydrating.value ? NO_UNDO : state.value));
 }
 
 /** Returns the state of the connection, and the number of pending commands. */

@@ -22,6 +22,7 @@ export type HostedEngine = Pick<
   | "readChunk"
   | "register"
   | "registerDecider"
+  | "rewind"
   | "seek"
   | "streamEvents"
   | "why"

@@ -31,6 +31,11 @@ export interface OpenOptions {
   worker?: boolean | PageWorker | undefined;
   /** The user for whom the events of an Everview server and unsent commands are stored, so that the page works offline. */
   keep?: Keep | undefined;
+  /**
+   * True for an application without a server. Its commands are final, and it has `undo`, `redo` and `export`. With `keep`,
+   * each `send` and `add` is stored when it resolves, or throws `storage-failed`.
+   */
+  local?: boolean | undefined;
   /** The rows that came with the page, from `fetchRows` of `everview/rows`. They show until the engine has caught up. */
   rows?: readonly SavedRows[] | undefined;
 }

@@ -91,6 +91,28 @@ export class EncryptedStore {
     return new Map(await Promise.all(opened));
   }
 
+  /** Returns the names in a part, in order. */
+  async names(part: string): Promise<string[]> {
+    return (await this.#records.names(`${part}.`)).map((whole) => whole.slice(part.length + 1));
+  }
+
+  /** Returns the texts with these names, as far as they exist. A damaged text is undefined. */
+  async get(part: string, names: string[]): Promise<Map<string, string | undefined>> {
+    const records = await this.#records.get(names.map((name) => `${part}.${name}`));
+    const opened = records.map(async (sealed, at) => {
+      if (sealed === undefined) return [];
+      const plain = await this.#decrypt(`${part}.${names[at]}`, sealed);
+      return [[names[at], plain && new TextDecoder().decode(plain)] as const];
+    });
+    return new Map((await Promise.all(opened)).flat());
+  }
+
+  /** Writes a text unless its name exists. Returns false if it does. */
+  async create(part: string, name: string, text: string): Promise<boolean> {
+    const whole = `${part}.${name}`;
+    return this.#records.create(whole, await this.#encrypt(whole, text));
+  }
+
   /** Writes a text. With a cache, the next read need not decrypt it. */
   async put(part: string, name: string, text: string, cache?: DecryptionCache): Promise<void> {
     const whole = `${part}.${name}`;

@@ -3,7 +3,16 @@
 import { coded } from "../border.js";
 import { mapConcurrently } from "./concurrency.js";
 import { retryWhileBusy } from "./file-retry.js";
-import { type Bytes, CIPHER, FORMAT, KEY_USAGES, newerFormatError, type RecordStore } from "./record-store.js";
+import {
+  type Bytes,
+  CIPHER,
+  damagedKeyError,
+  FORMAT,
+  KEY_USAGES,
+  LOG,
+  newerFormatError,
+  type RecordStore,
+} from "./record-store.js";
 
 interface Handle {
   writeFile(content: Bytes | string): Promise<void>;
@@ -44,6 +53,7 @@ export function deleteFolder(path: string): Promise<void> {
 export async function openFolder(path: string, end: (error: Error) => void): Promise<RecordStore> {
   const { mkdir, open, readdir, readFile, rename, link, rm } = files();
   const at = (name: string) => `${path}/${name}`;
+  const list = async (prefix: string) => (await readdir(path)).filter((name) => name.startsWith(prefix)).sort();
   const remove = (name: string) => rm(at(name), { force: true });
   const put = async (name: string, content: Bytes | string, place = rename) => {
     const draft = `${name}~${crypto.randomUUID()}`;
@@ -73,18 +83,21 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
   await mkdir(path, { recursive: true, mode: 0o700 });
   if (Number(String(await first("format", `${FORMAT}\n`))) > FORMAT) throw newerFormatError();
   const made = crypto.getRandomValues(new Uint8Array(32));
+  const hasKey = async () => (await readFile(at("key")).catch(ignoreCode("ENOENT")))?.length === made.length;
+  // The key is read after the names, since another process may write it and a first record meanwhile.
+  if ((await list(`${LOG}.`)).length > 0 && !(await hasKey())) throw damagedKeyError();
   if ((await first("key", made)).length !== made.length) await put("key", made);
   const secret = await readFile(at("key"));
 
-  const names = async (prefix: string) => {
+  const checkKey = async () => {
     const present = await readFile(at("key")).catch(ignoreCode("ENOENT"));
     if (present?.join() !== secret.join()) {
       const error = coded("keep-forgotten", "it was deleted");
       end(error);
       throw error;
     }
-    return (await readdir(path)).filter((name) => name.startsWith(prefix)).sort();
   };
+  const names = (prefix: string) => checkKey().then(() => list(prefix));
   const syncFolder = async () => {
     // Windows cannot open a folder.
     const folder = await open(path, "r").catch(ignoreCode("EISDIR")).catch(ignoreCode("EPERM"));
@@ -101,6 +114,17 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
         return bytes ? [[name, bytes]] : [];
       });
       return found.flat();
+    },
+    names: async (prefix) => (await names(prefix)).filter((name) => !name.includes("~")),
+    async get(all) {
+      await checkKey();
+      return mapConcurrently(all, (name) => readFile(at(name)).catch(ignoreCode("ENOENT")));
+    },
+    async create(name, bytes) {
+      await checkKey();
+      const isCreated = await put(name, bytes, link).then(() => true, ignoreCode("EEXIST"));
+      if (isCreated) await syncFolder();
+      return isCreated ?? false;
     },
     async write(prefix, wanted) {
       const found = new Set(await names(prefix));

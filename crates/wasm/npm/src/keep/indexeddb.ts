@@ -1,7 +1,17 @@
 // A `RecordStore` in IndexedDB.
 
 import { coded } from "../border.js";
-import { type Bytes, CIPHER, FORMAT, isFull, KEY_USAGES, newerFormatError, type RecordStore } from "./record-store.js";
+import {
+  type Bytes,
+  CIPHER,
+  damagedKeyError,
+  FORMAT,
+  isFull,
+  KEY_USAGES,
+  LOG,
+  newerFormatError,
+  type RecordStore,
+} from "./record-store.js";
 
 const RECORDS = "records";
 const KEY = "key";
@@ -22,6 +32,20 @@ function result<Value>(request: IDBRequest<Value>): Promise<Value> {
 }
 
 const readKey = (records: IDBObjectStore) => result(records.get(KEY));
+
+/** Adds a record, and resolves to false if its name exists. */
+function add(records: IDBObjectStore, name: string, bytes: Bytes): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const request = records.add(bytes, name);
+    request.onsuccess = () => resolve(true);
+    request.onerror = (event) => {
+      if (request.error?.name !== "ConstraintError") return reject(request.error);
+      // Otherwise the transaction would be aborted.
+      event.preventDefault();
+      resolve(false);
+    };
+  });
+}
 
 function withTimeout<Value>(wait: Promise<Value>): Promise<Value> {
   return new Promise((resolve, reject) => {
@@ -142,6 +166,7 @@ export async function openDatabase(name: string, end: (error: Error) => void): P
     key = await within("readwrite", async (records) => {
       const known = await readKey(records);
       if (known instanceof CryptoKey) return known;
+      if ((await names(records, `${LOG}.`)).length > 0) throw damagedKeyError();
       records.put(made, KEY);
       return made;
     });
@@ -154,6 +179,9 @@ export async function openDatabase(name: string, end: (error: Error) => void): P
         const [found, values] = await Promise.all([names(records, prefix), result(records.getAll(under(prefix)))]);
         return found.map((one, at): [string, Bytes] => [one, values[at]]);
       }),
+    names: (prefix) => within("readonly", (records) => names(records, prefix)),
+    get: (all) => within("readonly", (records) => Promise.all(all.map((one) => result(records.get(one))))),
+    create: (one, bytes) => within("readwrite", (records) => add(records, one, bytes)),
     write: (prefix, wanted) =>
       within("readwrite", async (records) => {
         const found = new Set(await names(records, prefix));

@@ -15,7 +15,9 @@ import { serverOf } from "./stored-commands.js";
 export type SyncConnection = EventProvider & Pick<ConnectedServer, "send"> & { user: string | undefined };
 
 const notFollowing = () =>
-  coded("not-following", "expected `post`, or an Everview server or a backend that is followed");
+  coded("not-following", "expected `local`, `post`, or an Everview server or a backend that is followed");
+
+const NOT_STORED = "added events are not stored: open with `local: true` to store them on this device";
 
 export class OfflineSync {
   readonly outbox: Outbox;
@@ -26,6 +28,7 @@ export class OfflineSync {
   #user = "";
   #servers: string[] = [];
   #destination: ConnectedServer | undefined;
+  #hasAddedEvents = false;
   #hasNews = false;
   #isOpen = true;
   #rejections = "[]";
@@ -49,9 +52,10 @@ export class OfflineSync {
     };
     this.#hasNews = false;
     const [{ pending, rejected, held }, own] = [this.outbox, this.#storage];
+    const failure = own?.failure ?? (this.#hasAddedEvents ? NOT_STORED : undefined);
     const storage = own && {
-      status: own.failure ? ("memory" as const) : ("kept" as const),
-      problem: own.problem,
+      status: failure ? ("memory" as const) : ("kept" as const),
+      problem: failure ?? own.problem,
       held,
     };
     // After an eviction, the next visit reports as lost the commands that were only in memory.
@@ -104,9 +108,18 @@ export class OfflineSync {
     return this.#storage && new PushLock(this.#storage, this.#user, backend);
   }
 
-  /** Notes that a connection has a whole log. */
+  /** Notes that the engine has got events that are in no server's log, and so in no cache. */
+  noteAdded(): void {
+    if (!this.#storage || this.#hasAddedEvents) return;
+    this.#hasAddedEvents = true;
+    this.#changed();
+  }
+
+  /** Notes that a connection has a whole log, which replaces added events. */
   keepEvents(connection: SyncConnection): void {
     if (this.#log) this.#log.source = connection;
+    this.#hasNews ||= this.#hasAddedEvents;
+    this.#hasAddedEvents = false;
   }
 
   /** Starts sending the outbox, now that a node was found at the URLs. */

@@ -8,6 +8,9 @@ export const FORMAT = 1;
 export const CIPHER = { name: "AES-GCM", length: 256 };
 export const KEY_USAGES: KeyUsage[] = ["encrypt", "decrypt"];
 
+/** The part with the local log. Its records are the user's only copy, so nothing but `forget` may remove one. */
+export const LOG = "log";
+
 export type Bytes = Uint8Array<ArrayBuffer>;
 
 /** Records by their names. A write is on the disk when it resolves. */
@@ -15,6 +18,12 @@ export interface RecordStore {
   key: CryptoKey;
   /** Returns the records whose names begin with a prefix. */
   read(prefix: string): Promise<[string, Bytes][]>;
+  /** Returns only their names, in order. */
+  names(prefix: string): Promise<string[]>;
+  /** Returns the records with these names, without listing the others. A missing one is undefined. */
+  get(names: string[]): Promise<(Bytes | undefined)[]>;
+  /** Writes a record unless its name exists. Of all tabs and processes that try the same name, one gets true. */
+  create(name: string, bytes: Bytes): Promise<boolean>;
   /**
    * Makes these the only records whose names begin with a prefix. Those without bytes stay as they are. If some of
    * them are missing, nothing is written, and their names are returned.
@@ -26,6 +35,11 @@ export interface RecordStore {
 
 export function isFull(error: Error & { code?: unknown }): boolean {
   return error?.name === "QuotaExceededError" || error?.code === "ENOSPC" || error?.code === "EDQUOT";
+}
+
+/** Returns the error for a local log without its key. A new key would hide the loss, and split the log between two keys. */
+export function damagedKeyError(): Error {
+  return new Error("the key of the local log is damaged or missing: restore it, or start anew with `Everview.forget`");
 }
 
 /** Returns the error for a storage that a later release has written. */

@@ -48,10 +48,18 @@ export interface StorageState {
   readonly problem: string | undefined;
   /** The number of stored commands that wait for `follow` with their own server and user. */
   readonly held: number;
+  /** Present with `local`. True once the browser has promised not to evict the storage, and in a folder. */
+  readonly isPersistent?: boolean;
+}
+
+/** What `undo` and `redo` can do now. */
+export interface UndoState {
+  readonly canUndo: boolean;
+  readonly canRedo: boolean;
 }
 
 /** The commands and the storage of an engine. */
-export interface OfflineState {
+export interface OfflineState extends Partial<UndoState> {
   pending: readonly PendingCommand[];
   /** The keys of the pending commands that wait for neither the page's deciders nor its storage. */
   queued: readonly string[];

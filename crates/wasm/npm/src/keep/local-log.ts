@@ -1,0 +1,274 @@
+// The backend of an application without a server: a log on the device, in which commands are final.
+//
+// Each `send`, `add`, `undo` and `redo` is one numbered, immutable record. A tab pulls the records of the others, drafts
+// its own after the last one, and creates it under the next number. If another tab was faster, it starts over. So all
+// tabs agree without a lock, and a decider has always seen every earlier event.
+//
+// The engine's confirmed events come only from records that are stored. Until then, a command shows as a prediction.
+//
+// It shares predictions and the event cache with other backends, but not their follower and outbox. Those store and
+// retry commands, and reload a log that differs. Here a failed write must throw, and no other copy exists.
+
+import { coded } from "../border.js";
+import { draftCommand, draftInput, eventLines, notePosted, showPosted } from "../everview_bg.js";
+import { type Outcome, Reader, type ReadOptions } from "../exports.js";
+import type { HostedEngine } from "../host/hosted-engine.js";
+import { addedSince } from "../host/intake.js";
+import type { Added } from "../host.js";
+import type { EventLines, LogRecord } from "./local-log/record.js";
+import { LogReplica } from "./local-log/replica.js";
+import { type LogStore, memoryLogStore, openLogStore } from "./local-log/store.js";
+import type { Keep } from "./option.js";
+import type { OfflineState, PendingCommand, Submitted } from "./state.js";
+import { shownOf } from "./stored-commands.js";
+
+/** The stage of `notePosted` that ends a prediction. */
+const DONE = 3;
+
+/** Each record replays the predictions after it. So in a long queue, only this many commands have one. */
+const MAX_PREDICTED = 32;
+
+const EXPORT_CHUNK_EVENTS = 4_096;
+
+/** A record that is not written yet, and the result of its call. Without a record, there is nothing to change. */
+interface RecordDraft<Result> {
+  record: LogRecord | undefined;
+  result: Result;
+}
+
+interface WaitingCommand {
+  submitted: Submitted;
+  shown: PendingCommand;
+  isPredicted?: boolean;
+  /** True once it may be in the log, so that it cannot be withdrawn. */
+  isDecided?: boolean;
+}
+
+const stepOf = ({ lines, count }: EventLines): LogRecord | undefined =>
+  count > 0 ? { kind: "step", lines, count } : undefined;
+
+export function requireLocal(log: LocalLog | undefined): LocalLog {
+  if (!log) throw coded("not-local", "expected an application that was opened with `local: true`");
+  return log;
+}
+
+export class LocalLog {
+  #engine: HostedEngine;
+  #criticalViews: readonly string[];
+  #changed: () => void;
+  #store: LogStore = memoryLogStore();
+  #replica: LogReplica;
+  #lastTask: Promise<unknown> = Promise.resolve();
+  #waiting = new Set<WaitingCommand>();
+  /** The chunks of the inputs that are not complete yet, by their numbers. */
+  #inputs = new Map<number, Uint8Array[]>();
+  /** The reason for which the store is gone. */
+  #ended: Error | undefined;
+  /** The reason for which the last write has failed. */
+  #problem: string | undefined;
+  #isStored = false;
+  #isPersistent = false;
+  #isPullQueued = false;
+  #hasNews = true;
+
+  constructor(engine: HostedEngine, criticalViews: readonly string[], changed: () => void) {
+    this.#engine = engine;
+    this.#criticalViews = criticalViews;
+    this.#replica = new LogReplica(engine, this.#store);
+    this.#changed = () => {
+      this.#hasNews = true;
+      changed();
+    };
+  }
+
+  /** Reads the log in a user's storage, and writes there from now on. */
+  keep(keep: Keep): Promise<void> {
+    const ended = (error: Error) => {
+      if (this.#ended) return;
+      this.#ended = error;
+      this.#changed();
+    };
+    return this.#enqueue(async () => {
+      this.#store = await openLogStore(keep, { changed: () => this.#pullSoon(), ended });
+      this.#replica = new LogReplica(this.#engine, this.#store);
+      await this.#replica.load(keep);
+      this.#isStored = true;
+      this.#changed();
+    });
+  }
+
+  /** Returns the state if it has changed. */
+  news(): OfflineState | undefined {
+    if (!this.#hasNews) return undefined;
+    this.#hasNews = false;
+    const { history, damage } = this.#replica;
+    const failure = this.#ended?.message ?? damage;
+    const status = failure ? "memory" : "kept";
+    const storage = { status, problem: failure ?? this.#problem, held: 0, isPersistent: this.#isPersistent } as const;
+    return {
+      pending: Array.from(this.#waiting, ({ shown }) => shown),
+      queued: [],
+      rejected: [],
+      storage: this.#isStored ? storage : undefined,
+      unsent: 0,
+      removals: 0,
+      canUndo: !failure && history.done.length > 0,
+      canRedo: !failure && history.undone.length > 0,
+    };
+  }
+
+  notePersistence(isPersistent: boolean): void {
+    this.#isPersistent = isPersistent;
+    this.#changed();
+  }
+
+  async send(submitted: Submitted, signal: AbortSignal): Promise<Outcome> {
+    const entry: WaitingCommand = { submitted, shown: { ...shownOf(submitted), isKept: false } };
+    this.#waiting.add(entry);
+    signal.addEventListener("abort", () => this.#remove(entry));
+    this.#predict();
+    const draft = () => {
+      if (!this.#waiting.has(entry)) throw coded("aborted", "the command was withdrawn");
+      entry.isDecided = true;
+      const { command, expected, time } = submitted;
+      const [lines, count, result] = draftCommand(this.#engine, command, expected, time, this.#criticalViews);
+      return { record: stepOf({ lines, count }), result };
+    };
+    return this.#enqueue(() => this.#commit(draft).finally(() => this.#remove(entry)));
+  }
+
+  async withdraw(key: string): Promise<boolean> {
+    const found = [...this.#waiting].filter(({ shown, isDecided }) => shown.key === key && !isDecided);
+    for (const entry of found) this.#remove(entry);
+    return found.length > 0;
+  }
+
+  /** Takes a chunk of an input. With the last one, the whole input becomes one step. */
+  async add(input: number, chunk: Uint8Array, isLast: boolean, options?: ReadOptions): Promise<Added> {
+    const chunks = this.#inputs.get(input) ?? [];
+    // The program may reuse its buffer.
+    chunks.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength).slice());
+    this.#inputs.set(input, chunks);
+    if (!isLast) return { accepted: 0, duplicates: 0, refused: 0, refusals: [] };
+    this.#inputs.delete(input);
+    return this.#enqueue(() => this.#commit(() => this.#draftInput(chunks, options)));
+  }
+
+  undo(): Promise<boolean> {
+    const draft = (): RecordDraft<boolean> => {
+      const step = this.#replica.history.done.at(-1);
+      return { record: step && { kind: "undo", undoes: step[0] }, result: step !== undefined };
+    };
+    return this.#enqueue(() => this.#commit(draft));
+  }
+
+  redo(): Promise<boolean> {
+    const draft = async (): Promise<RecordDraft<boolean>> => {
+      const number = this.#replica.history.undone.at(-1);
+      if (number === undefined) return { record: undefined, result: false };
+      const [step] = await this.#store.read([number]);
+      if (step && "count" in step)
+        return { record: { kind: "redo", lines: step.lines, count: step.count }, result: true };
+      this.#replica.noteDamage(number, step && "is damaged");
+      throw coded("storage-failed", `${this.#replica.damage}`);
+    };
+    return this.#enqueue(() => this.#commit(draft));
+  }
+
+  /** Returns the events of all steps that are not undone, in chunks of NDJSON. */
+  export(): Promise<Uint8Array[]> {
+    return this.#enqueue(async () => {
+      // If the storage has failed, this tab's events may be the last copy.
+      await this.#pull();
+      const { confirmed } = this.#engine;
+      const chunks = [];
+      for (let after = 0; after < confirmed; after += EXPORT_CHUNK_EVENTS)
+        chunks.push(eventLines(this.#engine, after, Math.min(after + EXPORT_CHUNK_EVENTS, confirmed)));
+      return chunks;
+    });
+  }
+
+  /** Starts no more writes. The engine may be freed when this returns. */
+  close(): void {
+    this.#ended = coded("closed", "this Everview was closed");
+    this.#waiting.clear();
+    this.#replica.close();
+    void this.#lastTask.then(() => this.#store.close());
+  }
+
+  #enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
+    const result = this.#lastTask.then(task);
+    this.#lastTask = result.catch(() => undefined);
+    return result;
+  }
+
+  /** Drafts a record after all others and writes it, as often as it takes to be the first. */
+  async #commit<Result>(draft: () => RecordDraft<Result> | Promise<RecordDraft<Result>>): Promise<Result> {
+    const replica = this.#replica;
+    try {
+      for (;;) {
+        await replica.pull();
+        if (this.#ended) throw this.#ended;
+        if (replica.damage) throw coded("storage-failed", replica.damage);
+        const { record, result } = await draft();
+        if (!record) return result;
+        if (!(await this.#store.create(replica.history.last + 1, record))) continue;
+        this.#problem = undefined;
+        replica.apply(record);
+        return result;
+      }
+    } catch (error) {
+      const { code, message } = error as Error & { code?: string };
+      if (code === "storage-failed") this.#problem = message;
+      throw error;
+    } finally {
+      this.#changed();
+    }
+  }
+
+  #pullSoon(): void {
+    if (this.#isPullQueued || this.#ended) return;
+    this.#isPullQueued = true;
+    void this.#enqueue(() => {
+      this.#isPullQueued = false;
+      return this.#pull();
+    });
+  }
+
+  /** Pulls without a write. A failure is only reported. */
+  async #pull(): Promise<void> {
+    const { last } = this.#replica.history;
+    const problem = this.#problem;
+    await this.#replica.pull().catch((error) => (this.#problem = error.message));
+    if (last !== this.#replica.history.last || problem !== this.#problem) this.#changed();
+  }
+
+  #draftInput(chunks: Uint8Array[], options: ReadOptions | undefined): RecordDraft<Added> {
+    const before = this.#engine.intake();
+    const reader = new Reader(options);
+    try {
+      const [lines, count] = draftInput(this.#engine, reader, chunks);
+      return { record: stepOf({ lines, count }), result: addedSince(this.#engine, before) };
+    } finally {
+      reader.free();
+    }
+  }
+
+  #remove(entry: WaitingCommand): void {
+    if (!this.#waiting.delete(entry)) return;
+    if (entry.isPredicted) notePosted(this.#engine, entry.shown.key, DONE);
+    this.#predict();
+  }
+
+  #predict(): void {
+    for (const entry of [...this.#waiting].slice(0, MAX_PREDICTED)) {
+      try {
+        if (!entry.isPredicted) showPosted(this.#engine, entry.submitted.command, entry.submitted.expected);
+        entry.isPredicted = true;
+      } catch {
+        // The command is malformed. Its decision throws the same error, to the right caller.
+      }
+    }
+    this.#changed();
+  }
+}

@@ -1,0 +1,31 @@
+// The page's side of a local log.
+
+import { coded } from "../../border.js";
+import type { OpenOptions } from "../../host/options.js";
+import type { Running } from "../../start.js";
+import { placeOf } from "../encrypted-store.js";
+import type { Keep } from "../option.js";
+
+/** Lets an engine read its local log. */
+export async function openLocalLog({ call }: Running, { keep, app, rows }: OpenOptions): Promise<void> {
+  if (rows) throw coded("argument-invalid", "expected no `rows` with `local`, since they come from a server");
+  const persistence = keep === undefined ? undefined : requestPersistence(keep);
+  const opening = call("openLocal", keep, app?.critical ?? []);
+  // Firefox asks the user, who may never respond.
+  persistence?.then((isGranted) => call("notePersistence", isGranted)).catch(() => undefined);
+  await opening;
+}
+
+/** Asks the browser not to evict the storage. A worker cannot do that. */
+async function requestPersistence(keep: Keep): Promise<boolean> {
+  return placeOf(keep).folder !== undefined || ((await globalThis.navigator?.storage?.persist?.()) ?? false);
+}
+
+export function streamOf(chunks: Uint8Array[]): ReadableStream<Uint8Array> {
+  return new ReadableStream({
+    start(controller) {
+      for (const chunk of chunks) controller.enqueue(chunk);
+      controller.close();
+    },
+  });
+}

@@ -1,0 +1,157 @@
+//! Drafts the records of a local log, which `keep/local-log.ts` stores. Programs have no access to this.
+//!
+//! A draft is the NDJSON that a command or an input would add after the confirmed events. It leaves
+//! the log as it was: the tab that writes a record reads it back as every other tab does.
+
+use everview_core::command::Outbox;
+use everview_core::json::{Json, quote};
+use everview_core::{self as core, DispatchError, Event, Position};
+use everview_sync::client::Predictions;
+use everview_sync::javascript::{Command, Outcome, moment};
+use js_sys::{Array, Reflect, Uint8Array};
+use wasm_bindgen::prelude::wasm_bindgen;
+use wasm_bindgen::{JsCast as _, JsValue};
+
+use crate::argument;
+use crate::commands::undecided;
+use crate::engine::{Engine, exact, place};
+use crate::error::{Code, with_code};
+use crate::reader::Reader;
+use crate::values::out;
+
+/// The attributes that are written as the engine has understood them.
+const ENVELOPE: [&str; 7] = ["specversion", "id", "source", "type", "subject", "time", "data"];
+
+/// Returns the events after a position up to another one as NDJSON, with all their attributes.
+#[wasm_bindgen(js_name = eventLines, skip_typescript)]
+pub fn event_lines(engine: &Engine, after: f64, last: f64) -> Vec<u8> {
+    lines(&engine.inner, place(after), place(last)).into_bytes()
+}
+
+/// Decides a command. Returns the lines of its events, their number, and its outcome. Without a
+/// decider, its events are the `expected` ones.
+#[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
+#[wasm_bindgen(js_name = draftCommand, skip_typescript)]
+pub fn draft_command(
+    engine: &mut Engine,
+    command: &JsValue,
+    expected: Option<String>,
+    now: f64,
+    critical_views: Vec<String>,
+) -> Result<Array, JsValue> {
+    let command = argument::read(command, Command::from_json)?;
+    engine.follow();
+    let (inner, commands) = engine.parts();
+    let after = commands.outbox.position();
+    inner.rewind(after);
+    let bus = &mut commands.bus;
+    let mut outcome = Outbox::new(inner).dispatch(inner, bus, moment(now), &command);
+    if let (Err(DispatchError::NoDecider { .. }), Some(events)) = (&outcome, expected) {
+        let command = Predictions::expecting(bus, command, events);
+        outcome = Outbox::new(inner).dispatch(inner, bus, moment(now), &command);
+    }
+    let draft = draft_after(inner, after);
+    let checked = check_critical_views(inner, after, &critical_views);
+    // This removes the drafted events, and shows the predicted ones again.
+    engine.take(|_| ())?;
+    let outcome = outcome.map_err(|error| match error {
+        DispatchError::InvalidCommand { .. } => undecided(error),
+        DispatchError::NoDecider { .. } => Code::CommandUnknown.error(error),
+        DispatchError::KeyReused { .. } => Code::KeyReused.error(error),
+        _ => Code::CommandUndecided.error(error),
+    })?;
+    let draft = checked.and(draft)?;
+    draft.push(&out(&Outcome::from(outcome))?.js_value());
+    Ok(draft)
+}
+
+/// Reads the chunks of a whole input. Returns the lines of its new events, and their number.
+#[wasm_bindgen(js_name = draftInput, skip_typescript)]
+pub fn draft_input(
+    engine: &mut Engine,
+    reader: &mut Reader,
+    chunks: &Array,
+) -> Result<Array, JsValue> {
+    engine.follow();
+    engine.take(|engine| {
+        let after = engine.head();
+        for chunk in chunks.iter() {
+            let bytes = Uint8Array::to_vec(chunk.unchecked_ref());
+            if let Some(reader) = reader.begin(&bytes)? {
+                engine.receive(reader, &bytes);
+            }
+        }
+        if let Some(reader) = reader.begin(&[])? {
+            engine.finish(reader);
+        }
+        let draft = draft_after(engine, after);
+        engine.rewind(after);
+        draft
+    })?
+}
+
+/// Returns the lines after a position and their number. A record stays for ever, so this makes sure
+/// that they can be read back: a decider's event may be too large for that.
+fn draft_after(engine: &core::Engine, after: Position) -> Result<Array, JsValue> {
+    let lines = lines(engine, after, engine.head());
+    let count = engine.head().get() - after.get();
+    let mut copy = core::Engine::default();
+    let mapping = core::Mapping::cloud_events();
+    let mut reader = core::Reader::new(core::Format::Ndjson, &mapping, "/input", copy.limits())
+        .map_err(with_code(Code::MappingInvalid))?;
+    copy.receive(&mut reader, lines.as_bytes());
+    copy.finish(&mut reader);
+    if copy.head().get() != count {
+        let reason = copy.intake().refusals.first().map(|refusal| format!(": {}", refusal.reason));
+        let reason = reason.unwrap_or_default();
+        return Err(Code::ArgumentInvalid.error(format!("an event cannot be stored{reason}")));
+    }
+    Ok(Array::of2(&lines.into(), &exact(count).into()))
+}
+
+/// Tries the events after a position in the views that must be able to fold them.
+fn check_critical_views(
+    engine: &mut core::Engine,
+    after: Position,
+    views: &[String],
+) -> Result<(), JsValue> {
+    if views.is_empty() {
+        return Ok(());
+    }
+    let views: Vec<&str> = views.iter().map(String::as_str).collect();
+    let events: Vec<_> = engine.log().after(after).map(|it| (it.to_new(), it.version)).collect();
+    engine.rewind(after);
+    let playhead = engine.position();
+    engine.seek(after);
+    let folded = engine.trial(&views).map_or(Ok(None), |mut trial| trial.fold(&events, None));
+    engine.seek(playhead);
+    let Some(breakage) = folded.map_err(with_code(Code::CommandUndecided))? else { return Ok(()) };
+    let message =
+        format!("the command would break the view `{}`: {}", breakage.view, breakage.error);
+    let error = Code::CommandBreaksView.error(message);
+    // Setting a property of a fresh object cannot fail.
+    let _ = Reflect::set(&error, &"view".into(), &breakage.view.into());
+    Err(error)
+}
+
+fn lines(engine: &core::Engine, after: Position, last: Position) -> String {
+    let events = engine.log().after(after).take_while(|event| event.position <= last);
+    events.map(|event| line(&event)).collect()
+}
+
+/// Returns an event as CloudEvents JSON, which needs no mapping to be read again.
+fn line(event: &Event<'_>) -> String {
+    let mut line = event.to_new().to_json();
+    line.pop();
+    // A record that is the data, such as a row of CSV, has no attributes.
+    let record = (event.raw != event.data).then(|| event.record());
+    for (name, value) in record.into_iter().flat_map(Json::members) {
+        if !ENVELOPE.contains(&&*name) {
+            line.push(',');
+            quote(&name, &mut line);
+            line.extend([":", value.text()]);
+        }
+    }
+    // In valid JSON, line feeds are only between values.
+    line.replace(['\n', '\r'], " ") + "}\n"
+}
