@@ -8,7 +8,7 @@ import { get } from "node:http";
 import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
-import { gunzipSync } from "node:zlib";
+import { gunzipSync, gzipSync } from "node:zlib";
 
 import { Disk } from "./stores.mjs";
 import { Shop, token } from "./users.mjs";
@@ -53,6 +53,23 @@ test("a site", async (context) => {
     }
   });
 
+  await context.test("prefers an exact route, then a file, then the file with .html", async () => {
+    const files = ["events/2027.json", "views/a/b.svg", "commands/all.json", "plain"];
+    const pages = ["posts", "posts/first", "v1.2", "app", "boards/new"];
+    for (const name of [...files, "views/members", "posts/.html"]) write(name, name);
+    for (const name of [...pages, "plain", "status", "metrics"]) write(`${name}.html`, `page of ${name}`);
+
+    for (const headers of [{ accept: "*/*" }, NAVIGATION]) {
+      for (const name of files) assert.equal((await ask(`/${name}`, headers)).text, name);
+      for (const name of pages) assert.equal((await ask(`/${name}?a=1`, headers)).text, `page of ${name}`);
+      for (const path of ["/boards/7", "/views/", "/posts/"]) assert.equal((await ask(path, headers)).text, "page 1");
+      assert.equal((await ask("/metrics", headers)).status, 401);
+    }
+    for (const path of ["/status", "/views/members", "/streams/a/events"]) assert.equal((await ask(path)).status, 401);
+    assert.equal((await ask("/status", NAVIGATION)).text, "page of status");
+    assert.equal((await ask("/events/2028.json")).status, 404);
+  });
+
   await context.test("has the node with its permissions below /everview, and at the root", async () => {
     const as = (role) => ({ authorization: `Bearer ${token("ann", { role })}` });
     for (const path of ["/everview/views/members?limit=1", "/views/members"]) {
@@ -73,6 +90,64 @@ test("a site", async (context) => {
     assert.match(`${script["content-type"]} ${script["cache-control"]}`, /javascript.*immutable/);
     assert.equal((await ask("/assets/app-Bq3_xZ-a.js", { range: "bytes=0-6" })).text, "console");
     assert.equal((await ask("/assets/team-portrait.svg"))["cache-control"], "no-cache");
+  });
+
+  await context.test("takes a name for a hash in code, or else by Vite's manifest", async () => {
+    const immutableAmong = async (names) => {
+      for (const name of names) write(name, name);
+      const responses = await Promise.all(names.map((name) => ask(`/${name}`)));
+      return names.filter((_, at) => /immutable/.test(responses[at]["cache-control"]));
+    };
+    const ofOthers = ["app-5f0c1e9a7b3d2c48.js", "app-5f0c1e9a7b3d2c48_bg.wasm", "_next/static/a.png"];
+    const ofPeople = [
+      "logo-DarkMode.svg",
+      "menu-Spring27.pdf",
+      "theme-DarkMode.css",
+      "user-5f0c1e9a7b3d2c48.png",
+      "a.js",
+    ];
+    const image = "assets/logo-Bq3_xZ-a.svg";
+    const script = "assets/copied-Bq3_xZ-a.js";
+    const all = [...ofOthers, ...ofPeople.map((name) => `assets/${name}`), image, script];
+
+    assert.deepEqual(await immutableAmong(all), [...ofOthers, script]);
+    write(".vite/manifest.json", JSON.stringify({ "index.html": { file: "assets/a.js", assets: [image] } }));
+    assert.deepEqual(await immutableAmong(all), [...ofOthers, image]);
+    write(".vite/manifest.json", "{");
+    assert.deepEqual(await immutableAmong(all), ofOthers);
+  });
+
+  for (const size of [100, 9 << 20]) {
+    await context.test(`resumes a download of ${size} bytes only within one build`, async () => {
+      const outcome = async (headers) => {
+        const { status, text } = await ask("/prices.pdf", headers);
+        return [status, text.length, text[0]];
+      };
+      const range = "bytes=4-";
+      write("prices.pdf", "a".repeat(size));
+      const { etag, "last-modified": time } = await ask("/prices.pdf");
+      assert.deepEqual(await outcome({ range, "if-range": etag, "if-match": etag }), [206, size - 4, "a"]);
+
+      write("prices.pdf", "b".repeat(size));
+      for (const begun of [etag, time]) assert.deepEqual(await outcome({ range, "if-range": begun }), [200, size, "b"]);
+      assert.deepEqual(await outcome({ range: `bytes=${2 * size}-`, "if-range": etag }), [200, size, "b"]);
+      assert.deepEqual(await outcome({ range, "if-match": etag }), [412, 0, undefined]);
+
+      write("prices.pdf", "a".repeat(size));
+      assert.deepEqual(await outcome({ "if-none-match": etag }), [304, 0, undefined]);
+    });
+  }
+
+  await context.test("does not continue a download in another encoding", async () => {
+    const gzip = { "accept-encoding": "gzip" };
+    const resume = async (headers) => {
+      const { etag } = await ask("/long.js", gzip);
+      return (await ask("/long.js", { ...headers, range: "bytes=4-", "if-range": etag })).status;
+    };
+    write("long.js", SCRIPT);
+    assert.equal(await resume(gzip), 200);
+    write("long.js.gz", gzipSync(SCRIPT));
+    assert.deepEqual([await resume(gzip), await resume({})], [206, 200]);
   });
 
   await context.test("shows a new build with the same size and time", async () => {

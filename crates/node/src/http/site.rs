@@ -2,32 +2,33 @@
 //!
 //! ```text
 //! /everview/…             the routes of the node and its dashboard, as under `everview dev`
+//! /events, /status, …     exactly these routes of the node, unless a browser navigates there
 //! /assets/app-1a2B.js     a file of the folder
-//! /events, /status, …     the routes of the node, unless a browser navigates there
+//! /about                  about.html
 //! /articles/7             index.html, whose script shows that route
 //! ```
 //!
 //! The node keeps its routes at the root for probes, the command line and the other nodes.
 
 mod compression;
+mod file_tags;
+mod folder;
+mod hashed_names;
 
-use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use axum::Router;
-use axum::body::Body;
 use axum::extract::Request;
 use axum::http::request::Parts;
-use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
+use axum::http::{Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use percent_encoding::percent_decode_str;
-use tower_http::services::ServeDir;
 use tower_service::Service as _;
 
 use super::{Problem, event_stream, routes};
-use compression::CompressedFiles;
+use folder::SiteFolder;
 
 const NODE_PREFIX: &str = "/everview";
 const INDEX: &str = "/index.html";
@@ -48,10 +49,9 @@ pub(crate) enum SiteError {
 
 #[derive(Debug)]
 pub(crate) struct StaticSite {
-    files: ServeDir,
-    compressed: CompressedFiles,
-    /// The first segments of the node's routes.
-    node_segments: BTreeSet<String>,
+    folder: SiteFolder,
+    /// The node's routes for `GET`, such as `/views/{view}`.
+    node_routes: Vec<String>,
 }
 
 impl StaticSite {
@@ -72,11 +72,11 @@ impl StaticSite {
             return Err(SiteError::HasSecret(secret));
         }
         let paths = routes::interface().into_openapi().paths.paths;
+        let readable = paths.into_iter().filter(|(_, methods)| methods.get.is_some());
         Ok(Self {
             // A deployment may point a link at another folder, so the path stays as it was given.
-            files: ServeDir::new(folder).precompressed_br().precompressed_gzip(),
-            compressed: CompressedFiles::default(),
-            node_segments: paths.keys().map(|path| first_segment(path).into()).collect(),
+            folder: SiteFolder::new(folder),
+            node_routes: readable.map(|(route, _)| route).collect(),
         })
     }
 
@@ -96,7 +96,7 @@ impl StaticSite {
         if let Some(url) = without_prefix(&head.uri) {
             head.uri = url;
         } else if !self.is_for_node(&head) {
-            return self.page(head).await;
+            return self.page(&head).await.unwrap_or_else(not_found);
         }
         // Permissions go by the route that has matched, so nothing of the site's router may stay.
         head.extensions.clear();
@@ -111,58 +111,53 @@ impl StaticSite {
         !matches!(request.method, Method::GET | Method::HEAD)
             || event_stream::is_accepted(&request.headers)
             || PROBES.contains(&path)
-            || !is_of_page && self.node_segments.contains(first_segment(path))
+            || !is_of_page && self.node_routes.iter().any(|route| matches_route(path, route))
     }
 
-    /// Returns a file, or the start page for a route. A missing script gets 404, since HTML would not run.
-    async fn page(&self, mut request: Parts) -> Response {
-        let path = percent_decode_str(request.uri.path()).decode_utf8_lossy().into_owned();
+    /// Returns a file, or the start page for a route. A missing script gets none, since HTML would not run.
+    async fn page(&self, request: &Parts) -> Option<Response> {
+        let path = request.uri.path();
+        let name = percent_decode_str(path).decode_utf8_lossy();
         let is_hidden =
-            path.split(['/', '\\']).any(|it| it.starts_with('.') && it != ".well-known");
+            name.split(['/', '\\']).any(|it| it.starts_with('.') && it != ".well-known");
         // The redirect to a folder's slash would take `//host` for another site.
-        if !is_hidden && !path.starts_with("//") {
-            if let Some(file) = self.file(&request).await
-                && (file.status() != StatusCode::TEMPORARY_REDIRECT
-                    || self.has_index(&request).await)
-            {
-                return file;
-            }
-            request.uri = Uri::from_static(INDEX);
-            if (is_navigation(&request) || Path::new(&path).extension().is_none())
-                && let Some(index) = self.file(&request).await
-            {
-                return index;
-            }
-        }
-        Problem::not_found("there is nothing at this address").into_response()
-    }
-
-    /// Returns true if a request names a folder with a start page. A route may have the name of any other folder.
-    async fn has_index(&self, request: &Parts) -> bool {
-        let Ok(index) = Request::head(format!("{}{INDEX}", request.uri.path())).body(()) else {
-            return false;
-        };
-        self.files.clone().call(index).await.is_ok_and(|file| file.status().is_success())
-    }
-
-    async fn file(&self, request: &Parts) -> Option<Response> {
-        let mut asked = Request::from_parts(request.clone(), ());
-        // Times do not tell builds apart: a rollback has older ones, and some images have a single one.
-        asked.headers_mut().remove(header::IF_MODIFIED_SINCE);
-        *asked.method_mut() = Method::GET;
-        let Ok(file) = self.files.clone().call(asked).await;
-        if file.status() == StatusCode::NOT_FOUND {
+        if is_hidden || name.starts_with("//") {
             return None;
         }
-        let is_lasting = file.status().is_success() && is_named_by_content(request.uri.path());
-        let lifetime = if is_lasting { "public, max-age=31536000, immutable" } else { "no-cache" };
-        let mut response = self.compressed.encode(file.map(Body::new), &request.headers).await;
-        let headers = response.headers_mut();
-        headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(lifetime));
-        headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
-        headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-        Some(response)
+        // A route may have the name of a folder without a start page.
+        if let Some(file) = self.folder.respond(&request.uri, &request.headers).await
+            && (file.status() != StatusCode::TEMPORARY_REDIRECT
+                || self.folder.has(&format!("{path}{INDEX}")).await)
+        {
+            return Some(file);
+        }
+        let exported = format!("{path}.html");
+        let page = if !name.ends_with(['/', '\\']) && self.folder.has(&exported).await {
+            exported.parse().ok()?
+        } else if is_navigation(request) || Path::new(&*name).extension().is_none() {
+            Uri::from_static(INDEX)
+        } else {
+            return None;
+        };
+        self.folder.respond(&page, &request.headers).await
     }
+}
+
+/// Returns a 404 that no cache stores, since a navigation or the next build may find a page there.
+fn not_found() -> Response {
+    let problem = Problem::not_found("there is nothing at this address");
+    ([(header::CACHE_CONTROL, "no-store")], problem).into_response()
+}
+
+/// Returns true if a path has exactly the segments of a route, in which `{name}` stands for any one.
+fn matches_route(path: &str, route: &str) -> bool {
+    let mut segments = path.split('/');
+    let matches_next = |expected: &str| {
+        segments
+            .next()
+            .is_some_and(|it| it == expected || expected.starts_with('{') && !it.is_empty())
+    };
+    route.split('/').all(matches_next) && segments.next().is_none()
 }
 
 fn first_segment(path: &str) -> &str {
@@ -181,15 +176,4 @@ fn without_prefix(url: &Uri) -> Option<Uri> {
     let mut parts = url.clone().into_parts();
     parts.path_and_query = format!("/{}", rest.strip_prefix('/').unwrap_or(rest)).parse().ok();
     Uri::from_parts(parts).ok()
-}
-
-/// Returns true for the files to which Vite, `SvelteKit` and Next.js give a new name when they change.
-fn is_named_by_content(path: &str) -> bool {
-    let stem =
-        path.strip_prefix("/assets/").and_then(|name| name.rsplit_once('.')).unwrap_or_default().0;
-    // A file such as `team-portrait.jpg` or `photo-20270101.jpg` is named by a person.
-    let has_hash = matches!(stem.as_bytes().last_chunk::<9>(), Some([b'-', hash @ ..])
-        if hash[1..].iter().any(u8::is_ascii_uppercase)
-            || hash.iter().any(u8::is_ascii_digit) && hash[0].is_ascii_uppercase());
-    has_hash || path.starts_with("/_app/immutable/") || path.starts_with("/_next/static/")
 }

@@ -18,6 +18,7 @@ use axum::response::{IntoResponse as _, Response};
 
 use crate::cluster::Cluster;
 use crate::http::Problem;
+use crate::http::caching::{self, PubliclyCached};
 
 /// The host names and origins that a node accepts besides its own.
 #[derive(Debug, Clone, Default)]
@@ -158,26 +159,35 @@ pub(crate) async fn check(
         let problem = Problem::new(StatusCode::METHOD_NOT_ALLOWED, "handshake-unknown", detail);
         return ([(header::ALLOW, "GET, POST")], refuse(&request, problem)).into_response();
     }
-    let Some(origin) = origin else { return guarded(next.run(request).await) };
+    let has_other_origins = !allowed.origins.is_empty() || cluster.is_some();
+    let finish = |mut response: Response, origin: Option<&str>| {
+        let is_cached = response.extensions().get::<PubliclyCached>().is_some();
+        // A cache gives one copy to the pages of all origins, also if no page has asked for it.
+        let origin = if is_cached { has_other_origins.then_some("*") } else { origin };
+        if let Some(origin) = origin {
+            allow(response.headers_mut(), origin);
+        }
+        guarded(response)
+    };
+    let Some(origin) = origin else { return finish(next.run(request).await, None) };
     // The dashboard of a lost node goes on with the others.
     let is_member = || cluster.is_some_and(|cluster| cluster.members().has_origin(&origin));
     if !allowed.has_origin(&origin, &host) && !is_member() {
         if allowed.is_behind_proxy(&request, &origin, &host) {
             // A page needs no permission to read a response of its own origin, so it gets none.
-            return guarded(next.run(request).await);
+            return finish(next.run(request).await, None);
         }
         let detail = format!(
             "pages of {origin} may not send requests to this node: allow them with --allow-origin"
         );
         return refuse(&request, Problem::new(StatusCode::FORBIDDEN, "origin-refused", detail));
     }
-    let mut response = if request.method() == Method::OPTIONS {
+    let response = if request.method() == Method::OPTIONS {
         preflight(request.headers())
     } else {
         next.run(request).await
     };
-    allow(response.headers_mut(), &origin);
-    guarded(response)
+    finish(response, Some(&origin))
 }
 
 /// Returns a refusal. A body is not read, so the client is told not to use the connection again.
@@ -214,7 +224,9 @@ fn preflight(headers: &HeaderMap) -> Response {
 
 fn allow(headers: &mut HeaderMap, origin: &str) {
     let Ok(origin) = HeaderValue::from_str(origin) else { return };
+    if origin != "*" {
+        caching::add_vary(headers, "origin");
+    }
     headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
     headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static(READ));
-    headers.append(header::VARY, HeaderValue::from_static("origin"));
 }

@@ -16,6 +16,8 @@ use bytes::Bytes;
 use flate2::{Compress, Compression, Crc, FlushCompress};
 use hyper::body::Frame;
 
+use crate::http::caching;
+
 /// Smaller chunks are not compressed, in bytes.
 const MIN_PACKED_BYTES: usize = 1_024;
 
@@ -38,7 +40,7 @@ pub(crate) async fn pack(request: Request, next: Next) -> Response {
     if headers.contains_key(header::CONTENT_ENCODING) || !(is_dense || is_text(headers)) {
         return response;
     }
-    headers.append(header::VARY, HeaderValue::from_static("accept-encoding"));
+    caching::add_vary(headers, "accept-encoding");
     let length = response.body().size_hint().exact();
     if !is_accepted || length.is_some_and(|length| length < MIN_PACKED_BYTES as u64) {
         return response;

@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use axum::Extension;
 use axum::body::{Body, to_bytes};
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
@@ -14,8 +15,9 @@ use futures_util::{Stream, StreamExt as _, stream};
 
 use super::slice;
 use crate::auth::{AccessControl, Identity, VisitorConnection};
+use crate::http::caching::{self, PubliclyCached};
 use crate::http::middleware::authorization::{OnlyPublic, RequestSender, WithinScope};
-use crate::http::{AccessGuard, Problem, caching};
+use crate::http::{AccessGuard, Problem};
 use crate::node::Node;
 use crate::reads::paced::{self, PacedError, PacedQueries, ReadPermissions, ResultMemory};
 use crate::slices::Slice;
@@ -116,12 +118,14 @@ impl ViewReader {
             .ok_or_else(|| too_many("visitors have all their connections: try again"))
     }
 
-    /// Sends the rows of a paced query. Those of a visitor may be cached.
+    /// Sends the rows of a paced query. Those of a visitor may be cached, unless `Accept` has chosen
+    /// their format: some CDNs ignore `Vary`, and would give that format to everybody.
     pub(super) async fn respond(
         &self,
         queries: &PacedQueries,
         rows: Response,
         request: &HeaderMap,
+        is_negotiated: bool,
     ) -> Result<Response, Problem> {
         let (head, body) = rows.into_parts();
         // The rows are in memory, so reading them cannot fail.
@@ -130,14 +134,12 @@ impl ViewReader {
         queries.pace_sending(text.len()).await;
         let mut caching = None;
         if let Some(access) = self.access().filter(|_| self.is_visitor()) {
-            let tag = caching::entity_tag(without_position(&text));
+            let tag = caching::weak_tag(without_position(&text));
             let is_cached = caching::is_cached(request, &tag);
             let lifetime = format!("public, max-age=0, s-maxage={}", access.public_max_age());
-            caching = Some([
-                (header::ETAG, tag),
-                (header::CACHE_CONTROL, lifetime),
-                (header::VARY, "accept, authorization, origin".into()),
-            ]);
+            let headers = [(header::CACHE_CONTROL, lifetime), (header::VARY, "accept".into())];
+            let shared = (!is_negotiated).then_some((headers, Extension(PubliclyCached)));
+            caching = Some(([(header::ETAG, tag)], shared));
             if is_cached {
                 return Ok((StatusCode::NOT_MODIFIED, head.headers, caching, ()).into_response());
             }

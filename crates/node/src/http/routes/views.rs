@@ -208,7 +208,9 @@ pub(super) async fn read(
         let found = queries.find(selection.skip(skipped), permissions).await;
         check_latest(&node)?;
         let found = offset_cursor::replace(found?, skipped);
-        return reader.respond(&queries, write(found, None, &[], form, None), &headers).await;
+        let is_negotiated = query.format.is_none() && form != RowFormat::Json;
+        let rows = write(found, None, &[], form, None);
+        return reader.respond(&queries, rows, &headers, is_negotiated).await;
     }
     let selection = paged(Read { after: query.cursor, ..read }, query.offset, query.count, limited);
     // The previous page may have come from a node that is ahead of this one.

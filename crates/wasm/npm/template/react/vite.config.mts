@@ -2,5 +2,9 @@ import react from "@vitejs/plugin-react";
 import { everview } from "everview/vite";
 import { defineConfig } from "vite";
 
-// To sign in as in production, add the option `access: "access.toml"`.
-export default defineConfig({ plugins: [react(), everview({ app: "app.ts" })] });
+export default defineConfig({
+  // To sign in as in production, add the option `access: "access.toml"`.
+  plugins: [react(), everview({ app: "app.ts" })],
+  // The manifest tells `everview serve --static` which files browsers may cache for a year.
+  build: { manifest: true },
+});
