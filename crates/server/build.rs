@@ -1,5 +1,7 @@
 //! Embeds the dashboard in the program: the one that was built before, or with the feature
 //! `dashboard` a new one.
+//!
+//! It also finds the commit for `--version`. That is done here, so that a commit does not compile the node again.
 
 use std::env;
 use std::error::Error;
@@ -34,9 +36,12 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=page");
     let own = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?);
     let out = env::var("OUT_DIR")?;
+    let repository = own.ancestors().nth(2).filter(|root| root.join("crates/xtask").is_dir());
+    let suffix = repository.and_then(commit).map(|it| format!(" ({it})")).unwrap_or_default();
+    println!("cargo::rustc-env=VERSION_WITH_COMMIT={}{suffix}", env::var("CARGO_PKG_VERSION")?);
     let mut folder = own.join("page");
     if env::var_os("CARGO_FEATURE_DASHBOARD").is_some() {
-        match own.ancestors().nth(2).filter(|root| root.join("crates/xtask").is_dir()) {
+        match repository {
             Some(root) => folder = build_page(root, Path::new(&out))?,
             // A published crate has its page.
             None if folder.join("index.html.gz").exists() => {}
@@ -50,6 +55,25 @@ fn main() -> Result<(), Box<dyn Error>> {
     list.push(']');
     fs::write(Path::new(&out).join("page.rs"), list)?;
     Ok(())
+}
+
+/// Returns the commit that is checked out at `root`, and has cargo watch for the next one.
+fn commit(root: &Path) -> Option<String> {
+    let rev_parse = |arguments: [&str; 2]| {
+        // Without `--git-dir`, a copy inside another repository would get the commit of that.
+        let mut git = Command::new("git");
+        git.current_dir(root).args(["--git-dir=.git", "rev-parse"]).args(arguments);
+        let output = git.output().ok().filter(|output| output.status.success())?;
+        Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+    };
+    for name in ["HEAD", "refs/heads", "reftable"] {
+        let path = root.join(rev_parse(["--git-path", name])?);
+        // A missing path would count as changed at every build.
+        if path.exists() {
+            println!("cargo::rerun-if-changed={}", path.display());
+        }
+    }
+    rev_parse(["--verify", "HEAD"])?.get(..8).map(Into::into)
 }
 
 /// Builds the dashboard of the repository at `root`, and returns the folder with its files.

@@ -47,7 +47,7 @@ pub use mimalloc::MiMalloc as Allocator;
 
 /// Read models that stay up.
 #[derive(Debug, Parser)]
-#[command(name = "everview", version)]
+#[command(name = "everview", version = env!("VERSION_WITH_COMMIT"))]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

@@ -12,11 +12,13 @@ import { LOCAL, PLAIN, REACT } from "./cli/dev/templates.js";
 import { generateTypes } from "./cli/generate-types.js";
 import { runProgram } from "./cli/server-binary.js";
 import { readTypeSource } from "./cli/type-source.js";
+import { printVersion } from "./cli/version.js";
 
 const USAGE = `usage: npx everview init [--local | --react] [--no-install]
        npx everview dev [APP] [--port PORT] [--access FILE] [--allow-webhook HOST] [--source URL]
        npx everview build APP [--out FILE] [--watch]
        npx everview types SOURCE [--out FILE]
+       npx everview --version
 
 init writes a small application with a test into this folder, and installs its packages. It overwrites no file.
 
@@ -87,9 +89,10 @@ async function buildOrTypes(): Promise<void> {
 try {
   const given = process.argv.slice(2);
   const [command, ...args] = given;
-  const isOwn = /^((init|dev|build|types)$|-(?!-version$))/.test((command === "help" && args[0]) || command);
+  const isOwn = /^((init|dev|build|types)$|-)/.test((command === "help" && args[0]) || command);
   if (command && !isOwn) process.exit(await runProgram(given));
   if (command === "help" || given.includes("--help") || given.includes("-h")) console.log(USAGE);
+  else if (command === "--version" || command === "-V") printVersion();
   else if (command === "dev") await dev(args);
   else if (command === "init") {
     const flag = { type: "boolean" } as const;
