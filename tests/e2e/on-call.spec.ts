@@ -81,6 +81,7 @@ test("an operator hands over after a question, and a viewer is offered neither t
     await logIn(page, leader.url, token("vic", { role: "viewer" }));
     await go(page, "Cluster");
     await expect(page.locator("#nodes")).toContainText(`${heir} stands by`);
+    await expect(page.locator("#nodes")).toContainText(`Version${(await leader.ask("/cluster")).nodes[0].version}`);
     await expect(page.locator("#followers tbody")).toContainText("hidden");
     await expect(page.getByRole("button", { name: /^Hand over/ })).toHaveCount(0);
 

@@ -9,6 +9,8 @@
 //! gzip           compresses the response
 //! authorization  applies the access file
 //! body_limits    receives the body, within limits of size, time and memory
+//! unreadable_definitions
+//!                closes slices and public views if the node is too old for the definitions
 //! log_switch     waits while a compacted log replaces the old one
 //! preconditions  refuses conditional headers that cannot be checked
 //! forward        passes a write on, if its client would not survive a redirect
@@ -53,7 +55,10 @@ pub(crate) use listener::Listener;
 pub(crate) use middleware::authorization::AccessGuard;
 pub(crate) use middleware::cors::{AllowedOrigins, InvalidAllowed};
 pub(crate) use middleware::forward::Forwarder;
-use middleware::{authorization, body_limits, cors, forward, gzip, log_switch, preconditions};
+use middleware::{
+    authorization, body_limits, cors, forward, gzip, log_switch, preconditions,
+    unreadable_definitions,
+};
 use problem::Problem;
 pub use service::NodeService;
 pub(crate) use service::ServiceOwner;
@@ -82,6 +87,7 @@ pub(crate) fn router(
         .layer(from_fn(preconditions::check))
         .layer(from_fn_with_state(Arc::clone(&node), routes::views::add_source_status))
         .layer(from_fn_with_state(Arc::clone(&node), log_switch::on_one_log))
+        .layer(from_fn_with_state(Arc::clone(&node), unreadable_definitions::check))
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(
             body_limits::RequestMemory::new(node.memory, node.views.clone()),

@@ -36,6 +36,7 @@ mod memory_pool;
 mod paging;
 mod setup;
 mod supervisor;
+mod version_skew;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
@@ -115,6 +116,7 @@ pub(crate) struct Node {
     erasures: ErasureQueue,
     /// Locked while definitions are replaced.
     definitions: tokio::sync::Mutex<DefinitionsText>,
+    unreadable_definitions: watch::Sender<bool>,
     heartbeat: Mutex<LastHeartbeat>,
     stopping: watch::Sender<bool>,
 }
@@ -227,6 +229,7 @@ impl Node {
             hooks: OnceLock::new(),
             erasures: ErasureQueue::default(),
             definitions: definitions.into(),
+            unreadable_definitions: watch::Sender::new(false),
             heartbeat: Mutex::default(),
             stopping: watch::Sender::new(false),
         };

@@ -20,6 +20,7 @@ pub mod os;
 pub mod quoting;
 pub mod tls;
 pub mod traces;
+pub(crate) mod version;
 
 /// Returns the message for a setting that needs a Cargo feature which this program lacks.
 pub(crate) fn missing_feature(feature: &str) -> String {

@@ -284,9 +284,11 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             self.rules.forget(&self.bus);
         }
         self.critical.define(text);
-        if let Some(tables) = &mut self.tables {
-            // The node has refused a text that cannot be read.
-            *tables = sources::parse(text).unwrap_or_default();
+        // A newer node may have shared a text that this one cannot read. The known tables stay guarded then.
+        if let Some(tables) = &mut self.tables
+            && let Ok(parsed) = sources::parse(text)
+        {
+            *tables = parsed;
         }
         self.rules.switch(module_of(text), &mut self.bus);
         self.advance_rules();

@@ -364,7 +364,7 @@ mod tests {
         }
         let heartbeat = json!({
             "node": "A", "address": "http://a", "epoch": 1, "lineage": "1", "head": 2, "position": 2,
-            "digest": "0", "started": [1, 2], "erasure": {"wanted": null, "prepared": null},
+            "version": "0.1.1", "digest": "0", "started": [1, 2], "erasure": {"wanted": null, "prepared": null},
         });
         let status = json!({
             "node": "A", "position": 2, "write_trouble": "full", "trouble": "slow", "has_no_slices": true,

@@ -10,3 +10,4 @@ pub(super) mod forward;
 pub(super) mod gzip;
 pub(super) mod log_switch;
 pub(super) mod preconditions;
+pub(super) mod unreadable_definitions;

@@ -9,7 +9,7 @@ use std::{fs, io};
 use everview_core::{DefineError, Definitions, Digest, Position, Progress, text_of};
 use everview_protocol::definitions::slices::is_about_rights;
 use everview_protocol::definitions::{
-    self, ANY_STREAM, DefinitionsError, reactions, sources, to_toml,
+    self, ANY_STREAM, DefinitionsError, enum_fallback, reactions, sources, to_toml,
 };
 use everview_protocol::proposal::propose;
 use everview_protocol::release::{
@@ -76,14 +76,17 @@ impl DefinitionsText {
         // The first release refuses the fields for slices, but folds the views that they become.
         let has_slices = parsed.views.iter().any(|(name, _)| is_about_rights(name));
         let whole = if has_slices || sources::are_in(&text) || is_for_operators(&text) {
-            rewritten(&text, &parsed)
+            enum_fallback::for_followers(&text, &parsed, |views| rewritten(&text, views))
         } else {
             text.clone()
         };
         parsed.views.retain(|(name, _)| !is_about_rights(name));
-        let mut limited = rewritten(&text, &parsed);
-        if has_slices {
-            limited = [HiddenPart::Rights.placeholder(), &limited].join("\n");
+        let limited = enum_fallback::for_followers(&text, &parsed, |views| {
+            let toml = rewritten(&text, views);
+            if has_slices { [HiddenPart::Rights.placeholder(), &toml].join("\n") } else { toml }
+        });
+        for warning in enum_fallback::warnings(&text) {
+            logging::warn!("{warning}");
         }
         let follower_texts = [whole, limited].map(|text| {
             let digest = Digest::of(text.as_bytes());
@@ -113,9 +116,7 @@ impl DefinitionsText {
         } else {
             (ANY_STREAM.into(), "the first definitions".into(), true)
         };
-        let definitions = definitions::parse(&text)
-            .and_then(|views| reactions::parse(&text).map(|_| views))
-            .and_then(|views| sources::parse(&text).map(|_| views))
+        let definitions = parse_all_parts(&text)
             .map_err(|error| DefinitionsFileError::Invalid { file: name.clone(), error })?;
         Ok((Self::new(text, are_proposed), definitions))
     }
@@ -148,6 +149,14 @@ impl DefinitionsText {
     pub(crate) const fn are_proposed(&self) -> bool {
         self.are_proposed
     }
+}
+
+/// Returns the views of a text, if its reactions and tables can be read too.
+fn parse_all_parts(text: &str) -> Result<Definitions, DefinitionsError> {
+    let views = definitions::parse(text)?;
+    reactions::parse(text)?;
+    sources::parse(text)?;
+    Ok(views)
 }
 
 /// Returns true if only operators may read a text, since it names a module or has reactions. Their
@@ -348,7 +357,7 @@ impl Node {
     }
 
     async fn build(&self, text: &str) -> Result<Option<Progress>, ReplaceError> {
-        let parsed = definitions::parse(text)?;
+        let parsed = parse_all_parts(text)?;
         if self.region.is_some() {
             check_for_regions(&parsed)?;
         }
@@ -390,25 +399,19 @@ impl Node {
         true
     }
 
-    /// Takes over the definitions in the shared log.
-    pub(crate) async fn follow_definitions(&self, cluster: &Cluster) {
-        let mut shared = cluster.definitions.subscribe();
-        shared.mark_changed();
-        while shared.changed().await.is_ok() {
-            self.take_over(|| shared.borrow_and_update().clone()).await;
-        }
-    }
-
     /// Builds the views of definitions that are stored or shared already. `latest` returns them when
-    /// no other change is under way.
-    pub(crate) async fn take_over(&self, latest: impl FnOnce() -> Option<String>) {
+    /// no other change is under way. Returns the error for which the node keeps its views, if any.
+    pub(crate) async fn take_over(
+        &self,
+        latest: impl FnOnce() -> Option<String>,
+    ) -> Option<ReplaceError> {
         let mut current = self.definitions.lock().await;
         // The same text may have come back as a later version.
         current.version = None;
-        let Some(text) = latest() else { return };
+        let text = latest()?;
         if text == current.text {
             current.is_chosen = true;
-            return;
+            return None;
         }
         match self.build(&text).await.and_then(|_| Ok(self.hooks()?)) {
             Ok(hooks) => {
@@ -420,10 +423,14 @@ impl Node {
                 let digest = blake3::hash(text.as_bytes()).to_hex();
                 logging::info!(digest = &digest[..16], "the node takes the stored definitions");
                 *current = DefinitionsText::new(text, false);
+                None
             }
-            Err(error) => logging::error!(
-                "this node keeps its views, since the stored or shared ones fail: {error}"
-            ),
+            Err(error) => {
+                logging::error!(
+                    "this node keeps its views, since the stored or shared ones fail: {error}"
+                );
+                Some(error)
+            }
         }
     }
 

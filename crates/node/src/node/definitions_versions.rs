@@ -205,6 +205,10 @@ impl Node {
         release.time = Some(clock::now().to_string());
         release.position = Some(self.feed.head().get());
         self.add_release(release, text).await;
+        // A release from a file has no response that could carry them.
+        for warning in self.old_node_warnings(self.module_version(text).await) {
+            logging::warn!("{}", warning.message);
+        }
     }
 
     /// Records the definitions that a node on its own has started with, after those that they replace.

@@ -7,6 +7,7 @@ use everview_protocol::wire::Liveness;
 
 use super::{EndedPart, Node};
 use crate::cluster::PeerState;
+use crate::platform::version::VERSION;
 use crate::slices::ClosingCause;
 
 /// A reason why a node is not ready.
@@ -19,6 +20,11 @@ pub(crate) enum NodeFailure {
     Writes(String),
     #[error("the shared log does not answer")]
     OutOfTouch,
+    #[error(
+        "Everview {VERSION} cannot read the definitions in force, so this node's slices and public \
+         views are closed: upgrade it, or roll the definitions back"
+    )]
+    UnreadableDefinitions,
     #[error("{0}")]
     Rules(String),
     /// A reader has found a damaged event.
@@ -82,6 +88,7 @@ impl Node {
             self.ended_part().map(NodeFailure::Ended),
             self.writer.failure().map(NodeFailure::Writes),
             (!self.is_in_sync()).then_some(NodeFailure::OutOfTouch),
+            self.has_unreadable_definitions().then_some(NodeFailure::UnreadableDefinitions),
             self.writer.rules.borrow().failure.clone().map(NodeFailure::Rules),
             self.readers.damage().map(NodeFailure::Damage),
             views.failure.clone().map(NodeFailure::Views),

@@ -7,6 +7,7 @@ use everview_protocol::wire::{ClusterReport, MemberReport};
 
 use super::{AuditAction, Node};
 use crate::cluster::Cluster;
+use crate::platform::version::VERSION;
 
 /// How often in a second the heartbeat is brought up to date.
 const HEARTBEAT_UPDATES_PER_SECOND: u32 = 20;
@@ -38,6 +39,7 @@ impl Node {
         own.lag = own.head.saturating_sub(self.views.state().position.get());
         own.digest = pulse.digest.to_string();
         own.followers = self.metrics.followers.get().unsigned_abs();
+        own.version = Some(VERSION.into());
         own
     }
 

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::log::LogError;
 use crate::log::metadata::head_metadata;
+use crate::platform::version::EverviewVersion;
 
 /// The maximum number of bytes of a metadata record. NATS takes 1 MiB at once, unless it is set to
 /// less.
@@ -23,6 +24,9 @@ const PART_BYTES: usize = 60 << 10;
 
 /// The name under which `QuickJS` knows the module.
 pub(super) const SCRIPT: &str = "$module";
+
+/// The beginning of the line in which `npx everview build` names its version.
+const VERSION_BANNER: &str = "// Built with Everview ";
 
 const LOOPS: [&str; 5] = ["for (", "for(", "while (", "while(", "do {"];
 const DECLARATIONS: [&str; 3] = ["const ", "let ", "var "];
@@ -60,6 +64,12 @@ impl AppModule {
         }
     }
 
+    /// Returns the version of the package that has built it. That says nothing about the age of its sources.
+    pub(crate) fn built_with(&self) -> Option<EverviewVersion> {
+        let first = self.text.lines().find(|line| !line.starts_with("#!"))?;
+        EverviewVersion::parse(first.strip_prefix(VERSION_BANNER)?)
+    }
+
     /// Returns the names and texts of its metadata records, in the order in which they must be stored.
     pub(crate) fn metadata_records(&self) -> Vec<(String, String)> {
         let name = head_metadata(&self.hash);
@@ -76,7 +86,7 @@ impl AppModule {
     }
 
     /// Reads a module from its metadata records. Returns none if the log does not have it.
-    pub(super) fn of_metadata_records(
+    pub(crate) fn of_metadata_records(
         hash: &str,
         mut read_metadata: impl FnMut(&str) -> Result<Option<String>, LogError>,
     ) -> Result<Option<Self>, LogError> {

@@ -218,7 +218,7 @@ pub(super) struct Replacement {
     version: Option<u64>,
     /// The parts that only the old definitions have.
     removed: Vec<String>,
-    /// The reactions whose open requests lack columns of the new views.
+    /// The reactions whose open requests lack columns of the new views, and the nodes that may be too old.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<Mistake>,
 }
@@ -229,8 +229,9 @@ async fn replace(
     text: String,
     publication: Publication,
 ) -> Result<Replacement, ReplaceError> {
-    let warnings = services.outdated_row_warnings(&text).await.map_err(ReplaceError::Share)?;
+    let mut warnings = services.outdated_row_warnings(&text).await.map_err(ReplaceError::Share)?;
     let node = Arc::clone(&services.node);
+    warnings.extend(node.old_node_warnings(node.module_version(&text).await));
     let begun = node.begin_define(&text, &publication).await?;
     let removed = removed_parts(&node.definitions().await, &text);
     let views = node.views.clone();

@@ -15,6 +15,7 @@ use super::definitions::{DefinitionsFile, as_file, placed};
 use crate::http::Problem;
 use crate::http::middleware::authorization::NoOperator;
 use crate::node::{MAX_STORED_TEXT_BYTES, Node, ReplaceError, for_viewers};
+use crate::platform::version::EverviewVersion;
 use crate::rules::{AppModule, CommandChange};
 use crate::services::Services;
 use crate::views::{DryRunDraft, DryRunError};
@@ -65,14 +66,16 @@ pub(crate) async fn dry_run(
     }
     let in_use = services.node.definitions().await;
     let in_use = if is_no_operator { for_viewers(in_use) } else { in_use };
+    let built_with = services.node.module_version(&text).await;
     let draft = DryRunDraft { text, event, has_event_schemas: false };
-    replay(&services, &in_use, draft, Problem::from).await.map(Json)
+    replay(&services, &in_use, draft, built_with, Problem::from).await.map(Json)
 }
 
 async fn replay(
     services: &Services,
     in_use: &str,
     draft: DryRunDraft,
+    built_with: Option<EverviewVersion>,
     problem_of: fn(Mistake) -> Problem,
 ) -> Result<DryRun, Problem> {
     let unavailable = |code, error: DryRunError| {
@@ -91,6 +94,7 @@ async fn replay(
     run.removed = removed;
     run.copied = copied;
     run.warnings.extend(warnings);
+    run.warnings.extend(services.node.old_node_warnings(built_with));
     Ok(run)
 }
 
@@ -123,8 +127,8 @@ pub(crate) async fn dry_run_app(
     State(services): State<Arc<Services>>,
     text: String,
 ) -> Result<Json<AppDryRun>, Problem> {
-    let description =
-        services.node.describe_app(&AppModule::new("app.js".into(), text).into()).await?;
+    let module = Arc::new(AppModule::new("app.js".into(), text));
+    let description = services.node.describe_app(&module).await?;
     let checked = services.check_reactions(&description.definitions).await?;
     checked.map_err(|error| ReplaceError::from(error).in_module(&description.definitions))?;
     let changes =
@@ -142,7 +146,7 @@ pub(crate) async fn dry_run_app(
     let in_use = services.node.definitions().await;
     let has_event_schemas = description.events.has_event_schemas;
     let draft = DryRunDraft { text: description.definitions, event: None, has_event_schemas };
-    let views = replay(&services, &in_use, draft, without_line).await?;
+    let views = replay(&services, &in_use, draft, module.built_with(), without_line).await?;
     Ok(Json(AppDryRun { commands, views }))
 }
 

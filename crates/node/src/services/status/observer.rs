@@ -282,7 +282,9 @@ impl StatusObserver {
             position: own.position,
             write_trouble: short(&own.write_trouble),
             trouble: short(&own.trouble),
-            has_no_slices: views.closing_cause.is_some() || !views.is_current,
+            has_no_slices: views.closing_cause.is_some()
+                || !views.is_current
+                || self.services.node.has_unreadable_definitions(),
             connected: own.followers,
             followers: Vec::new(),
             arrived: down.map(arrived).take(8).collect(),

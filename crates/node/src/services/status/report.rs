@@ -17,6 +17,7 @@ use super::{MAX_GAP, lag, lock, millis, now_ms};
 use crate::cluster::{PeerState, StatusGossip};
 use crate::node::NodeFailure;
 use crate::platform::metrics::{Fact, TimeInterval};
+use crate::platform::version::VERSION;
 use crate::services::Services;
 
 /// The maximum number of followers of its own that a node lists.
@@ -78,6 +79,7 @@ impl Services {
         let mut own = NodeStatus::default();
         own.node = self.node.node_heartbeat().node;
         own.state = Liveness::Running;
+        own.version = Some(VERSION.into());
         own.position = self.node.views.state().position.get();
         own.lag = lag(&self.node.feed, own.position, now);
         own.followers = self.status.followers.count();
@@ -133,6 +135,7 @@ impl Services {
         status.node = report.node;
         status.address = report.address;
         status.role = report.role;
+        status.version = report.version;
         status.state = state;
         status.silent_ms = millis(now - at);
         status.position = report.head.saturating_sub(report.lag);

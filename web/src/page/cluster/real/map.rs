@@ -136,6 +136,11 @@ fn figures(node: &NodeStatus, status: &StatusReport) -> AnyView {
         Liveness::Unknown => "unknown".into(),
     };
     let dots = if is_running { node.followers.min(MAX_DOTS) } else { 0 };
+    // A node of 0.1.0 neither has a version nor passes on those of the others.
+    let is_oldest =
+        status.nodes.first().is_some_and(|own| own.version.is_some() || own.node == node.node);
+    let version =
+        node.version.as_deref().unwrap_or(if is_oldest { "0.1.0" } else { "unknown" }).to_owned();
     view! {
         <dl>
             <div><dt>{if is_running { "At event" } else { "Last at event" }}</dt><dd>{grouped(node.position)}</dd></div>
@@ -144,6 +149,7 @@ fn figures(node: &NodeStatus, status: &StatusReport) -> AnyView {
                 <dt>"Followers"</dt>
                 <dd><span class="call-dots">{(0..dots).map(|_| view! { <i></i> }).collect_view()}</span>{followers}</dd>
             </div>
+            <div><dt>"Version"</dt><dd>{version}</dd></div>
         </dl>
     }
     .into_any()

@@ -1,0 +1,144 @@
+//! Definitions that are newer than a node, as during a rolling upgrade.
+//!
+//! Such definitions may have withdrawn any permission. So a node that cannot read them is not ready, and gives
+//! users and visitors nothing, until it has built the views of later ones. A release warns of the nodes to which
+//! that may happen.
+
+use std::time::Instant;
+
+use everview_core::{DefineProblem, SqlProblem, UpcasterProblem};
+use everview_protocol::definitions;
+use everview_protocol::release::Mistake;
+use everview_protocol::wire::{MemberReport, MemberRole};
+
+use super::{Node, ReplaceError};
+use crate::cluster::Cluster;
+use crate::log::metadata::module_of;
+use crate::platform::logging;
+use crate::platform::version::EverviewVersion;
+use crate::rules::AppModule;
+use crate::writer::ClusterJob;
+
+impl Node {
+    /// Returns true from definitions that the node cannot read until it has the views of later ones.
+    pub(crate) fn has_unreadable_definitions(&self) -> bool {
+        *self.unreadable_definitions.borrow()
+    }
+
+    /// Waits until [`Node::has_unreadable_definitions`], or until the node is dropped.
+    pub(crate) fn definitions_become_unreadable(&self) -> impl Future<Output = ()> + use<> {
+        let mut unreadable = self.unreadable_definitions.subscribe();
+        async move { drop(unreadable.wait_for(|it| *it).await) }
+    }
+
+    /// Takes over the definitions in the shared log.
+    pub(crate) async fn follow_definitions(&self, cluster: &Cluster) {
+        let mut shared = cluster.definitions.subscribe();
+        shared.mark_changed();
+        while shared.changed().await.is_ok() {
+            match self.take_over(|| shared.borrow_and_update().clone()).await {
+                Some(error) if self.is_unreadable(&error) => {
+                    self.unreadable_definitions.send_replace(true);
+                    self.hand_over_to_newer_node(cluster).await;
+                }
+                // The old views, with their permissions, serve reads until the new ones are complete.
+                None if self.has_unreadable_definitions() => tokio::select! {
+                    biased;
+                    _ = shared.changed() => shared.mark_changed(),
+                    is_built = self.views_built() => {
+                        self.unreadable_definitions.send_replace(!is_built);
+                    }
+                },
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns true if definitions that another node has accepted fail here for their text, and not for a
+    /// lack of memory or of code in Rust.
+    fn is_unreadable(&self, error: &ReplaceError) -> bool {
+        let ReplaceError::Define(error) = error else {
+            return matches!(error, ReplaceError::Parse(_));
+        };
+        match &error.problem {
+            DefineProblem::Sql(sql) => match sql.problem {
+                SqlProblem::UnknownView { .. } => false,
+                SqlProblem::UnknownColumn { .. } => !self.has_projectors(),
+                _ => true,
+            },
+            DefineProblem::Cold(_)
+            | DefineProblem::OverBudget(_)
+            | DefineProblem::HistoryMissing { .. }
+            | DefineProblem::RustType { .. }
+            | DefineProblem::SameView
+            | DefineProblem::UnknownView { .. }
+            | DefineProblem::UnknownColumn { .. }
+            | DefineProblem::Upcaster(UpcasterProblem::Gap { .. }) => false,
+            _ => true,
+        }
+    }
+
+    /// Waits for the end of a build of views. Returns false if it has failed.
+    async fn views_built(&self) -> bool {
+        // After this task, the state shows a build that has begun before.
+        let _ = self.views.run_on_latest(|_| ()).await;
+        let _ = self.views.states().wait_for(|state| state.building.is_none()).await;
+        let Ok(wanted) = definitions::parse(&self.definitions().await) else { return false };
+        self.views
+            .run_on_latest(move |engine| *engine.definitions() == wanted)
+            .await
+            .unwrap_or(false)
+    }
+
+    /// Lets the newest standby lead, if it is newer than this node. Otherwise all nodes would go on sending the
+    /// commands of users here, where they are refused.
+    async fn hand_over_to_newer_node(&self, cluster: &Cluster) {
+        let newest = {
+            let members = cluster.members();
+            let standbys =
+                members.alive(Instant::now()).filter(|it| it.role == MemberRole::Standby);
+            let newest = standbys.max_by_key(|it| version_of(it));
+            newest.filter(|_| members.role() == MemberRole::Leader).cloned()
+        };
+        if let Some(standby) = newest.filter(|it| EverviewVersion::own() < version_of(it))
+            && let Err(error) = self.writer.in_cluster(ClusterJob::Lead(standby.node)).await
+        {
+            logging::warn!("this node cannot hand over to a newer one: {error}");
+        }
+    }
+
+    /// Returns the version that has built the stored module of some definitions. If the module cannot be read,
+    /// the release itself reports that.
+    pub(crate) async fn module_version(&self, definitions: &str) -> Option<EverviewVersion> {
+        let hash = module_of(definitions)?;
+        let module = self
+            .writer
+            .with_metadata_records(move |read| AppModule::of_metadata_records(&hash, read));
+        module.await.ok()??.built_with()
+    }
+
+    /// Returns a warning for each running node that is older than the module of a release, or than this node,
+    /// which has checked the release.
+    pub(crate) fn old_node_warnings(&self, module: Option<EverviewVersion>) -> Vec<Mistake> {
+        let own = EverviewVersion::own();
+        let needed = module.unwrap_or(own).max(own);
+        let others = self.report().nodes.into_iter().skip(1).filter(|it| !it.is_down);
+        let others = others.map(|it| (version_of(&it), it.node));
+        let all = [(own, self.node_heartbeat().node)].into_iter().chain(others);
+        let warning = |(version, node)| {
+            let mut warning = Mistake::default();
+            warning.line = 1;
+            warning.column = 1;
+            warning.message = format!(
+                "the node `{node}` runs Everview {version}, and may be too old for these definitions: \
+                 upgrade it to {needed}"
+            );
+            warning
+        };
+        all.filter(|(version, _)| *version < needed).map(warning).collect()
+    }
+}
+
+fn version_of(node: &MemberReport) -> EverviewVersion {
+    EverviewVersion::of_heartbeat(node.version.as_deref())
+}

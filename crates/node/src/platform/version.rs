@@ -1,0 +1,34 @@
+//! The versions of Everview itself, as nodes and built modules name them.
+
+use std::fmt;
+
+/// The version of this node.
+pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The three numbers of a version, in the order of their releases.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct EverviewVersion([u32; 3]);
+
+impl EverviewVersion {
+    pub(crate) fn own() -> Self {
+        Self::of_heartbeat(Some(VERSION))
+    }
+
+    /// Reads the version of a node. Only the releases that were called 0.1.0 send none.
+    pub(crate) fn of_heartbeat(version: Option<&str>) -> Self {
+        version.and_then(Self::parse).unwrap_or(Self([0, 1, 0]))
+    }
+
+    /// Reads `1.2.3`. A suffix such as `-beta.1` is ignored.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let mut numbers = text.split(['.', '-', '+']).map(|number| number.parse().ok());
+        Some(Self([numbers.next()??, numbers.next()??, numbers.next()??]))
+    }
+}
+
+impl fmt::Display for EverviewVersion {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [major, minor, patch] = self.0;
+        write!(formatter, "{major}.{minor}.{patch}")
+    }
+}
