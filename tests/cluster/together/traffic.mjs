@@ -51,7 +51,14 @@ export function trafficDuring(work, world, dice) {
   const names = world.newName("name");
   const user = (device) => repeat((dice, turn) => sendCommand(world, device, { dice, name: `${names}-${turn}` }));
   const moveCash = (dice) => world.bank.sql("UPDATE branches SET cents = cents + id * $1", [1 + dice.below(50)]);
-  return Promise.all([repeat((dice) => changeRights(world, dice)), repeat(moveCash), ...world.devices.map(user)]);
+  // Each pull of the teller reads the whole log, so it sends only one command.
+  const teller = (dice, turn) => turn === 1 && world.teller.deposit(SHARED, 1 + dice.below(50));
+  return Promise.all([
+    repeat((dice) => changeRights(world, dice)),
+    repeat(moveCash),
+    ...world.devices.map(user),
+    repeat(teller),
+  ]);
 }
 
 /** Gives each device another of the lines until a promise has settled, and lets it go away or cut answers. */

@@ -8,6 +8,7 @@ import { EngineClient, PageClient } from "./clients.mjs";
 import { Device } from "./device.mjs";
 import { Ledger } from "./ledger.mjs";
 import { Receiver } from "./receiver.mjs";
+import { Teller } from "./teller.mjs";
 import { Wiretap } from "./wiretap.mjs";
 
 const { Rows } = await import(`${process.env.PACKAGE}/rows/index.js`);
@@ -25,6 +26,7 @@ export class World {
   bank = new Bank();
   ledger = new Ledger();
   receiver = new Receiver();
+  teller = new Teller(this);
   /** The groups and accounts that the traffic changes. */
   groups = ["north", "south", "west"];
   accounts = [];
@@ -72,6 +74,7 @@ export class World {
     await this.#fillArchive(dice);
     await this.bank.settle();
     await Promise.all([...this.devices, this.auditor, this.jsonAuditor].map((device) => device.start(this.bank.nodes)));
+    await this.teller.start();
     const where = "subject IN (SELECT subject FROM catalogue WHERE subject NOT LIKE '$%')";
     this.catalogue = new Rows(this.bank.nodes.map(({ url }) => `${url}/everview`)).live({
       view: "catalogue",
@@ -132,6 +135,7 @@ export class World {
   async close() {
     for (const device of [...this.devices, this.auditor, this.jsonAuditor]) device.close();
     for (const { program } of this.rustFollowers) await program.kill();
+    this.teller.db?.close();
     this.catalogue?.close();
     this.receiver.close();
     await this.bank.end();

@@ -6,6 +6,7 @@ import { token } from "../../users.mjs";
 import { PageClient } from "../clients.mjs";
 import { sortedBySubject } from "../model.mjs";
 import { eventually, PATIENCE } from "../patience.mjs";
+import { isForTeller } from "../teller.mjs";
 import { SHARED } from "../world.mjs";
 
 /** This fails if a stream does not enter or leave, or if a prediction stays. */
@@ -88,6 +89,18 @@ export async function aReturningAuditorEqualsTheNodes({ bank, auditor, returning
   } finally {
     db.close();
   }
+}
+
+/** This fails if the client of a backend keeps a prediction, or an event that was lost, dropped or erased. */
+export async function theTellerEqualsTheModel({ teller }, { log, model, patience }) {
+  const { db } = teller;
+  teller.announce();
+  const compare = async () => {
+    assert.equal(db.connection.status, "live", db.connection.problem);
+    assert.deepEqual(sortedBySubject(await db.query({ view: "accounts" })), model.accounts({ version: 0 }));
+    assert.deepEqual([db.head, db.pending], [log.filter(isForTeller).length, []]);
+  };
+  await eventually("the teller has the events of its backend", compare, patience);
 }
 
 /** A client reloads if its sum differs from the node's, which would hide another fault. */
