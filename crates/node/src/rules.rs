@@ -34,6 +34,8 @@ mod exact_numbers;
 mod host_messages;
 mod issues;
 mod module;
+mod number_notices;
+mod page_views;
 #[cfg(feature = "quickjs")]
 mod quickjs;
 mod sandbox;
@@ -61,6 +63,7 @@ pub(crate) use decider::{FEW_EVENTS, FOLD_PAGE};
 pub(crate) use description::{AppDescription, EventsDescription};
 pub(crate) use issues::FieldIssue;
 pub(crate) use module::AppModule;
+use number_notices::NumberNotices;
 use sandbox::Sandbox;
 pub(crate) use sandbox::{AbandonedThreads, RulesError};
 pub(crate) use state_cache::LastFoldedEvent;
@@ -282,6 +285,7 @@ impl Rules {
         let critical = description.critical.clone();
         let loaded = Rc::new(RefCell::new(LoadedModule {
             sandbox,
+            number_notices: NumberNotices::new(description.numbers),
             description,
             kept: StateCache::default(),
             keeps_states: !self.has_regions,
@@ -410,6 +414,9 @@ impl Rules {
                 let now = Instant::now();
                 status.slow.entry(name.into()).or_insert_with(|| (now, Arc::default())).0 = now;
             });
+        }
+        if let Some(notices) = loaded.number_notices.take_changed() {
+            self.status.send_modify(|status| status.events.number_notices = notices);
         }
         loaded.unavailable.take()
     }

@@ -81,6 +81,7 @@ pub struct Server {
     register_commands: Box<dyn FnOnce(&mut CommandBus) + Send>,
     register_views: RegisterViews,
     tables: Domain,
+    has_rust_views: bool,
     allowed: AllowedOrigins,
     site: Option<PathBuf>,
     settings_files: Vec<PathBuf>,
@@ -127,6 +128,7 @@ impl Server {
             first_definitions: None,
             register_commands: Box::new(|_| {}),
             register_views: Box::new(|_| Ok(())),
+            has_rust_views: false,
             allowed: AllowedOrigins::default(),
             example: None,
             example_past: ExamplePast::None,
@@ -379,7 +381,7 @@ impl Server {
             register(engine);
             Ok(())
         });
-        self
+        Self { has_rust_views: true, ..self }
     }
 
     /// Sets the deciders and the views in Rust, in place of [`Server::commands`] and [`Server::views`].
@@ -392,12 +394,12 @@ impl Server {
             taken?;
             add_views(domain, engine)
         });
-        self
+        Self { has_rust_views: true, ..self }
     }
 
     /// Adds a view with typed rows and keys to those of [`Server::domain`] or [`Server::views`].
     pub fn table<R: ViewRow + Default + Serialize>(self, view: TableView<R>) -> Self {
-        Self { tables: self.tables.table(view), ..self }
+        Self { tables: self.tables.table(view), has_rust_views: true, ..self }
     }
 
     /// Starts the node and returns it once it answers requests. While a node of a cluster copies the

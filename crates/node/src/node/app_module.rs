@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use everview_protocol::definitions::{DefinitionsError, module_errors};
 use everview_protocol::release::check_keeps_rules;
+use everview_protocol::wire::digests::projected_views;
 
 use super::{Node, ReplaceError};
 use crate::log::metadata::{head_metadata, module_of};
@@ -38,7 +39,13 @@ impl Node {
     ) -> Result<AppDescription, ReplaceError> {
         let abandoned = self.writer.rules.borrow().abandoned.clone();
         let own = Arc::clone(module);
-        let description = tokio::task::spawn_blocking(move || AppDescription::of(&own, abandoned));
+        let in_rust = self.views.run_on_latest(|engine| {
+            projected_views(engine).map(|view| view.name().to_owned()).collect::<Vec<_>>()
+        });
+        let in_rust = in_rust.await?;
+        let is_in_rust = move |name: &str| in_rust.iter().any(|known| known == name);
+        let description =
+            tokio::task::spawn_blocking(move || AppDescription::of(&own, abandoned, is_in_rust));
         let description = description.await.map_err(|_| NodeStopped)??;
         self.check_beside_rust(module, &description).await??;
         Ok(description)

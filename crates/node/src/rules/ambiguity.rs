@@ -1,7 +1,8 @@
 //! The events whose version an upcaster of the module cannot tell from their fields.
 //!
 //! The host finds the kinds of such events in the application (`version-ambiguities.ts` of the npm
-//! package). A node gives the notice about a kind only if its log has such an event.
+//! package). A node gives the notice about a kind if its log has such an event, or if releases
+//! read that kind differently.
 
 use everview_core::Log;
 use serde::Deserialize;
@@ -19,10 +20,15 @@ pub(crate) struct VersionAmbiguity {
     absent: Vec<String>,
     /// The sources whose events are not meant.
     except_sources: Vec<String>,
+    differs_by_release: bool,
 }
 
 impl VersionAmbiguity {
-    pub(crate) fn occurs_in(&self, log: &Log) -> bool {
+    pub(crate) fn needs_notice(&self, log: &Log) -> bool {
+        self.differs_by_release || self.occurs_in(log)
+    }
+
+    fn occurs_in(&self, log: &Log) -> bool {
         log.has_event_with(&self.event_type, |source, has_field| {
             // Erased events have the node's source, and no data in any version.
             source != OWN_SOURCE

@@ -8,16 +8,24 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::VersionAmbiguity;
+use super::exact_numbers::NumberOptions;
 use super::module::{AppModule, ModulePlace};
+use super::page_views::{FunctionView, page_views};
 use super::sandbox::{AbandonedThreads, RulesError, Sandbox};
 use crate::log::is_reserved;
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct AppDescription {
-    /// The JSON of its definitions. After [`AppDescription::of`], they name the module.
+    /// The JSON of its definitions. After [`AppDescription::of`], they name the module and lack the
+    /// views that only pages have.
     pub(crate) definitions: String,
     pub(super) deciders: Vec<DeciderDescription>,
     pub(super) critical: Vec<String>,
+    pub(super) numbers: NumberOptions,
+    function_views: Vec<FunctionView>,
+    /// The views that the node lacks, unless it has their sources in Rust.
+    #[serde(skip)]
+    pub(super) page_views: Vec<String>,
     #[serde(flatten)]
     pub(crate) events: EventsDescription,
 }
@@ -29,6 +37,9 @@ pub(crate) struct EventsDescription {
     pub(crate) ambiguities: Vec<VersionAmbiguity>,
     /// True if it has schemas of events, against which its build has checked the names in its views.
     pub(crate) has_event_schemas: bool,
+    /// The notices about the numbers that its deciders have got so far.
+    #[serde(skip)]
+    pub(crate) number_notices: Vec<String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -52,16 +63,22 @@ impl AppDescription {
     pub(crate) fn of(
         module: &Arc<AppModule>,
         abandoned: AbandonedThreads,
+        may_be_in_rust: impl Fn(&str) -> bool,
     ) -> Result<Self, RulesError> {
         let (_, mut description) = Self::load(module, abandoned)?;
         let failed = |problem| RulesError::Failed(format!("{}: {problem}", module.name));
         let mut parts: Map<String, Value> = serde_json::from_str(&description.definitions)
             .map_err(|error| failed(error.to_string()))?;
         parts.insert("app".into(), module.hash.clone().into());
-        let text = format!("{:#}\n", Value::Object(parts));
-        definitions::parse(&text)
+        let mut parts = Value::Object(parts);
+        let text = format!("{parts:#}\n");
+        let parsed = definitions::parse(&text)
             .map_err(|error| failed(module_errors::of_reading(&text, error).to_string()))?;
-        description.definitions = text;
+        let absent = page_views(&description.function_views, &parsed, may_be_in_rust);
+        if let Some(Value::Object(views)) = parts.get_mut("views") {
+            views.retain(|name, _| !absent.contains(name));
+        }
+        description.definitions = format!("{parts:#}\n");
         Ok(description)
     }
 
@@ -73,7 +90,7 @@ impl AppDescription {
         let failed = |place, problem: String| {
             RulesError::Failed(format!("{}: {problem}", module.locate("", place)))
         };
-        let description: Self =
+        let mut description: Self =
             serde_json::from_str(&json).map_err(|error| failed(None, error.to_string()))?;
         for DeciderDescription { source, evolve, .. } in &description.deciders {
             if is_reserved(source) {
@@ -87,6 +104,9 @@ impl AppDescription {
         if let Some(second) = description.commands().find(|command| !names.insert(&command.name)) {
             return Err(failed(Some(second.place), format!("`{}` has two deciders", second.name)));
         }
+        // `of` reports the errors in the definitions.
+        let parsed = definitions::parse(&description.definitions).unwrap_or_default();
+        description.page_views = page_views(&description.function_views, &parsed, |_| false);
         Ok((sandbox, description))
     }
 

@@ -3,22 +3,63 @@
 //! Those that no float can hold become strings, and the member `~bigints` tells the host which of them
 //! are integers. A reviver of `JSON.parse` would use up the time of the rules on a long response.
 
+use everview_core::is_safe_integer;
 use everview_core::json::Json;
+use serde::Deserialize;
 
 use crate::platform::quoting::quoted;
-
-const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
 
 /// A number with more digits is not taken for the spelling of a float.
 const MAX_FLOAT_DIGITS: usize = 100;
 
+/// The facts about a module that decide how its deciders get numbers.
+#[derive(Debug, Clone, Copy, Default, Deserialize)]
+pub(super) struct NumberOptions {
+    /// True if the application has `bigints`, so that the host itself reads integers exactly.
+    pub(super) has_bigints: bool,
+    /// True if the second release built it, whose deciders got every decimal as a number.
+    rounds_decimals: bool,
+}
+
+/// The form in which a decider gets a scalar of a response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum NumberForm {
+    Unchanged,
+    BigInt,
+    Text,
+}
+
+impl NumberOptions {
+    pub(super) fn form_of(self, json: &str, is_in_body: bool) -> NumberForm {
+        if is_integer(json) {
+            let is_safe = json.parse().is_ok_and(is_safe_integer);
+            return if is_safe { NumberForm::Unchanged } else { NumberForm::BigInt };
+        }
+        // A service may have printed a float with spare digits. In a row, every digit counts.
+        let is_long = is_number(json) && !is_float(json, is_in_body);
+        if is_long && !self.rounds_decimals { NumberForm::Text } else { NumberForm::Unchanged }
+    }
+}
+
+fn is_number(json: &str) -> bool {
+    json.starts_with(|it: char| it == '-' || it.is_ascii_digit())
+}
+
+pub(super) fn is_integer(json: &str) -> bool {
+    is_number(json) && !json.contains(['.', 'e', 'E'])
+}
+
+/// Returns true for the data of `on_response` and `on_failure`.
+pub(super) fn is_response(data: Json<'_>) -> bool {
+    data.members().map(|(name, _)| name).take(3).eq(["row", "status", "body"])
+}
+
 /// Appends the data of a reaction's command.
-pub(super) fn write_data(data: Json<'_>, out: &mut String) {
-    if !data.members().map(|(name, _)| name).take(3).eq(["row", "status", "body"]) {
+pub(super) fn write_data(data: Json<'_>, options: NumberOptions, out: &mut String) {
+    if !is_response(data) {
         return out.push_str(data.text());
     }
-    // A service may have printed a float with spare digits. In a row, every digit counts.
-    if let Some(places) = write_parts(data, out, &|name| name == "body") {
+    if let Some(places) = write_parts(data, options, out, &|name| name == "body") {
         out.pop();
         out.extend([",\"~bigints\":", &places, "}"]);
     }
@@ -27,8 +68,9 @@ pub(super) fn write_data(data: Json<'_>, out: &mut String) {
 /// Appends an object or a list. Returns the places of its large integers, if it has any.
 fn write_parts(
     value: Json<'_>,
+    options: NumberOptions,
     out: &mut String,
-    allows_spare_digits: &dyn Fn(&str) -> bool,
+    is_in_body: &dyn Fn(&str) -> bool,
 ) -> Option<String> {
     let is_list = value.text().starts_with('[');
     let elements = value.elements().enumerate().map(|(index, it)| (index.to_string().into(), it));
@@ -39,28 +81,27 @@ fn write_parts(
         if !is_list {
             out.extend([&quoted(&name), ":"]);
         }
-        let inner = write_value(part, out, allows_spare_digits(&name));
+        let inner = write_value(part, options, out, is_in_body(&name));
         places.extend(inner.map(|inner| format!("{}:{inner}", quoted(&name))));
     }
     out.push(if is_list { ']' } else { '}' });
     (!places.is_empty()).then(|| format!("{{{}}}", places.join(",")))
 }
 
-fn write_value(value: Json<'_>, out: &mut String, allows_spare_digits: bool) -> Option<String> {
+fn write_value(
+    value: Json<'_>,
+    options: NumberOptions,
+    out: &mut String,
+    is_in_body: bool,
+) -> Option<String> {
     let text = value.text();
     if text.starts_with(['{', '[']) {
-        return write_parts(value, out, &|_| allows_spare_digits);
+        return write_parts(value, options, out, &|_| is_in_body);
     }
-    let is_number = text.starts_with(|it: char| it == '-' || it.is_ascii_digit());
-    let is_integer = is_number && !text.contains(['.', 'e', 'E']);
-    let is_rounded = if is_integer {
-        !text.parse().is_ok_and(|it: i64| it.unsigned_abs() <= MAX_SAFE_INTEGER)
-    } else {
-        is_number && !is_float(text, allows_spare_digits)
-    };
-    let quote = if is_rounded { "\"" } else { "" };
+    let form = options.form_of(text, is_in_body);
+    let quote = if form == NumberForm::Unchanged { "" } else { "\"" };
     out.extend([quote, text, quote]);
-    (is_rounded && is_integer).then(|| "true".into())
+    (form == NumberForm::BigInt).then(|| "true".into())
 }
 
 /// Returns true if a number spells a float. `0.10000000000000001` does so with spare digits.
@@ -72,7 +113,9 @@ fn is_float(number: &str, allows_spare_digits: bool) -> bool {
     let own = digits(number);
     let precision = own.len().clamp(1, MAX_FLOAT_DIGITS) - 1;
     number.parse().is_ok_and(|float: f64| {
-        digits(&format!("{float:e}")) == own
-            || allows_spare_digits && digits(&format!("{float:.precision$e}")) == own
+        let shortest = digits(&format!("{float:e}"));
+        // Of two equally near spellings, Rust and JavaScript may print different ones.
+        let has_allowed_length = allows_spare_digits || shortest.len() == own.len();
+        shortest == own || has_allowed_length && digits(&format!("{float:.precision$e}")) == own
     })
 }

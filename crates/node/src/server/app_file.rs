@@ -35,7 +35,10 @@ fn read(path: &Path) -> io::Result<AppModule> {
 }
 
 impl AppFile {
-    pub(super) fn open(path: PathBuf) -> Result<Self, ServeError> {
+    pub(super) fn open(
+        path: PathBuf,
+        may_be_in_rust: impl Fn(&str) -> bool,
+    ) -> Result<Self, ServeError> {
         let file = path.display().to_string();
         if path.extension().is_some_and(|it| ["ts", "mts", "tsx"].iter().any(|known| it == *known))
         {
@@ -43,8 +46,8 @@ impl AppFile {
             return Err(ServeError::App(hint));
         }
         let module = Arc::new(read(&path).map_err(|error| ServeError::File { file, error })?);
-        let description =
-            AppDescription::of(&module, AbandonedThreads::default()).map_err(refused)?;
+        let description = AppDescription::of(&module, AbandonedThreads::default(), may_be_in_rust)
+            .map_err(refused)?;
         Ok(Self { path, module, description })
     }
 

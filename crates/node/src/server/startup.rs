@@ -148,7 +148,8 @@ impl Server {
                 "expected a module or a definitions file, found both".into(),
             ));
         }
-        self.app.clone().map(AppFile::open).transpose()
+        // The names of the views in Rust are not known until the engine is made.
+        self.app.clone().map(|path| AppFile::open(path, |_| self.has_rust_views)).transpose()
     }
 
     pub(crate) fn listener_setup(&self) -> Result<ListenerSetup, ServeError> {

@@ -131,14 +131,15 @@ fn found(engine: &Engine, slices: &Slices, events: &EventsDescription) -> Vec<Vi
     let line = "errors close streams or groups of slices: see /views";
     let closed = slices.notices().into_iter();
     let closed = closed.map(|(name, text)| ViewsNotice { name, text, line: line.into() });
-    let ambiguous = events.ambiguities.iter().filter(|it| it.occurs_in(engine.log()));
-    let ambiguous = ambiguous.map(|it| ViewsNotice::plain(it.notice.clone(), it.notice.clone()));
+    let ambiguous = events.ambiguities.iter().filter(|it| it.needs_notice(engine.log()));
+    let of_module = ambiguous.map(|it| &it.notice).chain(&events.number_notices);
+    let of_module = of_module.map(|text| ViewsNotice::plain(text.clone(), text.clone()));
     let first = refused
         .into_iter()
         .chain(closed)
         .chain(missing_streams(engine, slices))
         .chain(differing)
-        .chain(ambiguous);
+        .chain(of_module);
     first.chain(warnings).chain(unmatched).chain(left_out).chain(stale).take(MAX_NOTICES).collect()
 }
 

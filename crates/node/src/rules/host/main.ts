@@ -68,11 +68,15 @@ function check(app: App) {
   });
 }
 
+function isFunctionView(view: NonNullable<App["views"]>[string]) {
+  return [view?.project, ...Object.values(view?.on ?? {})].some((part) => typeof part === "function");
+}
+
 /** Returns the parts that become definitions. */
 function definitionsOf(app: App) {
   const { views = {}, slices, reactions, tables, eventTables: events } = app;
   const declared = Object.entries(views).filter(([name, view]) => {
-    const isCode = [view?.project, ...Object.values(view?.on ?? {})].some((part) => typeof part === "function");
+    const isCode = isFunctionView(view);
     if (isCode) console.log(`the view \`${name}\` is a function, so only pages have it`);
     return !isCode;
   });
@@ -146,6 +150,9 @@ export function start(natives: Natives) {
       }));
       return JSON.stringify({
         definitions: definitionsOf(app),
+        function_views: Object.entries(app.views ?? {})
+          .filter(([, view]) => isFunctionView(view))
+          .map(([name, view]) => ({ name, is_projection: "~reducer" in Object(view) })),
         deciders: described,
         critical: app.critical ?? [],
         numbers: { has_bigints: app.bigints === true, rounds_decimals: detectionOf(app) === "deciders" },
