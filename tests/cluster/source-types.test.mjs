@@ -1,7 +1,10 @@
 // Views over the columns of a source, against what PostgreSQL answers to the same SQL.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 
 import { until } from "./machine.mjs";
@@ -193,4 +196,64 @@ test("only rows that meet `where` reach the log, and a slice names them by a col
   await same("n > 3");
   assert.doesNotMatch(await notices(), /do not exist/);
   assert.match(team.check(views("size > 3", "stream")).stdout, /failed.*`where`.*size/);
+});
+
+test("with `enum_fallback`, early clients lack only the views that need the order", async (context) => {
+  const team = await new Team().open(
+    context,
+    `CREATE TYPE rating AS ENUM ('G', 'PG-13', 'R', 'NC-17');
+    CREATE TABLE films (id int, v rating, w rating, PRIMARY KEY (id, w));
+    INSERT INTO films VALUES (1, 'NC-17', 'G'), (2, 'R', 'NC-17'), (3, 'G', 'R'), (4, 'PG-13', 'R')`,
+  );
+  const labels = ["G", "PG-13", "R", "NC-17"];
+  const plain = { key: ["id", "w"], columns: ["v"] };
+  const films = { ...plain, enums: { v: labels, w: labels }, enum_fallback: true };
+  const views = Object.fromEntries(ENUM_QUERIES.map((sql, at) => [`q${at}`, { sql }]));
+  views.rated = { sql: "SELECT * FROM films WHERE v IS NOT NULL" };
+  views.reader = { sql: "SELECT count(*) AS n FROM q1" };
+  const unordered = ["films", "rated", "q0", "q6", "q7", "q8", "q9", "q12"];
+  const ordered = Object.keys(views).filter((name) => !unordered.includes(name));
+  const node = await team.serve(JSON.stringify({ tables: { films }, views }));
+  await team.synced();
+
+  const follow = async (folder, options) => {
+    const { Everview } = await import(pathToFileURL(join(folder, "everview.js")).href);
+    const page = await Everview.open({ worker: false, ...options });
+    context.after(() => page.close());
+    await page.follow(node.url);
+    return page;
+  };
+  const assertRows = async (page, names) => {
+    for (const view of names) assert.deepEqual(await page.query({ view }), await team.rows(view), view);
+  };
+  for (const options of [{}, { app: { tables: { films }, views } }]) {
+    const page = await follow(process.env.PACKAGE, options);
+    await assertRows(page, [...unordered, ...ordered]);
+    assert.equal(page.connection.outdated, undefined);
+  }
+
+  // An early client takes the first line for a comment. Without that line, this package reads the same.
+  const earlyText = (await node.ask("/definitions")).text.replace(/^#.*\n/, "");
+  assert.doesNotMatch(earlyText, /enum\(/);
+  const { RELEASED_PACKAGE, PACKAGE } = process.env;
+  const isEarly =
+    RELEASED_PACKAGE && JSON.parse(readFileSync(join(RELEASED_PACKAGE, "package.json"))).version === "0.1.0";
+  const earlyPackage = isEarly ? RELEASED_PACKAGE : PACKAGE;
+  if (!isEarly) {
+    const real = fetch;
+    const early = async (url, init) => (/\/definitions$/.test(url) ? new Response(earlyText) : real(url, init));
+    context.mock.method(globalThis, "fetch", early);
+  }
+  const withoutViews = await follow(earlyPackage);
+  await assertRows(withoutViews, unordered);
+  for (const view of ordered) await assert.rejects(withoutViews.query({ view }), /only the server has/, view);
+
+  const withApp = await follow(earlyPackage, { app: { tables: { films: plain }, views } });
+  await assertRows(withApp, unordered);
+  assert.equal(withApp.connection.outdated, undefined);
+  for (const view of ordered) await withApp.query({ view });
+  await team.sql("INSERT INTO films VALUES (5, 'G', 'G')");
+  await until("the ordered views are outdated", () =>
+    isDeepStrictEqual(withApp.connection.outdated?.views.toSorted(), ordered.toSorted()),
+  );
 });

@@ -166,6 +166,8 @@ const summary = (rows) =>
     .map(({ cents, currency }) => `${cents} ${currency}`)
     .join(", ");
 
+const askedByPage = async (db) => (await db.ignored()).filter((notice) => notice.includes("`version`"));
+
 const FIRST_RELEASE = "900 EUR, 2500 NOK, null NOK, 4 null, 5 NOK, null NOK";
 const built = (release) => readFileSync(join(RELEASED, release, "upcasting-shop.bundle"), "utf8");
 
@@ -205,7 +207,9 @@ for (const [name, parts, rows, notices] of [
     await server.post(ORDERS[0], event("0", "Placed", "new", { cents: 1, currency: "NOK" }));
     // A node has the notices of its module when it decides the module's commands.
     assert.ok((await fetch(`${server.url}/commands/Place?stream=a`, { method: "POST", body: "{}" })).ok);
-    assert.deepEqual(await asked(), []);
+    // Releases disagree about an application without a later part, whatever its log has.
+    const isOfEitherRelease = !isBuilt && !parts.conversions;
+    assert.equal((await asked()).length, isOfEitherRelease ? notices.length : 0);
 
     await server.post(...ORDERS.slice(1));
 
@@ -217,6 +221,7 @@ for (const [name, parts, rows, notices] of [
     if (isBuilt) return;
     const app = defineApp(shop(parts));
     const db = await open(context, { app });
+    assert.deepEqual(await askedByPage(db), isOfEitherRelease ? found : []);
     await db.add(ORDERS);
     assert.equal(summary(await db.query({ view: "orders" })), rows);
     await db.define({
@@ -226,6 +231,18 @@ for (const [name, parts, rows, notices] of [
     assert.equal(summary(await db.query({ view: "orders" })), rows);
   });
 }
+
+test("the version that a page proposes gives the rows of c269da46", async (context) => {
+  const [notice] = await askedByPage(await open(context, { app: defineApp(shop()) }));
+  const version = JSON.parse(notice.match(/write `version: (.*)`$/)[1]);
+  const upcasters = { "Placed.v1": { ...shop().upcasters["Placed.v1"], version } };
+  const db = await open(context, { app: defineApp(shop({ upcasters })) });
+
+  await db.add(ORDERS);
+
+  assert.equal(summary(await db.query({ view: "orders" })), "900 EUR, 2 NOK, 3 NOK, 4 EUR, 5 NOK, null NOK");
+  assert.deepEqual(await askedByPage(db), []);
+});
 
 test("an imported row with both columns is old if the new one is empty", async (context) => {
   const db = await open(context, { app: defineApp(shop({ readsAmount: false, conversions: {} })) });
