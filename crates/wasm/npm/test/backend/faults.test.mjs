@@ -1,0 +1,144 @@
+// Tests `follow` with a backend that fails, loses events or returns nonsense.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+
+import { until } from "../network.mjs";
+import { Bank, follow, never, newKeep } from "./bank.mjs";
+
+const HTML = "<!doctype html><title>Bad gateway</title>";
+const without = (field) => (page) => ({ ...page, events: page.events.map(({ [field]: _, ...event }) => event) });
+
+const BAD_PAGES = {
+  "events without ids": [without("id"), /`id`/],
+  "events without cursors": [without("cursor"), /`cursor`/],
+  "events without types": [without("type"), /`type`/],
+  "a page that never advances": [({ events }) => ({ events: events.slice(0, 1), hasMore: true }), /hasMore/],
+  "a list in place of a page": [({ events }) => events, /events/],
+  "no page": [() => undefined, /events/],
+  HTML: [() => HTML, /doctype/],
+};
+
+const BAD_PUSHES = {
+  "returns an HTTP error": [() => new Response(HTML, { status: 502 }), /502/],
+  "returns HTML": [() => HTML, /doctype/],
+  "reads HTML as JSON": [() => new Response(HTML).json(), /JSON/],
+  "throws something else than an error": [() => Promise.reject({ status: 503 }), /503/],
+  "never resolves": [never, /push/],
+};
+
+// These mostly wait for the client's timeouts.
+describe("a faulty backend", { concurrency: true }, () => {
+  for (const [name, [spoil, message]] of Object.entries(BAD_PAGES)) {
+    test(`${name}: the first load fails, and a later pull loses nothing`, async (context) => {
+      const bank = new Bank([1, 2]);
+      const { db, balance, shown } = await follow(context, bank);
+      bank.aroundPull = (run) => spoil(run());
+      bank.append(4);
+      await assert.rejects(follow(context, bank), { code: "follow-failed", message });
+      await until(() => db.connection.problem);
+      assert.match(db.connection.problem, message);
+      assert.notEqual(db.connection.status, "live");
+      bank.aroundPull = (run) => run();
+      await until(() => balance() === 7 && !db.connection.problem);
+      assert.deepEqual([shown, db.reloads], [[3, 7], 0]);
+    });
+  }
+
+  for (const [name, [push, message]] of Object.entries(BAD_PUSHES)) {
+    test(`a push that ${name} is repeated, while events go on`, async (context) => {
+      const bank = Object.assign(new Bank(), { aroundPush: push });
+      const { db, balance, shown, deposit } = await follow(context, bank);
+      const sent = deposit(1, { key: "k" });
+      await until(() => bank.pushes.length > 0);
+      bank.append(2);
+      await until(() => balance() === 3 && db.connection.problem);
+      assert.match(db.connection.problem, message);
+      bank.aroundPush = (run) => run();
+      await sent;
+      assert.deepEqual([shown, bank.log.at(-1).commandKey], [[1, 3], "k"]);
+    });
+  }
+
+  test("a pull that ignores its cursor is reported", async (context) => {
+    const bank = new Bank([1, 2, 3, 4]);
+    await assert.rejects(follow(context, { name: "bank", pull: () => bank.pull() }), {
+      code: "follow-failed",
+      message: /after/,
+    });
+  });
+
+  test("a command whose response never comes is confirmed by its event", async (context) => {
+    const bank = Object.assign(new Bank(), { aroundPush: (run) => run() ?? never() });
+    const { shown, deposit } = await follow(context, bank);
+    await deposit(1);
+    assert.deepEqual(shown, [1]);
+  });
+
+  for (const [name, [lose, expected]] of Object.entries({
+    "a lost tail": [(bank) => bank.log.pop(), 3],
+    "a tail that others have replaced": [(bank) => bank.log.pop() && bank.append(8), 11],
+    "a wiped database": [(bank) => bank.log.splice(0), 0],
+    "an erasure with a new generation": [(bank) => (bank.log[0].data.cents = bank.generation = 0), 6],
+  })) {
+    test(`${name} is repaired, also in the storage`, async (context) => {
+      const bank = Object.assign(new Bank([1, 2, 4]), { generation: 1 });
+      const keep = newKeep();
+      const { db, live, balance, deposit } = await follow(context, bank, { keep });
+      lose(bank);
+      bank.announce();
+      await until(() => db.reloads === 1 && live.isCurrent);
+      assert.equal(balance(), expected);
+      await deposit(100);
+      db.close();
+      bank.fail();
+      const later = await follow(context, bank, { keep });
+      assert.deepEqual(await later.db.query({ view: "accounts" }), [{ subject: "ann", cents: expected + 100 }]);
+    });
+  }
+
+  test("a command that a failover has lost before it was confirmed is pushed again", async (context) => {
+    const bank = new Bank([1, 2]);
+    const { balance, deposit } = await follow(context, bank);
+    bank.aroundPush = () => {
+      bank.aroundPush = (run) => run();
+      bank.log.pop();
+      bank.append(4);
+    };
+    await deposit(8);
+    assert.deepEqual([balance(), bank.pushes.length], [13, 2]);
+  });
+
+  test("a replica that lags makes the rows stale, and takes none away", async (context) => {
+    const bank = new Bank([1, 2]);
+    const { db, live, shown } = await follow(context, bank);
+    const last = bank.log.pop();
+    bank.announce();
+    await until(() => db.connection.status === "stale" && !live.isCurrent);
+    bank.log.push(last);
+    await until(() => live.isCurrent);
+    assert.deepEqual([shown, db.reloads], [[3], 0]);
+  });
+
+  test("a `listen` that rejects is aborted and started again", async (context) => {
+    const bank = new Bank();
+    const signals = [];
+    const listen = async (changed, after, signal) => {
+      if (signals.push(signal) === 1) throw new Error("the socket has closed");
+      bank.listen(changed, after, signal);
+    };
+    const { balance } = await follow(context, {
+      name: "bank",
+      pollMs: Infinity,
+      pull: (after) => bank.pull(after),
+      listen,
+    });
+    await until(() => signals.length === 2);
+    bank.append(1);
+    await until(() => balance() === 1);
+    assert.deepEqual(
+      signals.map(({ aborted }) => aborted),
+      [true, false],
+    );
+  });
+});
