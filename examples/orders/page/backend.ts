@@ -1,0 +1,21 @@
+import type { Backend } from "everview";
+
+export const backend: Backend = {
+  name: "orders",
+  async pull(after, signal) {
+    const response = await fetch(`/api/events?after=${after ?? 0}`, { signal });
+    if (!response.ok) throw new Error(`HTTP ${response.status}`);
+    return response.json();
+  },
+  async push(command, signal) {
+    const headers = { "content-type": "application/json" };
+    const response = await fetch("/api/commands", { method: "POST", headers, body: JSON.stringify(command), signal });
+    if (response.status === 422) return { rejected: await response.text() };
+    if (response.status !== 204) throw new Error(`HTTP ${response.status}`);
+  },
+  listen(changed, _after, signal) {
+    const feed = new EventSource("/api/feed");
+    feed.onopen = feed.onmessage = feed.onerror = changed;
+    signal.onabort = () => feed.close();
+  },
+};
