@@ -84,6 +84,7 @@ export interface TestUser<Module> {
 export class TestApp<Module = Unknown> {
   #node = new TestNode();
   #app: App = {};
+  #built: BuildOutput = { errors: [] };
   #users: NonNullable<TestOptions["users"]>;
   #time = new Date(0);
   /** The times at which open work is due or retried. */
@@ -129,9 +130,10 @@ export class TestApp<Module = Unknown> {
 
   /** Replaces the module by another version. The log stays. */
   async release(file: string | URL): Promise<void> {
-    const text = await build(typeof file === "string" ? file : fileURLToPath(file.href));
-    await this.#node.release(text);
-    this.#app = loadInSandbox(text).app;
+    const built = await build(typeof file === "string" ? file : fileURLToPath(file.href));
+    await this.#node.release(built.text);
+    this.#app = loadInSandbox(built.text).app;
+    this.#built = built;
     await this.work();
   }
 
@@ -243,7 +245,10 @@ export class TestApp<Module = Unknown> {
   }
 
   async #rows(view: string, token: string): Promise<AnyRow[]> {
-    const page = await Everview.open({ worker: false });
+    const { text = "", pageViews } = this.#built;
+    // The states of the module in the sandbox would not equal a test's own objects, which have other prototypes.
+    const module = pageViews?.includes(view) ? await import(`data:text/javascript,${encodeURIComponent(text)}`) : {};
+    const page = await Everview.open({ app: module.default, worker: false });
     try {
       await page.follow(this.#node.url, { token });
       return await page.query({ view });
@@ -253,7 +258,7 @@ export class TestApp<Module = Unknown> {
   }
 }
 
-async function build(file: string): Promise<string> {
+async function build(file: string): Promise<BuildOutput & { text: string }> {
   let built: BuildOutput = { errors: [] };
   const builder = await bundler(file, "everview-test.js", (result) => {
     built = result;
@@ -262,5 +267,5 @@ async function build(file: string): Promise<string> {
   await builder.rebuild().catch(() => undefined);
   await builder.dispose();
   if (built.text === undefined) throw coded("app-invalid", built.errors.join("\n"));
-  return built.text;
+  return { ...built, text: built.text };
 }

@@ -237,7 +237,7 @@ type Dated<Row, Dates> = string extends Dates
 /** A row of a result. It has the program's own type if the program names or expects one, and else the view's. */
 export type Found<Types extends AppTypes, Row, Name, Dates> = string extends Name
   ? Row
-  : string extends keyof RowOf<Types, Name>
+  : string extends keyof SqlRowOf<Types, Name>
     ? Row
     : (AnyRow extends Row ? unknown : Row[keyof Row]) extends infer Own
       ? unknown extends Own

@@ -20,7 +20,7 @@ export async function buildApp(source: string, given: string | undefined, watch:
   if (!fileIdentity(source)) throw new Error(`expected the file of an application, found nothing at ${source}`);
   checkNotAmong([source], out);
   let isBuilt = false;
-  const builder = await bundler(source, out, async ({ text, errors }) => {
+  const builder = await bundler(source, out, async ({ text, errors, pageViews }) => {
     try {
       if (text !== undefined) await write(out, text);
     } catch (error) {
@@ -28,6 +28,8 @@ export async function buildApp(source: string, given: string | undefined, watch:
     }
     for (const error of errors) console.error(`error: ${error}`);
     isBuilt = errors.length === 0;
+    if (pageViews?.length)
+      console.log(`Only pages have these views, which are or read functions: ${pageViews.join(", ")}`);
     if (isBuilt) console.log(`The application is in ${out}`);
     else if (watch) console.error(`${out} stays as it was`);
   });
@@ -50,6 +52,7 @@ export async function buildApp(source: string, given: string | undefined, watch:
 export interface BuildOutput {
   text?: string;
   errors: string[];
+  pageViews?: string[];
 }
 
 /** Returns a bundler that passes each result to `finish`, and writes no file. */
@@ -60,9 +63,9 @@ export function bundler(source: string, out: string, finish: (built: BuildOutput
     try {
       for (const input of Object.keys(result.metafile?.inputs ?? {})) warnOfVariables(input);
       const text = moduleOf(result, source, out);
-      const { errors, warnings } = await lintApp(text, dirname(out));
+      const { errors, warnings, pageViews } = await lintApp(text, dirname(out));
       for (const warning of warnings) console.error(`warning: ${source}: ${warning}`);
-      return errors.length > 0 ? { errors: errors.map((error) => `${source}: ${error}`) } : { text, errors };
+      return errors.length > 0 ? { errors: errors.map((error) => `${source}: ${error}`) } : { text, errors, pageViews };
     } catch (error) {
       return { errors: [(error as Error).message] };
     }

@@ -53,15 +53,25 @@ function withAttributes(event: PlainEvent & { data: unknown }, attributes: objec
   return whole;
 }
 
-/** Returns a field as JSON for its column. The engine rounds floats, and stores lists and objects as this text. */
+/** Returns a field as JSON for its column. The engine rounds floats. */
 export function cellText(value: unknown, column: string): string {
-  if (typeof value === "string") return JSON.stringify(value);
-  if (typeof value !== "bigint" && !Number.isFinite(value)) return JSON.stringify(value, asJson) ?? "null";
+  if (typeof value === "string") return JSON.stringify(wellFormed(value));
+  if (typeof value !== "bigint" && !Number.isFinite(value)) {
+    const json = JSON.stringify(value, asJson) ?? "null";
+    // In a string, no depth of nesting can make the engine refuse the results of the whole batch.
+    return json[0] === "[" || json[0] === "{" ? JSON.stringify(json) : json;
+  }
   if (Math.abs(Number(value)) < NUMBER_LIMIT) return String(value);
   throw new RangeError(`expected at most 38 digits in the column \`${column}\`, found ${value}`);
 }
 
+/** The engine takes only Unicode, and a reducer that shortens a text may cut an emoji in half. */
+function wellFormed(text: string): string {
+  return text.replace(/\p{Surrogate}/gu, "\u{fffd}");
+}
+
 function asJson(_name: string, value: unknown): unknown {
+  if (typeof value === "string") return wellFormed(value);
   if (value instanceof Set) return [...value];
   if (value instanceof Map) return Object.fromEntries(value);
   return typeof value === "bigint" ? String(value) : value;

@@ -33,14 +33,9 @@ export function pageViewsOf(app: App, outlines: ViewOutline[]): PageViews {
 }
 
 /** Yields each part that a node computes from a view. The engine names the views of `slices` after their places. */
-function* viewsOfNode({
-  views = {},
-  slices,
-  reactions = {},
-  critical = [],
-}: App): Generator<[place: string, view: string]> {
+function* viewsOfNode({ views = {}, slices, reactions, critical = [] }: App): Generator<[place: string, view: string]> {
   for (const part of Object.keys(slices ?? {})) yield [`slices.${part}`, `slices.${part}`];
-  for (const [name, { view }] of Object.entries(reactions)) yield [`reactions.${name}`, view];
+  for (const [name, reaction] of Object.entries(reactions ?? {})) yield [`reactions.${name}`, reaction?.view];
   for (const view of critical) yield ["critical", view];
   for (const [name, view] of Object.entries(views)) if (Object(view).public) yield [`views.${name}.public`, name];
 }
