@@ -4,6 +4,7 @@ import { defineApp } from "everview/app";
 import * as v from "valibot";
 
 export default defineApp({
+  strict: true, // the compiler checks the names of events and their fields
   views: {
     posts: {
       key: "subject", // a row for each stream

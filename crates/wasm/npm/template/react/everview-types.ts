@@ -21,4 +21,5 @@ export interface Types {
     };
   };
   commands: everview.TypesOf<typeof import("./app.js").default>["commands"];
+  eventTypes: everview.TypesOf<typeof import("./app.js").default>["eventTypes"];
 }
