@@ -8,6 +8,7 @@ import { application } from "./app.mjs";
 const inPackage = (file) => import(pathToFileURL(join(process.env.PACKAGE, file)).href);
 const { Everview, connect, init, sql } = await inPackage("everview.js");
 const { Rows } = await inPackage("rows/index.js");
+const { projection } = await inPackage("app.js");
 await init();
 
 const { deciders, writes } = application({ version: 0 });
@@ -89,6 +90,29 @@ export class PageClient {
   close() {
     this.nodes?.close();
     this.db.close();
+  }
+}
+
+/** A page whose views are a reducer, which lists the deposits of each stream, and SQL over it. */
+export class ReducerClient extends PageClient {
+  static async open(keep) {
+    const statements = projection({
+      key: ({ subject, data }) => (data ? subject : undefined),
+      events: ["Deposited"],
+      initial: () => ({ deposits: [], cents: 0 }),
+      evolve: ({ deposits, cents }, { id, data }) => ({
+        deposits: [...deposits, { id, data }],
+        cents: cents + data.cents,
+      }),
+      columns: ["cents"],
+    });
+    const views = { statements, deposited: { sql: "SELECT COALESCE(SUM(cents), 0) AS cents FROM statements" } };
+    return Object.assign(new ReducerClient(), { db: await Everview.open({ views, keep }) });
+  }
+
+  follow(urls, token) {
+    this.statements = this.db.live({ view: "statements" });
+    return this.db.follow(urls, { token });
   }
 }
 

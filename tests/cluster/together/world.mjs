@@ -4,7 +4,7 @@ import { startRust } from "../rust.mjs";
 import { token } from "../users.mjs";
 import { moduleOf } from "./app.mjs";
 import { Bank } from "./bank.mjs";
-import { EngineClient, PageClient } from "./clients.mjs";
+import { EngineClient, PageClient, ReducerClient } from "./clients.mjs";
 import { Device } from "./device.mjs";
 import { Ledger } from "./ledger.mjs";
 import { Receiver } from "./receiver.mjs";
@@ -52,6 +52,8 @@ export class World {
       device("cy", EngineClient, { seconds: 3, teams: ["west"] }),
       this.plainPage,
     ];
+    /** A second page of the same user, which only reads. */
+    this.reducerPage = device("dee", ReducerClient, { keep: { user: "dee", folder: this.bank.newPath("kept") } });
     /** The device that follows the whole log. */
     this.auditor = device("eve", EngineClient, { role: "viewer" });
     /** Its twin, which asks for JSON in place of blocks, as released clients do. */
@@ -74,6 +76,7 @@ export class World {
     await this.#fillArchive(dice);
     await this.bank.settle();
     await Promise.all([...this.devices, this.auditor, this.jsonAuditor].map((device) => device.start(this.bank.nodes)));
+    await this.reducerPage.start(this.bank.nodes);
     await this.teller.start();
     const where = "subject IN (SELECT subject FROM catalogue WHERE subject NOT LIKE '$%')";
     this.catalogue = new Rows(this.bank.nodes.map(({ url }) => `${url}/everview`)).live({
@@ -133,7 +136,7 @@ export class World {
   }
 
   async close() {
-    for (const device of [...this.devices, this.auditor, this.jsonAuditor]) device.close();
+    for (const device of [...this.devices, this.auditor, this.jsonAuditor, this.reducerPage]) device.close();
     for (const { program } of this.rustFollowers) await program.kill();
     this.teller.db?.close();
     this.catalogue?.close();

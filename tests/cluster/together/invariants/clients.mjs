@@ -60,6 +60,23 @@ export async function eachLiveListEqualsTheModel({ devices, ledger: { version } 
   }
 }
 
+/** This fails if a row has the state of another position, as after a rewind, an erasure or a loss of permissions. */
+export async function theProjectionEqualsTheModel({ reducerPage, ledger: { version } }, { model, patience }) {
+  const { user, client } = reducerPage;
+  const all = model.slice(user, version).ofType("Deposited");
+  const sum = (events) => events.reduce((cents, { data }) => cents + data.cents, 0);
+  const rows = [...new Set(all.map(({ subject }) => subject))].sort().map((stream) => {
+    const deposits = all.filter(({ subject }) => subject === stream).map(({ id, data }) => ({ id, data }));
+    return { id: stream, deposits, cents: sum(deposits) };
+  });
+  const compare = async () => {
+    assert.ok(client.statements.isCurrent, client.state.problem);
+    assert.deepEqual(client.statements.rows, rows);
+    assert.deepEqual([await client.rows("deposited"), client.state.reloads], [[{ cents: sum(all) }], 0]);
+  };
+  await eventually("the projection equals the model", compare, patience);
+}
+
 /** The digest of the nodes includes their view in Rust, which these clients lack. */
 export async function theAuditorsEqualTheNodes({ bank, auditor, jsonAuditor, setup }) {
   const [ofBlocks, ofJson] = [auditor.client, jsonAuditor.client];
