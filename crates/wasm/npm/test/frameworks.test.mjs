@@ -91,3 +91,20 @@ test("a query of null waits without rows and without a request", async (context)
   assert.deepEqual(results.at(-1), { rows: [], isLoading: true, isCurrent: false });
   assert.equal(fetched.mock.callCount(), 0);
 });
+
+test("`useUndo` of Vue and Svelte changes only when a button would", async (context) => {
+  const { folder } = new Project(context);
+  symlinkSync(join(import.meta.dirname, "../node_modules/vue"), join(folder, "node_modules/vue"), "junction");
+  const db = await Everview.open({ local: true });
+  context.after(() => db.close());
+  const seen = { vue: [], svelte: [] };
+  const state = (await import(pathToFileURL(join(folder, "node_modules/everview/vue.js")))).useUndo(db);
+  watchSyncEffect(() => seen.vue.push(state.value.canRedo));
+  (await inPackage("svelte.js")).useUndo(db).subscribe(({ canRedo }) => seen.svelte.push(canRedo));
+
+  await db.add({ type: "Added" });
+  await db.add({ type: "Added" });
+  await db.undo();
+
+  assert.deepEqual(seen, { vue: [false, false, true], svelte: [false, false, true] });
+});
