@@ -124,10 +124,11 @@ test("in a cluster of mixed releases", async (context) => {
     const live = await connect(a.url, { token: token("ann") });
     context.after(() => live.free());
     await until("the client has its slice", () => live.head > 0);
-    await versionOfB("9.0.0");
+    await share(store, READABLE + UNREADABLE.field);
+    await closes(a);
     assert.equal(await shop.leader(), a);
 
-    await share(store, READABLE + UNREADABLE.field);
+    await versionOfB("9.0.0");
 
     await until("B leads", async () => (await shop.leader()) === b);
     await shop.write(["3", "OrderPlaced", "o-2", { region: "north" }]);

@@ -1,4 +1,4 @@
-//! Polls the health of a node every second, and logs what has changed.
+//! Polls the health of a node every second, and logs what has changed. A leader that is too old hands over.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -81,6 +81,7 @@ impl Node {
                 let differing = suspicions.poll(own, others);
                 self.metrics.differing.set(differing.try_into().unwrap_or(i64::MAX));
             }
+            self.hand_over_if_too_old().await;
             self.metrics.requests.log_suppressed();
             tokio::time::sleep(POLL_INTERVAL).await;
         }

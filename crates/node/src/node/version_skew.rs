@@ -39,7 +39,6 @@ impl Node {
             match self.take_over(|| shared.borrow_and_update().clone()).await {
                 Some(error) if self.is_unreadable(&error) => {
                     self.unreadable_definitions.send_replace(true);
-                    self.hand_over_to_newer_node(cluster).await;
                 }
                 // The old views, with their permissions, serve reads until the new ones are complete.
                 None if self.has_unreadable_definitions() => tokio::select! {
@@ -90,9 +89,13 @@ impl Node {
             .unwrap_or(false)
     }
 
-    /// Lets the newest standby lead, if it is newer than this node. Otherwise all nodes would go on sending the
-    /// commands of users here, where they are refused.
-    async fn hand_over_to_newer_node(&self, cluster: &Cluster) {
+    /// Lets a newer standby lead if this node leads and cannot read the definitions. Otherwise all nodes would go
+    /// on sending the commands of users here, where they are refused.
+    pub(super) async fn hand_over_if_too_old(&self) {
+        let Some(cluster) = self.cluster.as_ref().filter(|_| self.has_unreadable_definitions())
+        else {
+            return;
+        };
         let newest = {
             let members = cluster.members();
             let standbys =
