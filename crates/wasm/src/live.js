@@ -328,13 +328,14 @@ class Connection {
       const wait = this.#waits.get(number);
       if (kind === "fetch") void this.#fetch(number, one, ...other);
       else if (kind === "pull" || kind === "listen") void this.#callBackend(kind, number, one);
-      else if (kind === "push") void this.#callBackend(kind, number, this.#senders.get(one).command);
+      else if (kind === "push") void this.#callBackend(kind, number, this.#senders.get(one));
       else if (kind === "abort") this.#requests.get(number)?.abort();
       else if (kind === "failed") wait?.reject(coded(one, other, number ? undefined : this.#cause));
       else if (kind === "undecided") wait?.reject(Object.assign(coded(one, other[0]), other[1] !== undefined && { field: other[1] }, JSON.parse(other[2] ?? "{}")));
       else if (kind === "thrown") wait?.reject(one);
       else if (kind === "messages") isFirst = one;
       else wait?.resolve(one);
+      if (kind === "done" && this.#senders.has(number)) this.#senders.get(number).outcome = one;
       if (kind === "failed" && one === "user-changed") this.#options.keeping.disown();
       if (kind === "done" && one === true && this.#follower) this.#options.found?.();
     }

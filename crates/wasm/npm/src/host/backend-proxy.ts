@@ -1,7 +1,7 @@
 // The engine's end of a backend. It passes the calls that the follower decides on to the page's `BackendCaller`, and
 // turns their results into the follower's inputs.
 
-import type { Command } from "../exports.js";
+import type { Command, Outcome } from "../exports.js";
 import type { PushLock } from "../keep/push-lock.js";
 import type { BackendCall, BackendRequest, BackendResponse, BackendSettings } from "./backend-messages.js";
 
@@ -10,6 +10,12 @@ interface FollowerRequest {
   number: number;
   signal: AbortSignal;
   step(input: "pulled" | "sent" | "pushed" | "changed", text?: string): void;
+}
+
+/** A queued command of `live.js`, which sets its outcome once the follower has one. */
+interface CommandSender {
+  command: Command;
+  outcome?: Outcome;
 }
 
 /** The follower keeps a cursor as JSON, so that a number returns to the backend as a number. */
@@ -52,10 +58,17 @@ export class BackendProxy {
     request.step("pulled", await this.#call(request, { kind: "pull", after: cursorOf(after) }));
   }
 
-  async push(request: FollowerRequest, { type, stream, data = "{}", key }: Command): Promise<void> {
-    const push = () => {
+  async push(request: FollowerRequest, sender: CommandSender): Promise<void> {
+    const { type, stream, data = "{}", key } = sender.command;
+    const push = async () => {
       request.step("sent");
-      return this.#call(request, { kind: "push", command: { type, stream, data: JSON.parse(data), key } });
+      try {
+        return await this.#call(request, { kind: "push", command: { type, stream, data: JSON.parse(data), key } });
+      } catch (error) {
+        // A slow push is aborted when its events arrive. Other tabs still need its receipt.
+        if (sender.outcome?.status === "accepted") return undefined;
+        throw error;
+      }
     };
     // The follower is still in the step that has asked for this.
     await undefined;

@@ -8,7 +8,7 @@ import { after, describe, test } from "node:test";
 import { chromium } from "playwright-core";
 
 import { listen, until } from "../network.mjs";
-import { Bank, inPackage, views } from "./bank.mjs";
+import { Bank, inPackage, never, views } from "./bank.mjs";
 
 const [site, closeSite] = await listen(async ({ url }, response) => {
   if (url === "/") return response.writeHead(200, { "content-type": "text/html" }).end("<!doctype html>");
@@ -72,12 +72,18 @@ describe("tabs", { concurrency: true }, () => {
     await allSettle(tabs, 15);
     assert.deepEqual(bank.pushes.map(({ key }) => key).sort(), ["k-1", "k-2", "k1", "k2", "k4", "k8"]);
 
+    // Only its event confirms this one.
+    bank.aroundPush = (run) => run() ?? never();
+    await deposit(tabs[0], 100);
+    await allSettle(tabs, 115);
+    assert.equal(bank.pushes.length, 7);
+
     const mend = bank.fail();
     deposit(tabs[0], 16).catch(() => undefined);
     await until(() => tabs[1].evaluate(() => db.pending.length === 1));
     await tabs.shift().close();
     mend();
-    await allSettle(tabs, 31);
+    await allSettle(tabs, 131);
   });
 
   test("the guide's functions read other field names, and outlast a WebSocket", async () => {
