@@ -18,6 +18,8 @@ export interface PulledEvent<Cursor extends BackendCursor = string> extends Even
   cursor: Cursor;
   /** The `key` of the command that has caused it. */
   commandKey?: string | null | undefined;
+  // biome-ignore lint/suspicious/noExplicitAny: with `unknown`, events whose type is an interface would not fit
+  [attribute: string]: any;
 }
 
 /** The result of `pull`. */
