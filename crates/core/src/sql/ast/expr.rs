@@ -11,7 +11,7 @@ use super::aggregate::{ListAggregate, Percentile, VarianceKind};
 use super::function::Function;
 use crate::Value;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
-use crate::sql::known_columns;
+use crate::sql::state_index::known_columns;
 
 /// An expression over leaves of type `L`.
 #[derive(Debug, Clone, PartialEq)]
