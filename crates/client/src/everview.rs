@@ -45,6 +45,15 @@ impl Everview {
         crate::follow::Follow::new(url.into())
     }
 
+    /// Returns the settings for following an application's own backend. Its stored commands belong to the name.
+    #[cfg(feature = "follow")]
+    pub fn follow_backend(
+        name: impl Into<String>,
+        backend: impl crate::follow::Backend,
+    ) -> crate::follow::Follow {
+        crate::follow::Follow::of_backend(name.into(), backend)
+    }
+
     /// Sets the clock that dates commands, for targets that have none.
     pub fn set_clock(&mut self, clock: impl Fn() -> Timestamp + Send + 'static) -> Result<()> {
         self.with(|state| {

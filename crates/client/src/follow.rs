@@ -1,4 +1,4 @@
-//! A program that follows a node: on tokio, or in a browser.
+//! A program that follows a node or a [`Backend`]: on tokio, or in a browser.
 //!
 //! [`Follow`] has the settings, and starts a [`Follower`]. Rows, the [`Connection`] and the pending
 //! commands are [`Live`] values, which change together after each step of the connection. A command
@@ -31,11 +31,15 @@ mod storage;
 mod store;
 
 use std::fmt::Display;
+use std::time::Duration;
 
 use everview_core::typed::{AsKey, Rejection, RowPage, ViewRow};
 use everview_core::{AtTime, Command, Domain, Engine, Outcome, Position, Selection, Timestamp};
-use everview_driver::Token;
-pub use everview_sync::client::{ClientError, Progress, Status};
+use everview_driver::{AnyBackend, Token};
+pub use everview_driver::{Backend, BackendError};
+pub use everview_sync::client::{
+    ClientError, EventPage, PageError, Progress, PulledEvent, PushOutcome, Status,
+};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
@@ -49,10 +53,14 @@ pub use queue::{PendingCommand, RejectedCommand};
 pub(crate) use session::FollowerSession;
 use storage::RecordStorage;
 
-/// The settings of a [`Follower`] that has not started yet, from `Everview::follow`.
+/// The settings of a [`Follower`] that has not started yet, from `Everview::follow` or `Everview::follow_backend`.
 #[derive(Debug)]
 pub struct Follow {
+    /// The URLs of nodes, or the name of the backend.
     urls: Vec<String>,
+    backend: Option<Box<dyn AnyBackend>>,
+    poll_ms: Option<u32>,
+    views: Option<String>,
     token: Token,
     domain: Domain,
     keeps_commands: bool,
@@ -64,12 +72,19 @@ impl Follow {
     pub(crate) fn new(url: String) -> Self {
         Self {
             urls: vec![url],
+            backend: None,
+            poll_ms: None,
+            views: None,
             token: Token::None,
             domain: Domain::new(),
             keeps_commands: true,
             #[cfg(not(target_family = "wasm"))]
             folder: None,
         }
+    }
+
+    pub(crate) fn of_backend(name: String, backend: impl Backend) -> Self {
+        Self { backend: Some(Box::new(backend)), ..Self::new(name) }
     }
 
     /// Adds another node, in case the first is down at the start. A node names the others of its cluster.
@@ -95,9 +110,19 @@ impl Follow {
         Self { token, ..self }
     }
 
-    /// Sets the deciders that predict commands, and the views in Rust. Declared views come from the node.
+    /// Sets the deciders that predict commands, and the views in Rust.
     pub fn domain(self, domain: Domain) -> Self {
         Self { domain, ..self }
+    }
+
+    /// Sets the declared views, as the text of a definitions file. By default they come from the node.
+    pub fn views(self, definitions: impl Into<String>) -> Self {
+        Self { views: Some(definitions.into()), ..self }
+    }
+
+    /// Sets how often a backend is asked for events that it has not announced: by default, every 10 seconds.
+    pub fn poll_every(self, interval: Duration) -> Self {
+        Self { poll_ms: Some(interval.as_millis().try_into().unwrap_or(u32::MAX)), ..self }
     }
 
     /// Sets whether unsent commands outlive the program. By default a page stores them in
@@ -131,15 +156,20 @@ impl Follow {
     ///
     /// # Errors
     ///
-    /// When the domain has a view or a type of command twice, or the folder cannot be created.
+    /// When the domain has a view or a type of command twice, the declared views are invalid, the folder
+    /// cannot be created, or a backend was given a token or another node.
     pub fn start(self) -> Result<Follower> {
+        if self.backend.is_some() && (1 < self.urls.len() || !matches!(self.token, Token::None)) {
+            let message = "expected a backend to make its own requests, found `or` or a token";
+            return Err(ClientError::new("argument-invalid", message.into()).into());
+        }
         let everview = Everview::in_memory();
         let connection = everview.handle.run(|state| FollowerSession::start(state, self))?;
         Ok(Follower { everview, connection })
     }
 }
 
-/// A copy of a node's log, or of a user's slice, with its views.
+/// A copy of a node's or a backend's log, or of a user's slice, with its views.
 ///
 /// Clones share it, with its playhead. The connection ends with the last one.
 #[derive(Debug, Clone)]

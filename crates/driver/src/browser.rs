@@ -3,6 +3,7 @@
 //! This is the counterpart of `native`, on top of `fetch`. The module `tabs` limits the streams
 //! that the tabs of a site keep open.
 
+mod push_locks;
 mod tabs;
 
 use everview_core::Timestamp;
@@ -15,6 +16,7 @@ use web_sys::{
     RequestRedirect,
 };
 
+pub(crate) use push_locks::PushLocks;
 pub use tabs::PageWatch;
 pub(crate) use tabs::StreamLimit;
 

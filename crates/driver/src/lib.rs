@@ -5,13 +5,15 @@
 //!
 //! 1. It passes an input to the client, with the time of a monotonic clock.
 //! 2. It lets the [`Listener`], which owns the engine, apply the received events.
-//! 3. It starts or aborts a task for each request, and passes all other outputs to the listener.
+//! 3. It starts or aborts a task for each request and each call of a [`Backend`], and passes all
+//!    other outputs to the listener.
 //! 4. It sets a timer for the client's next deadline.
 //!
 //! Responses and the timer cause further steps, all on one thread. The modules `native` and
 //! `browser` have the same functions for their platforms. In a browser, the driver also shares a
 //! host's few connections among the tabs of a site.
 
+mod backend;
 #[cfg(target_family = "wasm")]
 mod browser;
 #[cfg(not(target_family = "wasm"))]
@@ -19,7 +21,7 @@ mod native;
 mod page;
 mod request;
 
-use std::cell::{Cell, RefCell, RefMut};
+use std::cell::{Cell, OnceCell, RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
@@ -27,15 +29,16 @@ use std::rc::Rc;
 use everview_sync::client::{Client, ClientInput, ClientOutput, FeedPace, Phase};
 use futures_util::future::{AbortHandle, LocalBoxFuture, abortable};
 
+pub use backend::{AnyBackend, Backend, BackendError};
 #[cfg(target_family = "wasm")]
 use browser::{
     self as platform, BrowserError as NetworkError, BrowserNetwork as Network,
-    BrowserResponse as Response, StreamLimit,
+    BrowserResponse as Response, PushLocks, StreamLimit,
 };
 #[cfg(not(target_family = "wasm"))]
 use native::{
     self as platform, NativeError as NetworkError, NativeNetwork as Network,
-    NativeResponse as Response, NoStreamLimit as StreamLimit,
+    NativeResponse as Response, NoPushLocks as PushLocks, NoStreamLimit as StreamLimit,
 };
 pub use page::PageChange;
 #[cfg(target_family = "wasm")]
@@ -82,6 +85,8 @@ pub struct Driver {
     /// The last token that the function has returned.
     last_token: RefCell<Option<String>>,
     network: Network,
+    backend: OnceCell<Box<dyn AnyBackend>>,
+    push_locks: PushLocks,
     stream_limit: StreamLimit,
     pace: Cell<FeedPace>,
     requests: RefCell<BTreeMap<u64, AbortHandle>>,
@@ -99,6 +104,8 @@ impl Driver {
             known_user: RefCell::default(),
             last_token: RefCell::default(),
             network: Network::new(),
+            backend: OnceCell::new(),
+            push_locks: PushLocks::new(),
             stream_limit: StreamLimit::new(),
             pace: Cell::default(),
             requests: RefCell::default(),
@@ -138,6 +145,9 @@ impl Driver {
                 }
                 other => self.listener.carry_out(client, other),
             }
+        }
+        while let Some(call) = client.next_call() {
+            self.start_call(call);
         }
         self.listener.end_step(client, input);
         if client.phase() == Phase::Closed {

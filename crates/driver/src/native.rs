@@ -51,6 +51,20 @@ impl NoStreamLimit {
     pub(crate) const fn leave(&self) {}
 }
 
+/// Only browsers have Web Locks. Programs that share stored commands all push them.
+pub(crate) struct NoPushLocks;
+
+#[expect(clippy::unused_self, reason = "that of a browser has a state")]
+impl NoPushLocks {
+    pub(crate) const fn new() -> Self {
+        Self
+    }
+
+    pub(crate) fn push_once<F: Future>(&self, _name: String, push: F) -> F {
+        push
+    }
+}
+
 /// The HTTP clients, or the reason why there are none, with which each request then fails.
 pub(crate) struct NativeNetwork(Result<HttpClients, NativeError>);
 

@@ -1,5 +1,6 @@
 //! Followers on tokio, with the rules of the example `seats`.
 
+mod backend;
 mod keeping;
 mod outdated;
 mod typed;

@@ -9,7 +9,7 @@ use std::cell::RefCell;
 use std::rc::{Rc, Weak};
 
 use everview_core::command::Outbox;
-use everview_core::{Engine, Timestamp};
+use everview_core::{Digest, Engine, Timestamp};
 use everview_driver::{Driver, Listener, now};
 use everview_sync::client::{Ahead, Client, ClientInput, ClientOutput, Phase, Predictions, Target};
 use everview_sync::definitions;
@@ -39,6 +39,8 @@ pub(crate) struct FollowerSession {
     /// The outdated parts, apart from the views that the client finds.
     outdated: Outdated,
     has_loaded: bool,
+    /// True if the declared views are the program's own, and not the node's.
+    has_views: bool,
     /// The last time at which it was ready or had no problem.
     last_well: Timestamp,
     error: Option<Error>,
@@ -54,9 +56,18 @@ pub(crate) struct FollowerSession {
 impl FollowerSession {
     pub(super) fn start(shared: &SharedState, settings: Follow) -> Result<Live<Connection>> {
         let storage = settings.open_storage()?;
-        let Follow { urls, token, mut domain, .. } = settings;
+        let Follow { mut urls, backend, poll_ms, views, token, mut domain, .. } = settings;
+        let mut client = if backend.is_some() {
+            let name = urls.concat();
+            // Stored commands list URLs, while a name may have any characters.
+            urls = vec![format!("backend:{}", Digest::of(name.as_bytes()))];
+            Client::of_backend(&name, poll_ms, random()?, now())
+        } else {
+            let mut target = Target::nodes(urls.clone());
+            target.has_views = views.is_some();
+            Client::new(target, random()?, now())
+        };
         let queue = CommandQueue::new(storage.map(|storage| CommandStore::new(storage, &urls)));
-        let mut client = Client::new(Target::nodes(urls), random()?, now());
         client.be_patient();
         if queue.has_store() {
             client.outlast_login();
@@ -64,6 +75,9 @@ impl FollowerSession {
         let mut state = shared.borrow_mut();
         state.bus = domain.take_bus()?();
         domain.add_views(&mut state.engine).map_err(Box::new)?;
+        if let Some(text) = &views {
+            state.engine.define(&definitions::parse(text)?).map_err(Box::new)?;
+        }
         let (connection, receiver) = watch::channel(Connection::default());
         let connection = Rc::new(connection);
         let listener = SessionListener {
@@ -71,6 +85,9 @@ impl FollowerSession {
             connection: Rc::downgrade(&connection),
         };
         let driver = Driver::new(client, token, listener);
+        if let Some(backend) = backend {
+            driver.set_backend(backend);
+        }
         state.session = Some(Self {
             driver: Rc::clone(&driver),
             outbox: Outbox::new(&state.engine),
@@ -80,6 +97,7 @@ impl FollowerSession {
             finished: Vec::new(),
             outdated: Outdated::default(),
             has_loaded: false,
+            has_views: views.is_some(),
             last_well: now(),
             error: None,
             is_in_past: false,
@@ -162,7 +180,7 @@ impl FollowerSession {
                 self.decide(ticket, outcome.map_err(Error::Node));
             }
             _ if self.panic().is_some() => {}
-            ClientOutput::Opened { definitions, .. } => {
+            ClientOutput::Opened { definitions, .. } if !self.has_views => {
                 self.define(&mut state.engine, &definitions)?;
             }
             // If they cannot be built, the client notices that the views differ.

@@ -74,6 +74,15 @@ impl Everview {
         everview_client::Everview::follow(url)
     }
 
+    /// Returns the settings for following an application's own backend. Its stored commands belong to the name.
+    #[cfg(feature = "follow")]
+    pub fn follow_backend(
+        name: impl Into<String>,
+        backend: impl everview_client::follow::Backend,
+    ) -> everview_client::follow::Follow {
+        everview_client::Everview::follow_backend(name, backend)
+    }
+
     /// Uses a log of the program's own.
     ///
     /// # Errors

@@ -69,6 +69,9 @@ impl FollowerSession {
             new.push((*id, queued.record.clone()));
         }
         for (id, record) in new {
+            if client.confirm_from_log(id.random, &record.command, state.engine.log()) {
+                continue;
+            }
             if self.queue.may_predict(id) {
                 // The node gets the command also if the rules here reject it: it may know more.
                 let show = || {

@@ -1,0 +1,138 @@
+//! Followers of a backend of the program's own.
+
+use everview::follow::{Backend, BackendError, EventPage, PulledEvent, PushOutcome};
+use tokio::sync::watch;
+
+use super::*;
+
+#[derive(Default)]
+struct Bookings {
+    /// The accepted commands. Each has caused one event, whose id is its key.
+    log: Vec<Command>,
+    pushes: usize,
+    refuses_pushes: bool,
+}
+
+#[derive(Clone, Default)]
+struct BoxOffice(watch::Sender<Bookings>);
+
+impl Backend for BoxOffice {
+    async fn pull(&self, after: Option<&str>) -> Result<EventPage, BackendError> {
+        let after = after.map_or(Ok(0), str::parse)?;
+        let log = &self.0.borrow().log;
+        let events = (1..).zip(log).skip(after).take(2).map(|(cursor, command)| {
+            let event = NewEvent {
+                id: command.idempotency_key.clone().unwrap(),
+                source: "/box-office".into(),
+                event_type: "Booked".into(),
+                subject: command.stream.clone(),
+                time: None,
+                data: command.data.clone(),
+            };
+            PulledEvent::new(&event, format!("{cursor}")).command_key(&event.id)
+        });
+        Ok(EventPage::new(events.collect(), after + 2 < log.len()))
+    }
+
+    async fn push(&self, command: &Command) -> Result<PushOutcome, BackendError> {
+        if self.0.borrow().refuses_pushes {
+            return Err("closed for lunch".into());
+        }
+        self.0.send_modify(|bookings| bookings.pushes += 1);
+        if self.0.borrow().log.iter().any(|booked| booked.stream == command.stream) {
+            return Ok(PushOutcome::Rejected("taken".into()));
+        }
+        self.0.send_modify(|bookings| bookings.log.push(command.clone()));
+        Ok(PushOutcome::Accepted)
+    }
+
+    async fn listen(&self, changed: &dyn Fn(), _: Option<&str>) {
+        let mut changes = self.0.subscribe();
+        while changes.changed().await.is_ok() {
+            changed();
+        }
+    }
+}
+
+impl BoxOffice {
+    fn follower(&self, name: &str, folder: &TempDir) -> Follower {
+        let follow = Everview::follow_backend(name, self.clone()).poll_every(Duration::MAX);
+        let follow = follow.domain(seats::domain()).views(seats::VIEWS);
+        follow.keep_commands_in(folder.path()).start().unwrap()
+    }
+}
+
+#[test]
+fn commands_are_decided_once_and_a_lost_tail_is_repaired() {
+    let office = BoxOffice::default();
+    let folder = TempDir::new().unwrap();
+    let ann = office.follower("seats", &folder);
+    let mut seats = seats_of(&ann);
+
+    for _ in 0..2 {
+        assert_eq!(wait(ann.dispatch(book("A1", "ann").key("k"))), Ok(vec![Position::new(1)]));
+    }
+    assert_eq!(wait(ann.dispatch(book("A1", "bob"))), Err(Error::Rejected("taken".into())));
+    assert_eq!(office.0.borrow().pushes, 2);
+
+    let others = ["bob", "cy", "di"].map(|guest| book(guest, guest).key(guest));
+    office.0.send_modify(|bookings| bookings.log = others.into());
+    wait(seats.wait_for(|now| guests(now) == ["bob", "cy", "di"])).unwrap();
+    assert_eq!(ann.query::<Seat>(Selection::new("guests")).unwrap().len(), 3);
+}
+
+#[test]
+fn a_stored_command_waits_for_the_next_follower_of_the_same_name() {
+    let office = BoxOffice::default();
+    office.0.send_modify(|bookings| bookings.refuses_pushes = true);
+    let folder = TempDir::new().unwrap();
+    let first = office.follower("seats of ann", &folder);
+    let seats = seats_of(&first);
+    drop(first.dispatch(book("A1", "ann")));
+    assert_eq!(guests(&seats.get()), ["ann"]);
+    let problem = wait(first.connection().wait_for(|now| now.problem.is_some())).unwrap().problem;
+    assert!(problem.unwrap().ends_with("closed for lunch"));
+    drop(first);
+
+    let office = BoxOffice::default();
+    assert_eq!(office.follower("seats of bob", &folder).pending().get(), []);
+    let second = office.follower("seats of ann", &folder);
+    wait(second.connection().wait_for(|now| now.is_ready && now.pending == 0)).unwrap();
+    assert_eq!(office.0.borrow().log.len(), 1);
+    assert_eq!(guests(&seats_of(&second).get()), ["ann"]);
+}
+
+#[test]
+fn a_backend_with_only_pull_is_polled_and_takes_neither_commands_nor_a_token() {
+    struct ReadOnly(BoxOffice);
+
+    impl Backend for ReadOnly {
+        async fn pull(&self, after: Option<&str>) -> Result<EventPage, BackendError> {
+            self.0.pull(after).await
+        }
+    }
+
+    let office = BoxOffice::default();
+    let follow = || Everview::follow_backend("seats", ReadOnly(office.clone()));
+    assert!(follow().token("secret").start().is_err());
+    let ann =
+        follow().domain(seats::domain()).poll_every(Duration::from_millis(20)).start().unwrap();
+    let mut seats = seats_of(&ann);
+
+    assert!(wait(ann.dispatch(book("A1", "ann"))).unwrap_err().to_string().contains("no `push`"));
+    office.0.send_modify(|bookings| bookings.log.push(book("A1", "bob").key("k")));
+    wait(seats.wait_for(|now| guests(now) == ["bob"])).unwrap();
+}
+
+#[test]
+fn declared_views_replace_those_of_a_node() {
+    let folder = TempDir::new().unwrap();
+    let node = server(&folder).start().unwrap();
+    let follow = Everview::follow(url(&node)).views("views.own.sql = 'SELECT * FROM seats'");
+    let ann = follow.domain(seats::domain()).start().unwrap();
+    wait(ann.ready()).unwrap();
+    wait(ann.dispatch(book("A1", "ann"))).unwrap();
+
+    assert_eq!(ann.query::<Seat>(Selection::new("own")).unwrap().len(), 1);
+    assert!(ann.view("guests").is_err());
+}
