@@ -16,6 +16,7 @@ mod lists;
 mod load;
 mod native;
 mod package;
+mod reducers;
 mod report;
 mod rules;
 mod script;
@@ -56,10 +57,9 @@ pub(crate) struct BenchOptions {
     /// Measure only this program and hand-written JavaScript; can be given several times.
     #[arg(long, value_name = "NAME")]
     who: Vec<String>,
-    /// Use this built npm package for `replay`, `live`, `memory`, `untidy` and `load`; can be given
-    /// several times.
+    /// Use this built npm package for `replay`, `live`, `memory`, `untidy`, `load` and `reducers`; can
+    /// be given several times.
     #[arg(long, value_name = "[LABEL=]FOLDER", value_parser = Package::parse)]
-    #[arg(conflicts_with = "document")]
     package: Vec<Package>,
     /// Measure only this form of `untidy`; can be given several times.
     #[arg(long, value_name = "NAME", value_parser = untidy::FORMS.map(|(name, _)| name))]
@@ -86,6 +86,8 @@ enum Bench {
     Untidy,
     /// The time of 20,000 events, of a file and a seek, and of the first event after stored ones.
     Load,
+    /// The time of a reducer as a `projection`, beside states as JSON and `TanStack DB`.
+    Reducers,
     /// The speed of declared views, beside the same views in Rust.
     Declared,
     /// The speed of derived views, beside differential dataflow.
@@ -201,11 +203,16 @@ const NATIVE_BENCHES: [Bench; 6] =
 pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     let size = options.size();
     ensure!(size.rounds > 0 && size.events > 0, "there must be something to measure");
+    let has_label = options.package.iter().any(|it| it.name != package::UNLABELLED);
+    ensure!(
+        !(options.document && has_label),
+        "the document has one package: name it without a label"
+    );
     let mut report = Report::default();
     if options.wants_native() {
         native::build(options.native_peers())?;
     }
-    if options.wants_package() {
+    if options.wants_package() || options.wants(Bench::Reducers) {
         run_with_packages(options, size, &mut report)?;
     }
     if options.wants(Bench::Declared) && options.wants_who("everview-native") {
@@ -291,6 +298,9 @@ fn run_with_packages(options: &BenchOptions, size: Size, report: &mut Report) ->
     }
     if options.wants(Bench::Untidy) && !packages.is_empty() {
         untidy::run(options, &packages, size, report)?;
+    }
+    if options.wants(Bench::Reducers) {
+        reducers::run(&packages, size, report)?;
     }
     if options.wants(Bench::Load) && !packages.is_empty() {
         load::run(&packages, &options.events_file(size.events)?, size, report)?;

@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, growth, visit};
+use super::{Size, growth, reducers, visit};
 use crate::{project, shell};
 
 const FILE: &str = "docs/reference/benchmarks.md";
@@ -21,6 +21,11 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     for (name, method, table) in [
         ("replay", how(size)?, folding(report)),
         ("visit", how(Size { events: 20_000, ..size })?, visit(report)),
+        (
+            "reducers",
+            how(Size { events: reducers::EVENTS, ..size })?,
+            reducers::table(report).unwrap_or_default(),
+        ),
         ("node", how(size)?, growth(report)),
         ("sizes", format!("Measured on {}.", conditions()?), sizes(report)),
     ] {

@@ -51,7 +51,7 @@ impl Report {
     pub(super) fn print(&self) {
         for Row { bench, who, value, unit } in &self.rows {
             let digits = if *value < 100.0 { 2 } else { 0 };
-            println!("{bench:30} {who:22} {value:>14.digits$} {unit}");
+            println!("{bench:34} {who:22} {value:>14.digits$} {unit}");
         }
     }
 

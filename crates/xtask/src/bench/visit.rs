@@ -22,7 +22,7 @@ pub(super) const PROGRAMS: [&str; 3] = ["everview", "tanstack", "dexie"];
 pub(super) const SCRIPTS: [(&str, f64, &str); 3] = [
     ("first-script", 20_000.0, "initial script, with React hooks"),
     ("rows-script", 10_000.0, "`everview/rows`, with React hooks"),
-    ("engine-script", 850_000.0, "engine, loaded after the first rows"),
+    ("engine-script", 880_000.0, "engine, loaded after the first rows"),
 ];
 
 /// The figures, each with its unit and its row in the docs.
