@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { eachClientEqualsItsSlice } from "./invariants/clients.mjs";
+import { eachClientEqualsItsSlice, theTellerEqualsTheModel } from "./invariants/clients.mjs";
 import { nothingIsSentWithoutARight } from "./invariants/deliveries.mjs";
 import { Ledger } from "./ledger.mjs";
 import { eventually } from "./patience.mjs";
@@ -28,4 +28,5 @@ export async function checkControls(world, seen) {
   ledger.remember(seen.log.map((event) => (event.type === "Joined" ? { ...event, type: "Left" } : event)));
   assert.throws(() => nothingIsSentWithoutARight({ ledger }, seen), /was sent/);
   await assert.rejects(eachClientEqualsItsSlice(world, { model: ledger.past, patience: 100 }), /equals its slice/);
+  await assert.rejects(theTellerEqualsTheModel(world, { ...seen, log: [], patience: 100 }), /events of its backend/);
 }
