@@ -9,6 +9,9 @@ const [POSITION, VERSION, NUMBERS] = [0, 2, 3];
 /** The engine's decimals have 38 digits. */
 const NUMBER_LIMIT = 1e38;
 
+/** Most keys and cells need no escapes, and quoting them directly is faster. */
+const PLAIN_TEXT = /^[\w .:-]*$/;
+
 const ACTION_FIELDS = ["type", "payload", "meta", "error"];
 
 export interface EventBatch {
@@ -55,7 +58,7 @@ function withAttributes(event: PlainEvent & { data: unknown }, attributes: objec
 
 /** Returns a field as JSON for its column. The engine rounds floats. */
 export function cellText(value: unknown, column: string): string {
-  if (typeof value === "string") return JSON.stringify(wellFormed(value));
+  if (typeof value === "string") return PLAIN_TEXT.test(value) ? `"${value}"` : JSON.stringify(wellFormed(value));
   if (typeof value !== "bigint" && !Number.isFinite(value)) {
     const json = JSON.stringify(value, asJson) ?? "null";
     // In a string, no depth of nesting can make the engine refuse the results of the whole batch.
