@@ -45,8 +45,9 @@ const POLL_MS: u32 = 10_000;
 /// The longest time for which a push waits for a catch-up, or a catch-up for a push.
 const TURN_MS: i64 = 2_000;
 
-/// The timeout of a pull. It doubles, since a page on its way gives no sign of life.
-const PULL_TIMEOUT_MS: i64 = 15_000;
+/// The time for which further pushes join the turn of the first. Each catch-up predicts all queued
+/// commands again, so one after each push would make a long queue very slow.
+const PUSH_RUN_MS: i64 = 500;
 
 /// The maximum backoff before `listen` is called again.
 const MAX_LISTEN_BACKOFF_MS: i64 = 10_000;
@@ -148,8 +149,8 @@ pub(super) struct BackendState {
     empty_since: Option<i64>,
     /// True if a push has begun since the last catch-up did.
     has_pushed: bool,
-    /// The time until which the latest push or catch-up keeps the other waiting.
-    turn_until: i64,
+    /// The time at which the latest turn of pushes or of a catch-up began.
+    turn_begun: i64,
     /// The last event that was compared with the keys of the queued commands.
     compared: Position,
     pub(super) keys: KeyIndex,
@@ -163,12 +164,6 @@ pub(super) struct BackendState {
 struct RetryState {
     failures: usize,
     due: i64,
-}
-
-impl BackendState {
-    pub(super) fn pull_timeout_ms(&self) -> i64 {
-        PULL_TIMEOUT_MS << self.pulls.failures.min(2)
-    }
 }
 
 const fn is_pull(purpose: RequestPurpose) -> bool {
@@ -280,7 +275,7 @@ impl Client {
         self.listen();
         self.accept_waits();
         // If both are ready, the one goes first that did not go last.
-        if self.backend.has_pushed {
+        if self.backend.has_pushed && !self.is_in_push_run() {
             self.pull_in_turn();
         }
         self.push_in_turn();
@@ -289,7 +284,11 @@ impl Client {
 
     /// Returns true unless a call of the other kind is under way, and began a short while ago.
     fn has_turn(&mut self, is_other: &dyn Fn(RequestPurpose) -> bool) -> bool {
-        !self.has_request(is_other) || self.is_due(self.backend.turn_until)
+        !self.has_request(is_other) || self.is_due(self.backend.turn_begun + TURN_MS)
+    }
+
+    const fn is_in_push_run(&self) -> bool {
+        self.backend.has_pushed && self.now < self.backend.turn_begun + PUSH_RUN_MS
     }
 
     fn pull_in_turn(&mut self) {
@@ -308,7 +307,9 @@ impl Client {
             && self.has_turn(&is_pull)
             && let Some((ticket, command)) = self.due_command()
         {
-            self.begin_turn(true);
+            if !self.is_in_push_run() {
+                self.begin_turn(true);
+            }
             let request = self.begin_request(RequestPurpose::Command(ticket), 0);
             self.backend.calls.push_back(BackendCall::Push { request, ticket, command });
         }
@@ -318,7 +319,7 @@ impl Client {
     fn begin_turn(&mut self, is_push: bool) {
         self.backend.has_pushed = is_push;
         if !self.has_request(&|purpose| !is_listen(purpose)) {
-            self.backend.turn_until = self.now + TURN_MS;
+            self.backend.turn_begun = self.now;
         }
     }
 

@@ -57,6 +57,11 @@ impl Timeouts {
         min_ms.max(doubled).max(observed).max(2 * self.gap_ms)
     }
 
+    /// Returns the timeout for a call that gives no sign of life until it returns. Misses double it twice.
+    pub(super) fn call_timeout_ms(&self, min_ms: i64) -> i64 {
+        min_ms << self.misses.min(2)
+    }
+
     /// Returns a random time from 0 to `max_ms`.
     pub(super) fn jitter_ms(&mut self, max_ms: i64) -> i64 {
         self.rng.between(0, max_ms.unsigned_abs()).cast_signed()

@@ -274,7 +274,7 @@ impl Client {
         let has_others = self.nodes.len() > 1 && self.phase != Phase::Loading;
         let min_ms = match purpose {
             RequestPurpose::Listen => return i64::from(i32::MAX),
-            RequestPurpose::Pull => return self.backend.pull_timeout_ms(),
+            RequestPurpose::Pull => return self.timeouts.call_timeout_ms(FIRST_TIMEOUT_MS),
             _ if !is_sent => return LONG_TIMEOUT_MS,
             RequestPurpose::Source if is_stream => return i64::from(i32::MAX),
             RequestPurpose::Source => return LONG_TIMEOUT_MS,

@@ -151,6 +151,7 @@ impl Client {
         // Only a pull with an overlap shows that the next one will not cause another reload.
         if self.phase == Phase::Following {
             self.backend.pulls.failures = 0;
+            self.timeouts.forget_misses();
         }
         if self.phase == Phase::Loading {
             self.outputs.push_back(ClientOutput::Ready { is_node: true });

@@ -1,6 +1,5 @@
 //! The result of a backend's `pull`.
 
-use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -63,7 +62,8 @@ pub(super) enum PageProblem {
     )]
     RepeatedCursor { cursor: String },
     #[error(
-        "expected to advance, found `hasMore` and no new event: a page needs room for two events"
+        "expected to advance, found `hasMore` and no new event: a page needs room for two \
+         events, and `hasMore` must be false if it ends with the last one"
     )]
     NoProgress,
     #[error("expected an event with a new id and at most 16 MiB, found that with the id `{id}`")]
@@ -113,10 +113,15 @@ impl PulledEvent {
     }
 
     /// Sets the idempotency key of the command that has caused the event.
-    pub fn command_key(mut self, key: &str) -> Self {
+    pub fn command_key(self, key: &str) -> Self {
+        self.with_attribute(KEY_ATTRIBUTE, key)
+    }
+
+    /// Appends an attribute. Of two with the same name, the last one counts.
+    fn with_attribute(mut self, name: &str, value: &str) -> Self {
         self.json.pop();
-        self.json.extend([",\"", KEY_ATTRIBUTE, "\":"]);
-        quote(key, &mut self.json);
+        self.json.extend([",\"", name, "\":"]);
+        quote(value, &mut self.json);
         self.json.push('}');
         self
     }
@@ -127,8 +132,9 @@ impl PulledEvent {
             .map(Json::text)
             .filter(|it| matches!(it.as_bytes(), [b'"' | b'0'..=b'9' | b'-', ..]))
             .ok_or_else(|| unexpected("an event with an `id` and a `cursor`", event))?;
-        let source = if event.get("source").is_some() { "" } else { "\"source\":\"/\"," };
-        Ok(Self { json: format!("{{{source}{}", &event.text()[1..]), cursor: cursor.into() })
+        let pulled = Self { json: event.text().into(), cursor: cursor.into() };
+        let lacks_source = event.get("source").is_none_or(Json::is_null);
+        Ok(if lacks_source { pulled.with_attribute("source", "/") } else { pulled })
     }
 }
 

@@ -185,7 +185,7 @@ fn a_faulty_page_is_explained_and_changes_nothing() {
         tab.assert_problem(problem);
         assert_eq!((tab.ids(), tab.client.status()), (before, Status::Reconnecting));
         assert_eq!(tab.decided, []);
-        let nulls = r#""commandKey":null,"subject":null,"time":null"#;
+        let nulls = r#""commandKey":null,"source":null,"subject":null,"time":null"#;
         assert_eq!(tab.pull(&ending(with(&event(4), nulls))).as_deref(), Some("1"));
         assert_eq!(tab.ids(), ["e1", "e2", "e3", "e4"]);
         assert_eq!((tab.client.problem(), tab.client.reloads()), (None, 0));
@@ -265,6 +265,33 @@ fn a_push_that_never_returns_is_repeated_and_delays_events_by_two_seconds() {
     assert!(matches!(tab.next(is_push), BackendCall::Push { ticket: 1, .. }));
     assert_eq!(tab.aborted, [first]);
     tab.assert_problem("`push` of `shop` has failed: it has been silent");
+}
+
+#[test]
+fn a_long_queue_is_pushed_in_runs_with_one_catch_up_after_each() {
+    let mut tab = Tab::live();
+    (1..=20).for_each(|ticket| tab.send(ticket));
+    for confirmed in [5, 10, 15, 20] {
+        while !tab.calls.iter().any(is_pull) {
+            let request = tab.next(is_push).request();
+            tab.now += 100;
+            tab.receive(BackendInput::Pushed { request, outcome: PushOutcome::Accepted });
+        }
+        tab.pull(&page(&[event(2)], false));
+        assert_eq!(tab.decided.len(), confirmed);
+    }
+}
+
+#[test]
+fn a_pull_that_never_returns_is_repeated_with_more_time() {
+    let mut tab = Tab::live();
+    tab.next(is_pull);
+    for seconds in [15, 30, 60] {
+        let since = tab.now;
+        tab.next(is_pull);
+        assert_eq!((tab.now - since - 1) / 1_000, seconds);
+        tab.assert_problem("`pull` of `shop` has failed: it has been silent");
+    }
 }
 
 #[test]

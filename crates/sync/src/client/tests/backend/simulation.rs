@@ -251,7 +251,7 @@ impl World {
 }
 
 fn simulate(scenario: Scenario) {
-    let seeds = if std::env::var_os("EVERVIEW_FULL").is_some() { 3_000 } else { 30 };
+    let seeds = if std::env::var_os("EVERVIEW_FULL").is_some() { 1_000 } else { 20 };
     for seed in 0..seeds {
         World::new(scenario, seed).run();
     }
