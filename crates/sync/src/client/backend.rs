@@ -149,8 +149,10 @@ pub(super) struct BackendState {
     empty_since: Option<i64>,
     /// True if a push has begun since the last catch-up did.
     has_pushed: bool,
-    /// The time at which the latest turn of pushes or of a catch-up began.
+    /// The time at which the latest turn of pushes or of a catch-up began, and whether that was in
+    /// the last step. A step may take long to predict a queue, so a turn counts from the next one.
     turn_begun: i64,
+    is_turn_new: bool,
     /// The last event that was compared with the keys of the queued commands.
     compared: Position,
     pub(super) keys: KeyIndex,
@@ -271,6 +273,9 @@ impl Client {
         if is_away || self.phase == Phase::Closed || self.has_pulled_events() {
             return;
         }
+        if core::mem::take(&mut self.backend.is_turn_new) {
+            self.backend.turn_begun = self.now;
+        }
         self.show_stored();
         self.listen();
         self.accept_waits();
@@ -320,6 +325,8 @@ impl Client {
         self.backend.has_pushed = is_push;
         if !self.has_request(&|purpose| !is_listen(purpose)) {
             self.backend.turn_begun = self.now;
+            self.backend.is_turn_new = true;
+            self.is_due(self.now + 1);
         }
     }
 
