@@ -43,6 +43,14 @@ test("a decider predicts a command, and the backend has the last word", async (c
   assert.deepEqual(shown, [2, 1, 11]);
 });
 
+test("with `bigints`, `push` gets a large integer exactly", async (context) => {
+  const bank = new Bank();
+  const { db } = await follow(context, bank, { views: undefined, app: { views, bigints: true } });
+  const data = { cents: 1, account: 1234567890123456789n };
+  await db.send("Deposit", "ann", data);
+  assert.deepEqual(bank.pushes[0].data, data);
+});
+
 test("a command ends without a prediction, without its key in the events, and without events", async (context) => {
   const bank = new Bank();
   const { db, shown, deposit } = await follow(context, bank);
