@@ -128,13 +128,14 @@ async function bundleHosts() {
   const bundle = async (file, format) => {
     const lib = { entry: join(folder, file), formats: [format], name: "everview" };
     const options = { lib, write: false, minify: true, target: "es2022" };
-    const alias = { [PARSER]: join(modules, PARSER, "dist/index.js") };
+    const alias = { [PARSER]: join(modules, PARSER, "dist/index.js"), "./lazy-folder.js": join(folder, "keep/folder.js") };
     const [{ output }] = await build({ configFile: false, logLevel: "warn", resolve: { alias }, build: options });
     writeFileSync(lib.entry, output[0].code);
     return output[0].code;
   };
   writeFileSync(join(folder, "script.js"), `export const script = ${JSON.stringify(await bundle("worker.js", "iife"))};\n`);
   await bundle("beside.js", "es");
+  await bundle("page-side.js", "es");
   copyFileSync(join(modules, PARSER, "LICENSE"), join(folder, `LICENSE-${PARSER}`));
   // Only the bundles can import the parser.
   for (const file of ["host.js", "host/sse-reader.js"]) rmSync(join(folder, file));

@@ -9,7 +9,6 @@ import type { Added, Connection, News } from "./host.js";
 import { abortable } from "./host/abortable.js";
 import { InputSender } from "./host/input-sender.js";
 import { postCommand } from "./host/posted-command.js";
-import { openLocalLog, streamOf } from "./keep/local-log/page.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./host/inquiries.js";
 import { isOutdated } from "./keep/stored-commands.js";
 import { CommandHandover } from "./keep/handover.js";
@@ -19,11 +18,11 @@ import { EncryptedStore, placeOf as partsOfKeep } from "./keep/encrypted-store.j
 import { QueueCallbacks } from "./keep/queue-callbacks.js";
 import { unsentCount } from "./keep/unsent-count.js";
 import { RowCache } from "./query/row-cache.js";
-import { type Backend, BackendCaller, type BackendCursor, type BackendOptions, type FollowTarget, addressOf, isBackend } from "./host/backend.js";
+import { type Backend, FollowedBackend, type BackendCursor, type BackendOptions, type FollowTarget, addressOf, isBackend } from "./host/backend.js";
 import { lazyEngine } from "./host/lazy-engine.js";
 import { Listeners } from "./listeners.js";
 import { type LiveQuery, waitingQuery } from "./live.js";
-import { type Token, currentLogin, tokenOrError } from "./host/login.js";
+import { type Token, currentLogin } from "./host/login.js";
 import type { FollowOptions, OpenOptions, SendOptions, SentCommand } from "./host/options.js";
 import { AppUsage } from "./app/outdated.js";
 import type { Called, Forwarded, NoQuery, OnlyInCalls } from "./query/overloads.js";
@@ -34,12 +33,11 @@ import { applied, summaryOf } from "./query/change.js";
 import { type RowPage, type RowQuery, type SelectQuery, aggregatesOf, invalidAggregates, requireQuery } from "./query/query.js";
 import { withIssues } from "./app/command-invalid.js";
 import { inVersion, submittedOf } from "./app/outgoing-command.js";
-import { type Running, start } from "./start.js";
+import { type PageSide, type Running, start } from "./start.js";
 import type { Asked, Table } from "./query/table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./app/typing.js";
 import type { EventName, Found, Opened, RowOf, RowsOf, Sent, SqlRowOf, ViewName } from "./app/typing.js";
 import { jsonCodecOf } from "./app/exact-json.js";
-import { versionNotices } from "./app/version-ambiguities.js";
 import { upcastersOf } from "./app/versions.js";
 import { Warnings } from "./warnings.js";
 
@@ -51,6 +49,8 @@ export type { OpenOptions, SendOptions, SentCommand };
 /** Live tables over events, at any position of them. */
 export class Everview<Types extends AppTypes = any> {
   #engine!: Running;
+  /** Present before the engine sends its first message. */
+  #pageSide!: PageSide;
   #state: Omit<News, "queries" | "tokens" | "keeping"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0, connection: undefined };
   #app: App | undefined;
   #usage!: AppUsage;
@@ -71,7 +71,7 @@ export class Everview<Types extends AppTypes = any> {
   #target: number | undefined;
   #seeking: Promise<void> | undefined;
   #token: Token | undefined;
-  #backend: BackendCaller | undefined;
+  #backend: FollowedBackend | undefined;
   #warnings = new Warnings(() => this.ignored());
   #notePage = (change: PageChange) => void this.#engine.call("notePage", change).catch(() => undefined);
 
@@ -103,9 +103,10 @@ export class Everview<Types extends AppTypes = any> {
     opened.#queries = new LiveQueries(definitions.text !== undefined || definitions.projectors.length > 0, rendered, last);
     const begin = async () => {
       const engine = await start(worker, (news) => opened.#take(news));
+      opened.#pageSide = engine.pageSide;
       try {
         await engine.call("open", definitions, deciders);
-        if (local) await openLocalLog(engine, options);
+        if (local) await engine.pageSide.openLocalLog(engine, options);
         else if (keep !== undefined) await engine.call("keep", keep, await unsentCount(keep), opened.#isForgotten);
       } catch (error) {
         engine.end(error as Error);
@@ -247,7 +248,8 @@ export class Everview<Types extends AppTypes = any> {
 
   /** Returns the local log without its undone events as NDJSON, which `add` imports. Throws `not-local`. */
   async export(): Promise<ReadableStream<Uint8Array>> {
-    return streamOf(await this.#engine.call("export"));
+    const chunks = await this.#engine.call("export");
+    return this.#pageSide.streamOf(chunks);
   }
 
   /** Returns the rows of a `SELECT`, which follow the events until its `close` is called. */
@@ -423,7 +425,7 @@ export class Everview<Types extends AppTypes = any> {
     const address = addressOf(target);
     this.#unwatchPage ??= watchPage(this.#notePage);
     return this.#during(signal, async (wait) => {
-      const backend = isBackend(target) ? new BackendCaller(wait, target, options, (response) => this.#engine.call("giveBackendResponse", response)) : undefined;
+      const backend = isBackend(target) ? new FollowedBackend(wait, target, options, (response) => this.#engine.call("giveBackendResponse", response)) : undefined;
       this.#backend?.close();
       this.#backend = backend;
       this.#token = token;
@@ -481,7 +483,7 @@ export class Everview<Types extends AppTypes = any> {
    * console shows each once.
    */
   ignored(): Promise<string[]> {
-    return this.#engine.call("ignored").then((found) => [...found, ...versionNotices(this.#app)]);
+    return this.#engine.call("ignored").then((found) => [...found, ...this.#pageSide.versionNotices(this.#app)]);
   }
 
   /** Ends the engine and its connection. Rows stay as they are. */
@@ -577,8 +579,8 @@ export class Everview<Types extends AppTypes = any> {
     if (keeping) this.#keeping = keeping;
     if (keeping) this.#handover.take(keeping.pending);
     if (keeping?.storage && this.#keep) void unsentCount(this.#keep, keeping.unsent);
-    for (const number of tokens) tokenOrError(this.#token).then((answer) => this.#engine.call("giveToken", number, answer)).catch(() => undefined);
-    this.#backend?.take(backendRequests);
+    for (const number of tokens) this.#pageSide.tokenOrError(this.#token).then((answer) => this.#engine.call("giveToken", number, answer)).catch(() => undefined);
+    if (backendRequests) this.#backend?.take(backendRequests, this.#pageSide.BackendCaller);
     const before = this.#state;
     state.connection = this.#usage.describe(state.connection, state.outdatedViews);
     const [one, other] = [before.connection, state.connection];

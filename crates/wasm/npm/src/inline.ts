@@ -1,6 +1,7 @@
 // The parts of the engine as static imports.
 
 import * as beside from "./beside.js";
+import * as pageSide from "./page-side.js";
 import { parts } from "./parts.js";
 import * as script from "./script.js";
 import * as wasm from "./wasm.js";
@@ -11,5 +12,6 @@ export function inlineParts(): void {
     wasm: async () => wasm,
     script: async () => script,
     beside: async () => beside,
+    pageSide: async () => pageSide,
   });
 }

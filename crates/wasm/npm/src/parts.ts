@@ -12,15 +12,18 @@ export const parts: {
   wasm(): Promise<typeof import("./wasm.js")>;
   script(): Promise<typeof import("./script.js")>;
   beside(): Promise<typeof import("./beside.js")>;
+  pageSide(): Promise<typeof import("./page-side.js")>;
 } =
   import.meta.env?.SSR === false && import.meta.env?.MODE !== "test" && !import.meta.hot
     ? {
         wasm: () => asset(new URL("./wasm.js", import.meta.url)),
         script: () => asset(new URL("./script.js", import.meta.url)),
         beside: () => asset(new URL("./beside.js", import.meta.url)),
+        pageSide: () => asset(new URL("./page-side.js", import.meta.url)),
       }
     : {
         wasm: () => import("./wasm.js"),
         script: () => import("./script.js"),
         beside: () => import("./beside.js"),
+        pageSide: () => import("./page-side.js"),
       };

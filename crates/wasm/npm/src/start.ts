@@ -5,11 +5,13 @@ import { Compiled, type Input, notLoaded, whole } from "./compile.js";
 import type { Host, News } from "./host.js";
 import { parts } from "./parts.js";
 import type { PageWorker } from "./platform.js";
-import { type Port, type Remote, connected, remote, serve } from "./port.js";
-import { unpack } from "./unpack.js";
+import { type Port, type Remote, remote } from "./port.js";
+
+export type PageSide = typeof import("./page-side.js");
 
 const common = new Compiled();
-const compiled = () => whole.module ?? common.compile(async () => whole.replacement?.() ?? unpack(await parts.wasm()));
+const compiled = () => whole.module ?? common.compile(() => whole.replacement?.() ?? ownModule());
+const ownModule = () => Promise.all([parts.pageSide(), parts.wasm()]).then(([{ unpack }, packed]) => unpack(packed));
 
 /**
  * Lets all engines use another module: one with deciders and projectors in Rust, from `export_domain!`. Call it once,
@@ -33,20 +35,24 @@ export interface Running {
 }
 
 /** Starts an engine. `take` is called with what has changed. */
-export async function start(inWorker: boolean | PageWorker, take: (news: News) => void): Promise<Running> {
+export async function start(inWorker: boolean | PageWorker, take: (news: News) => void): Promise<Running & { pageSide: PageSide }> {
   // The module and the script are fetched side by side. A failure is met again below.
   compiled().catch(() => undefined);
+  const loading = parts.pageSide().catch((cause) => Promise.reject(notLoaded(cause)));
+  loading.catch(() => undefined);
   const worker = typeof inWorker === "object" ? await prepared(inWorker) : inWorker && (await startWorker());
   if (!worker) {
     const { Host, loadOnce } = await parts.beside().catch((cause) => Promise.reject(notLoaded(cause)));
     await loadOnce(compiled);
-    const [port, other] = connected();
-    const close = serve(other, (changed) => new Host(changed), queueMicrotask);
-    return running(port, take, close);
+    const pageSide = await loading;
+    const [port, other] = pageSide.connected();
+    const close = pageSide.serve(other, (changed) => new Host(changed), queueMicrotask);
+    return { ...running(port, take, close), pageSide };
   }
   const started = running(worker, take, () => worker.terminate());
   worker.onerror = ({ message }) => started.end(coded("worker-failed", `the worker of everview ended: ${message}`));
-  return started;
+  loading.catch(started.end);
+  return { ...started, pageSide: await loading };
 }
 
 function running(port: Port, take: (news: News) => void, close: () => void): Running {

@@ -193,7 +193,7 @@ describe("first rows", { concurrency: 4, timeout: 120_000 }, () => {
     const [site, close] = await listen(async ({ url }, answer) => {
       const file = join(root, "dist", url === "/" ? "index.html" : url);
       if (!existsSync(file)) return answer.writeHead(404).end();
-      if (/wasm|script|beside/.test(url)) await arrival;
+      if (/wasm|script|beside|page-side/.test(url)) await arrival;
       else loaded.push(gzipSync(readFileSync(file)).length);
       answer.writeHead(200, { "content-type": url === "/" ? "text/html" : "text/javascript" }).end(readFileSync(file));
     });

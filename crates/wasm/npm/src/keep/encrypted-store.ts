@@ -2,8 +2,8 @@
 
 import { coded } from "../border.js";
 import { mapConcurrently } from "./concurrency.js";
-import { deleteFolder, openFolder } from "./folder.js";
 import { deleteDatabase, openDatabase } from "./indexeddb.js";
+import { deleteFolder, openFolder } from "./lazy-folder.js";
 import type { Keep } from "./option.js";
 import { type Bytes, CIPHER, type RecordStore } from "./record-store.js";
 

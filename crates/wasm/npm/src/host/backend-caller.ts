@@ -1,0 +1,99 @@
+// Calls the functions of a program's own backend. They stay on the page, since a function cannot be posted to a worker.
+// The engine decides when each is called and for how long, and checks the pages of events.
+
+import type { FollowedBackend } from "./backend.js";
+import type { BackendRequest, BackendResponse } from "./backend-messages.js";
+
+/** Carries out the requests of a `BackendProxy`. */
+export class BackendCaller {
+  #followed: FollowedBackend;
+  #running = new Map<number, AbortController>();
+
+  constructor(followed: FollowedBackend) {
+    this.#followed = followed;
+  }
+
+  take(requests: readonly BackendRequest[]): void {
+    // A command for the backend that was followed before must not reach this one.
+    for (const request of requests.filter(({ backend }) => backend === this.#followed.settings.id)) {
+      if (request.kind === "abort") this.#abort(request.call);
+      else void this.#run(request);
+    }
+  }
+
+  /** Aborts all calls. */
+  close(): void {
+    for (const call of this.#running.keys()) this.#abort(call);
+  }
+
+  #abort(call: number): void {
+    this.#running.get(call)?.abort();
+    this.#running.delete(call);
+  }
+
+  async #run(request: Exclude<BackendRequest, { kind: "abort" }>): Promise<void> {
+    const { backend, call } = request;
+    const controller = new AbortController();
+    const { signal } = controller;
+    const respond = (kind: BackendResponse["kind"], text?: string) => {
+      // This fails only if the engine has ended.
+      if (!signal.aborted) this.#followed.respond({ backend, call, kind, text }).catch(() => this.close());
+    };
+    this.#running.set(call, controller);
+    // The rest of the engine's message comes first. It may abort this call, or make a listener close the client.
+    await undefined;
+    if (signal.aborted) return;
+    try {
+      if (request.kind === "listen") {
+        await this.#followed.backend.listen?.(() => respond("changed"), request.after, signal);
+        return;
+      }
+      if (request.kind === "pull") {
+        respond("returned", pageJson(await this.#followed.backend.pull(request.after, signal)));
+      } else {
+        // An earlier release of the page may have stored the command.
+        this.#followed.requirePush();
+        respond("returned", rejectionOf(await this.#followed.backend.push?.(request.command, signal)));
+      }
+      this.#running.delete(call);
+    } catch (error) {
+      respond("threw", messageOf(error));
+      this.#abort(call);
+    }
+  }
+}
+
+/** Returns whatever `pull` has returned as JSON, so that the engine can say what is wrong with it. */
+function pageJson(page: unknown): string | undefined {
+  try {
+    return JSON.stringify(page);
+  } catch {
+    // Event stores have positions as BigInts. A replacer is slow, so other pages do without it.
+    return JSON.stringify(page, (_, value) => (typeof value === "bigint" ? String(value) : value));
+  }
+}
+
+/** Returns the reason for a rejection. Throws for a result that may mean a failure, since accepting it loses the command. */
+function rejectionOf(outcome: unknown): string | undefined {
+  const { rejected, ok, status } = Object(outcome);
+  if (rejected || rejected === "") return messageOf(rejected) || "the backend has rejected the command";
+  if (outcome instanceof Error) throw outcome;
+  if (ok === false || outcome === false || (outcome && typeof outcome === "string")) {
+    const found = status === undefined ? JSON.stringify(outcome).slice(0, 60) : `a response with the status ${status}`;
+    throw new Error(`expected nothing or { rejected } from \`push\`, found ${found}`);
+  }
+  return undefined;
+}
+
+/** Returns the text of anything that a program may throw. */
+function messageOf(error: unknown): string {
+  if (Object(error) !== error) return String(error);
+  const { message, cause } = Object(error);
+  // In Node.js, only the cause says why `fetch` has failed.
+  if (typeof message === "string") return cause?.message ? `${message}: ${cause.message}` : message;
+  try {
+    return JSON.stringify(error) ?? typeof error;
+  } catch {
+    return "an object without a message";
+  }
+}

@@ -1,0 +1,9 @@
+// The code of the page's thread that a browser does not need for its first rows. It loads with the engine.
+
+export { versionNotices } from "./app/version-ambiguities.js";
+export { BackendCaller } from "./host/backend-caller.js";
+export { tokenOrError } from "./host/login.js";
+export { deleteFolder, openFolder } from "./keep/folder.js";
+export { openLocalLog, streamOf } from "./keep/local-log/page.js";
+export { connected, serve } from "./port.js";
+export { unpack } from "./unpack.js";
