@@ -101,8 +101,8 @@ pub enum DefinitionsError {
 /// Returns [`DefinitionsError`] for the first problem.
 pub fn parse(text: &str) -> Result<Definitions, DefinitionsError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let real = enum_fallback::real_text(text);
-    let text = real.as_deref().unwrap_or(text);
+    let with_enums = enum_fallback::real_text(text);
+    let text = with_enums.as_deref().unwrap_or(text);
     let read = || shape::definitions(&tree::read(text)?);
     read().map_err(|wrong| wrong.within(text))
 }

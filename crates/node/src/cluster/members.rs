@@ -43,6 +43,7 @@ pub(super) type ProcessStart = (i64, u32);
 
 /// A message to all nodes, as JSON. It may be lost.
 #[derive(Debug, Serialize, Deserialize)]
+#[expect(clippy::large_enum_variant, reason = "messages are handled at once, and not stored")]
 pub(super) enum Gossip {
     Heartbeat {
         #[serde(flatten)]

@@ -47,8 +47,8 @@ impl Backend for BoxOffice {
     }
 
     async fn listen(&self, changed: &dyn Fn(), _: Option<&str>) {
-        let mut changes = self.0.subscribe();
-        while changes.changed().await.is_ok() {
+        let mut bookings = self.0.subscribe();
+        while bookings.changed().await.is_ok() {
             changed();
         }
     }

@@ -205,7 +205,7 @@ impl World {
         match self.effects[&ticket] {
             Effect::Rejection => return PushOutcome::Rejected("no".into()),
             Effect::Events(stream) if is_new => {
-                (0..2).for_each(|_| self.write(ticket, Some(stream)))
+                (0..2).for_each(|_| self.write(ticket, Some(stream)));
             }
             Effect::HiddenEvent if is_new => self.write(ticket, None),
             _ => {}
