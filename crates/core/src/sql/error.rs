@@ -115,7 +115,7 @@ pub enum SqlProblem {
         found: usize,
     },
     /// A number is too large or too precise to be kept exactly.
-    #[error("the number {text} is beyond 64 bits or 38 digits, 18 of them after the point")]
+    #[error("the number {text} is beyond 38 digits, 18 of them after the point")]
     Number {
         /// The number as written in the text.
         text: String,

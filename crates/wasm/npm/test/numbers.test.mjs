@@ -10,7 +10,7 @@ import { EVERVIEW, Project } from "./project.mjs";
 import { moduleOf, opened, Site, told } from "./reactions/site.mjs";
 import { event } from "./server.mjs";
 
-const { defineApp } = await inPackage("app.js");
+const { defineApp, sql } = await inPackage("app.js");
 const { Rows } = await inPackage("rows/index.js");
 
 const FULL = Boolean(process.env.EVERVIEW_FULL);
@@ -131,6 +131,16 @@ test(`a decimal is a number only if that prints its digits, seed ${SEED}`, async
   const expected = texts.map((text) => (spelling(Number(text)).digits === spelling(text).digits ? Number(text) : text));
   assert.ok(expected.some((cell) => typeof cell === "string"));
   assert.deepEqual(await column(db, "cells", "n"), expected);
+});
+
+test("a condition finds an integer beyond 64 bits, also by its own cell", async (context) => {
+  const all = [9500000000000010000n, 9876543210987654321n, -(10n ** 20n)];
+  const db = await openPage(context, { views: application({}).views });
+  await db.add(Buffer.from(all.map(putText).join("\n")));
+
+  for (const [at, row] of (await db.query({ view: "cells" })).entries()) {
+    for (const n of [row.n, all[at]]) assert.deepEqual(await db.query({ view: "cells", where: sql`n = ${n}` }), [row]);
+  }
 });
 
 for (const bigints of [false, true]) {

@@ -16,7 +16,8 @@ pub(super) fn number(text: String, offset: usize) -> Result<Value, SqlError> {
         let zero = if text.starts_with('.') { "0" } else { "" };
         format!("{zero}{}", text.trim_end_matches('.')).parse().map(Value::Decimal).ok()
     } else {
-        text.parse().map(Value::Int).ok()
+        // As in events, an integer beyond 64 bits is a decimal.
+        text.parse().map(Value::Int).or_else(|_| text.parse().map(Value::Decimal)).ok()
     };
     value.ok_or(SqlError { offset, problem: SqlProblem::Number { text } })
 }
