@@ -77,7 +77,8 @@ impl Client {
             Ok(PageFit::Empty | PageFit::OtherEvent) => {
                 let message = format!(
                     "`pull` of `{}` has not returned the event at the cursor `{}` again with the \
-                     same id, type, subject and data, so all events were loaded anew",
+                     same id, type, subject and data, so all events were loaded anew. If the backend \
+                     has lost none, check that it returns the oldest first",
                     self.name_of(0),
                     catch_up.tail.cursor.unwrap_or_default(),
                 );

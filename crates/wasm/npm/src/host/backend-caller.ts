@@ -49,7 +49,7 @@ export class BackendCaller {
         return;
       }
       if (request.kind === "pull") {
-        respond("returned", pageJson(await this.#followed.backend.pull(request.after, signal)));
+        respond("returned", wellFormed(pageJson(await this.#followed.backend.pull(request.after, signal))));
       } else {
         // An earlier release of the page may have stored the command.
         this.#followed.requirePush();
@@ -73,6 +73,14 @@ function pageJson(page: unknown): string | undefined {
   }
 }
 
+/**
+ * Replaces each half of a surrogate pair, as encoding in UTF-8 does. A text that was cut within an emoji would otherwise
+ * stop all clients at its event for good. `JSON.stringify` escapes only the surrogates that are alone.
+ */
+function wellFormed(json: string | undefined): string | undefined {
+  return json?.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash) => backslash ?? "\u{fffd}");
+}
+
 /** Returns the reason for a rejection. Throws for a result that may mean a failure, since accepting it loses the command. */
 function rejectionOf(outcome: unknown): string | undefined {
   const { rejected, ok, status } = Object(outcome);
@@ -91,6 +99,8 @@ function messageOf(error: unknown): string {
   const { message, cause } = Object(error);
   // In Node.js, only the cause says why `fetch` has failed.
   if (typeof message === "string") return cause?.message ? `${message}: ${cause.message}` : message;
+  // The `onerror` of a WebSocket gets an event without any text.
+  if ("isTrusted" in Object(error)) return `the connection has reported \`${Object(error).type}\``;
   try {
     return JSON.stringify(error) ?? typeof error;
   } catch {

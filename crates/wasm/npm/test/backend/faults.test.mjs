@@ -24,6 +24,7 @@ const BAD_PUSHES = {
   "returns HTML": [() => HTML, /doctype/],
   "reads HTML as JSON": [() => new Response(HTML).json(), /JSON/],
   "throws something else than an error": [() => Promise.reject({ status: 503 }), /503/],
+  "rejects with the event of a socket": [() => Promise.reject(new Event("error")), /reported `error`/],
   "never resolves": [never, /push/],
 };
 
@@ -59,6 +60,15 @@ describe("a faulty backend", { concurrency: true }, () => {
       assert.deepEqual([shown, bank.log.at(-1).commandKey], [[1, 3], "k"]);
     });
   }
+
+  test("half an emoji stops no client", async (context) => {
+    const bank = new Bank([1]);
+    bank.log[0].data.note = "😀 \\ud83d \ud83d";
+    const { db, balance, deposit } = await follow(context, bank);
+    await deposit(2);
+    const [{ data }] = await db.events("ann");
+    assert.deepEqual([data.note, balance(), db.reloads], ["😀 \\ud83d \ufffd", 3, 0]);
+  });
 
   test("a pull that ignores its cursor is reported", async (context) => {
     const bank = new Bank([1, 2, 3, 4]);
