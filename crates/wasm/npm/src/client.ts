@@ -468,7 +468,7 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   async #send({ type, stream, data, key }: SentCommand, { expect, post, signal }: PostOptions): Promise<unknown> {
-    const expected = expect && JSON.stringify([expect].flat());
+    const expected = expect && jsonCodecOf(this.#app).stringify([expect].flat());
     const submitted = { ...submittedOf(this.#app, { type, stream, data: jsonCodecOf(this.#app).stringify(data), key }), expected };
     this.#warnings.expect();
     if (!post) this.#backend?.requirePush();

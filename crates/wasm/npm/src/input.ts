@@ -19,6 +19,7 @@ export function partsOf(input: EventInput | readonly EventInput[] | Bytes): Part
   if (isBuffer(input)) return { first: new Uint8Array(input) };
   if (ArrayBuffer.isView(input)) return { first: input as Uint8Array };
   if (input instanceof ReadableStream) return { first: "", rest: chunksOf(input) };
+  if (input instanceof Blob) return partsOf(input.stream());
   const events = isList(input) ? input : [input];
   const format = { format: "ndjson" } as const;
   if (events.length <= AT_ONCE) return { first: linesOf(events), format };

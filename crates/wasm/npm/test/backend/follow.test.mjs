@@ -47,7 +47,7 @@ test("with `bigints`, `push` gets a large integer exactly", async (context) => {
   const bank = new Bank();
   const { db } = await follow(context, bank, { views: undefined, app: { views, bigints: true } });
   const data = { cents: 1, account: 1234567890123456789n };
-  await db.send("Deposit", "ann", data);
+  await db.send("Deposit", "ann", data, { expect: { type: "Deposited", data } });
   assert.deepEqual(bank.pushes[0].data, data);
 });
 

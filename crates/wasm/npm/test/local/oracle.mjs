@@ -79,7 +79,7 @@ export async function checkLog(calls, texts, writerStates) {
   for (const { file, rows } of writerStates) {
     assert.deepEqual(parseLines(file), events);
     const copy = await Everview.open({ app, local: true });
-    await copy.add(new Response(file).body);
+    await copy.add(new Blob([file]));
     assert.deepEqual(await rowsOf(copy), rows);
     copy.close();
   }
