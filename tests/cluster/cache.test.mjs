@@ -105,6 +105,11 @@ test("behind nginx", async (context) => {
     assert.equal((await visit(`${node.url}/views/orders`, { origin: "https://other.example" })).seen.status, 403);
   });
 
+  await context.test("a range of a file stays a range", async () => {
+    const { status, body } = (await visit(`${cache}/index.html`, { range: "bytes=0-1" })).seen;
+    assert.deepEqual([status, String(body)], [206, "st"]);
+  });
+
   await context.test("a cache that ignores Vary stores no format that Accept has chosen", async () => {
     const url = `${await startCache(context, cluster, "proxy_ignore_headers Vary;")}/views/orders`;
     for (const accept of ["text/csv", "application/x-ndjson", "text/html"]) await visit(url, { accept });

@@ -82,8 +82,8 @@ impl NumberNotices {
         (!self.options.has_bigints && (has(NumberForm::BigInt) || has(NumberForm::Text))).then(
             || {
                 format!(
-                    "gives its decider a long number in `{field}` as a bigint or a string: call \
-                 `Number` to calculate with it, and add `bigints: true` to the application"
+                    "gives its decider a long number in `{field}` as a bigint or a string: let \
+                     the decider take both, and confirm that with `bigints: true`"
                 )
             },
         )
