@@ -291,8 +291,8 @@ fn an_unsupported_expression_is_refused_by_name_and_place() {
         ),
         ("n ? 1", "`?` is not supported at byte 2; a view has no parameters, so write the value"),
         (
-            "0.1234567890123456789",
-            "the number 0.1234567890123456789 is beyond 38 digits, 18 of them after the point at byte 0",
+            "1234567890123456789012345678901234567891",
+            "the number 1234567890123456789012345678901234567891 is beyond 38 digits, 18 of them after the point at byte 0",
         ),
         ("n + group", "the keyword group as a name is not supported at byte 4; write \"group\""),
     ] {

@@ -9,15 +9,16 @@ use crate::sql::ast::expr::{Expr, Leaf};
 use crate::sql::ast::function::{CastType, Function};
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
 use crate::value::time::parse::has_offset;
-use crate::{Timestamp, Value};
+use crate::{Decimal, Timestamp, Value};
 
 pub(super) fn number(text: String, offset: usize) -> Result<Value, SqlError> {
     let value = if text.contains(['.', 'e', 'E']) {
         let zero = if text.starts_with('.') { "0" } else { "" };
         format!("{zero}{}", text.trim_end_matches('.')).parse().map(Value::Decimal).ok()
     } else {
-        // As in events, an integer beyond 64 bits is a decimal.
-        text.parse().map(Value::Int).or_else(|_| text.parse().map(Value::Decimal)).ok()
+        // As in events, an integer beyond 64 bits is a decimal. One that would be rounded is refused.
+        let wide = || Decimal::new(text.parse().ok()?, 0).map(Value::Decimal);
+        text.parse().map(Value::Int).ok().or_else(wide)
     };
     value.ok_or(SqlError { offset, problem: SqlProblem::Number { text } })
 }
