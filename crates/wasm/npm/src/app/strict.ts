@@ -75,7 +75,7 @@ type KnownTypes<App> = App extends { events: infer Events extends object }
     ? ReadTypes<Members<Views>>
     : string;
 
-/** The further member of `TypesOf` for a strict application. Upcasters take the versions with a number. */
+/** The checks of a strict application. Upcasters take the versions with a number. */
 export type StrictTypes<App> = [IsAny<App>, App] extends [false, { strict: true }]
   ? { eventTypes: Record<`${KnownTypes<App> & string}${"" | `.v${number}`}`, unknown> }
   : unknown;

@@ -129,26 +129,40 @@ type ProjectionNames<Views> = {
     : never;
 }[keyof Views];
 
-/** The further member of the types of views with projections: the fields of each that SQL can name. */
+/** The checks of views with projections: the fields of each that SQL can name. */
 type ProjectionTypes<Views> = [ProjectionNames<Views>] extends [never]
   ? unknown
   : { sqlColumns: { [Name in ProjectionNames<Views>]: "id" | Each<Views[Name][keyof Views[Name] & "columns"]> } };
 
+/**
+ * Carries what the compiler checks beyond rows and commands. It goes into `views`, under symbols, which name no view.
+ * `TypesOf` thus keeps exactly two members, and generic interfaces can still extend it.
+ */
+type WithChecks<Checks> = unknown extends Checks ? unknown : { [checks: symbol]: Checks };
+
+type ChecksOf<Types> = Types extends { views: infer Views }
+  ? [IsAny<Views>, symbol] extends [false, keyof Views]
+    ? Views[symbol & keyof Views]
+    : unknown
+  : unknown;
+
 /** The types that can be inferred from the result of `defineApp`. */
 export type TypesOf<App> = {
-  views: App extends { views: infer Views extends object; events: infer Events extends object }
+  views: (App extends { views: infer Views extends object; events: infer Events extends object }
     ? TypedRows<WithTables<Views, TablesOf<App>>, DataOf<Events>>
-    : RowsOf<WithTables<App extends { views: infer Views } ? Views : undefined, TablesOf<App>>>;
+    : RowsOf<WithTables<App extends { views: infer Views } ? Views : undefined, TablesOf<App>>>) &
+    WithChecks<
+      StrictTypes<App> & (App extends { views: infer Views extends object } ? ProjectionTypes<Views> : unknown)
+    >;
   commands: DataOf<App extends { commands: infer Commands } ? Commands : undefined>;
-} & StrictTypes<App> &
-  (App extends { views: infer Views extends object } ? ProjectionTypes<Views> : unknown);
+};
 
 /** The types of an opened `Everview`: those that were named, else those of its application or its views. */
 export type Opened<Types, Views, App> = [Types] extends [never]
   ? [App] extends [object]
     ? TypesOf<App>
     : [Views] extends [object]
-      ? { views: RowsOf<Views>; commands: Unknown } & ProjectionTypes<Views>
+      ? { views: RowsOf<Views> & WithChecks<ProjectionTypes<Views>>; commands: Unknown }
       : Unknown
   : Types;
 
@@ -168,7 +182,9 @@ export type CommandName<Types extends AppTypes, Name> = Among<Name, keyof Types[
  * The `type` of an event for `add` and `expect`. Where `Types` is a type parameter, the compiler takes the keys of the
  * constraint, so generic functions may pass any string.
  */
-export type EventName<Types> = keyof (Types extends { eventTypes: infer Known extends Record<string, unknown> }
+export type EventName<Types> = keyof (ChecksOf<Types> extends {
+  eventTypes: infer Known extends Record<string, unknown>;
+}
   ? Known
   : Record<string, unknown>) &
   string;
@@ -185,12 +201,10 @@ export type ColumnName<Types extends AppTypes, Name, Column> = Among<Column, key
 export type CommandData<Types extends AppTypes, Name> = Entry<Types["commands"], Name, unknown>;
 
 /** A row as far as sorting and aggregates can name its fields. */
-export type SqlRowOf<Types extends AppTypes, Name> = [IsAny<Types>, Types] extends [
-  false,
-  { sqlColumns: Record<Name & string, infer Column extends string> },
-]
-  ? Record<Column, Cell>
-  : RowOf<Types, Name>;
+export type SqlRowOf<Types extends AppTypes, Name> =
+  ChecksOf<Types> extends { sqlColumns: Record<Name & string, infer Column extends string> }
+    ? Record<Column, Cell>
+    : RowOf<Types, Name>;
 
 /** The last arguments of `send`. The data may be left out if it needs no field. */
 export type Sent<Data, Options> =

@@ -42,11 +42,10 @@ export async function generateTypes({ definitions, commands, module, schemas }: 
       return `${propertyName(name)}: ${block(columns.map((column, at) => `${propertyName(column)}: ${cells[at]};`))};`;
     });
   });
+  if (projections.length > 0 || module?.app.strict) views.push(`[checks: symbol]: ${ofModule("views")}[symbol];`);
   const types = block([
     `views: ${block(views)};`,
     `commands: ${module?.app.commands ? ofModule("commands") : commandTypes(commands)};`,
-    ...(projections.length > 0 ? [`sqlColumns: ${ofModule("sqlColumns")};`] : []),
-    ...(module?.app.strict ? [`eventTypes: ${ofModule("eventTypes")};`] : []),
   ]);
   const imports = types.includes("everview.") ? 'import type * as everview from "everview";\n\n' : "";
   return `${HEADER}${schemas ? "" : " from definitions"}.\n\n${imports}export interface Types ${types}\n`;

@@ -19,7 +19,7 @@ export interface Types {
       author: string | null;
       published_at: string;
     };
+    [checks: symbol]: everview.TypesOf<typeof import("./app.js").default>["views"][symbol];
   };
   commands: everview.TypesOf<typeof import("./app.js").default>["commands"];
-  eventTypes: everview.TypesOf<typeof import("./app.js").default>["eventTypes"];
 }

@@ -42,7 +42,8 @@ before(() => {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     writeFileSync(join(folder, file), code, { flag: "wx" });
   }
-  for (const file of ["forms.ts", "waiting.ts"]) copyFileSync(join(import.meta.dirname, file), join(folder, file));
+  for (const file of ["forms.ts", "generic.ts", "waiting.ts"])
+    copyFileSync(join(import.meta.dirname, file), join(folder, file));
   const modules = join(process.env.CONSUMER, "node_modules");
   symlinkSync(own("@types"), join(modules, "@types"), "junction");
   for (const name of ["vite", "vitest", "vue"]) symlinkSync(ofPackage(name), join(modules, name), "junction");
@@ -80,7 +81,7 @@ for (const compiler of [own("typescript-oldest"), ofPackage("typescript"), own("
 
   test(`the programs and forms compile with TypeScript ${version}`, () => {
     const typed = nodeFiles.filter((file) => !file.endsWith(".js"));
-    compile(join(compiler, "bin/tsc"), ["forms.ts", "waiting.ts", ...typed], { strict: true });
+    compile(join(compiler, "bin/tsc"), ["forms.ts", "generic.ts", "waiting.ts", ...typed], { strict: true });
   });
 
   // The oldest compiler is several times as slow.
