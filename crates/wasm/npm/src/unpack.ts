@@ -23,11 +23,17 @@ export interface Part {
   rest: Written;
 }
 
+/** The exports of `wasm.js`. The package has no declarations of that file, so none may refer to it. */
+interface PackedModule {
+  gaps: readonly (readonly [number, number])[];
+  part: Part;
+}
+
 /** The last instruction of a function. After zeros, it ends one that traps. */
 const END = 0x0b;
 
 /** Returns the bytes of the module. Without `seldom`, it serves only an `Everview`. */
-export function unpack({ gaps, part }: typeof import("./wasm.js"), seldom?: Part): Uint8Array<ArrayBuffer> {
+export function unpack({ gaps, part }: PackedModule, seldom?: Part): Uint8Array<ArrayBuffer> {
   const common = bytesOf(part);
   let functions = seldom && bytesOf(seldom);
   const module = new Uint8Array(gaps.reduce((sum, [start, end]) => sum + end - start, common.length));
