@@ -232,17 +232,22 @@ for (const [name, parts, rows, notices] of [
   });
 }
 
-test("the version that a page proposes gives the rows of c269da46", async (context) => {
-  const [notice] = await askedByPage(await open(context, { app: defineApp(shop()) }));
-  const version = JSON.parse(notice.match(/write `version: (.*)`$/)[1]);
-  const upcasters = { "Placed.v1": { ...shop().upcasters["Placed.v1"], version } };
-  const db = await open(context, { app: defineApp(shop({ upcasters })) });
+for (const [name, readsAmount, rows] of [
+  ["gives the rows of c269da46", true, "900 EUR, 2 NOK, 3 NOK, 4 EUR, 5 NOK, null NOK"],
+  ["still converts imported events", false, "900 EUR, 2 NOK, 3 NOK, 4 EUR, 5 NOK, 6 NOK"],
+]) {
+  test(`the version that a page proposes ${name}`, async (context) => {
+    const [notice] = await askedByPage(await open(context, { app: defineApp(shop({ readsAmount })) }));
+    const version = JSON.parse(notice.match(/write `version: (.*)`$/)[1]);
+    const upcasters = { "Placed.v1": { ...shop().upcasters["Placed.v1"], version } };
+    const db = await open(context, { app: defineApp(shop({ readsAmount, upcasters })) });
 
-  await db.add(ORDERS);
+    await db.add(ORDERS);
 
-  assert.equal(summary(await db.query({ view: "orders" })), "900 EUR, 2 NOK, 3 NOK, 4 EUR, 5 NOK, null NOK");
-  assert.deepEqual(await askedByPage(db), []);
-});
+    assert.equal(summary(await db.query({ view: "orders" })), rows);
+    assert.deepEqual(await askedByPage(db), []);
+  });
+}
 
 test("an imported row with both columns is old if the new one is empty", async (context) => {
   const db = await open(context, { app: defineApp(shop({ readsAmount: false, conversions: {} })) });

@@ -80,7 +80,9 @@ function* ofFields(
   }
   if (["never", "cautious"].includes(detectionOf(app))) {
     const differsByRelease = detectionOf(app) === "cautious";
-    const version = JSON.stringify(derivedVersion(app, from, hasDeciders ? "deciders" : "all"));
+    // The proposal must go on converting the events that are converted today, such as imported ones.
+    const today = differsByRelease ? (["cautious"] as const) : [];
+    const version = JSON.stringify(derivedVersion(app, from, [hasDeciders ? "deciders" : "all", ...today]));
     const ambiguity = (fields: string) => ({
       notice: `${cannotTell(fields)}. If such events are old, write \`version: ${version}\``,
       isLikely: hasDeciders,

@@ -180,15 +180,17 @@ export function upcastersOf<Upcaster extends UpcasterSteps>(app: Upcasting<Upcas
   const { upcasters } = app;
   if (!upcasters || detectionOf(app) === "never") return upcasters;
   const withVersion = (from: string, upcaster: Upcaster): Upcaster => {
-    const version = upcaster?.version === undefined && derivedVersion(app, from, detectionOf(app));
+    const version = upcaster?.version === undefined && derivedVersion(app, from, [detectionOf(app)]);
     return version ? { ...upcaster, version } : upcaster;
   };
   return Object.fromEntries(inOrder(upcasters).map(([from, upcaster]) => [from, withVersion(from, upcaster)]));
 }
 
-/** Returns the `version` that a way of detection gives an upcaster, or an empty text if it gives none. */
-export function derivedVersion(app: Upcasting, from: string, detection: VersionDetection): string {
-  const condition = conditionOf(app, plainType(from), marksOf(app.upcasters ?? {}, from), detection);
+/** Returns the `version` for the events that any of these ways detects, or an empty text if there are none. */
+export function derivedVersion(app: Upcasting, from: string, detections: VersionDetection[]): string {
+  const marks = marksOf(app.upcasters ?? {}, from);
+  const conditions = detections.map((detection) => conditionOf(app, plainType(from), marks, detection));
+  const condition = conditions.filter(Boolean).join(" OR ");
   return condition && `CASE WHEN ${condition} THEN ${numberOf(from)} END`;
 }
 
