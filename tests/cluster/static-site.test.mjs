@@ -43,7 +43,7 @@ test("a site", async (context) => {
   };
 
   await context.test("has its files, and its start page for routes", async () => {
-    for (const path of ["/", "/articles/7?x=1", "/login", "/everviewer"])
+    for (const path of ["/", "/articles/7?x=1", "/login", "/everviewer", `/${"x".repeat(256)}`])
       assert.equal((await ask(path)).text, "page 1");
     for (const path of ["/events", "/users/a.b"]) assert.equal((await ask(path, NAVIGATION)).text, "page 1");
     assert.equal((await ask((await ask("/about")).location)).text, "about");
@@ -127,6 +127,7 @@ test("a site", async (context) => {
       write("prices.pdf", "a".repeat(size));
       const { etag, "last-modified": time } = await ask("/prices.pdf");
       assert.deepEqual(await outcome({ range, "if-range": etag, "if-match": etag }), [206, size - 4, "a"]);
+      for (const range of ["bytes=0-1,5-6", "items=1-2"]) assert.deepEqual(await outcome({ range }), [200, size, "a"]);
 
       write("prices.pdf", "b".repeat(size));
       for (const begun of [etag, time]) assert.deepEqual(await outcome({ range, "if-range": begun }), [200, size, "b"]);
@@ -134,7 +135,7 @@ test("a site", async (context) => {
       assert.deepEqual(await outcome({ range, "if-match": etag }), [412, 0, undefined]);
 
       write("prices.pdf", "a".repeat(size));
-      assert.deepEqual(await outcome({ "if-none-match": etag }), [304, 0, undefined]);
+      for (const known of [etag, "*"]) assert.deepEqual(await outcome({ "if-none-match": known }), [304, 0, undefined]);
     });
   }
 

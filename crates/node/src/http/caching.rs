@@ -19,7 +19,7 @@ pub(super) fn weak_tag(content: &[u8]) -> String {
 /// Returns true if the sender of a request has the content with this tag.
 pub(super) fn is_cached(request: &HeaderMap, tag: &str) -> bool {
     listed(request, header::IF_NONE_MATCH)
-        .any(|known| known.trim_start_matches("W/") == tag.trim_start_matches("W/"))
+        .any(|known| known == "*" || known.trim_start_matches("W/") == tag.trim_start_matches("W/"))
 }
 
 /// Adds the name of a request header to `Vary`. All names share one line, since nginx 1.22 obeys only the last.

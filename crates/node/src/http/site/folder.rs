@@ -4,6 +4,7 @@
 //! builds apart: a rollback has older ones, and some images have a single one. So conditions are checked here,
 //! against a strong tag of the content, which is the same on every node.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use axum::body::Body;
@@ -115,8 +116,19 @@ impl SiteFolder {
         request.uri_mut().clone_from(url);
         request.headers_mut().clone_from(headers);
         request.headers_mut().remove(header::IF_MODIFIED_SINCE);
-        let Ok(file) = self.files.clone().call(request).await;
-        file.map(Body::new)
+        // `ServeDir` would refuse several ranges and other units. A server may send the whole file instead.
+        let is_supported = |range: &[u8]| range.starts_with(b"bytes=") && !range.contains(&b',');
+        if headers.get(header::RANGE).is_some_and(|range| !is_supported(range.as_bytes())) {
+            request.headers_mut().remove(header::RANGE);
+        }
+        match self.files.clone().try_call(request).await {
+            Ok(file) => file.map(Body::new),
+            // No file has a name that is too long, but a route of the page may.
+            Err(error) if error.kind() == ErrorKind::InvalidFilename => {
+                StatusCode::NOT_FOUND.into_response()
+            }
+            Err(_) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
+        }
     }
 
     /// Returns the file with which `ServeDir` has responded to a URL. It has checked that the URL is safe.
