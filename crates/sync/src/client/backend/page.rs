@@ -57,6 +57,11 @@ pub(super) enum PageProblem {
     #[error("the event at the cursor `{cursor}` cannot be read: {reason}")]
     Event { cursor: String, reason: RefuseReason },
     #[error(
+        "expected an ISO time or milliseconds since 1970 in the event at the cursor `{cursor}`, \
+         found `{found}`: convert it in `pull`"
+    )]
+    Time { cursor: String, found: String },
+    #[error(
         "expected to advance beyond the cursor `{cursor}`, found it again: \
          return only the events after `after`, each with a cursor of its own"
     )]
@@ -68,6 +73,16 @@ pub(super) enum PageProblem {
     NoProgress,
     #[error("expected an event with a new id and at most 16 MiB, found that with the id `{id}`")]
     NotLogged { id: String },
+}
+
+impl PageProblem {
+    pub(super) fn of_event(cursor: String, reason: RefuseReason) -> Self {
+        match reason {
+            // Its own hint names the options of files, which a backend does not have.
+            RefuseReason::UnclearTime { found, .. } => Self::Time { cursor, found },
+            reason => Self::Event { cursor, reason },
+        }
+    }
 }
 
 impl EventPage {

@@ -52,7 +52,7 @@ impl LogTail {
         }
         let mut parser = EventParser::default();
         let mut parse = |event: &PulledEvent| {
-            let refused = |reason| PageProblem::Event { cursor: event.cursor.clone(), reason };
+            let refused = |reason| PageProblem::of_event(event.cursor.clone(), reason);
             parser.parse(&event.json).map_err(refused)
         };
         let mut events = events.into_iter();

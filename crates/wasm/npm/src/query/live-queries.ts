@@ -10,7 +10,15 @@ import { type Asked, keyOf, type Table } from "./table.js";
 
 type EngineState = Pick<
   News,
-  "position" | "head" | "confirmed" | "serverPosition" | "connection" | "hasOldViews" | "lacksLatest" | "outdatedViews"
+  | "position"
+  | "head"
+  | "confirmed"
+  | "reloads"
+  | "serverPosition"
+  | "connection"
+  | "hasOldViews"
+  | "lacksLatest"
+  | "outdatedViews"
 >;
 
 interface OpenQuery {
@@ -34,7 +42,14 @@ export class LiveQueries {
   #hasFailed = false;
   #server = "";
   #follows = 0;
-  #state: EngineState = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, connection: undefined };
+  #state: EngineState = {
+    position: 0,
+    head: 0,
+    confirmed: 0,
+    reloads: 0,
+    serverPosition: undefined,
+    connection: undefined,
+  };
   /** A page that is hidden may never run again. */
   #leave = () => this.#cache?.flush();
 
@@ -64,18 +79,14 @@ export class LiveQueries {
 
   /** Applies an update from the engine. Returns a function that notifies the listeners. */
   take(changes: readonly (readonly [number, Watch])[], state: EngineState): () => void {
-    const { head, connection } = this.#state;
+    const { head, confirmed, reloads, connection } = this.#state;
     this.#state = state;
     // A head start loses its rows when the user may no longer see some of them.
     if (connection?.past && head > 0 && state.head === 0) for (const { live } of this.#all.values()) live.forget();
     for (const [number, watch] of changes) this.#all.get(number)?.live.take(watch);
-    if (
-      this.#isLoaded &&
-      head > 0 &&
-      state.head === 0 &&
-      (connection?.past || state.connection?.status === "reconnecting")
-    ) {
-      // The log is loaded anew.
+    // The head does not show that the log is loaded anew, since pending commands are predicted on the empty log too.
+    const hasRestarted = reloads < state.reloads || (confirmed > 0 && state.confirmed === 0);
+    if (this.#isLoaded && hasRestarted && (connection?.past || state.connection?.status === "reconnecting")) {
       this.#isLoaded = false;
     } else if ((this.#follows === 0 || state.connection?.past) && state.connection?.status === "live") {
       this.#isLoaded = true;

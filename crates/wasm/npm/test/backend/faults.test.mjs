@@ -13,6 +13,10 @@ const BAD_PAGES = {
   "events without ids": [without("id"), /`id`/],
   "events without cursors": [without("cursor"), /`cursor`/],
   "events without types": [without("type"), /`type`/],
+  "times in seconds": [
+    (page) => ({ ...page, events: page.events.map((event) => ({ ...event, time: 1769853600 })) }),
+    /ISO time .* found `1769853600`: convert it in `pull`/,
+  ],
   "a page that never advances": [({ events }) => ({ events: events.slice(0, 1), hasMore: true }), /hasMore/],
   "a list in place of a page": [({ events }) => events, /events/],
   "no page": [() => undefined, /events/],
@@ -104,6 +108,28 @@ describe("a faulty backend", { concurrency: true }, () => {
       bank.fail();
       const later = await follow(context, bank, { keep });
       assert.deepEqual(await later.db.query({ view: "accounts" }), [{ subject: "ann", cents: expected + 100 }]);
+    });
+  }
+
+  for (const [name, options, during] of [
+    ["the rows are loading", {}, { cents: 4, isLoading: true }],
+    ["stored rows stay", { keep: newKeep() }, { cents: 7, isLoading: false }],
+  ]) {
+    test(`during a reload with a pending command, ${name}`, async (context) => {
+      const bank = Object.assign(new Bank([1, 2]), { generation: 1, aroundPush: never });
+      const { db, live, balance, deposit } = await follow(context, bank, options);
+      deposit(4).catch(() => {});
+      await until(() => balance() === 7);
+
+      bank.aroundPull = (run) => (bank.pulls.at(-1) === undefined ? Promise.reject(new Error("down")) : run());
+      bank.generation = 2;
+      bank.announce();
+      await until(() => db.reloads === 1 && /down/.test(db.connection.problem));
+
+      assert.deepEqual({ cents: balance(), isLoading: live.isLoading }, during);
+      bank.aroundPull = (run) => run();
+      await until(() => live.isCurrent);
+      assert.deepEqual([balance(), live.isLoading], [7, false]);
     });
   }
 
