@@ -70,7 +70,7 @@ class Event {
   }
 
   get data() {
-    return (this.#data ??= { value: JSON.parse(this.#text(DATA)) }).value;
+    return (this.#data ??= { value: this.#batch.parse(this.#text(DATA)) }).value;
   }
 }
 
@@ -252,13 +252,15 @@ function names(list, what) {
 export class Projector {
   #handlers = new Map();
   #every;
+  #parse;
 
   constructor(definition) {
     if (definition === null || typeof definition !== "object") {
       throw new TypeError("expected a projector: an object with `key`, `columns` and handlers");
     }
     if (definition["~reducer"]) throw new TypeError("expected a projector, found a `projection`, which only `Everview.open` takes");
-    const { key, columns, events, project, on, "~run": run } = definition;
+    const { key, columns, events, project, on, "~run": run, "~parse": parse = JSON.parse } = definition;
+    this.#parse = parse;
     this.keepsStates = run !== undefined;
     if (run) this.run = (text, ends, numbers, find) => run({ text, ends: ends.slice(), numbers: numbers.slice() }, find, message);
     this.key = names(key, "key");
@@ -293,7 +295,7 @@ export class Projector {
   /** Folds a batch of events. Returns for each the text of its changes, or of why it is refused. */
   run(text, ends, numbers, find) {
     // These are views of memory that moves when it grows.
-    const batch = { text, ends: ends.slice(), numbers: numbers.slice() };
+    const batch = { text, ends: ends.slice(), numbers: numbers.slice(), parse: this.#parse };
     const rows = new Rows(this.key, this.columns, find);
     const view = rows.view();
     const refused = new Set();

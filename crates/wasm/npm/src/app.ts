@@ -110,7 +110,7 @@ export interface App {
   writes?: Readonly<Record<string, "own-groups" | "any-group">> | undefined;
   /** The views that no command may break, beside those that slices and reactions read. List those that rules read. */
   critical?: readonly string[] | undefined;
-  /** True gives deciders and schemas each integer beyond 2^53 as a `bigint`. Otherwise such integers are rounded. */
+  /** True gives deciders, function views and schemas each integer beyond 2^53 as a `bigint`. Otherwise such integers are rounded. */
   bigints?: boolean | undefined;
 }
 

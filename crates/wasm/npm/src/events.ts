@@ -1,5 +1,6 @@
 // Events as programs write them, and as the engine reads them.
 
+import type { JsonCodec } from "./app/exact-json.js";
 import { coded } from "./border.js";
 
 /** An event. What is left out is filled in. */
@@ -28,11 +29,11 @@ export function newId(): string {
 }
 
 /** Returns events as lines of JSON. */
-export function linesOf(events: readonly EventInput[]): string {
-  return events.map(lineOf).join("\n");
+export function linesOf(events: readonly EventInput[], json: JsonCodec): string {
+  return events.map((event) => lineOf(event, json)).join("\n");
 }
 
-function lineOf(event: EventInput): string {
+function lineOf(event: EventInput, json: JsonCodec): string {
   if (typeof event?.type !== "string") {
     throw coded("argument-invalid", `expected a string for the \`type\` of an event, found ${typeof event?.type}`);
   }
@@ -41,7 +42,7 @@ function lineOf(event: EventInput): string {
     const id = event.id === undefined ? `"id":"${newId()}",` : "";
     const source = event.source === undefined ? '"source":"/",' : "";
     const version = event.specversion === undefined ? '"specversion":"1.0",' : "";
-    return `{${version}${id}${source}${JSON.stringify(event).slice(1)}`;
+    return `{${version}${id}${source}${json.stringify(event).slice(1)}`;
   } catch (cause) {
     throw coded("argument-invalid", `expected JSON values in \`${event.type}\`: ${(cause as Error).message}`, cause);
   }

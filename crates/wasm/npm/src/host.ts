@@ -5,6 +5,7 @@ import { coded } from "./border.js";
 import type { BackendRequest, BackendResponse, BackendSettings } from "./host/backend-messages.js";
 import { BackendProxy } from "./host/backend-proxy.js";
 import { ConnectionLimit } from "./host/connection-limit.js";
+import { DataParsers } from "./host/data-parsers.js";
 import type { Definitions } from "./definitions.js";
 import { appNotices, findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted, viewExceptions } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
@@ -107,6 +108,7 @@ export class Host {
   #deciders: readonly ContextDecider[] = [];
   #queries = new Map<number, Watched>();
   #states = new ProjectionStates();
+  #parsers = new DataParsers();
   #notices = new QueryNotices();
   #inputs = new Map<number, { reader: Reader; before: Intake }>();
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
@@ -226,6 +228,7 @@ export class Host {
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
     [this.#definitions, this.#deciders] = definitions.imported ? withImported(definitions, this.app) : [definitions, deciders];
     this.#states.arePosted = definitions.imported !== undefined;
+    this.#parsers.hasBigints = definitions.hasBigints ?? false;
     this.#prepare(this.#engine);
   }
 
@@ -357,7 +360,7 @@ export class Host {
     const notices = appNotices(this.#engine, this.#definitions.hasEventSchemas ?? false);
     notices.push(...(this.#node?.__connection.notices() ?? []));
     const thrown = this.#definitions.projectors.flatMap(([name]) => viewExceptions(this.#engine, name));
-    return [...ruleExceptions(this.#engine), ...thrown, ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
+    return [...ruleExceptions(this.#engine), ...thrown, ...this.#parsers.notices(), ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */
@@ -521,9 +524,9 @@ export class Host {
 
   #prepare(engine: HostedEngine): void {
     const { text } = this.#definitions;
-    this.#definitions.projectors.forEach(([name, projector]) => engine.register(name, this.#states.projectorOf(projector)));
+    this.#definitions.projectors.forEach(([name, projector]) => engine.register(name, this.#states.projectorOf(this.#parsers.addToView(name, projector))));
     if (text !== undefined) engine.define(text);
-    this.#deciders.forEach((decider) => engine.registerDecider(this.#states.deciderOf(decider)));
+    this.#deciders.forEach((decider) => engine.registerDecider(this.#states.deciderOf(this.#parsers.addToDecider(decider))));
   }
 
   /** Returns true if the followed server may decide otherwise, since it has events that are not here. */

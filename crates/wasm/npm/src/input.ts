@@ -1,3 +1,4 @@
+import type { JsonCodec } from "./app/exact-json.js";
 import { type EventInput, linesOf } from "./events.js";
 import type { Format } from "./exports.js";
 
@@ -15,15 +16,15 @@ export interface Parts {
 }
 
 /** Returns an input in parts that take little time each. */
-export function partsOf(input: EventInput | readonly EventInput[] | Bytes): Parts {
+export function partsOf(input: EventInput | readonly EventInput[] | Bytes, json: JsonCodec): Parts {
   if (isBuffer(input)) return { first: new Uint8Array(input) };
   if (ArrayBuffer.isView(input)) return { first: input as Uint8Array };
   if (input instanceof ReadableStream) return { first: "", rest: chunksOf(input) };
-  if (input instanceof Blob) return partsOf(input.stream());
+  if (input instanceof Blob) return partsOf(input.stream(), json);
   const events = isList(input) ? input : [input];
   const format = { format: "ndjson" } as const;
-  if (events.length <= AT_ONCE) return { first: linesOf(events), format };
-  return { first: "", rest: slicesOf(events), format };
+  if (events.length <= AT_ONCE) return { first: linesOf(events, json), format };
+  return { first: "", rest: slicesOf(events, json), format };
 }
 
 /** In jsdom, a buffer from `fetch` or a file is no instance of the global class. */
@@ -40,8 +41,8 @@ async function* chunksOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uin
   for (let read = await reader.read(); !read.done; read = await reader.read()) yield read.value;
 }
 
-async function* slicesOf(events: readonly EventInput[]): AsyncGenerator<string> {
+async function* slicesOf(events: readonly EventInput[], json: JsonCodec): AsyncGenerator<string> {
   for (let from = 0; from < events.length; from += AT_ONCE) {
-    yield `${linesOf(events.slice(from, from + AT_ONCE))}\n`;
+    yield `${linesOf(events.slice(from, from + AT_ONCE), json)}\n`;
   }
 }

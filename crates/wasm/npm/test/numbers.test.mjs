@@ -10,7 +10,7 @@ import { EVERVIEW, Project } from "./project.mjs";
 import { moduleOf, opened, Site, told } from "./reactions/site.mjs";
 import { event } from "./server.mjs";
 
-const { defineApp, sql } = await inPackage("app.js");
+const { defineApp, projection, sql } = await inPackage("app.js");
 const { Rows } = await inPackage("rows/index.js");
 
 const FULL = Boolean(process.env.EVERVIEW_FULL);
@@ -199,6 +199,50 @@ test("with `bigints`, a page sends and predicts large integers, and leaves strin
       [n, ACCOUNT, ACCOUNT],
     );
   }
+});
+
+/** Opens a local application whose functions copy the `n` of each `Put`. */
+function openCopies(context, bigints) {
+  const views = {
+    reduced: projection({ key: ({ subject }) => subject, evolve: (_, { data }) => data, events: ["Put"] }),
+    written: {
+      key: ["subject"],
+      columns: ["n"],
+      on: { Put: (it, rows) => rows.set([it.subject], { n: `${it.data.n}` }) },
+    },
+  };
+  const app = application({ bigints });
+  return openPage(context, { app: defineApp({ ...app, views: { ...app.views, ...views } }), local: true });
+}
+
+test("with `bigints`, `add` takes large integers, and function views get them exactly", async (context) => {
+  const db = await openCopies(context, true);
+
+  await db.add(put(ACCOUNT, 0));
+
+  assert.equal((await db.query({ view: "reduced" }))[0].n, ACCOUNT);
+  assert.deepEqual(await column(db, "written", "n"), [`${ACCOUNT}`]);
+  assert.doesNotMatch((await db.ignored()).join(), /rounded/);
+});
+
+test("without `bigints`, a page names each function that gets an integer rounded", async (context) => {
+  const db = await openCopies(context, undefined);
+  const named = async () =>
+    (await db.ignored()).flatMap((it) => it.match(/^(.*) gets the integer (\d+)/)?.slice(1) ?? []);
+  await db.add([put(2 ** 53, 1), put(`${ACCOUNT}`, 2)]);
+  assert.deepEqual(await named(), []);
+
+  await db.add(Buffer.from(putText(ACCOUNT, 0)));
+  await db.send("Look", "000000", { n: 1 });
+
+  const readers = ["the view `reduced`", "the view `written`", "the decider `/shop`"];
+  assert.deepEqual(
+    await named(),
+    readers.flatMap((reader) => [reader, `${ACCOUNT}`]),
+  );
+  const refusal = { code: "argument-invalid", message: /`bigints: true`/ };
+  await assert.rejects(db.add(put(ACCOUNT, 3)), refusal);
+  await assert.rejects(db.send("Look", "000000", { n: ACCOUNT }), refusal);
 });
 
 const NET = { tasks: { key: "subject", on: { Opened: { set: { net: "data.due / 1.19" } } } } };

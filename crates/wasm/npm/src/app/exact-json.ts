@@ -13,7 +13,25 @@ export interface JsonCodec {
 
 /** Returns the functions that read and write the data of an application's commands and events. */
 export function jsonCodecOf(app: { bigints?: boolean | undefined } | undefined): JsonCodec {
-  return app?.bigints ? { parse: (text) => parseWith(text, isLarge), stringify: exactJson } : JSON;
+  if (app?.bigints) return { parse: (text) => parseWith(text, isLarge), stringify: exactJson };
+  return { parse: JSON.parse, stringify: withoutBigints };
+}
+
+function withoutBigints(value: unknown): string {
+  try {
+    return JSON.stringify(value);
+  } catch {
+    // This throws again, unless a `bigint` was the cause.
+    jsonWithBigints(value);
+    const message = "expected a number, found a bigint: add `bigints: true` to `defineApp`";
+    throw Object.assign(new TypeError(message), { code: "argument-invalid" });
+  }
+}
+
+/** Returns the first integer of a JSON text that `JSON.parse` rounds. */
+export function findRounded(text: string): string | undefined {
+  if (!MAY_HAVE_LARGE_INTEGER.test(text)) return undefined;
+  return text.match(STRING_OR_INTEGER)?.find((it) => it[0] !== '"' && losesDigits(it));
 }
 
 /** Parses JSON so that `exactJson` writes the same integers again. All that was written as a number stays one. */
@@ -21,6 +39,15 @@ export const parseLossless = (text: string): unknown => parseWith(text, losesDig
 
 /** Returns JSON as `JSON.stringify` does, and writes a `bigint` as a number with all its digits. */
 export function exactJson(value: unknown): string {
+  try {
+    return JSON.stringify(value);
+  } catch {
+    // A replacer is slow, so data without a `bigint` does without it.
+    return jsonWithBigints(value);
+  }
+}
+
+function jsonWithBigints(value: unknown): string {
   const withMark = (mark: string) =>
     JSON.stringify(value, (_, part) => (typeof part === "bigint" ? `${mark}${part}` : part));
   // No string of the data may look like a marked integer.

@@ -1,5 +1,6 @@
 // Passes the inputs of `add` to an engine in chunks, one input after the other.
 
+import type { JsonCodec } from "../app/exact-json.js";
 import type { ReadOptions } from "../exports.js";
 import type { Added } from "../host.js";
 import { partsOf } from "../input.js";
@@ -10,10 +11,15 @@ export class InputSender {
   #reading: Promise<unknown> | undefined;
   #lastNumber = 0;
 
-  async send({ call }: Running, input: Parameters<typeof partsOf>[0], options?: ReadOptions): Promise<Added> {
+  async send(
+    { call }: Running,
+    input: Parameters<typeof partsOf>[0],
+    json: JsonCodec,
+    options?: ReadOptions,
+  ): Promise<Added> {
     while (this.#reading) await this.#reading;
     const number = ++this.#lastNumber;
-    const { first, rest, format } = partsOf(input);
+    const { first, rest, format } = partsOf(input, json);
     const read = (chunk: string | Uint8Array, isLast: boolean) =>
       call("read", number, chunk, isLast, { ...format, ...options });
     if (!rest) return read(first, true);

@@ -1,5 +1,7 @@
 // The texts that a projection exchanges with `projector.rs`: events come in, and cells go out.
 
+import type { ParseData } from "./data-parsers.js";
+
 /** The texts of an event, in this order. The last has its other attributes, as JSON without the braces. */
 const [ID, SOURCE, TYPE, SUBJECT, TIME, DATA, ATTRIBUTES, TEXTS] = [0, 1, 2, 3, 4, 5, 6, 7];
 
@@ -23,7 +25,7 @@ export interface EventBatch {
 
 export type PlainEvent = { type: string; subject: string };
 
-export function eventsOf({ text, ends, numbers }: EventBatch): PlainEvent[] {
+export function eventsOf({ text, ends, numbers }: EventBatch, parse: ParseData): PlainEvent[] {
   const events: PlainEvent[] = [];
   const field = (offset: number) => {
     const at = events.length * TEXTS + offset;
@@ -36,12 +38,12 @@ export function eventsOf({ text, ends, numbers }: EventBatch): PlainEvent[] {
       type: field(TYPE),
       subject: field(SUBJECT),
       time: field(TIME) || undefined,
-      data: JSON.parse(field(DATA)),
+      data: parse(field(DATA)),
       position: numbers[first + POSITION],
       version: numbers[first + VERSION],
     };
     const attributes = field(ATTRIBUTES);
-    events.push(attributes ? withAttributes(event, JSON.parse(`{${attributes}}`)) : event);
+    events.push(attributes ? withAttributes(event, parse(`{${attributes}}`) as object) : event);
   }
   return events;
 }

@@ -9,6 +9,7 @@ import { isProjection, type Projection } from "../app/projection.js";
 import type { AnyRow } from "../app/typing.js";
 import type { ContextDecider, DecideContext, Projector } from "../exports.js";
 import { type Change, hasStates, STATE_INDEX } from "../query/change.js";
+import type { ParseData } from "./data-parsers.js";
 import { evolveFrozen, freezeState, hasFields } from "./frozen-state.js";
 import { cellText, type EventBatch, eventsOf, type PlainEvent } from "./projection-batch.js";
 
@@ -23,6 +24,8 @@ interface BatchRow {
   keyText: string;
   state: unknown;
 }
+
+type ParsingProjection = Projection & { "~parse"?: ParseData };
 
 type RowContext = DecideContext & { rows(view: string, range: object): AnyRow[] };
 
@@ -79,7 +82,7 @@ export class ProjectionStates {
   }
 
   /** Folds a batch. Returns JSON with the changes of each event, or the message of its exception. */
-  #run(view: Projection, batch: EventBatch, find: FindIndex, messageOf: (error: unknown) => string): string {
+  #run(view: ParsingProjection, batch: EventBatch, find: FindIndex, messageOf: (error: unknown) => string): string {
     const rows = new Map<string | number, BatchRow>();
     const rowWith = (key: string | number) => {
       let row = rows.get(key);
@@ -92,7 +95,7 @@ export class ProjectionStates {
       return row;
     };
     const heldStreams = new Set<string>();
-    const results = eventsOf(batch).map((event) => {
+    const results = eventsOf(batch, view["~parse"] ?? JSON.parse).map((event) => {
       const { subject } = event;
       if (heldStreams.has(subject)) return UNCHANGED;
       try {
