@@ -2,6 +2,7 @@
 export function __wbg_set_wasm(exports: object): void;
 
 // The functions below are only for the package itself. The Rust sources describe them.
+// The simulator's module is compiled with this file too, so it cannot import types from `exports.js`.
 
 export function connect(url: unknown, options: unknown, hooks: object): Promise<unknown>;
 export function followWith(engine: object, options: object): Promise<unknown>;
@@ -17,5 +18,5 @@ export function pollList(engine: object, number: number, query: object): import(
 export function closeList(engine: object, number: number): void;
 export function spellingAdvice(engine: object, query: object): string[];
 export function eventLines(engine: object, after: number, last: number): Uint8Array<ArrayBuffer>;
-export function draftCommand(engine: object, command: object, expected: string | undefined, now: number, criticalViews: readonly string[]): [lines: string, count: number, outcome: import("./exports.js").Outcome];
+export function draftCommand<Outcome>(engine: object, command: object, expected: string | undefined, now: number, criticalViews: readonly string[]): [lines: string, count: number, outcome: Outcome];
 export function draftInput(engine: object, reader: object, chunks: Uint8Array[]): [lines: string, count: number];

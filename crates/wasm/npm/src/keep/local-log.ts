@@ -131,7 +131,7 @@ export class LocalLog {
       if (!this.#waiting.has(entry)) throw coded("aborted", "the command was withdrawn");
       entry.isDecided = true;
       const { command, expected, time } = submitted;
-      const [lines, count, result] = draftCommand(this.#engine, command, expected, time, this.#criticalViews);
+      const [lines, count, result] = draftCommand<Outcome>(this.#engine, command, expected, time, this.#criticalViews);
       return { record: stepOf({ lines, count }), result };
     };
     return this.#enqueue(() => this.#commit(draft).finally(() => this.#remove(entry)));
