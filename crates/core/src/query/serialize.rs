@@ -1,19 +1,17 @@
 //! Writes rows as JSON, as exact JSON and as CSV.
 
-use alloc::format;
-use alloc::string::{String, ToString as _};
+mod float;
+
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use crate::encoding::json::{Json, quote};
-use crate::{Decimal, Value, quote_name};
+use crate::{Value, quote_name};
 
 /// The largest integer up to which the numbers of JavaScript are exact.
 const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
-
-/// JavaScript prints at most 17 digits of a number, not counting the zeros around them.
-const MAX_PRINTED_MANTISSA: u128 = 10_u128.pow(17) - 1;
 
 /// The columns of some rows. They know which cells hold JSON, and so can write the rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -158,42 +156,6 @@ fn separate(index: usize, out: &mut String) {
 /// Returns true if a number of JavaScript holds the integer exactly.
 pub const fn is_safe_integer(integer: i64) -> bool {
     integer.unsigned_abs() <= MAX_SAFE_INTEGER
-}
-
-impl Decimal {
-    /// Returns the float that JavaScript prints with the same digits, if there is one.
-    pub fn to_exact_f64(self) -> Option<f64> {
-        self.unshared_f64().or_else(|| self.printed_f64())
-    }
-
-    /// Returns the nearest float, unless a neighbour with as many digits has it too. This settles all
-    /// short numbers without printing them.
-    #[expect(clippy::cast_precision_loss, reason = "both are below 2^53, or a power of ten")]
-    fn unshared_f64(self) -> Option<f64> {
-        let mantissa = i64::try_from(self.mantissa()).ok()?;
-        if mantissa.unsigned_abs() >= MAX_SAFE_INTEGER || self.exponent() > 0 {
-            return None;
-        }
-        // Both are exact, so the quotient is the float nearest to the number.
-        let float = |mantissa: i64| mantissa as f64 / 10_i64.pow(self.scale()) as f64;
-        let nearest = float(mantissa);
-        (float(mantissa - 1) < nearest && nearest < float(mantissa + 1)).then_some(nearest)
-    }
-
-    /// Returns the nearest float, if JavaScript prints it as this number.
-    fn printed_f64(self) -> Option<f64> {
-        if 0 < self.scale() && MAX_PRINTED_MANTISSA < self.mantissa().unsigned_abs() {
-            return None;
-        }
-        let float: f64 = self.to_string().parse().ok()?;
-        let shortest = format!("{float:e}");
-        let (mantissa, _) = shortest.split_once('e')?;
-        let precision = mantissa.split_once('.').map_or(0, |(_, fraction)| fraction.len());
-        // Of two equally near spellings, JavaScript takes the even one. Rust does so only with a precision.
-        let even = format!("{float:.precision$e}");
-        let printed = if even.parse() == Ok(float) { &even } else { &shortest };
-        (printed.parse() == Ok(self)).then_some(float)
-    }
 }
 
 #[cfg(test)]
