@@ -8,7 +8,6 @@ import { initialRowsOf } from "./query/initial-rows.js";
 import type { Added, Connection, News } from "./host.js";
 import { abortable } from "./host/abortable.js";
 import { InputSender } from "./host/input-sender.js";
-import { postCommand } from "./host/posted-command.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./host/inquiries.js";
 import { isOutdated } from "./keep/stored-commands.js";
 import { CommandHandover } from "./keep/handover.js";
@@ -473,8 +472,10 @@ export class Everview<Types extends AppTypes = any> {
     this.#warnings.expect();
     if (!post) this.#backend?.requirePush();
     if (!post) return this.#decide(type, submitted, signal);
+    const reason = await this.#engine.call("show", submitted.command, expected);
+    if (reason !== undefined) throw coded("command-rejected", reason);
     const sent = { type: submitted.command.type, stream, data, key };
-    return postCommand(this.#engine, submitted, () => post(sent), (run) => this.#during(signal, run));
+    return this.#pageSide.postCommand(this.#engine, key, () => post(sent), (run) => this.#during(signal, run));
   }
 
   /**

@@ -3,6 +3,7 @@
 export { versionNotices } from "./app/version-ambiguities.js";
 export { BackendCaller } from "./host/backend-caller.js";
 export { tokenOrError } from "./host/login.js";
+export { postCommand } from "./host/posted-command.js";
 export { deleteFolder, openFolder } from "./keep/folder.js";
 export { openLocalLog, streamOf } from "./keep/local-log/page.js";
 export { connected, serve } from "./port.js";

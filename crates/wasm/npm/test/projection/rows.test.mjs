@@ -49,7 +49,7 @@ test("natural joins and digests leave out the indexes of states", async () => {
   assert.throws(() => engine.register("carts", app.views.carts), { code: "argument-invalid", message: /Everview/ });
   for (const name of ["one", "other"]) engine.register(name, states.projectorOf(app.views.carts));
   engine.define('views.both.sql = "SELECT * FROM one NATURAL JOIN other"');
-  engine.read(Buffer.from((await inPackage("events.js")).linesOf(EVENTS)));
+  engine.read(Buffer.from((await inPackage("events.js")).linesOf(EVENTS, JSON)));
   const [one, other, both] = ["one", "other", "both"].map((view) => engine.rows(view));
   assert.notDeepEqual(one.rows, other.rows);
   assert.deepEqual([other.digest, both.digest], [one.digest, one.digest]);
