@@ -21,4 +21,4 @@ export type { LiveResult, SavedRows } from "./query/initial-rows.js";
 export type { RowPage, RowQuery, SelectQuery } from "./query/query.js";
 export type { ConnectionState } from "./query/source.js";
 export { type SqlValue, sql } from "./sql.js";
-export { setModule } from "./start.js";
+export { setModule } from "./compile.js";

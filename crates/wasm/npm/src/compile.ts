@@ -25,6 +25,23 @@ export class Compiled {
 /** The module of `init`. */
 export const whole = new Compiled();
 
+/** The module of an `Everview`, unless `init` has compiled the whole one. */
+export const common = new Compiled();
+
+/**
+ * Lets all engines use another module: one with deciders and projectors in Rust, from `export_domain!`. Call it once,
+ * before `Everview.open`.
+ *
+ * Throws `not-loaded` if an engine has been started already.
+ *
+ * @example
+ * setModule(new URL("./pkg/everview_bg.wasm", import.meta.url));
+ */
+export function setModule(input: Input | Promise<Input>): void {
+  if (whole.module ?? common.module) throw notLoaded("another module is in use: call `setModule` first, and once");
+  whole.replacement = () => input;
+}
+
 export function notLoaded(cause: unknown): Error {
   const reason = cause instanceof Error ? cause.message : String(cause);
   return coded("not-loaded", `everview's WebAssembly cannot be loaded: ${reason}`, cause);

@@ -1,7 +1,7 @@
 // Starts the engine of an `Everview`: in a worker, or where there is none, beside the page.
 
 import { coded } from "./border.js";
-import { Compiled, type Input, notLoaded, whole } from "./compile.js";
+import { common, notLoaded, whole } from "./compile.js";
 import type { Host, News } from "./host.js";
 import { parts } from "./parts.js";
 import type { PageWorker } from "./platform.js";
@@ -9,23 +9,8 @@ import { type Port, type Remote, remote } from "./port.js";
 
 export type PageSide = typeof import("./page-side.js");
 
-const common = new Compiled();
 const compiled = () => whole.module ?? common.compile(() => whole.replacement?.() ?? ownModule());
 const ownModule = () => Promise.all([parts.pageSide(), parts.wasm()]).then(([{ unpack }, packed]) => unpack(packed));
-
-/**
- * Lets all engines use another module: one with deciders and projectors in Rust, from `export_domain!`. Call it once,
- * before `Everview.open`.
- *
- * Throws `not-loaded` if an engine has been started already.
- *
- * @example
- * setModule(new URL("./pkg/everview_bg.wasm", import.meta.url));
- */
-export function setModule(input: Input | Promise<Input>): void {
-  if (whole.module ?? common.module) throw notLoaded("another module is in use: call `setModule` first, and once");
-  whole.replacement = () => input;
-}
 
 /** A running engine. */
 export interface Running {
