@@ -14,5 +14,7 @@ export * from "./exports.js";
  * @param input the WebAssembly module, if the one inside the package is not to be used
  */
 export function init(input?: Input | Promise<Input>): Promise<void> {
-  return loadOnce(() => whole.compile(() => input ?? whole.replacement?.() ?? unpack(wasm, seldom)));
+  // If this function is written in place, the minifier of webpack 5.114 drops its call of `unpack`.
+  const find = () => input ?? whole.replacement?.() ?? unpack(wasm, seldom);
+  return loadOnce(() => whole.compile(find));
 }
