@@ -58,8 +58,8 @@ pub(super) fn table(report: &Report) -> Option<String> {
         let _ = write!(out, "| {words} | {:.2} s |", row("")?.value);
         for other in OTHERS {
             let time = row(&format!("-{other}"))?.value;
-            let ratio = row(&format!("-{other}-ratio"))?;
-            let _ = write!(out, " {time:.2} s ({:.2} {}) |", ratio.value, ratio.unit);
+            let ratio = row(&format!("-{other}-ratio"))?.value;
+            let _ = write!(out, " {time:.2} s ({ratio:.2} ×) |");
         }
         out.push('\n');
     }
