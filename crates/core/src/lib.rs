@@ -66,7 +66,7 @@ pub use log::{
     Stretch,
 };
 pub use position::{Epoch, Position};
-pub use projection::{BatchProjector, ProjectError, Projector, RowChange, Rows};
+pub use projection::{BatchProjector, ClauseOutcome, ProjectError, Projector, RowChange, Rows};
 pub use query::{
     Access, Answer, AsOf, Batch, Columns, ConditionOutline, CursorError, Explain, Found, LeftOut,
     Read, ReadError, Selection, Since, Violation, contains_in_any_case, is_safe_integer, write_csv,

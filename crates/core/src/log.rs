@@ -379,13 +379,18 @@ impl Log {
 
     /// Returns the events of a stream after [`Log::base`].
     fn own_stream(&self, subject: &str) -> impl Iterator<Item = Event<'_>> + use<'_> {
+        let positions: Vec<Position> = self.stream_positions(subject).collect();
+        positions.into_iter().rev().filter_map(|position| self.get(position))
+    }
+
+    /// Returns the positions of the events of a stream after [`Log::base`], the latest first. This
+    /// reads no event, and looks at no other stream.
+    pub fn stream_positions(&self, subject: &str) -> impl Iterator<Item = Position> + use<'_> {
         let latest = self.subjects.code(subject).and_then(|code| self.latest[code as usize]);
         let previous = |index: &EventIndex| self.entry(index.get() as usize - 1)?.previous(*index);
-        let mut indices: Vec<EventIndex> = core::iter::successors(latest, previous).collect();
-        indices.reverse();
         let base = self.base.get();
-        let event = move |index: EventIndex| self.get(Position::new(base + u64::from(index.get())));
-        indices.into_iter().filter_map(event)
+        core::iter::successors(latest, previous)
+            .map(move |index| Position::new(base + u64::from(index.get())))
     }
 
     /// Returns the number of events of a stream.

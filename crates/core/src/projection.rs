@@ -44,6 +44,7 @@ use crate::{Position, UpcastError};
 pub(crate) use batch::{BATCH_EVENTS, BatchEvent, BatchSource, BatchValues, EventBatch, KindOf};
 pub use batched::{BatchProjector, RowChange};
 pub(crate) use batched::{BatchedProjection, PendingEvent};
+pub use declared::ClauseOutcome;
 pub(crate) use declared::{
     DeclaredProjection, FlatData, QuarantinedEvent, ScratchBuffers, TracedCell,
 };

@@ -54,7 +54,7 @@ pub(crate) mod tree;
 mod upcaster;
 mod write;
 
-pub use write::to_toml;
+pub use write::{clause_to_toml, to_toml};
 
 /// Views that suit any events: a row for each stream, and one for each type of event.
 pub const ANY_STREAM: &str = include_str!("definitions/any_stream.toml");

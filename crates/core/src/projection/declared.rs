@@ -32,6 +32,7 @@ use item::ArrayItem;
 use pending::PendingRows;
 use plan::{ClauseScope, CompiledClause, CompiledExpr, RowEffect};
 pub(crate) use quarantine_effects::QuarantinedEvent;
+pub use trace::ClauseOutcome;
 pub(crate) use trace::TracedCell;
 
 /// A compiled table view.

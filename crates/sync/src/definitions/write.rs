@@ -41,6 +41,17 @@ pub fn to_toml(definitions: &Definitions) -> String {
     lines.join("\n")
 }
 
+/// Writes one clause of a table view, such as `on.ItemAdded.add = { items = "1" }`.
+pub fn clause_to_toml(event_types: &str, clause: &Clause) -> String {
+    let on = format!("on.{}", event_types.to_toml_key());
+    let mut lines = Vec::new();
+    write_clause(clause, &mut lines);
+    if lines.is_empty() {
+        return format!("{on} = {{}}");
+    }
+    lines.iter().map(|line| format!("{on}.{line}")).collect::<Vec<_>>().join("\n")
+}
+
 /// Returns the lines for a view's indexes, which come after its key or query.
 fn write_indexes<'d>(indexes: impl Iterator<Item = &'d IndexDefinition>) -> Vec<String> {
     let (unique, plain): (Vec<_>, Vec<_>) = indexes.partition(|index| index.is_unique);

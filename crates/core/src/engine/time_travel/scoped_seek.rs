@@ -7,15 +7,16 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::checkpoint::ViewCheckpoint;
-use crate::Position;
 use crate::collections::sorted_list::SortedList;
 use crate::engine::{Engine, FoldStrategy, Timeline, ViewSet};
 use crate::table::Slot;
+use crate::{Log, Position};
 
 /// A view and all that it reads, away from the playhead.
 #[derive(Debug)]
 pub(crate) struct ScopedSeek<'a> {
     pub(crate) views: &'a mut ViewSet,
+    pub(super) log: &'a Log,
     timeline: &'a Timeline,
     view: usize,
     /// True for each view that is away.
@@ -71,11 +72,11 @@ impl Engine {
         run: impl FnOnce(&mut ScopedSeek<'_>) -> T,
     ) -> T {
         self.require_past(earliest);
-        let Self { views, timeline, .. } = self;
+        let Self { views, log, timeline, .. } = self;
         let is_away = views.dependencies(view);
         let present = views.leave_playhead(&|view| is_away[view]);
         let at = timeline.event(timeline.position);
-        let result = run(&mut ScopedSeek { views, timeline, view, is_away, at });
+        let result = run(&mut ScopedSeek { views, log, timeline, view, is_away, at });
         views.return_to_playhead(present);
         result
     }

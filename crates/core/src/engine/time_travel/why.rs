@@ -1,4 +1,4 @@
-//! The reasons for a cell's value.
+//! The reasons for a cell's value, and the clauses that ran for an event.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -7,7 +7,7 @@ use crate::collections::sort;
 use crate::dataflow::{CellOrigin, OriginRow};
 use crate::engine::{Engine, FoldStrategy, ViewSet, ViewState};
 use crate::log::EventText;
-use crate::projection::{EventScope, TracedCell};
+use crate::projection::{ClauseOutcome, DeclaredProjection, EventScope, TracedCell};
 use crate::sql::known_columns;
 use crate::table::{Slot, Table};
 use crate::value::cell::Cell;
@@ -200,6 +200,35 @@ impl Engine {
         Ok(why)
     }
 
+    /// Returns the clauses of a table view that ran for the event at a position, in the order in which
+    /// they ran. There are none if the view does not read the event's type, if the array of its `each`
+    /// is empty, or if it is derived or written in a program. The playhead stays where it is.
+    ///
+    /// The result has no meaning for an event that the view has quarantined.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if there is no such view, or if spilled data cannot be read back.
+    pub fn clauses_at(
+        &mut self,
+        view: &str,
+        position: Position,
+    ) -> Result<Vec<ClauseOutcome>, ReadError> {
+        let number = self.views.number(view)?;
+        let is_declared = matches!(self.views.all[number].fold, FoldStrategy::Declared(_));
+        if !is_declared || position <= self.log.base() || self.log.head() < position {
+            return Ok(Vec::new());
+        }
+        self.fold_up_to(position);
+        let outcomes = self.scoped_seek(number, position.previous(), |before| {
+            before.seek(position.previous());
+            before.views.with_event(before.log, position, number, DeclaredProjection::outcomes)
+        });
+        self.log.check()?;
+        self.views.check(number)?;
+        Ok(outcomes.unwrap_or_default())
+    }
+
     /// Finds the events that wrote the source cells of a derived view.
     fn trace(
         &mut self,
@@ -355,18 +384,30 @@ impl ViewSet {
         place: CellLocation,
         before: Option<&[Cell]>,
     ) -> Option<String> {
+        let traced = TracedCell { slot: place.slot, before, column: place.column };
+        self.with_event(log, position, place.view, |declared, plan, event, table| {
+            declared.trace(plan, event, traced, table)
+        })?
+    }
+
+    /// Calls `fold` with a declared view, its plan for the event at a position, and that event. Returns
+    /// nothing if the view has no clauses for it.
+    fn with_event<T>(
+        &mut self,
+        log: &Log,
+        position: Position,
+        view: usize,
+        fold: impl FnOnce(&DeclaredProjection, usize, &mut EventScope<'_>, &Table) -> T,
+    ) -> Option<T> {
         self.read_batch(log, position.previous(), position);
         let Self { all, kinds, paths, dictionary, batch, .. } = self;
-        let ViewState { fold: FoldStrategy::Declared(declared), table, .. } = &all[place.view]
-        else {
+        let ViewState { fold: FoldStrategy::Declared(declared), table, .. } = &all[view] else {
             return None;
         };
         let (segment, _) = log.segment_of(position)?;
         let (events, values) = batch.open(&segment.block);
         let event = events.first()?;
-        let clauses = kinds.clauses(event.kind, place.view)?;
-        let traced = TracedCell { slot: place.slot, before, column: place.column };
-        let mut scope = EventScope { event, values, paths, log, dictionary };
-        declared.trace(clauses, &mut scope, traced, table)
+        let plan = kinds.clauses(event.kind, view)?;
+        Some(fold(declared, plan, &mut EventScope { event, values, paths, log, dictionary }, table))
     }
 }

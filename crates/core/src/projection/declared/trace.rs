@@ -1,7 +1,10 @@
-//! Finds the clause that wrote a cell.
+//! Finds the clause that wrote a cell, and the clauses that applied to an event.
 
 use alloc::string::String;
 use alloc::vec::Vec;
+
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
 
 use super::item::{self, ArrayItem};
 use super::plan::{ClauseScope, RowEffect};
@@ -88,6 +91,70 @@ impl DeclaredProjection {
                 }
                 Ok(RowEffect::None) | Err(_) => {}
             }
+        }
+    }
+}
+
+/// A clause of a table view that ran for an event.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ClauseOutcome {
+    /// The index of the clause in [`TableDefinition::on`](crate::TableDefinition::on).
+    pub index: usize,
+    /// False if its condition did not hold: with `each`, for any of the elements.
+    pub has_applied: bool,
+}
+
+/// Copies of the rows that an event has come to, by their keys.
+type CopiedRows = HashMap<Vec<Cell>, Vec<Cell>, FixedState>;
+
+impl DeclaredProjection {
+    /// Folds an event once more, into copies of the rows of `table`, which are those before it.
+    pub(crate) fn outcomes(
+        &self,
+        plan: usize,
+        event: &mut EventScope<'_>,
+        table: &Table,
+    ) -> Vec<ClauseOutcome> {
+        let plan = self.plans.get(plan).map_or(&self.any, |(_, plan)| plan);
+        let mut outcomes: Vec<_> =
+            plan.iter().map(|&index| ClauseOutcome { index, has_applied: false }).collect();
+        let mut rows = CopiedRows::default();
+        let Some(each) = &self.each else {
+            self.try_clauses(ClauseScope::new(event, None), table, &mut rows, &mut outcomes);
+            return outcomes;
+        };
+        let elements = item::elements(event.json(each.slot)).ok().flatten();
+        for (index, element) in elements.into_iter().flatten().enumerate() {
+            let item = ArrayItem { index, element, paths: &each.paths };
+            self.try_clauses(ClauseScope::new(event, Some(item)), table, &mut rows, &mut outcomes);
+        }
+        if rows.is_empty() { Vec::new() } else { outcomes }
+    }
+
+    fn try_clauses(
+        &self,
+        scope: ClauseScope<'_, '_>,
+        table: &Table,
+        rows: &mut CopiedRows,
+        outcomes: &mut [ClauseOutcome],
+    ) {
+        let mut scope = scope;
+        let mut key = Vec::new();
+        if self.find_key(&mut scope, &mut key).is_err() {
+            return;
+        }
+        let before = table.find(&key).and_then(|slot| table.row(slot));
+        let copy = || before.map_or_else(|| self.new_row(&key), <[Cell]>::to_vec);
+        scope.row = rows.entry(key.clone()).or_insert_with(copy);
+        scope.previous = before;
+        for outcome in outcomes {
+            match self.changes[outcome.index].apply(&mut scope, &mut Vec::new()) {
+                Ok(RowEffect::None) | Err(_) => continue,
+                Ok(RowEffect::Kept) => {}
+                Ok(RowEffect::Deleted) => self.begin_row(&key, scope.row),
+            }
+            outcome.has_applied = true;
         }
     }
 }
