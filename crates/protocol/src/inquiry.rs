@@ -6,11 +6,13 @@
 //!
 //! - [`grid`], [`rows`], [`chart`], [`diff`] and [`saved`] read the rows of a view.
 //! - [`row`] explains a cell and lists the history of a row.
+//! - [`changes`] tells what one event did to every view.
 //! - [`list`], [`moments`] and [`export`] read events, and [`find`] searches for positions.
 //!
 //! An engine serves all its requests on one thread. So searches and exports of events cover a
 //! bounded range of the log per call, and the caller continues from where the last one ended.
 
+pub mod changes;
 pub mod chart;
 pub mod diff;
 pub mod export;

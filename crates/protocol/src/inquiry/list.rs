@@ -7,6 +7,7 @@ use everview_core::json::Json;
 use everview_core::{Event, Log, Position};
 
 use super::query::Query;
+use super::rows::whole;
 use crate::condition::EventCondition;
 use crate::session::{EventDetail, EventPage, EventRow, Filter, Onsets, SearchState};
 
@@ -57,6 +58,8 @@ pub struct EventList {
     condition: Option<EventCondition>,
     /// The positions of the matches, in order. Unused without a filter.
     matches: Vec<u64>,
+    /// The positions of the chosen stream that are yet to be looked at, the latest first.
+    ahead: Vec<u64>,
     scanned: u64,
     is_stopped: bool,
 }
@@ -88,6 +91,7 @@ impl EventList {
             return self.restart();
         }
         self.scanned = self.scanned.min(to.get());
+        self.ahead.clear();
         self.matches.truncate(self.matches.partition_point(|&position| position <= to.get()));
     }
 
@@ -102,18 +106,45 @@ impl EventList {
             let head = log.head().get();
             let (first, last) = self.query.positions.unwrap_or((1, u64::MAX));
             let after = self.scanned.max(first.saturating_sub(1)).min(head);
-            let until = (after + STRIDE).min(head).min(last);
-            let events = (after + 1..=until).filter_map(|at| log.get(Position::new(at)));
-            let events: Vec<_> = events.filter(|event| self.lets_through(event)).collect();
-            match &self.condition {
-                Some(condition) => self.matches.extend(condition.matches(&events)),
-                None => self.matches.extend(events.iter().map(|event| event.position.get())),
+            let (mut positions, until) = self.next_stride(log, after);
+            positions.retain(|position| *position <= last);
+            if self.filter.types.is_empty() && self.filter.text.is_empty() {
+                self.matches.extend(positions);
+            } else {
+                self.match_events(log, &positions);
             }
             // Nothing can match after the range of positions.
             self.scanned = if until < last { until } else { head };
             if is_due() {
                 return;
             }
+        }
+    }
+
+    /// Returns the next positions to look at, and the position that the search has reached with them.
+    /// The log links the events of a stream, so those of other streams are never looked at.
+    fn next_stride(&mut self, log: &Log, after: u64) -> (Vec<u64>, u64) {
+        let head = log.head().get();
+        let Some(stream) = &self.filter.stream else {
+            let until = (after + STRIDE).min(head);
+            return ((after + 1..=until).collect(), until);
+        };
+        if self.ahead.is_empty() {
+            let positions = log.stream_positions(stream).map(Position::get);
+            self.ahead = positions.take_while(|position| after < *position).collect();
+        }
+        let rest = self.ahead.len().saturating_sub(whole(STRIDE));
+        let positions: Vec<u64> = self.ahead.drain(rest..).rev().collect();
+        let until = positions.last().copied().unwrap_or(head);
+        (positions, until)
+    }
+
+    fn match_events(&mut self, log: &Log, positions: &[u64]) {
+        let events = positions.iter().filter_map(|at| log.get(Position::new(*at)));
+        let events: Vec<_> = events.filter(|event| self.lets_through(event)).collect();
+        match &self.condition {
+            Some(condition) => self.matches.extend(condition.matches(&events)),
+            None => self.matches.extend(events.iter().map(|event| event.position.get())),
         }
     }
 
@@ -152,6 +183,7 @@ impl EventList {
     pub fn take(&mut self, found: Onsets, head: u64) {
         self.matches.extend(found.positions.into_iter().filter(|position| *position <= head));
         self.scanned = found.reached.min(head);
+        self.ahead.clear();
     }
 
     /// Returns the index of the last row at or before a position.
@@ -190,12 +222,11 @@ impl EventList {
     }
 
     fn lets_through(&self, event: &Event<'_>) -> bool {
-        let Filter { types, stream, .. } = &self.filter;
+        let types = &self.filter.types;
         let text = &self.query.text;
         let is_type = types.is_empty() || types.iter().any(|known| known == event.event_type);
-        let is_stream = stream.as_ref().is_none_or(|stream| stream == event.subject);
         let texts = [&*event.data, &event.id, event.event_type, event.subject];
-        is_type && is_stream && (text.is_empty() || texts.iter().any(|part| contains(part, text)))
+        is_type && (text.is_empty() || texts.iter().any(|part| contains(part, text)))
     }
 }
 

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+use super::changes::EventChanges;
 use crate::session::{
     ChartPage, ChartQuery, DiffPage, DiffQuery, EventDetail, EventRow, Exported, Filter,
     HistoryPage, HistoryQuery, Moment, NodeReport, Onsets, RowsQuery, TypeCount, TypeFields,
@@ -83,6 +84,8 @@ pub enum Question {
     },
     /// Returns the fields of the latest events.
     Fields,
+    /// Returns what the event at a position did to every view.
+    Changes(u64),
 }
 
 /// A node's answer to the [`Question`] of the same name.
@@ -125,6 +128,8 @@ pub enum Finding {
     Export(Exported),
     /// The fields of each type.
     Fields(Vec<TypeFields>),
+    /// The changes; none if there is no such event.
+    Changes(Option<EventChanges>),
 }
 
 /// The end of a node's log.

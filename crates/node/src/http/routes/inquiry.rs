@@ -106,6 +106,7 @@ impl InquiryTarget {
             }
             Question::Rows(query) => Finding::Rows(self.file(query).await?),
             Question::Diff(query) => Finding::Diff(self.diff(query).await?),
+            Question::Changes(position) => Finding::Changes(self.changes(position).await?),
             Question::Why(query) => Finding::Why(self.why(query).await?),
             Question::History(query) => Finding::History(self.history(query).await?),
             Question::SetAside { after } => {

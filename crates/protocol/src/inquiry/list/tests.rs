@@ -154,3 +154,30 @@ fn a_row_has_the_first_fields_in_words() {
     let long = format!(r#"{{"text": "{}", "next": 1}}"#, "é".repeat(1_000));
     assert_eq!(brief(&long), format!("text {}", "é".repeat(MAX_BRIEF_CHARS)));
 }
+
+#[test]
+fn a_stream_is_listed_without_a_look_at_other_events() {
+    let mut log = log(20_000);
+    let append = |log: &mut Log, id: &str| {
+        let event = NewEvent {
+            id: id.into(),
+            subject: "rare".into(),
+            ..log.get(log.head()).unwrap().to_new()
+        };
+        log.append(Epoch::new(1), &event).unwrap();
+    };
+    append(&mut log, "first");
+    let mut list = EventList::default();
+    list.narrow(Filter { stream: Some("rare".into()), ..Filter::default() });
+
+    list.work(&log, &mut || true);
+    assert_eq!((positions(&list, &log), list.is_busy(&log)), (vec![20_001], false));
+
+    append(&mut log, "second");
+    list.work(&log, &mut || true);
+    assert_eq!(positions(&list, &log), [20_001, 20_002]);
+
+    list.narrow(Filter { stream: Some("stream-1".into()), ..Filter::default() });
+    list.work(&log, &mut || false);
+    assert_eq!(positions(&list, &log), (1..20_000).step_by(2).collect::<Vec<_>>());
+}

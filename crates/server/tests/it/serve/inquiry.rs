@@ -2,6 +2,7 @@
 
 use everview_core::{Engine, Position, Timestamp};
 use everview_protocol::definitions;
+use everview_protocol::inquiry::changes::changes;
 use everview_protocol::inquiry::export::export;
 use everview_protocol::inquiry::grid::Grid;
 use everview_protocol::inquiry::list::{detail, later, row, search};
@@ -168,6 +169,9 @@ fn a_node_without_its_events_in_memory_answers_as_a_tab_with_the_log() {
 
     pair.engine.seek(Position::new(22_222));
     assert_eq!(pair.ask(&Question::Playhead), Finding::Playhead(playhead(&pair.engine)));
+    let own = changes(&mut pair.engine, 22_222);
+    assert!(own.iter().flat_map(|it| &it.views).all(|view| view.rows.is_some()) && own.is_some());
+    assert_eq!(pair.ask(&Question::Changes(22_222)), Finding::Changes(own));
     pair.check_rows();
     pair.check_causes();
 }

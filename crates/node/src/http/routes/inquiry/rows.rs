@@ -1,6 +1,7 @@
 //! Rows for the dashboard.
 
 use everview_core::Position;
+use everview_protocol::inquiry::changes::{EventChanges, changes};
 use everview_protocol::inquiry::diff::diff_page;
 use everview_protocol::inquiry::grid::{self, Grid, found_page};
 use everview_protocol::inquiry::question::{MOST_ASKED, SHORT_VIEW};
@@ -79,5 +80,18 @@ impl InquiryTarget {
             Ok(diff.and_then(|diff| diff_page(engine, &diff, &DiffQuery { count, ..query })))
         });
         page.await?
+    }
+
+    pub(super) async fn changes(&self, position: u64) -> Result<Option<EventChanges>, Problem> {
+        let at = PointInTime::Position(Position::new(position));
+        let found = self.node.views.run_at(at, move |engine, _| {
+            if 0 < position && position <= engine.log().base().get() {
+                return Err(unanswerable(format!(
+                    "the node's rows begin with a snapshot that includes event {position}"
+                )));
+            }
+            Ok(changes(engine, position))
+        });
+        found.await?
     }
 }
