@@ -100,7 +100,7 @@ test("markup in an event is shown as text", { tag: "@quick" }, async ({ page }) 
   await open(page, "markup.ndjson");
   await go(page, "Events");
   await expect(page.getByRole("gridcell", { name: "<img src=x" })).toBeVisible();
-  await page.locator(".grid-row").click();
+  await page.getByRole("button", { name: "Whole event" }).click();
   const drawer = page.getByRole("complementary", { name: "Event" });
   await expect(drawer).toContainText('<b onmouseover="window.hit=1">bold</b>');
   await drawer.getByText("<u>name</u>").click();

@@ -108,14 +108,15 @@ test("a log beyond the memory budget stays on the node, which answers", async ({
   await expect(rows(page)).toHaveText([/o-3/]);
   await server.post(...orders(30));
   await expect(rows(page)).toHaveText([/o-3/, /o-30/]);
+  await expect(page.locator("#changes [data-view=orders]")).toContainText(/new o-30.*on\.OrderPlaced\.set/);
 
   await server.kill();
   await expect(page.locator("#connection-said")).toContainText("does not answer");
-  await expect(flag(page)).not.toHaveText(/Live/);
+  await expect(where(page)).not.toHaveText(/Live/);
   await server.start();
   await server.post(...orders(31));
   await expect(rows(page)).toHaveCount(3);
-  await expect(flag(page)).toHaveText(/^Live/);
+  await expect(where(page)).toHaveText(/Live/);
   expect(asked).toEqual([]);
 });
 

@@ -22,12 +22,12 @@ test("a future without an event is compared with the log", { tag: "@quick" }, as
   await goToView(page, "orders");
   const before = await page.locator("#view-digest").textContent();
   await whatIf(page, 1);
-  await page.getByRole("button", { name: "This event had not happened" }).click();
+  await page.locator("#drawer").getByRole("button", { name: "Replay without it" }).click();
   await expect(mode(page)).toContainText("What if w1");
   await expect(timeBar(page)).toHaveAttribute("aria-valuemax", "9");
   const bar = page.getByRole("group", { name: "Another future" });
   await expect(bar).toContainText("without #1 OrderPlaced, branched from the log at #0");
-  await bar.getByRole("button", { name: "Compare" }).click();
+  await expect(page.locator("#time-said")).toContainText("Without #1, these views end with other rows: orders, revenue_by_region");
   await expect(summary(page)).toContainText(/from the log at #10 to w1 at #9: .*[1-9]/);
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
 
@@ -97,7 +97,7 @@ test("an invalid future is refused, and nothing has changed", async ({ page }) =
 
 test("futures are still there after a reload", async ({ page }) => {
   await whatIf(page, 4);
-  await page.getByRole("button", { name: "This event had not happened" }).click();
+  await page.locator("#drawer").getByRole("button", { name: "Replay without it" }).click();
   await expect(page).toHaveURL(/fork=1/);
   await go(page, "Overview");
   await expect(page.getByText("Saved in this browser")).toBeVisible();
@@ -113,7 +113,7 @@ for (const viewport of [{ width: 1280, height: 800 }, { width: 390, height: 844 
     await page.setViewportSize(viewport);
     await whatIf(page, 3);
     expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
-    await page.getByRole("button", { name: "This event had not happened" }).click();
+    await page.locator("#drawer").getByRole("button", { name: "Replay without it" }).click();
     await expect(mode(page)).toContainText("What if w1");
     await press(page, "Home");
     expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);

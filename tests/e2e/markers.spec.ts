@@ -88,7 +88,7 @@ test("a link contains bookmarks and breakpoints", async ({ page }) => {
 });
 
 test("play follows the recorded time, and idle time is short", async ({ page }) => {
-  await expect(page.getByLabel("Speed").locator("option")).toHaveCount(6);
+  await expect(page.getByLabel("Speed").locator("option")).toHaveCount(7);
   await page.getByLabel("Speed").selectOption("real time");
   await press(page, "Home");
   await press(page, " ");

@@ -20,22 +20,24 @@ test("a cell lists the events that made it, with links to their positions", { ta
   await expect(drawer(page).getByRole("heading", { level: 2 })).toHaveText("orders / order-1");
   await expect(page.locator("#why-value")).toHaveText("shipped");
   const causes = page.locator("#why-causes li");
-  await expect(causes).toHaveCount(3);
-  await expect(causes.nth(0)).toHaveText("09:30:00order-1paid ▸ shipped");
-  await expect(causes.nth(0)).toHaveAttribute("title", /^#6 · 5 Jan 2026, 09:30:00\.000 UTC · OrderShipped · paid ▸ shipped · on\.OrderShipped\.set\.status/);
-  await expect(causes.nth(2)).toContainText("– ▸ placed");
+  await expect(causes).toHaveText([
+    /^OrderShipped order-1 5 Jan 2026, 09:30:00 status paid → shipped/,
+    /^OrderPaid .* status placed → paid/,
+    /^ItemAdded .* items 0 → 2 total_cents €0.00 → €9.00/,
+    /^OrderPlaced order-1, new row .* status placed/,
+  ]);
+  await expect(causes.first().getByRole("button")).toHaveAttribute("title", /^#6 · 5 Jan 2026, 09:30:00\.000 UTC · OrderShipped · paid → shipped · on\.OrderShipped\.set\.status/);
   await expect(page).toHaveURL(/sel=row:order-1&cell=status&tab=why/);
 
-  await causes.nth(1).getByTitle("Go to this moment").click();
-  await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "5");
-  await expect(page.locator("#why-value")).toHaveText("paid");
+  await causes.nth(1).getByRole("button").click();
+  await expect(page.locator("#changes h2")).toHaveText("OrderPaid changed 3 rows");
+  await expect(timeBar(page)).toHaveAttribute("aria-valuetext", "Event 3 of 4 in the list");
+  await expect(page).toHaveURL(/#\/streams.*at=5/);
 
-  await causes.nth(0).getByTitle("Show the event: OrderPaid").click();
-  await expect(page.getByRole("complementary", { name: "Event" })).toContainText("amount_cents");
-  await page.keyboard.press("Escape");
-  await expect(page.locator("#why-value")).toHaveText("paid");
-  await page.keyboard.press("Escape");
-  await expect(drawer(page)).toHaveCount(0);
+  await page.goBack();
+  await expect(page.locator("#why-value")).toHaveText("shipped");
+  await drawer(page).getByRole("button", { name: "Replay without the last one" }).click();
+  await expect(page.locator(".grid-row")).toHaveText([/order-1.*shipped ▸ paid/]);
 });
 
 test("ids, times and computed cells are shown as what they are", async ({ page }) => {
@@ -71,6 +73,7 @@ sql = "SELECT note, AVG(unixepoch(paid) - unixepoch(placed)) / 60 AS minutes FRO
   await expect(page.locator("#why-value")).toHaveText("20.5");
   await expect(drawer(page).locator(".says")).toHaveText("Computed from 2 rows. It goes back to 4 events.");
   await expect(page.locator("#why-causes li")).toHaveCount(4);
+  await expect(page.locator("#why-causes li").first()).toContainText(/^OrderPaid .* minutes 2.* → 20.5/);
 });
 
 test("a cell is explained with the keyboard alone", async ({ page }) => {
@@ -135,31 +138,24 @@ test("a long list says that only some of its rows are traced, and leaves room fo
   await expect(page.locator(".definitions-result")).toContainText("applied to every event");
   await goToView(page, "lists");
   await cell(page, "T1", 1).click();
-  await expect(drawer(page)).toContainText("Computed from 300 rows. The events below are those of the 20 that are listed.");
+  await expect(drawer(page)).toContainText("Computed from 300 rows. Only the 20 that are listed were traced to their events.");
   await expect(page.locator("#why-contributions li").first()).toBeInViewport();
 });
 
-test("a row has a history, also in a derived view", async ({ page }) => {
-  await goToView(page, "orders");
-  await cell(page, "order-2", 0).click();
-  await drawer(page).getByRole("button", { name: "History" }).click();
-  await expect(page.locator("#history-words")).toHaveText("4 changes back to the start, as of #10");
-  const versions = page.locator("#history-versions > li");
+test("a row has a history, also in a derived view and after it is gone", async ({ page }) => {
+  // The history once had a tab of its own.
+  await page.evaluate(() => location.assign("#/views/orders?sel=row:order-2&tab=history"));
+  const versions = page.locator("#why-causes > li");
   await expect(versions).toHaveText([
-    /#10OrderCancelled~ changed.*statuspaid ▸ cancelled/,
-    /#7OrderPaid~ changed.*statusplaced ▸ paid/,
-    /#4ItemAdded~ changed.*items0 ▸ 1total_cents0 ▸ 1200/,
-    /#3OrderPlaced\+ added.*subjectorder-2customerbo/,
+    /^OrderCancelled.*status paid → cancelled/,
+    /^OrderPaid.*status placed → paid/,
+    /^ItemAdded.*items 0 → 1 total_cents €0.00 → €12.00/,
+    /^OrderPlaced.*new row.*customer bo/,
   ]);
-  await versions.nth(2).getByRole("button", { name: "#4" }).click();
-  await expect(page.locator("#history-words")).toHaveText("2 changes back to the start, as of #4");
 
-  await press(page, "End");
-  await goToView(page, "revenue_by_region");
-  await cell(page, "north", 0).click();
-  await drawer(page).getByRole("button", { name: "History" }).click();
-  await expect(versions).toHaveText([/#5OrderPaid\+ added.*revenue_cents900/]);
-  await expect(page).toHaveURL(/tab=history/);
+  await page.evaluate(() => location.assign("#/views/revenue_by_region?sel=row:south&tab=why"));
+  await expect(drawer(page)).toContainText("has no such row");
+  await expect(versions).toHaveText([/^OrderCancelled removed/, /^OrderPaid new row.*revenue_cents €12.00/]);
 });
 
 test("a link leads to a cell, and a missing row is reported", async ({ page }) => {
@@ -177,13 +173,9 @@ for (const colorScheme of ["light", "dark"] as const) {
       await goToView(page, "revenue_by_region");
       await cell(page, "north", 0).click();
       await expect(page.locator("#why-causes li").first()).toBeVisible();
-      for (const tab of ["Why", "History"]) {
-        await drawer(page).getByRole("button", { name: tab }).click();
-        await expect(drawer(page).locator("li").first()).toBeVisible();
-        const { violations } = await new AxeBuilder({ page }).analyze();
-        expect(violations.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html).join(" ")}`)).toEqual([]);
-        expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(viewport.width);
-      }
+      const { violations } = await new AxeBuilder({ page }).analyze();
+      expect(violations.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html).join(" ")}`)).toEqual([]);
+      expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(viewport.width);
     });
   }
 }

@@ -18,10 +18,10 @@ test("the list is narrowed by type, by text and by stream", { tag: "@quick" }, a
   await expect.poll(positions).toEqual(["#2", "#9"]);
   await page.getByLabel("Text in the event").fill("");
   await page.locator(".grid-row", { hasText: "#3" }).click();
-  await page.getByRole("complementary", { name: "Event" }).getByRole("link", { name: "order-2" }).click();
-  await expect(page.locator(".search")).toHaveText("4 of 10 match");
+  await page.locator("#changes .replay-facts").getByRole("link", { name: "order-2" }).click();
+  await expect(page.locator(".page-summary")).toHaveText("4 events in 1 h 4 m");
   await expect.poll(positions).toEqual(["#3", "#4", "#7", "#10"]);
-  await page.getByRole("button", { name: /every stream/ }).click();
+  await page.getByRole("button", { name: "All streams" }).click();
   await expect(page.locator(".grid-row")).toHaveCount(10);
 });
 
@@ -43,6 +43,8 @@ test("an event is shown as a tree and as raw text, with buttons for its neighbou
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
+  await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "2");
+  await page.getByRole("button", { name: "Whole event" }).click();
   const drawer = page.getByRole("complementary", { name: "Event" });
   await expect(drawer.locator(".json-tree")).toHaveText(/sku: tea\s*quantity: 2\s*price_cents: 450/);
   await drawer.getByRole("button", { name: "Event after" }).click();

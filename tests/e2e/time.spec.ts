@@ -39,15 +39,17 @@ test.describe("away from Greenwich", () => {
     const [utc, local] = ["5 Jan 2026, 10:00:00.000 UTC", "5 Jan 2026, 15:45:00.000 +05:45"];
     await go(page, "Events");
     await page.getByRole("gridcell", { name: "#8", exact: true }).click();
+    await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "8");
+    await page.getByRole("button", { name: "Whole event" }).click();
     const drawer = page.getByRole("complementary", { name: "Event" });
-    await drawer.getByRole("button", { name: "Go to this moment" }).click();
     const row = page.locator(".grid-row", { hasText: "#8" });
     await expect(where(page)).toHaveAttribute("title", new RegExp(`^${utc}`));
-    await expect(row).toContainText(utc);
+    await expect(row).toContainText("10:00:00");
     await expect(drawer).toContainText(utc);
 
     await press(page, "z");
-    for (const place of [row, drawer]) await expect(place).toContainText(local);
+    await expect(row).toContainText("15:45:00");
+    await expect(drawer).toContainText(local);
     await expect(page.locator(".moment-flag")).toContainText("Mon 5 Jan 2026, 15:45:00");
     await drawer.getByRole("button", { name: "Raw" }).click();
     await expect(drawer).toContainText("2026-01-05T10:00:00Z");
@@ -63,6 +65,7 @@ test.describe("away from Greenwich", () => {
 });
 
 test("keys step, jump and play", async ({ page }) => {
+  await page.getByLabel("Speed").selectOption("count:20");
   const now = timeBar(page);
   await press(page, "Home");
   await expect(now).toHaveAttribute("aria-valuenow", "0");
@@ -113,12 +116,11 @@ test("steps go to the next event that the filter lets through", async ({ page })
   await page.locator(".types summary").click();
   await page.getByLabel("OrderPaid").check();
   await press(page, "Home");
-  await press(page, "ArrowRight");
-  await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "5");
-  await press(page, "ArrowRight");
-  await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "7");
-  await press(page, "ArrowLeft");
-  await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "5");
+  for (const [key, at] of [["ArrowRight", 5], ["ArrowRight", 7], ["ArrowLeft", 5]] as const) {
+    await press(page, key);
+    await expect(page.locator(".grid-row[aria-current]")).toContainText(`#${at}`);
+  }
+  await expect(timeBar(page)).toHaveAttribute("aria-valuetext", "Event 1 of 2 in the list");
 });
 
 test("the event at the playhead is marked in the list", async ({ page }) => {

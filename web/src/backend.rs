@@ -1,7 +1,8 @@
 //! The page's end of the connection to the worker.
 //!
 //! Messages cross as bytes: both ends are of one build, and reading objects takes far more code. Questions
-//! about tiles cross as the objects that a node takes too. A boolean says whether the page runs.
+//! about tiles cross as the objects that a node takes too. A boolean says whether the page runs, and
+//! a bare `ArrayBuffer` is a message of the replay screen.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -11,15 +12,44 @@ use everview_driver::{PageChange, PageWatch};
 use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, Reply, Request, Update, WorkerMessage};
 use gloo::events::EventListener;
-use js_sys::{Array, Uint8Array};
+use js_sys::{Array, ArrayBuffer, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, File, MessageEvent, Worker, WorkerOptions, WorkerType};
 
 use crate::dom::{keep_page, worker_script};
+use crate::replay::{ReplayReply, ReplayRequest};
 
-type PendingRequests = BTreeMap<u32, Box<dyn FnOnce(Reply)>>;
+type PendingRequests<R> = BTreeMap<u32, Box<dyn FnOnce(R)>>;
 
 pub(crate) type ResponseHandler = Box<dyn FnOnce(TileAnswer)>;
+
+/// A request that the worker answers with one reply.
+pub(crate) trait WorkerRequest: 'static {
+    type Reply: 'static;
+
+    fn send(self, backend: &Backend, on_reply: Box<dyn FnOnce(Self::Reply)>);
+}
+
+impl WorkerRequest for Request {
+    type Reply = Reply;
+
+    fn send(self, backend: &Backend, on_reply: Box<dyn FnOnce(Reply)>) {
+        backend.ask(self, None, on_reply);
+    }
+}
+
+impl WorkerRequest for ReplayRequest {
+    type Reply = ReplayReply;
+
+    fn send(self, backend: &Backend, on_reply: Box<dyn FnOnce(ReplayReply)>) {
+        let id = backend.asked.get() + 1;
+        backend.asked.set(id);
+        backend.waiting_replay.borrow_mut().insert(id, on_reply);
+        if let Ok(bytes) = postcard::to_allocvec(&(id, self)) {
+            backend.post(Uint8Array::from(&*bytes).buffer().into());
+        }
+    }
+}
 
 /// A worker, and the requests that it has not answered yet.
 pub(crate) struct Backend {
@@ -27,7 +57,8 @@ pub(crate) struct Backend {
     asked: Cell<u32>,
     /// True if files are not sorted by time.
     pub(crate) keeps_order: Cell<bool>,
-    waiting: RefCell<PendingRequests>,
+    waiting: RefCell<PendingRequests<Reply>>,
+    waiting_replay: RefCell<PendingRequests<ReplayReply>>,
     /// The worker answers questions about tiles in their order.
     waiting_tiles: RefCell<VecDeque<ResponseHandler>>,
     /// The messages that wait until the worker listens; `None` once it does.
@@ -51,6 +82,7 @@ impl Backend {
             asked: Cell::new(0),
             keeps_order: Cell::new(false),
             waiting: RefCell::default(),
+            waiting_replay: RefCell::default(),
             waiting_tiles: RefCell::default(),
             unsent: RefCell::new(Some(Vec::new())),
             listeners: RefCell::default(),
@@ -75,6 +107,13 @@ impl Backend {
             self.post(
                 Array::of3(&message, &file.cloned().into(), &self.keeps_order.get().into()).into(),
             );
+        }
+    }
+
+    fn receive_replay(&self, (id, reply): (u32, ReplayReply)) {
+        let on_reply = self.waiting_replay.borrow_mut().remove(&id);
+        if let Some(on_reply) = on_reply {
+            on_reply(reply);
         }
     }
 
@@ -131,6 +170,10 @@ fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
         if let Some(bytes) = data.dyn_ref::<Uint8Array>() {
             return postcard::from_bytes(&bytes.to_vec())
                 .map_or((), |it| backend.receive(it, &*reaction));
+        }
+        if data.is_instance_of::<ArrayBuffer>() {
+            return postcard::from_bytes(&Uint8Array::new(&data).to_vec())
+                .map_or((), |it| backend.receive_replay(it));
         }
         let Some(on_reply) = backend.waiting_tiles.borrow_mut().pop_front() else { return };
         let found = serde_wasm_bindgen::from_value(data);

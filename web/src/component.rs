@@ -19,6 +19,7 @@ pub(crate) mod history;
 pub(crate) mod icon;
 pub(crate) mod json_tree;
 pub(crate) mod lane;
+pub(crate) mod list_line;
 pub(crate) mod mapping;
 pub(crate) mod minimap;
 pub(crate) mod notice;

@@ -37,6 +37,7 @@ mod page;
 mod preference;
 #[cfg(target_family = "wasm")]
 mod reactive;
+mod replay;
 #[cfg(target_family = "wasm")]
 mod store;
 #[cfg(target_family = "wasm")]

@@ -15,6 +15,7 @@
 pub(crate) mod axis;
 pub(crate) mod board;
 pub(crate) mod breakpoint;
+pub(crate) mod changes;
 pub(crate) mod chart;
 pub(crate) mod column;
 pub(crate) mod date;

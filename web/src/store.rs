@@ -28,6 +28,7 @@ mod origin;
 mod past;
 mod publishing;
 mod range;
+mod replay;
 mod share;
 mod status;
 mod storage;
@@ -42,9 +43,8 @@ use everview_protocol::session::{
 };
 use leptos::prelude::*;
 
-use crate::backend::Backend;
+use crate::backend::{Backend, WorkerRequest};
 use crate::model::line::LogRange;
-use crate::model::playback::FIRST_PACE;
 use crate::model::route::{Route, SourceLink};
 use crate::model::seek::SeekQueue;
 use crate::model::tour::EntryPoint;
@@ -107,8 +107,10 @@ pub(crate) struct TimeTravelState {
     pub(crate) shown: RwSignal<Option<LogRange>>,
     /// The times of some events.
     pub(crate) moments: RwSignal<Vec<Moment>>,
-    /// The pace of playing.
-    pub(crate) pace: RwSignal<Pace>,
+    /// The pace of playing; `None` fits it to the number of events.
+    pub(crate) pace: RwSignal<Option<Pace>>,
+    /// The index of the last event of the list at or before the playhead, while the list is shown.
+    pub(crate) row: RwSignal<Option<u64>>,
     /// The current search for a position.
     pub(crate) finding: RwSignal<Option<ActiveSearch>>,
     /// The message about the last search, stop or mark.
@@ -163,7 +165,8 @@ impl TimeTravelState {
         Self {
             shown: RwSignal::new(None),
             moments: RwSignal::new(Vec::new()),
-            pace: RwSignal::new(FIRST_PACE),
+            pace: RwSignal::new(None),
+            row: RwSignal::new(None),
             finding: RwSignal::new(None),
             outcome: RwSignal::new(None),
             watched: RwSignal::new(Vec::new()),
@@ -241,6 +244,7 @@ impl Store {
         store.keep_login();
         store.keep_health();
         store.keep_boards();
+        store.keep_list();
         store.keep_playing();
         store.keep_watching();
         store.keep_past();
@@ -256,9 +260,13 @@ impl Store {
     }
 
     /// Sends a request, and calls `on_reply` with its reply.
-    pub(crate) fn ask(self, request: Request, on_reply: impl FnOnce(Reply) + 'static) {
+    pub(crate) fn ask<R: WorkerRequest>(
+        self,
+        request: R,
+        on_reply: impl FnOnce(R::Reply) + 'static,
+    ) {
         if let Some(backend) = self.backend.get_value() {
-            backend.ask(request, None, on_reply);
+            request.send(&backend, Box::new(on_reply));
         }
     }
 
@@ -269,10 +277,11 @@ impl Store {
 
     /// Sends the request that `want` returns, unless the previous one is under way. In that case,
     /// calls `want` again after its reply.
-    pub(crate) fn ask_serially<W, A>(self, turn: StoredValue<SerialRequests>, want: W)
+    pub(crate) fn ask_serially<R, W, A>(self, turn: StoredValue<SerialRequests>, want: W)
     where
-        W: Fn() -> (Request, A) + 'static,
-        A: FnOnce(Reply) + 'static,
+        R: WorkerRequest,
+        W: Fn() -> (R, A) + 'static,
+        A: FnOnce(R::Reply) + 'static,
     {
         if turn.get_value() != SerialRequests::Free {
             return turn.set_value(SerialRequests::AskAgain);

@@ -281,7 +281,7 @@ test("the dashboard has rows, past and Why of such views from the node, and fork
 
   await page.evaluate(() => location.assign("#/streams?event=1"));
   await page.getByText("What if…", { exact: true }).click();
-  await page.getByRole("button", { name: "This event had not happened" }).click();
+  await page.locator("#drawer").getByRole("button", { name: "Replay without it" }).click();
   await expect(page.getByText("need the node’s Rust code: seats, guests.")).toBeVisible();
   await expect(timeBar(page)).toHaveAttribute("aria-valuemax", "2");
   await page.getByTitle("Other futures").click();

@@ -20,7 +20,7 @@ pub(super) fn keep(store: Store) {
     });
     // The drawer of an event lies over that of a row.
     let drawers = Memo::new(move |_| {
-        store.route.with(|it| u8::from(it.event.is_some()) + u8::from(it.pane.is_some()))
+        store.route.with(|it| u8::from(it.event.is_some()) + u8::from(it.is_explained))
     });
     let before = StoredValue::new(0);
     react(move || {

@@ -47,11 +47,9 @@ fn act(store: Store, zone: Zone, is_help_open: RwSignal<bool>, action: ShortcutA
         }
         ShortcutAction::ToEnd => store.to_end(),
         ShortcutAction::Follow => store.follow(),
-        ShortcutAction::Faster => {
-            store.travel().pace.update(|pace| *pace = other_pace(*pace, true));
-        }
-        ShortcutAction::Slower => {
-            store.travel().pace.update(|pace| *pace = other_pace(*pace, false));
+        ShortcutAction::Faster | ShortcutAction::Slower => {
+            let pace = store.pace_from(store.playhead.get_untracked());
+            store.travel().pace.set(Some(other_pace(pace, action == ShortcutAction::Faster)));
         }
         ShortcutAction::NextMarker => store.to_marker(true),
         ShortcutAction::PreviousMarker => store.to_marker(false),

@@ -1,16 +1,20 @@
-//! The drawer of a row: why a cell has its value, and the history of the row.
+//! The drawer of a row: why a cell has its value, with the history of the row.
 
 use everview_protocol::board::Unit;
-use everview_protocol::session::{HistoryPage, HistoryQuery, Reply, Request, WhyPage, WhyQuery};
+use everview_protocol::session::{
+    HistoryPage, HistoryQuery, Reply, Request, Version, WhyPage, WhyQuery,
+};
 use leptos::prelude::*;
 
-use crate::component::history::RowHistory;
+use crate::component::history::event_list;
 use crate::component::icon::Icon;
-use crate::component::why::Why;
-use crate::model::route::{DrawerPane, Page};
+use crate::component::why::{Why, unit_of_other};
+use crate::model::format::position;
+use crate::model::route::Page;
+use crate::model::why::row_events;
 use crate::page::view::OpenView;
 use crate::reactive::{When, part, react};
-use crate::store::Store;
+use crate::store::{SerialRequests, Store};
 use crate::zone::Zone;
 
 /// The number of changes to a row that are loaded at once.
@@ -24,27 +28,16 @@ type RowName = (String, String);
 pub(super) fn RowDrawer() -> impl IntoView {
     let store = expect_context::<Store>();
     let zone = Zone::of_page();
-    let pane = Memo::new(move |_| store.route.with(|route| route.pane));
     let row = Memo::new(move |_| {
         store.route.with(|route| match (&route.page, &route.selected) {
             (Page::View(view), Some(selected)) => Some((view.clone(), selected.key.clone())),
             _ => None,
         })
     });
-    let is_open = Memo::new(move |_| pane.get().is_some() && row.with(Option::is_some));
+    let is_open = Memo::new(move |_| {
+        store.route.with(|route| route.is_explained) && row.with(Option::is_some)
+    });
     let name = move || row.get().unwrap_or_default();
-    let tab = move |word: &'static str, this: DrawerPane| {
-        view! {
-            <button
-                type="button"
-                class="tab"
-                aria-pressed=Signal::derive(move || (pane.get() == Some(this)).to_string())
-                on:click=move |_| store.route.update(|route| route.pane = Some(this))
-            >
-                {word}
-            </button>
-        }
-    };
     view! {
         <When is_true=is_open>
             <aside class="drawer" id="drawer" tabindex="-1" aria-label="Row">
@@ -56,15 +49,7 @@ pub(super) fn RowDrawer() -> impl IntoView {
                         {Icon::Close.draw()}
                     </button>
                 </header>
-                <div class="tabs" role="group" aria-label="About the row">
-                    {tab("Why", DrawerPane::Why)} {tab("History", DrawerPane::History)}
-                </div>
-                <When is_true=move || pane.get() == Some(DrawerPane::Why)>
-                    <WhyPane row />
-                </When>
-                <When is_true=move || pane.get() == Some(DrawerPane::History)>
-                    <HistoryPane row />
-                </When>
+                <WhyPane row />
             </aside>
         </When>
     }
@@ -116,122 +101,128 @@ fn WhyPane(row: Memo<Option<RowName>>) -> impl IntoView {
     let open_view = expect_context::<RwSignal<OpenView>>();
     let open_view = Memo::new(move |_| open_view.get());
     let by_size = RwSignal::new(false);
+    let loaded = RowHistory::load(store, row);
+    let history = Memo::new(move |_| loaded.versions());
     part(move || {
         known.get().map(|known| match known {
             Ok(why) => {
                 let OpenView { definition, labels } = open_view.get();
                 let is_label = labels.contains(&why.column);
-                view! { <Why unit=Unit::of_column(&why.column) why by_size is_label sql=definition /> }.into_any()
+                let below = move || loaded.end();
+                view! { <Why unit=Unit::of_column(&why.column) why by_size is_label sql=definition history below /> }.into_any()
             }
-            Err(reason) => nothing(&reason).into_any(),
+            // A row that is gone still has its history.
+            Err(reason) => {
+                let events = move || event_list(&row_events(&[], &history.read(), ""), "", &|_, column| unit_of_other(column));
+                view! {
+                    <p class="says" role="status">{format!("There is no value: {reason}.")}</p>
+                    <div class="drawer-body" tabindex="0" role="region" aria-label="History of the row">
+                        {part(events)} {loaded.end()}
+                    </div>
+                }
+                .into_any()
+            }
         })
     })
 }
 
-fn nothing(reason: &str) -> impl IntoView + use<> {
-    view! { <p class="empty" role="status">{format!("Nothing to show: {reason}.")}</p> }
-}
-
-/// The history of the row.
-#[component]
-fn HistoryPane(row: Memo<Option<RowName>>) -> impl IntoView {
-    let store = expect_context::<Store>();
-    let known = RwSignal::new(None::<HistoryPage>);
-    let is_asked = RwSignal::new(false);
-    let moment = moment(store);
-    let run = StoredValue::new(0_u32);
-    react(move || {
-        let now = moment.get();
-        let Some(row) = row.get() else { return };
-        // While events arrive, a query that is under way is finished first, or none would ever be.
-        let is_new = known.with_untracked(Option::is_none);
-        if is_asked.get_untracked() && store.is_following() && !is_new {
-            return;
-        }
-        let number = run.get_value() + 1;
-        run.set_value(number);
-        is_asked.set(true);
-        find_changes(ChangeSearch {
-            store,
-            known,
-            is_asked,
-            run,
-            number,
-            row,
-            wanted: CHANGES,
-            gathered: None,
-        });
-        let _ = now;
-    });
-    let further = move |()| {
-        let (Some(row), Some(page)) = (row.get_untracked(), known.get_untracked()) else { return };
-        let number = run.get_value() + 1;
-        run.set_value(number);
-        is_asked.set(true);
-        find_changes(ChangeSearch {
-            store,
-            known,
-            is_asked,
-            run,
-            number,
-            row,
-            wanted: CHANGES,
-            gathered: Some(page),
-        });
-    };
-    let stop = move |()| {
-        run.set_value(run.get_value() + 1);
-        is_asked.set(false);
-    };
-    let seek = Callback::new(move |position| {
-        store.is_playing.set(false);
-        store.jump(position);
-    });
-    view! { <RowHistory known is_asked on_further=further on_stop=stop on_seek=seek /> }
-}
-
-/// A search for the changes of a row, made in stretches.
-struct ChangeSearch {
+/// The changes of a row up to the playhead, as far back as they were looked for.
+#[derive(Clone, Copy)]
+struct RowHistory {
     store: Store,
-    known: RwSignal<Option<HistoryPage>>,
-    is_asked: RwSignal<bool>,
-    /// The number of the latest search. An older one stops.
-    run: StoredValue<u32>,
-    number: u32,
-    row: RowName,
-    /// The number of changes to find.
-    wanted: u32,
-    gathered: Option<HistoryPage>,
+    row: Memo<Option<RowName>>,
+    /// The changes, with the row that they belong to.
+    known: RwSignal<Option<(RowName, HistoryPage)>>,
+    is_looking_back: RwSignal<bool>,
 }
 
-fn find_changes(search: ChangeSearch) {
-    let (view, key) = search.row.clone();
-    let before = search.gathered.as_ref().and_then(|page| page.next);
-    let query = HistoryQuery { view, key, before, count: search.wanted };
-    search.store.ask(Request::History(query), move |reply| {
-        let ChangeSearch { known, is_asked, run, number, wanted, gathered, .. } = search;
-        if run.try_get_value() != Some(number) {
-            return;
-        }
-        let Reply::History(page) = reply else {
-            known.set(None);
-            return is_asked.set(false);
+impl RowHistory {
+    /// Loads the latest changes, and again whenever the playhead moves.
+    fn load(store: Store, row: Memo<Option<RowName>>) -> Self {
+        let history =
+            Self { store, row, known: RwSignal::new(None), is_looking_back: RwSignal::new(false) };
+        let moment = moment(store);
+        let turn = StoredValue::new(SerialRequests::Free);
+        let want = move || {
+            let asked = row.get_untracked().unwrap_or_default();
+            let request = query(&asked, None);
+            let on_reply = move |reply| {
+                history.is_looking_back.try_set(false);
+                let page =
+                    if let Reply::History(page) = reply { Some((asked, page)) } else { None };
+                history.known.try_set(page);
+            };
+            (request, on_reply)
         };
-        let found = u32::try_from(page.versions.len()).unwrap_or(u32::MAX);
-        let page = match gathered {
-            Some(mut gathered) => {
-                gathered.versions.extend(page.versions);
-                gathered.next = page.next;
-                gathered
+        react(move || {
+            let _ = (moment.get(), row.get());
+            store.ask_serially(turn, want);
+        });
+        history
+    }
+
+    fn page(self) -> Option<HistoryPage> {
+        self.known
+            .get()
+            .filter(|(row, _)| self.row.read().as_ref() == Some(row))
+            .map(|known| known.1)
+    }
+
+    fn versions(self) -> Vec<Version> {
+        self.page().map(|page| page.versions).unwrap_or_default()
+    }
+
+    /// Goes back stretch by stretch until some earlier changes are found, or the user stops it.
+    fn look_back(self) {
+        let Some((row, page)) = self.known.get_untracked() else { return };
+        // The next live event would start the list anew.
+        if untrack(|| self.store.is_following() && self.store.goes_on()) {
+            self.store.seek(page.position);
+        }
+        self.is_looking_back.set(true);
+        self.store.ask(query(&row, page.next), move |reply| {
+            if self.is_looking_back.try_get_untracked() != Some(true) {
+                return;
             }
-            None => page,
+            let Reply::History(earlier) = reply else { return self.is_looking_back.set(false) };
+            let goes_on = earlier.versions.is_empty() && earlier.next.is_some();
+            let versions = [page.versions, earlier.versions].concat();
+            self.known.set(Some((row, HistoryPage { versions, next: earlier.next, ..page })));
+            if goes_on { self.look_back() } else { self.is_looking_back.set(false) }
+        });
+    }
+
+    /// Says where the list of the row's changes ends, unless it is whole.
+    fn end(self) -> AnyView {
+        let ends = Memo::new(move |_| self.page().map(|page| (page.next, page.since)));
+        let words = move || match ends.get()? {
+            (Some(next), _) => {
+                Some(format!("All changes of the row are listed back to {}.", position(next)))
+            }
+            (None, 0) => None,
+            (None, since) => {
+                Some(format!("The node has not looked at the row before {}.", position(since)))
+            }
         };
-        let left = wanted.saturating_sub(found);
-        let is_over = left == 0 || page.next.is_none();
-        known.set(Some(page.clone()));
-        if is_over {
-            return is_asked.set(false);
+        let toggle = move |_| {
+            if self.is_looking_back.get_untracked() {
+                self.is_looking_back.set(false)
+            } else {
+                self.look_back()
+            }
+        };
+        view! {
+            <p class="hint" role="status" id="history-words">{Signal::derive(words)}</p>
+            <When is_true=move || matches!(ends.get(), Some((Some(_), _)))>
+                <button type="button" class="button" on:click=toggle>
+                    {move || if self.is_looking_back.get() { "Stop looking back" } else { "Look further back" }}
+                </button>
+            </When>
         }
-        find_changes(ChangeSearch { wanted: left, gathered: Some(page), ..search });
-    });
+        .into_any()
+    }
+}
+
+fn query((view, key): &RowName, before: Option<u64>) -> Request {
+    Request::History(HistoryQuery { view: view.clone(), key: key.clone(), before, count: CHANGES })
 }

@@ -80,6 +80,7 @@ pub(super) fn Time() -> impl IntoView {
             playhead_label=Memo::new(move |_| playhead_label(store, terms, zone))
             is_playing=store.is_playing
             pace=store.travel().pace
+            is_filtered=Memo::new(move |_| store.filtered_events().is_some())
             lines
             calls
         >
@@ -186,7 +187,9 @@ fn playhead_label(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Play
     let is_gap = store.route.with(|route| route.axis == AxisKind::Gap);
     let (time, since) = store.session.with(|open| {
         let open = open.as_ref();
-        (open.and_then(|open| open.time_ms), open.and_then(|open| open.gap_ms).map(gap))
+        // That gap is the one in the whole log. The list has those between the events that it shows.
+        let since = open.and_then(|open| open.gap_ms).filter(|_| store.filtered_events().is_none());
+        (open.and_then(|open| open.time_ms), since.map(gap))
     });
     let more = match (&since, at == head) {
         (Some(since), _) if is_gap => since.clone(),

@@ -103,7 +103,7 @@ fn facts(event: &EventDetail, zone: Zone, stream_link: String) -> impl IntoView 
         </dd>
         {user.ok().and_then(|user| user.as_string()).map(|user| fact("caused by", user))}
         {event.row.time_ms.map(|time| fact("time", zone.moment(time)))}
-        {event.row.gap_ms.map(|since| fact("since the event before", gap(since)))}
+        {event.row.gap_ms.map(|since| fact("since the log's previous event", gap(since)))}
         {fact("id", event.id.clone())}
         {fact("source", event.source.clone())}
         {fact("size of the data", bytes(event.row.size))}

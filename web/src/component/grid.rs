@@ -19,9 +19,6 @@ use scroll::ScrollPosition;
 use crate::dom::show_later;
 use crate::reactive::react;
 
-/// The height of the row of titles in pixels, as in the style sheet.
-const HEAD_PX: f64 = 30.0;
-
 /// A column of a grid.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct GridColumn {
@@ -121,9 +118,12 @@ pub(crate) fn Grid(
     /// True if a visible last row stays visible while rows are added.
     #[prop(into, default = false.into())]
     is_tailing: Signal<bool>,
+    /// True if each row has two lines, and the titles are only read out.
+    #[prop(optional)]
+    is_tall: bool,
 ) -> impl IntoView {
     let pane = NodeRef::<html::Div>::new();
-    let scroll = ScrollPosition::new(pane, count, is_tailing, HEAD_PX);
+    let scroll = ScrollPosition::new(pane, count, is_tailing, is_tall);
     let row_chosen = RwSignal::new(None::<u64>);
     let chosen = Signal::derive(move || match cursor {
         Some(cursor) => cursor.at.get().map(|(place, _)| place),
@@ -184,6 +184,7 @@ pub(crate) fn Grid(
     view! {
         <div
             class="grid"
+            class:grid-tall=is_tall
             class:grid-opens=on_open.is_some() || cursor.is_some()
             node_ref=pane
             role="grid"

@@ -1,96 +1,97 @@
-//! The history of a row.
+//! The events that made a value or changed its row, each with the values before and after.
 
-use everview_protocol::session::{HistoryPage, RowChange, Version, VersionCell};
+use everview_protocol::board::Unit;
+use everview_protocol::session::{CauseRow, RowChange, VersionCell};
 use leptos::prelude::*;
 
-use crate::model::format::{grouped, position};
-use crate::reactive::{When, part};
+use crate::model::format::position;
+use crate::model::unit::{cell, cell_change};
+use crate::model::why::RowEvent;
+use crate::store::Store;
 use crate::zone::Zone;
 
-/// The versions of a row, the latest first.
-#[component]
-pub(crate) fn RowHistory(
-    /// The loaded versions.
-    known: RwSignal<Option<HistoryPage>>,
-    /// True while more is loaded.
-    is_asked: RwSignal<bool>,
-    /// Called to look for earlier changes.
-    #[prop(into)]
-    on_further: Callback<()>,
-    /// Called to stop looking.
-    #[prop(into)]
-    on_stop: Callback<()>,
-    /// Called with a position to which the playhead shall move.
-    on_seek: Callback<u64>,
-) -> impl IntoView {
-    let words = move || {
-        known.with(|page| {
-            page.as_ref().map(|page| {
-                let count = page.versions.len() as u64;
-                let changes = if count == 1 { "change" } else { "changes" };
-                let back = match page.next {
-                    Some(next) => format!("back to {}", position(next)),
-                    None if 0 < page.since => {
-                        format!(
-                            "back to {}, before which the node has not looked",
-                            position(page.since)
-                        )
-                    }
-                    None => "back to the start".into(),
-                };
-                format!("{} {changes} {back}, as of {}", grouped(count), position(page.position))
-            })
-        })
-    };
+/// The number of cells that are shown for an event.
+const MAX_CELLS: usize = 6;
+
+/// Lists events. Those that made the value of `column` stand out, and a press on one leads to it on the
+/// replay screen. `unit_of` returns the unit of a cell of an event, if it is a quantity.
+pub(crate) fn event_list(
+    events: &[RowEvent],
+    column: &str,
+    unit_of: &dyn Fn(&RowEvent, &str) -> Option<Unit>,
+) -> AnyView {
+    let store = expect_context::<Store>();
     let zone = Zone::of_page();
-    let versions = move || {
-        known.with(|page| {
-            page.as_ref().map(|page| {
-                page.versions.iter().map(|one| version(one, zone, on_seek)).collect_view()
-            })
-        })
-    };
-    let has_more = move || known.with(|page| page.as_ref().is_some_and(|page| page.next.is_some()));
-    view! {
-        <p class="hint" role="status" id="history-words">{part(words)}</p>
-        <div class="drawer-body" tabindex="0" role="region" aria-label="History of the row">
-            <ol class="steps" id="history-versions">{part(versions)}</ol>
-            <When is_true=move || has_more() && !is_asked.get()>
-                <button type="button" class="button" on:click=move |_| on_further.run(())>"Look further back"</button>
-            </When>
-            <When is_true=move || has_more() && is_asked.get()>
-                <button type="button" class="button" on:click=move |_| on_stop.run(())>"Stop looking back"</button>
-            </When>
-        </div>
-    }
-}
-
-fn version(version: &Version, zone: Zone, on_seek: Callback<u64>) -> impl IntoView + use<> {
-    let at = version.position;
-    let change = match version.change {
-        RowChange::Added => "+ added",
-        RowChange::Changed => "~ changed",
-        RowChange::Removed => "− removed",
-    };
-    view! {
-        <li class="step">
-            <span class="step-head">
-                <button type="button" class="link" title="Go to this moment" on:click=move |_| on_seek.run(at)>
-                    {position(at)}
+    let latest = events.iter().filter(|it| it.cause.is_some()).map(|it| it.position).max();
+    let one = |event: &RowEvent| {
+        let at = event.position;
+        let time = event.time_ms.map_or_else(|| position(at), |time| zone.date(time).with_time());
+        let change = match event.change {
+            RowChange::Added => "new row",
+            RowChange::Changed => "",
+            RowChange::Removed => "removed",
+        };
+        let stream = event.cause.as_ref().map(|cause| &*cause.stream).unwrap_or_default();
+        let about: Vec<&str> = [stream, change].into_iter().filter(|it| !it.is_empty()).collect();
+        let is_cause = event.cause.is_some() || event.cells.iter().any(|it| it.column == column);
+        let cells = event.cells.iter().take(MAX_CELLS).enumerate();
+        let cells = cells.map(|(index, it)| {
+            changed(it, unit_of(event, &it.column), zone, is_cause && index == 0)
+        });
+        let more = event.cells.len().checked_sub(MAX_CELLS).filter(|more| 0 < *more);
+        view! {
+            <li>
+                <button
+                    type="button"
+                    class="step"
+                    class:step-last={latest == Some(at)}
+                    class:step-other=!is_cause
+                    title=event.cause.as_ref().map_or_else(|| position(at), |cause| cause_text(cause, zone))
+                    on:click=move |_| store.show_event(at)
+                >
+                    <span class="step-head">
+                        <b>{event.event_type.clone()}</b> " "
+                        <span class="step-about">{about.join(", ")}</span> " "
+                        <span class="step-time">{time}</span> " "
+                    </span>
+                    {cells.collect_view()}
+                    {more.map(|more| view! { <span class="step-about">{format!("and {more} more")}</span> })}
                 </button>
-                <span>{version.event_type.clone()}</span>
-                <span class="step-kind">{change}</span>
-            </span>
-            <span class="step-facts">{version.time_ms.map(|time| move || zone.moment(time))}</span>
-            <dl class="facts">{version.cells.iter().map(|it| cell(it, zone)).collect_view()}</dl>
-        </li>
+            </li>
+        }
+    };
+    view! { <ol class="steps" id="why-causes">{events.iter().map(one).collect_view()}</ol> }
+        .into_any()
+}
+
+/// Shows a cell before and after and, if it is the explained one, the amount between the two.
+fn changed(
+    changed: &VersionCell,
+    unit: Option<Unit>,
+    zone: Zone,
+    is_explained: bool,
+) -> impl IntoView + use<> {
+    let text =
+        |text: &str| zone.readable(&unit.map_or_else(|| text.to_owned(), |unit| cell(text, unit)));
+    let before = changed.before.as_deref();
+    let by = before.zip(unit).and_then(|(before, unit)| cell_change(before, &changed.text, unit));
+    let before = before.map(|before| format!("{} → ", text(before))).unwrap_or_default();
+    view! {
+        <span class="step-cell" class:step-explained=is_explained>
+            <span class="step-about">{changed.column.clone()}</span> " "
+            <span class="step-values">{before + &text(&changed.text)}</span> " "
+            {by.filter(|_| is_explained).map(|by| view! { <span class="step-amount">{by} " "</span> })}
+        </span>
     }
 }
 
-fn cell(cell: &VersionCell, zone: Zone) -> impl IntoView + use<> {
-    let text = match &cell.before {
-        Some(before) => format!("{} ▸ {}", zone.readable(before), zone.readable(&cell.text)),
-        None => zone.readable(&cell.text),
-    };
-    view! { <dt>{cell.column.clone()}</dt><dd>{text}</dd> }
+/// Returns everything that is known about the change, in a line.
+pub(super) fn cause_text(cause: &CauseRow, zone: Zone) -> String {
+    let time = cause.time_ms.map(|time| zone.moment(time));
+    let origin = cause.origin.iter().map(|(name, value)| format!("{name} {value}"));
+    let facts = [Some(position(cause.position)), time, Some(cause.event_type.clone())];
+    let facts = facts.into_iter().flatten();
+    let change = format!("{} → {}", cause.before, cause.after);
+    let rest = [Some(change), cause.clause.clone()].into_iter().flatten();
+    facts.chain(rest).chain(origin).collect::<Vec<_>>().join(" · ")
 }

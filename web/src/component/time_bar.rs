@@ -8,6 +8,7 @@ use web_sys::{PointerEvent, WheelEvent};
 use crate::component::badge::Tone;
 use crate::component::icon::Icon;
 use crate::component::lane::{Faults, Leaders, Versions};
+use crate::component::list_line::ListLine;
 use crate::component::scale::{Scale, Whole};
 use crate::component::ticks::Ticks;
 use crate::component::track::{Track, share_at};
@@ -18,7 +19,7 @@ use crate::model::marker::Marker;
 use crate::model::playback::{PACES, pace_from_value, pace_value};
 use crate::model::term::term_at;
 use crate::model::track::Density;
-use crate::reactive::part;
+use crate::reactive::{When, part};
 use crate::zone::Zone;
 
 /// The pixels for each line of a wheel event that is measured in lines.
@@ -31,7 +32,7 @@ const PAN_PX: f64 = 1.0 / 1_000.0;
 const ZOOM_PX: f64 = 0.0024;
 
 /// The place on the line, in percent, from which on the flag points to the left.
-const LATE: f64 = 70.0;
+pub(super) const LATE: f64 = 70.0;
 
 /// The actions of the time bar.
 #[derive(Clone, Copy)]
@@ -107,7 +108,10 @@ pub(crate) fn TimeBar(
     #[prop(into)]
     is_playing: Signal<bool>,
     /// The speed of playing.
-    pace: RwSignal<Pace>,
+    pace: RwSignal<Option<Pace>>,
+    /// True if the line has only the events that pass a filter.
+    #[prop(into)]
+    is_filtered: Signal<bool>,
     lines: TimeBarLayers,
     calls: TimeBarCalls,
     /// The menus beside the line.
@@ -138,9 +142,11 @@ pub(crate) fn TimeBar(
                 <Speed pace />
             </div>
             <div class="time-middle">
-                // Above the line, so that the line stays under the pointer when this appears.
-                <Whole line density=whole on_viewport_change=calls.change_viewport />
-                <LogLine session playhead head is_live lines calls />
+                <When is_true=move || !is_filtered.get() otherwise=move || view! { <ListLine calls /> }>
+                    // Above the line, so that the line stays under the pointer when this appears.
+                    <Whole line density=whole on_viewport_change=calls.change_viewport />
+                    <LogLine session playhead head is_live lines calls />
+                </When>
             </div>
             <div class="time-place">
                 <p
@@ -309,28 +315,24 @@ fn Move(
 /// A choice of the speed.
 #[component]
 fn Speed(
-    /// The current speed.
-    pace: RwSignal<Pace>,
+    /// The current speed; `None` if it fits itself to the events.
+    pace: RwSignal<Option<Pace>>,
 ) -> impl IntoView {
     let option = move |known: Pace| {
         view! {
-            <option value=pace_value(known) prop:selected=move || pace.get() == known>
+            <option value=pace_value(known) prop:selected=move || pace.get() == Some(known)>
                 {pace_words(known)}
             </option>
-        }
-    };
-    let choose = move |value: String| {
-        if let Some(known) = pace_from_value(&value) {
-            pace.set(known);
         }
     };
     view! {
         <select
             class="time-speed"
             aria-label="Speed"
-            title="Events a second, or real time, in which more than 2 s without an event take half a second (< and >)"
-            on:change:target=move |event| choose(event.target().value())
+            title="Auto takes half a minute at most. Or events a second, or real time, in which more than 2 s without an event take half a second (< and >)"
+            on:change:target=move |event| pace.set(pace_from_value(&event.target().value()))
         >
+            <option value="auto" prop:selected=move || pace.get().is_none()>"auto"</option>
             {PACES.map(option).collect_view()}
         </select>
     }

@@ -70,7 +70,7 @@ pub(crate) fn WhatIfForms(
         <details class="what-if">
             <summary>"What if…"</summary>
             <p class="hint">"Try another future of the log. The log itself does not change, and nothing is sent."</p>
-            <button type="button" class="button" on:click=drop>"This event had not happened"</button>
+            <button type="button" class="button" on:click=drop>"Replay without it"</button>
             <form on:submit=change>
                 <label for="what-if-changed">"Its data had been"</label>
                 <textarea id="what-if-changed" rows="5" spellcheck="false" bind:value=changed></textarea>

@@ -2,19 +2,18 @@
 
 use everview_protocol::board::Unit;
 use everview_protocol::inquiry::rows::is_identifier;
-use everview_protocol::session::{CauseRow, ContributionRow, SourceRow, WhyPage};
+use everview_protocol::session::{CauseRow, ContributionRow, SourceRow, Version, WhyPage};
 use leptos::prelude::*;
 
+use crate::component::history::{cause_text, event_list};
 use crate::dom::copy;
 use crate::model::axis::float;
 use crate::model::chart::curve;
 use crate::model::column::{aligned, common_decimals};
-use crate::model::date::Date;
-use crate::model::figure::padded;
 use crate::model::format::{counted, grouped, pasteable, position};
 use crate::model::route::SelectedRow;
 use crate::model::unit::{cell, cell_change, rounded};
-use crate::model::why::{computation, has_all_events};
+use crate::model::why::{RowEvent, computation, has_all_events, row_events};
 use crate::reactive::part;
 use crate::store::Store;
 use crate::zone::Zone;
@@ -39,6 +38,12 @@ pub(crate) fn Why(
     /// A text with the `SELECT` that computes the value, if there is one.
     #[prop(optional)]
     sql: String,
+    /// The known history of the cell's row, if it is in one.
+    #[prop(into, default = Signal::stored(Vec::new()))]
+    history: Signal<Vec<Version>>,
+    /// The end of the list of events.
+    #[prop(into, optional)]
+    below: ViewFn,
     /// The way in which the value is computed.
     #[prop(optional)]
     children: Option<Children>,
@@ -69,7 +74,7 @@ pub(crate) fn Why(
     let earlier = (0 < earlier).then(|| {
         view! { <p class="hint">{format!("and {} earlier", counted(earlier, "event"))}</p> }
     });
-    let head = if why.contributions.is_empty() {
+    let head = if why.contributions.is_empty() || !is_figure {
         "What each event did"
     } else {
         "The events behind these rows"
@@ -86,7 +91,7 @@ pub(crate) fn Why(
     };
     let said = move || why.with_value(|why| summary(why, &sql, zone, unit));
     let curve = move || why.with_value(|why| drawn(why, zone, unit?));
-    let parts = move || why.with_value(|why| listed(why, by_size.get(), zone, unit));
+    let parts = move || why.with_value(|why| listed(why, &history.read(), by_size.get(), unit));
     let text = move || {
         why.with_value(|why| {
             let rows = why.contributions.iter().map(|part| {
@@ -133,11 +138,12 @@ pub(crate) fn Why(
             </div>
             {part(parts)}
             {earlier}
+            {below.run()}
         </div>
         <div class="drawer-foot">
             {latest.map(|at| view! {
-                <button type="button" class="button" on:click=move |_| store.route.update(|route| route.event = Some(at))>
-                    "What if it had not happened?"
+                <button type="button" class="button" title=format!("Replay without event {}", position(at)) on:click=move |_| store.replay_without(at)>
+                    "Replay without the last one"
                 </button>
             })}
             <button type="button" class="button button-quiet" on:click=move |_| copy(&text(), is_copied)>
@@ -166,7 +172,7 @@ fn summary(why: &WhyPage, sql: &str, zone: Zone, unit: Option<Unit>) -> impl Int
             format!(" It goes back to {}.", counted(events, "event"))
         } else if 0 < why.rest {
             format!(
-                " The events below are those of the {} that are listed.",
+                " Only the {} that are listed were traced to their events.",
                 why.contributions.len()
             )
         } else {
@@ -191,12 +197,6 @@ fn summary(why: &WhyPage, sql: &str, zone: Zone, unit: Option<Unit>) -> impl Int
     };
     let made = format!("{} made it.", counted(events, "event"));
     view! { <b>{made}</b>{format!(" The last one{} {did}.", came.unwrap_or_default())} }.into_any()
-}
-
-/// Returns the dates of the earliest and the latest event, if they have times.
-fn span(causes: &[CauseRow], zone: Zone) -> Option<[Date; 2]> {
-    let times = || causes.iter().filter_map(|cause| cause.time_ms);
-    Some([times().min()?, times().max()?].map(|time| zone.date(time)))
 }
 
 /// Draws the value over time, if it is a number. If an event has no time, it is drawn over positions.
@@ -239,99 +239,29 @@ fn drawn(why: &WhyPage, zone: Zone, unit: Unit) -> Option<AnyView> {
     Some(drawn.into_any())
 }
 
-/// Returns how much an event changed the cell, as a number.
-fn size(cause: &CauseRow) -> f64 {
-    let number = |text: &str| if text == "–" { Some(0.0) } else { text.parse::<f64>().ok() };
-    let by = number(&cause.after).zip(number(&cause.before));
-    by.map_or(0.0, |(after, before)| (after - before).abs())
-}
-
-fn listed(why: &WhyPage, by_size: bool, zone: Zone, unit: Option<Unit>) -> impl IntoView + use<> {
-    let causes = &why.causes;
-    let longest = causes
-        .iter()
-        .filter(|cause| unit_in(&cause.row, why, unit).is_some())
-        .map(size)
-        .fold(0.0, f64::max);
-    let decimals = common_decimals(causes.iter().flat_map(|cause| [&*cause.before, &*cause.after]));
-    let mut order: Vec<&CauseRow> = causes.iter().collect();
+/// Lists the first events that made the value, and the known history of its row.
+fn listed(why: &WhyPage, history: &[Version], by_size: bool, unit: Option<Unit>) -> AnyView {
+    let mut events = row_events(&why.causes, history, &why.column);
     if by_size {
-        order.sort_by(|one, other| size(other).total_cmp(&size(one)));
+        events.sort_by(|one, other| other.size(&why.column).total_cmp(&one.size(&why.column)));
     }
-    let latest = causes.first().map(|cause| cause.position);
-    // A single day is named once, in the sentence about a cell that events wrote themselves.
-    let has_days = !why.contributions.is_empty()
-        || span(causes, zone).is_some_and(|[from, to]| from.with_year() != to.with_year());
-    let one = |cause: &CauseRow| {
-        let unit = unit_in(&cause.row, why, unit);
-        let share = (unit.is_some() && 0.0 < longest).then(|| size(cause) / longest);
-        cause_part(cause, share, latest, has_days, amount(cause, why, zone, unit, decimals))
+    let is_in_history = |event: &RowEvent| history.iter().any(|it| it.position == event.position);
+    let mut causes = 0;
+    events.retain(|event| {
+        causes += usize::from(event.cause.is_some());
+        causes <= LISTED || is_in_history(event)
+    });
+    let unit_of = |event: &RowEvent, column: &str| match &event.cause {
+        Some(cause) if !is_in_history(event) => unit_in(&cause.row, why, unit),
+        _ if column == why.column => unit,
+        _ => unit_of_other(column),
     };
-    let parts = order.into_iter().take(LISTED).map(one).collect_view();
-    view! { <ol class="parts" class:parts-dated=has_days id="why-causes">{parts}</ol> }
+    event_list(&events, &why.column, &unit_of)
 }
 
-fn cause_part(
-    cause: &CauseRow,
-    share: Option<f64>,
-    latest: Option<u64>,
-    has_days: bool,
-    amount: String,
-) -> impl IntoView + use<> {
-    let store = expect_context::<Store>();
-    let zone = Zone::of_page();
-    let at = cause.position;
-    let time = match cause.time_ms.map(|time| zone.date(time)) {
-        Some(date) if has_days => format!("{}, {}", date.with_year(), date.minute()),
-        Some(date) => date.clock,
-        None => position(at),
-    };
-    let what = if cause.stream.is_empty() { &cause.event_type } else { &cause.stream };
-    let share = share.map(|share| format!("{share:.3}"));
-    view! {
-        <li class="part" class:part-last={latest == Some(at)} title=cause_text(cause, zone)>
-            <button type="button" class="link part-time" title="Go to this moment" on:click=move |_| { store.is_playing.set(false); store.jump(at); }>
-                {time}
-            </button>
-            <button type="button" class="link part-what" title=format!("Show the event: {}", cause.event_type) on:click=move |_| store.route.update(|route| route.event = Some(at))>
-                {what.clone()}
-            </button>
-            <span>{share.map(|share| view! { <span class="length" style:--share=share></span> })}</span>
-            <span class="part-amount">{amount}</span>
-        </li>
-    }
-}
-
-/// Returns what an event did to the cell: `+1,183.99`, or its text before and after. Of another
-/// cell than the explained one, it names the column.
-fn amount(
-    cause: &CauseRow,
-    why: &WhyPage,
-    zone: Zone,
-    unit: Option<Unit>,
-    decimals: usize,
-) -> String {
-    let Some(column) = &cause.row.column else { return "new row".into() };
-    let after = zone.readable(&cause.after);
-    match unit.and_then(|unit| cell_change(&cause.before, &cause.after, unit)) {
-        Some(by) if unit == Some(Unit::Plain) => padded(&by, decimals),
-        Some(by) => by,
-        None if !why.contributions.is_empty() && *column != why.column => format!("set “{column}”"),
-        // Two times do not fit in a line.
-        None if after != cause.after => after,
-        None => format!("{} ▸ {after}", zone.readable(&cause.before)),
-    }
-}
-
-/// Returns everything that is known about the change, in a line.
-fn cause_text(cause: &CauseRow, zone: Zone) -> String {
-    let time = cause.time_ms.map(|time| zone.moment(time));
-    let origin = cause.origin.iter().map(|(name, value)| format!("{name} {value}"));
-    let facts = [Some(position(cause.position)), time, Some(cause.event_type.clone())];
-    let facts = facts.into_iter().flatten();
-    let change = format!("{} ▸ {}", cause.before, cause.after);
-    let rest = [Some(change), cause.clause.clone()].into_iter().flatten();
-    facts.chain(rest).chain(origin).collect::<Vec<_>>().join(" · ")
+/// Returns the unit that the name of a column gives. Other numbers may be labels, and stay as they are.
+pub(crate) fn unit_of_other(column: &str) -> Option<Unit> {
+    Some(Unit::of_column(column)).filter(|unit| *unit != Unit::Plain)
 }
 
 /// Lists the rows from which a cell was computed, the largest first.

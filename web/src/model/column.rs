@@ -11,7 +11,7 @@ use super::unit::{cell, cell_change, in_column};
 mod tests;
 
 /// The text of a cell that is NULL.
-const EMPTY: &str = "–";
+pub(crate) const EMPTY: &str = "–";
 
 /// A cell of a column, with the text of its row's key.
 pub(crate) struct KeyedCell<'a> {

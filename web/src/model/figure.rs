@@ -61,7 +61,7 @@ pub(crate) fn figure(text: &str, places: usize) -> String {
 }
 
 /// Returns a written number with zeros, so that it has at least `places` digits after the point.
-pub(crate) fn padded(number: &str, places: usize) -> String {
+fn padded(number: &str, places: usize) -> String {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let places = places.max(fraction.len());
     if places == 0 { whole.to_owned() } else { format!("{whole}.{fraction:0<places$}") }

@@ -15,8 +15,8 @@ pub(crate) const PACES: [Pace; 6] = [
     Pace::Count(10_000),
 ];
 
-/// The pace at first.
-pub(crate) const FIRST_PACE: Pace = Pace::Count(20);
+/// The longest time that a replay takes unless the user chooses a pace, in seconds.
+const REPLAY_SECONDS: u64 = 30;
 
 /// The shortest time without events that counts as idle, in milliseconds.
 const IDLE: i64 = 2_000;
@@ -31,11 +31,21 @@ const MAX_ELAPSED_MS: u32 = 250;
 /// The maximum number of events that are played at once, even if more happened at the same time.
 const MAX_EVENTS: u64 = 10_000;
 
-/// Returns the next faster or slower pace.
+/// Returns the pace at which some events are replayed unless the user chooses one: each for a second,
+/// or faster if that would take too long.
+pub(crate) fn fitting_pace(events: u64) -> Pace {
+    Pace::Count(events.div_ceil(REPLAY_SECONDS).max(1).try_into().unwrap_or(u32::MAX))
+}
+
+/// Returns the next faster or slower pace of those to choose from.
 pub(crate) fn other_pace(pace: Pace, is_faster: bool) -> Pace {
-    let at = PACES.iter().position(|&known| known == pace).unwrap_or(0);
-    let next = if is_faster { at + 1 } else { at.saturating_sub(1) };
-    PACES.get(next).copied().unwrap_or(pace)
+    let rank = |pace: Pace| if let Pace::Count(number) = pace { number } else { 0 };
+    let mut paces = PACES.into_iter();
+    if is_faster {
+        paces.find(|known| rank(pace) < rank(*known)).unwrap_or(PACES[PACES.len() - 1])
+    } else {
+        paces.rfind(|known| rank(*known) < rank(pace)).unwrap_or(PACES[0])
+    }
 }
 
 /// Returns a pace as the value of a select option.
@@ -63,9 +73,9 @@ pub(crate) struct Playback {
 }
 
 impl Playback {
-    /// Returns the number of events to play after a position when `elapsed_ms` have passed.
+    /// Returns the number of events to play after `at` of them when `elapsed_ms` have passed.
     ///
-    /// `gap` returns the recorded time in milliseconds between the event at a position and the one
+    /// `gap` returns the recorded time in milliseconds between an event, counted from 1, and the one
     /// before it, if both have one.
     pub(crate) fn advance(
         &mut self,

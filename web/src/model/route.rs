@@ -34,8 +34,8 @@ pub(crate) struct Route {
     pub(crate) event: Option<u64>,
     /// The selected row or cell of the view.
     pub(crate) selected: Option<SelectedRow>,
-    /// The content of the drawer of that row.
-    pub(crate) pane: Option<DrawerPane>,
+    /// True if the drawer explains that row.
+    pub(crate) is_explained: bool,
     /// The breakpoints, at which playing stops.
     pub(crate) breakpoints: Vec<Breakpoint>,
     /// The bookmarks, in order.
@@ -86,15 +86,6 @@ pub(crate) struct SelectedRow {
     pub(crate) key: String,
     /// The column of the cell.
     pub(crate) column: Option<String>,
-}
-
-/// The content of the drawer of a row.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DrawerPane {
-    /// The explanation of a cell's value.
-    Why,
-    /// The history of the row.
-    History,
 }
 
 /// A breakpoint: playing stops where a row of the view begins to meet the condition.
@@ -304,7 +295,7 @@ impl Route {
     /// Returns the route of another page of the same session.
     pub(crate) fn on(&self, page: Page) -> Self {
         let is_other = self.page != page;
-        let mut route = Self { page, event: None, pane: None, ..self.clone() };
+        let mut route = Self { page, event: None, is_explained: false, ..self.clone() };
         if is_other {
             route.sort = None;
             route.rows = String::new();
@@ -318,8 +309,7 @@ impl Route {
     /// Returns the route that explains a cell of a view, in the same session.
     pub(crate) fn on_cell(&self, view: &str, key: &str, column: Option<&str>) -> Self {
         let selected = SelectedRow { key: key.into(), column: column.map(Into::into) };
-        let pane = Some(DrawerPane::Why);
-        Self { selected: Some(selected), pane, ..self.on(Page::View(view.into())) }
+        Self { selected: Some(selected), is_explained: true, ..self.on(Page::View(view.into())) }
     }
 
     /// Returns the route of the draft, at the definition of a view.

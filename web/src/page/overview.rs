@@ -114,13 +114,14 @@ pub(super) fn Summary() -> impl IntoView {
                 {part(kept)}
                 <Refused />
                 <NoticedButton />
+                <span class="page-summary board-hint">"Press a number to see why. Drag the bar below to go back in time."</span>
             </div>
         </div>
     }
 }
 
 /// Returns what was dropped or is missing, since everything else is as it should be.
-fn facts(session: &SessionState) -> String {
+pub(super) fn facts(session: &SessionState) -> String {
     let intake = session.intake;
     let all =
         [(intake.duplicates, "repeated and counted once"), (intake.gaps, "gaps in the numbers")];

@@ -16,7 +16,7 @@ use everview_protocol::session::{
 };
 use leptos::prelude::*;
 
-use changed::{ChangedCells, changes};
+use changed::{ChangedCells, changes, first_row};
 use chart::{ChartPane, drawn};
 use diff::DiffPane;
 use finder::Finder;
@@ -148,6 +148,7 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
         })
     });
     let cursor = cursor(store, visible.into());
+    let reveal = first_row(store, name, count);
     let is_diff = Memo::new(move |_| store.route.with(|route| route.is_diff));
     let form = Memo::new(move |_| {
         let has_chart =
@@ -174,7 +175,7 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
                         <When is_true=move || count.get() == 0 && known.with(Option::is_some)>
                             <div class="empty"><p>{Signal::derive(move || known.with(|page| page.as_ref().map(empty_words)))}</p></div>
                         </When>
-                        <Grid label="Rows" columns count rows on_window=move |window| shown.set(window) on_sort=turn cursor />
+                        <Grid label="Rows" columns count rows on_window=move |window| shown.set(window) on_sort=turn cursor reveal />
                     </div>
                 </When>
             </When>

@@ -17,6 +17,9 @@ impl Store {
 
     /// Makes a fork and shows it.
     pub(crate) fn what_if(self, what: WhatIf) {
+        if let WhatIf::Without { position } = what {
+            return self.replay_without(position);
+        }
         self.is_playing.set(false);
         self.notice.set(None);
         self.ask(Request::Fork(what), move |reply| match reply {

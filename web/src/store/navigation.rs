@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use everview_protocol::session::Request;
 use leptos::prelude::*;
 use wasm_bindgen::JsValue;
 
@@ -23,7 +22,6 @@ impl Store {
     /// Changes the filter of the list of events.
     pub(crate) fn filter(self, change: impl FnOnce(&mut everview_protocol::session::Filter)) {
         self.route.update(|route| change(&mut route.filter));
-        self.send(Request::Filter(self.route.with_untracked(|route| route.filter.clone())));
     }
 
     /// Keeps the address bar and the store's route the same.
@@ -116,9 +114,6 @@ impl Store {
                 None => {}
             }
             return;
-        }
-        if route.filter != before.filter {
-            self.send(Request::Filter(route.filter.clone()));
         }
         if route.fork != before.fork {
             self.show_fork(route.fork);

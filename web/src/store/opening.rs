@@ -147,7 +147,7 @@ impl Store {
         let wanted = self.seeks.try_update_value(|seeks| seeks.wanted.take()).flatten();
         let Some(wanted) = wanted else { return };
         if !wanted.filter.is_empty() {
-            self.send(Request::Filter(wanted.filter));
+            self.send_filter();
         }
         if wanted.fork.is_some() {
             self.show_fork(wanted.fork);

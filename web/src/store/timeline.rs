@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use everview_protocol::session::{Reply, Request};
+use everview_protocol::session::{Pace, Reply, Request};
 use leptos::leptos_dom::helpers::IntervalHandle;
 use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::{focus_later, now_ms};
-use crate::model::route::{DrawerPane, Mark, Page};
+use crate::model::playback::fitting_pace;
+use crate::model::route::{Mark, Page};
 
 /// The time between two movements of a playing playhead: about one frame.
 const TICK: Duration = Duration::from_millis(16);
@@ -85,13 +86,7 @@ impl Store {
 
     /// Moves to the next or previous event that passes the filter.
     pub(crate) fn step(self, forward: bool) {
-        // Elsewhere, nobody sees the filter.
-        let is_filtered = self.route.with_untracked(|route| route.page == Page::Streams);
-        self.move_by(if is_filtered {
-            Request::Step { forward }
-        } else {
-            Request::StepUnfiltered { forward }
-        });
+        self.move_by(Request::Step { forward });
     }
 
     /// Moves by a second of recorded time.
@@ -117,7 +112,7 @@ impl Store {
         if !is_chosen {
             return self.say("Choose a cell of a view: w explains its value.".into());
         }
-        self.route.update(|route| (route.pane, route.event) = (Some(DrawerPane::Why), None));
+        self.route.update(|route| (route.is_explained, route.event) = (true, None));
         focus_later("drawer");
     }
 
@@ -125,7 +120,7 @@ impl Store {
     pub(crate) fn close(self) {
         self.route.update(|route| {
             if route.event.take().is_none() {
-                route.pane = None;
+                route.is_explained = false;
             }
         });
     }
@@ -147,10 +142,26 @@ impl Store {
             && !(from..to).contains(&at)
         {
             self.seek(from);
+        } else if let Some(events) = untrack(|| self.filtered_events()).filter(|_| starts) {
+            if self.travel().row.get_untracked().is_none_or(|row| events <= row + 1) {
+                return self.with_position(0, move |first| {
+                    self.seek(first);
+                    self.is_playing.set(true);
+                });
+            }
         } else if starts && at == self.head_now() {
             self.seek(0);
         }
         self.is_playing.set(starts);
+    }
+
+    /// Returns the pace that the user chose, or else the one that suits a replay from a position.
+    pub(crate) fn pace_from(self, start: u64) -> Pace {
+        self.travel().pace.get_untracked().unwrap_or_else(|| {
+            let rest = || self.head_now().saturating_sub(start.max(untrack(|| self.base())));
+            let looped = self.looped().map(|(from, to)| to - from);
+            fitting_pace(untrack(|| self.filtered_events()).or(looped).unwrap_or_else(rest))
+        })
     }
 
     pub(super) fn head_now(self) -> u64 {
@@ -169,6 +180,7 @@ impl Store {
             self.travel().outcome.set(None);
             let last = StoredValue::new(now_ms());
             let is_asked = StoredValue::new(false);
+            let start = self.playhead.get_untracked();
             let tick = move || {
                 if is_asked.get_value() {
                     return;
@@ -179,17 +191,25 @@ impl Store {
                 last.set_value(now);
                 let at = self.playhead.get_untracked();
                 let limit = self.play_limit();
-                let request =
-                    Request::Play { elapsed_ms, pace: self.travel().pace.get_untracked(), limit };
+                let request = Request::Play { elapsed_ms, pace: self.pace_from(start), limit };
                 self.ask(request, move |reply| {
                     is_asked.try_set_value(false);
-                    if let Reply::Place(Some(position)) = reply {
-                        self.played(at, position);
+                    match reply {
+                        Reply::Place(Some(position)) => self.played(at, position),
+                        _ => self.played_list(),
                     }
                 });
             };
             set_interval_with_handle(tick, TICK).ok()
         });
+    }
+
+    /// Stops or repeats after the last event that passes the filter.
+    fn played_list(self) {
+        match self.looped().filter(|(begin, _)| *begin < self.playhead.get_untracked()) {
+            Some((begin, _)) if self.is_playing.get_untracked() => self.seek(begin),
+            _ => self.is_playing.set(false),
+        }
     }
 
     /// Stops, repeats or follows the head after the worker has played to a position.

@@ -17,6 +17,7 @@ mod mode;
 mod notices;
 mod playhead;
 mod remote;
+mod replay;
 mod requests;
 mod simulated;
 
@@ -41,6 +42,7 @@ use super::saved_session::{SessionParts, TooLarge, capsule};
 use super::shell;
 use super::study::StudyRun;
 use crate::model::playback::Playback;
+use crate::replay::ReplayReply;
 use mode::SessionMode;
 use remote::RemoteLog;
 pub(super) use remote::{Inquiry, InquiryError};
@@ -92,6 +94,7 @@ pub(super) struct Session {
     regions: RegionsPage,
     study: Option<StudyRun>,
     outbox: Vec<WorkerMessage>,
+    replay_replies: Vec<(u32, ReplayReply)>,
     jobs: Vec<ShellJob>,
 }
 
@@ -134,6 +137,7 @@ impl Session {
             regions: RegionsPage::default(),
             study: None,
             outbox: Vec::new(),
+            replay_replies: Vec::new(),
             jobs: Vec::new(),
         }
     }

@@ -94,10 +94,16 @@ pub(crate) fn start() {
         last_tick: RefCell::new(js_sys::Date::now()),
     });
     let receiver = Rc::clone(&shell);
+    let replayer = Rc::clone(&shell);
     let reader = Rc::clone(&shell);
     let connected = Rc::clone(&shell);
     port.listen(
         move |asked, more| receive(&receiver, asked, more),
+        move |(id, request)| {
+            with(&replayer, |session| session.handle_replay(id, request));
+            do_jobs(&replayer);
+            flush(&replayer);
+        },
         move |question| reader.session.borrow_mut().tiles(&question, &mut end_of_slice()),
         move |change| server::note_page(&connected, change),
     );
@@ -135,7 +141,10 @@ fn with(shell: &Shell, act: impl FnOnce(&mut Session)) {
 }
 
 fn flush(shell: &Shell) {
-    with(shell, |session| session.drain().iter().for_each(|message| shell.port.send(message)));
+    with(shell, |session| {
+        session.drain().iter().for_each(|message| shell.port.send(message));
+        session.take_replay_replies().iter().for_each(|reply| shell.port.send_replay(reply));
+    });
 }
 
 /// Advances the simulated cluster and the connection to a server, and sends the progress of

@@ -10,6 +10,7 @@ mod followed;
 mod futures;
 mod kept;
 mod regions;
+mod replay;
 mod snapshot;
 mod travel;
 

@@ -11,6 +11,12 @@ use crate::reactive::react;
 /// The height of a row in pixels, as in the style sheet: with a mouse, and on a touch screen.
 const ROW_PX: (f64, f64) = (28.0, 40.0);
 
+/// The height of a row with two lines.
+const TALL_ROW_PX: f64 = 52.0;
+
+/// The height of the row of titles.
+const HEAD_PX: f64 = 30.0;
+
 /// The scroll position of a grid.
 ///
 /// The first visible row decides. The scroll bar follows it, and is read only when the user moves
@@ -30,11 +36,16 @@ impl ScrollPosition {
         pane: NodeRef<html::Div>,
         count: Signal<u64>,
         is_tailing: Signal<bool>,
-        head_px: f64,
+        is_tall: bool,
     ) -> Self {
         let height = RwSignal::new(0.0_f64);
         let is_narrow = media("(max-width: 767px)");
-        let row_px = move || if is_narrow.get() { ROW_PX.1 } else { ROW_PX.0 };
+        let row_px = move || match (is_tall, is_narrow.get()) {
+            (true, _) => TALL_ROW_PX,
+            (false, true) => ROW_PX.1,
+            (false, false) => ROW_PX.0,
+        };
+        let head_px = if is_tall { 0.0 } else { HEAD_PX };
         let window = Memo::new(move |_| VisibleRange {
             rows: count.get(),
             fit: whole_rows(height.get() - head_px, row_px()),

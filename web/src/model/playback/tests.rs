@@ -76,3 +76,15 @@ fn a_choice_is_read_back() {
     }
     assert_eq!(pace_from_value("count:3"), None);
 }
+
+#[test]
+fn a_replay_takes_half_a_minute_at_most_and_a_short_one_a_second_for_each_event() {
+    let seconds = |events: u64| {
+        let frames = played(fitting_pace(events), 50 * 60, |_| None);
+        frames.iter().position(|played| events <= *played).unwrap().div_ceil(50)
+    };
+    assert_eq!([1, 5, 30].map(seconds), [1, 5, 30]);
+    for events in [31, 59, 1_000, 6_870, 1_000_000] {
+        assert!((15..=30).contains(&seconds(events)), "{events}");
+    }
+}

@@ -68,8 +68,7 @@ fn some_route(rng: &mut Rng) -> Route {
         page,
         selected,
         board: some_choice(rng),
-        pane: [None, Some(DrawerPane::Why), Some(DrawerPane::History)]
-            [usize::try_from(rng.below(3)).unwrap()],
+        is_explained: rng.below(2) == 0,
         bookmarks,
         breakpoints,
         edited: (rng.below(2) == 0).then(|| some_text(rng)),

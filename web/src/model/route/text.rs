@@ -6,8 +6,8 @@ use everview_protocol::board::BoardFilter;
 use everview_protocol::session::Sort;
 
 use super::{
-    Bookmark, Breakpoint, ClusterSection, DrawerPane, Page, RangeChoice, Route, SelectedRow,
-    SourceLink, ViewForm,
+    Bookmark, Breakpoint, ClusterSection, Page, RangeChoice, Route, SelectedRow, SourceLink,
+    ViewForm,
 };
 use crate::model::axis::AxisKind;
 
@@ -58,7 +58,7 @@ impl Route {
         add("event", self.event.map(|event| event.to_string()));
         add("sel", self.selected.as_ref().map(|selected| format!("row:{}", selected.key)));
         add("cell", self.selected.as_ref().and_then(|selected| selected.column.clone()));
-        add("tab", self.pane.map(|pane| pane_text(pane).into()));
+        add("tab", self.is_explained.then(|| "why".into()));
         for bookmark in &self.bookmarks {
             add("bookmark", Some(format!("{}:{}", bookmark.position, bookmark.name)));
         }
@@ -102,7 +102,8 @@ impl Route {
                     selected.column = Some(value);
                 }
             }
-            "tab" => self.pane = pane_from_text(&value),
+            // Earlier links name the history, which was a tab of its own.
+            "tab" => self.is_explained = matches!(&*value, "why" | "history"),
             "bookmark" => self.add_bookmark(&value),
             "break" => self.breakpoints.extend(breakpoint_from_text(&value)),
             "axis" => self.axis = AxisKind::from_name(&value).unwrap_or_default(),
@@ -135,17 +136,6 @@ impl Route {
 
 fn selected_row(key: &str) -> SelectedRow {
     SelectedRow { key: key.into(), column: None }
-}
-
-fn pane_text(pane: DrawerPane) -> &'static str {
-    match pane {
-        DrawerPane::Why => "why",
-        DrawerPane::History => "history",
-    }
-}
-
-fn pane_from_text(text: &str) -> Option<DrawerPane> {
-    [DrawerPane::Why, DrawerPane::History].into_iter().find(|pane| pane_text(*pane) == text)
 }
 
 fn range_text((from, to): (u64, u64)) -> String {

@@ -1,7 +1,7 @@
 use everview_core::{Engine, Epoch, NewEvent};
 use everview_protocol::definitions;
-use everview_protocol::inquiry::row::why;
-use everview_protocol::session::WhyQuery;
+use everview_protocol::inquiry::row::{history, why};
+use everview_protocol::session::{HistoryQuery, WhyQuery};
 
 use super::*;
 
@@ -16,8 +16,8 @@ sql = "SELECT team, AVG(ended - began) AS length FROM trips GROUP BY team"
 sql = "SELECT MAX(length) AS length FROM teams"
 "#;
 
-/// Explains a length after three trips of two events each.
-fn explained(view: &str, key: &str) -> WhyPage {
+/// Returns an engine after three trips of two events each.
+fn trips() -> Engine {
     let mut engine = Engine::default();
     engine.define(&definitions::parse(VIEWS).unwrap()).unwrap();
     for event_type in ["Began", "Ended"] {
@@ -33,8 +33,13 @@ fn explained(view: &str, key: &str) -> WhyPage {
             engine.append(Epoch::new(1), &event).unwrap();
         }
     }
+    engine
+}
+
+/// Explains a length after these trips.
+fn explained(view: &str, key: &str) -> WhyPage {
     let query = WhyQuery { view: view.into(), key: key.into(), column: Some("length".into()) };
-    why(&mut engine, &query).unwrap()
+    why(&mut trips(), &query).unwrap()
 }
 
 #[test]
@@ -63,4 +68,22 @@ fn only_a_plain_aggregate_is_named() {
     {
         assert_eq!(named(item), None, "{item}");
     }
+}
+
+#[test]
+fn causes_and_history_are_one_list_with_each_event_once() {
+    let mut engine = trips();
+    let (view, key) = ("teams".to_owned(), "red".to_owned());
+    let query = HistoryQuery { view, key, before: None, count: 2 };
+    let history = history(&mut engine, &query).unwrap().versions;
+    let causes = explained("teams", "red").causes;
+
+    let events = row_events(&causes, &history, "length");
+
+    let listed: Vec<_> = events.iter().map(|it| (it.position, &*it.cells[0].column)).collect();
+    // The row came with the first event, and got its length with the fourth.
+    assert_eq!(
+        listed,
+        [(6, "ended"), (5, "ended"), (4, "length"), (3, "began"), (2, "began"), (1, "team")]
+    );
 }

@@ -10,28 +10,11 @@ use crate::model::format::{grouped, percent};
 use crate::reactive::{When, part, react};
 use crate::store::{SerialRequests, Store};
 
-/// Filters for text, stream and types.
+/// Filters for text and types.
 #[component]
 pub(crate) fn Filters() -> impl IntoView {
     let store = expect_context::<Store>();
     let text = move || store.route.with(|route| route.filter.text.clone());
-    let stream = move || store.route.with(|route| route.filter.stream.clone());
-    let unset_stream = move |_| store.filter(|filter| filter.stream = None);
-    let stream_chip = move || {
-        stream().map(|name| {
-            view! {
-                <button
-                    type="button"
-                    class="chip"
-                    aria-label=format!("Show every stream, not only {name}")
-                    on:click=unset_stream
-                >
-                    {format!("stream: {name}")}
-                    <span aria-hidden="true">" ✕"</span>
-                </button>
-            }
-        })
-    };
     view! {
         <div class="filters">
             <input
@@ -40,14 +23,14 @@ pub(crate) fn Filters() -> impl IntoView {
                 aria-label="Text in the event, or a condition"
                 aria-describedby="filter-advice"
                 spellcheck="false"
-                placeholder="Text, or a condition: data.quantity > 2  ( / )"
+                placeholder="Text, or a condition: data.quantity > 2"
+                title="Filter the events ( / )"
                 prop:value=Signal::derive(text)
                 on:input:target=move |event| {
                     let text = event.target().value();
                     store.filter(|filter| filter.text = text);
                 }
             />
-            {part(stream_chip)}
             <Types />
             <SearchProgress />
             <Advice />
@@ -177,8 +160,11 @@ fn SearchProgress() -> impl IntoView {
             )
         })
     };
+    // The heading counts the events of a stream.
+    let is_searching =
+        move || store.route.with(|it| !it.filter.text.is_empty() || !it.filter.types.is_empty());
     view! {
-        <When is_true=move || search.with(|now| now.is_filtered)>
+        <When is_true=move || search.with(|now| now.is_filtered) && is_searching()>
             <span class="search" role="status">{Signal::derive(words)}</span>
             <When is_true=is_running>
                 <button

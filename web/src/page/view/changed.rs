@@ -7,6 +7,7 @@ use leptos::prelude::*;
 
 use crate::model::column::ColumnFormat;
 use crate::reactive::react;
+use crate::replay::{ReplayReply, ReplayRequest};
 use crate::store::{SerialRequests, Store};
 use crate::zone::Zone;
 
@@ -79,4 +80,28 @@ pub(super) fn changes(store: Store, name: StoredValue<String>) -> Memo<ChangedCe
         }
     });
     Memo::new(move |_| if store.is_finished() { ChangedCells::default() } else { known.get() })
+}
+
+/// Returns the row at which a live view opens, once it has `rows`: the one that has changed last. A
+/// link that sorts, filters or selects rows has chosen its own place.
+pub(super) fn first_row(
+    store: Store,
+    name: StoredValue<String>,
+    rows: Memo<u64>,
+) -> Signal<Option<u64>> {
+    let row = RwSignal::new(None);
+    let is_ready = Memo::new(move |_| 0 < rows.get() && !store.is_remote());
+    react(move || {
+        let is_plain = store
+            .route
+            .with_untracked(|it| it.sort.is_none() && it.rows.is_empty() && it.selected.is_none());
+        if is_ready.get() && is_plain && untrack(|| store.is_following() && store.goes_on()) {
+            store.ask(ReplayRequest::ChangedRow { view: name.get_value() }, move |reply| {
+                if let ReplayReply::Place(place) = reply {
+                    row.try_set(place);
+                }
+            });
+        }
+    });
+    row.into()
 }

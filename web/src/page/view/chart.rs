@@ -11,7 +11,7 @@ use crate::component::track::share_at;
 use crate::model::chart::{Chart, sentence};
 use crate::model::column::{aligned, common_decimals};
 use crate::model::format::grouped;
-use crate::model::route::{DrawerPane, Page, SelectedRow, ViewForm};
+use crate::model::route::{Page, SelectedRow, ViewForm};
 use crate::reactive::{When, part, react};
 use crate::store::{SerialRequests, Store};
 
@@ -95,7 +95,7 @@ pub(in crate::page) fn ChartPane(
             let column = chart.with_untracked(|page| page.as_ref().map(|page| page.column.clone()));
             store.route.update(|route| {
                 route.selected = Some(SelectedRow { key, column });
-                route.pane = Some(DrawerPane::Why);
+                route.is_explained = true;
                 route.event = None;
             });
         }

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use crate::component::grid::GridCursor;
-use crate::model::route::{DrawerPane, SelectedRow};
+use crate::model::route::SelectedRow;
 use crate::reactive::react;
 use crate::store::Store;
 
@@ -51,7 +51,7 @@ pub(super) fn cursor(store: Store, visible: Signal<VisibleRows>) -> GridCursor {
         choose: Callback::new(move |at| wanted.set(Some(at))),
         open: Callback::new(move |()| {
             store.route.update(|route| {
-                route.pane = Some(route.pane.unwrap_or(DrawerPane::Why));
+                route.is_explained = true;
                 route.event = None;
             });
         }),

@@ -11,6 +11,7 @@ use everview_protocol::inquiry::question::{Finding, LogHead, Playhead, Question}
 use everview_protocol::session::{Condition, ConnectionState, Reply, Request, SessionState};
 
 use super::Session;
+use crate::replay::{ReplayReply, ReplayRequest};
 
 /// The minimum and the maximum interval between two polls of the head, in milliseconds.
 const POLL_INTERVAL_MS: (i64, i64) = (200, 3_000);
@@ -67,8 +68,8 @@ pub(super) struct RemoteLog {
     pending: BTreeMap<u64, PendingInquiry>,
     /// The requests that wait for the log.
     deferred: Vec<(u32, Request)>,
-    /// The position of the first of some times for playing, and these times.
-    times: (u64, Vec<Option<i64>>),
+    /// The times of the events that are played next, by their positions.
+    times: BTreeMap<u64, Option<i64>>,
 }
 
 /// An inquiry that waits for its response.
@@ -85,6 +86,8 @@ enum InquiryPurpose {
     /// A move of the playhead, and the reply once it is there.
     Move(Option<(u32, Reply)>),
     Search,
+    /// The request of the replay screen for what an event did.
+    Changes(u32),
 }
 
 impl RemoteLog {
@@ -102,7 +105,7 @@ impl RemoteLog {
             slowest_ms: 0,
             pending: BTreeMap::new(),
             deferred: Vec::new(),
-            times: (0, Vec::new()),
+            times: BTreeMap::new(),
         }
     }
 
@@ -290,11 +293,19 @@ impl Session {
     /// Ends the open requests, since another log was opened.
     pub(super) fn leave_node(&mut self) {
         if let Some(RemoteLog { pending, deferred, .. }) = self.mode.take_remote() {
-            let asked = pending.into_values().filter_map(|pending| match pending.purpose {
-                InquiryPurpose::Page(id, _) | InquiryPurpose::Move(Some((id, _))) => Some(id),
-                InquiryPurpose::Move(None) | InquiryPurpose::Search => None,
-            });
-            for id in asked.chain(deferred.into_iter().map(|(id, _)| id)) {
+            let mut asked: Vec<u32> = deferred.into_iter().map(|(id, _)| id).collect();
+            for PendingInquiry { purpose, .. } in pending.into_values() {
+                match purpose {
+                    InquiryPurpose::Page(id, _) | InquiryPurpose::Move(Some((id, _))) => {
+                        asked.push(id)
+                    }
+                    InquiryPurpose::Changes(id) => {
+                        self.replay_replies.push((id, ReplayReply::Changes(Ok(None))))
+                    }
+                    InquiryPurpose::Move(None) | InquiryPurpose::Search => {}
+                }
+            }
+            for id in asked {
                 self.reply(id, Reply::Impossible("another log was opened".into()));
             }
         }
@@ -315,6 +326,7 @@ impl Session {
             match purpose {
                 InquiryPurpose::Page(id, request) => self.handle(id, request),
                 InquiryPurpose::Move(Some((id, reply))) => self.reply(id, reply),
+                InquiryPurpose::Changes(id) => self.handle_replay(id, ReplayRequest::Changes),
                 InquiryPurpose::Move(None) | InquiryPurpose::Search => {}
             }
         }

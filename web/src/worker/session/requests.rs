@@ -10,6 +10,7 @@ use everview_protocol::session::{Reply, Request, StudyQuery, WorkerMessage};
 
 use super::Session;
 use super::notices::{misspelt, noticed};
+use super::playhead::PlayTick;
 use crate::worker::chart::chart;
 use crate::worker::cluster::Cluster;
 use crate::worker::density::density;
@@ -68,7 +69,9 @@ impl Session {
             Request::Step { forward } => self.step(forward, true),
             Request::StepUnfiltered { forward } => self.step(forward, false),
             Request::StepTime { milliseconds } => self.step_time(milliseconds),
-            Request::Play { elapsed_ms, pace, limit } => self.play(elapsed_ms, pace, limit),
+            Request::Play { elapsed_ms, pace, limit } => {
+                self.play(PlayTick { elapsed_ms, pace, limit })
+            }
             Request::Filter(filter) => self.filter(filter),
             Request::CheckFilter(text) => advice(&Query::from(&*text).text, || fields(log))
                 .map_or(Reply::Done, Reply::Invalid),

@@ -4,9 +4,11 @@ use everview_driver::PageChange;
 use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, WorkerMessage};
 use gloo::events::EventListener;
-use js_sys::{Array, Uint8Array};
+use js_sys::{Array, ArrayBuffer, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{DedicatedWorkerGlobalScope, File, MessageEvent};
+
+use crate::replay::{ReplayReply, ReplayRequest};
 
 /// The attachments of a request. They are separate because its type is public and gets no further
 /// fields.
@@ -27,11 +29,12 @@ impl Port {
         Self { scope: js_sys::global().unchecked_into() }
     }
 
-    /// Calls `on_request` with each request of the page, `on_tiles` with each question about
-    /// tiles, and `on_page` when the page is left or runs again, until the worker ends.
+    /// Calls `on_request` and `on_replay` with each request of the page, `on_tiles` with each question
+    /// about tiles, and `on_page` when the page is left or runs again, until the worker ends.
     pub(super) fn listen(
         &self,
         on_request: impl Fn(Asked, RequestAttachments) + 'static,
+        on_replay: impl Fn((u32, ReplayRequest)) + 'static,
         on_tiles: impl Fn(TileQuestion) -> TileAnswer + 'static,
         on_page: impl Fn(PageChange) + 'static,
     ) {
@@ -40,6 +43,10 @@ impl Port {
             let data = event.unchecked_ref::<MessageEvent>().data();
             if let Some(is_running) = data.as_bool() {
                 return on_page(if is_running { PageChange::Return } else { PageChange::Leave });
+            }
+            if data.is_instance_of::<ArrayBuffer>() {
+                return postcard::from_bytes(&Uint8Array::new(&data).to_vec())
+                    .map_or((), &on_replay);
             }
             let Some(parts) = data.dyn_ref::<Array>() else {
                 let question = serde_wasm_bindgen::from_value(data);
@@ -62,6 +69,13 @@ impl Port {
             }
         })
         .forget();
+    }
+
+    /// Sends the page a reply for the replay screen.
+    pub(super) fn send_replay(&self, reply: &(u32, ReplayReply)) {
+        if let Ok(bytes) = postcard::to_allocvec(reply) {
+            let _ = self.scope.post_message(&Uint8Array::from(&*bytes).buffer());
+        }
     }
 
     /// Sends a message to the page.

@@ -6,11 +6,13 @@ use everview_protocol::session::{
 };
 
 use super::{InquiryError, InquiryPurpose, RemoteLog, Session};
+use crate::replay::ReplayReply;
 use crate::worker::density::density_by;
 use crate::worker::list::EventList;
+use crate::worker::session::playhead::PlayTick;
 
 /// The number of times that are fetched at once for playing.
-const PLAYED: u64 = 256;
+const PLAYED: u32 = 256;
 
 const TOO_LARGE: &str = "this needs the log in the tab, and it is too large for the memory budget";
 const FAILED: &str = "this needs the log in the tab, which could not load it";
@@ -18,8 +20,13 @@ const CLOSED: &str = "this needs the log, and the login opens only the rows of s
 
 impl RemoteLog {
     /// Returns the position from which the playhead moves on.
-    fn origin(&self) -> u64 {
+    pub(in crate::worker::session) fn origin(&self) -> u64 {
         self.wanted.unwrap_or(self.end().get())
+    }
+
+    /// Returns the positions of the current event of a list and of some after it.
+    fn upcoming(&self, list: &EventList, count: u32) -> Vec<u64> {
+        list.positions(&self.end(), list.place(&self.end(), self.origin()).unwrap_or(0), count)
     }
 
     fn is_short(&self, view: &str) -> bool {
@@ -72,10 +79,12 @@ impl Session {
             }
             Request::Play { pace: Pace::Time(_) | Pace::RealTime(_), .. }
                 if !remote.is_limited()
-                    && !(remote.times.0..remote.times.0 + remote.times.1.len() as u64 / 2)
-                        .contains(&remote.origin()) =>
+                    && !remote
+                        .upcoming(&self.list, PLAYED / 2)
+                        .iter()
+                        .all(|at| remote.times.contains_key(at)) =>
             {
-                Question::Times((remote.origin()..remote.origin() + PLAYED).collect())
+                Question::Times(remote.upcoming(&self.list, PLAYED))
             }
             _ => return self.handle_locally(id, request),
         };
@@ -103,19 +112,15 @@ impl Session {
                 remote.wanted = None;
                 self.reply(id, Reply::Done);
             }
-            Request::Step { forward } => {
-                self.step_remotely(id, self.list.step(&end, origin, forward));
-            }
+            Request::Step { forward } => self.step_remotely(id, self.stepped(forward, true)),
             Request::StepUnfiltered { forward } => {
-                self.step_remotely(id, EventList::default().step(&end, origin, forward));
+                self.step_remotely(id, self.stepped(forward, false))
             }
             Request::Play { elapsed_ms, pace, limit } => {
-                let (first, times) = &remote.times;
-                let time = |at: u64| *times.get(usize::try_from(at.checked_sub(*first)?).ok()?)?;
-                let gap = |at: u64| if at <= 1 { Some(0) } else { Some(time(at)? - time(at - 1)?) };
-                let events = self.playback.advance(elapsed_ms, origin, pace, gap);
-                let last = limit.map_or(end.get(), |limit| limit.min(end.get()).max(origin));
-                self.step_remotely(id, Some((origin + events).min(last)));
+                let time = |at: u64| *remote.times.get(&at)?;
+                let tick = PlayTick { elapsed_ms, pace, limit };
+                let place = tick.advance(&mut self.playback, (&self.list, &end), origin, time);
+                self.step_remotely(id, place);
             }
             Request::RowOf { position } => {
                 self.reply(id, Reply::Place(self.list.place(&end, position)));
@@ -190,6 +195,14 @@ impl Session {
         self.ask(Question::Playhead, Some(position), InquiryPurpose::Move(then));
     }
 
+    /// Asks the node what the event at a position did.
+    pub(in crate::worker::session) fn ask_for_changes(&mut self, id: u32, position: u64) {
+        if self.mode.remote().is_some_and(RemoteLog::is_limited) {
+            return self.replay_replies.push((id, ReplayReply::Changes(Err(CLOSED.into()))));
+        }
+        self.ask(Question::Changes(position), None, InquiryPurpose::Changes(id));
+    }
+
     pub(super) fn search_remotely(&mut self) {
         let Some(remote) = self.mode.remote().filter(|it| !it.is_limited()) else { return };
         let is_searching =
@@ -242,6 +255,14 @@ impl Session {
                 self.search_remotely();
             }
             (InquiryPurpose::Search, _) => self.list.stop(),
+            (InquiryPurpose::Changes(id), found) => {
+                let found = match found {
+                    Ok(Finding::Changes(changes)) => Ok(changes.map(Box::new)),
+                    Ok(_) => Err("the node's answer is not understood".into()),
+                    Err(error) => Err(error.to_string()),
+                };
+                self.replay_replies.push((id, ReplayReply::Changes(found)));
+            }
         }
     }
 
@@ -269,7 +290,7 @@ impl Session {
             }
             (Finding::Times(times), request, Question::Times(asked)) => {
                 if let Some(remote) = self.mode.remote_mut() {
-                    remote.times = (asked.first().copied().unwrap_or_default(), times);
+                    remote.times = asked.iter().copied().zip(times).collect();
                 }
                 return drop(self.handle_locally(id, request));
             }

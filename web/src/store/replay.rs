@@ -1,0 +1,128 @@
+//! The list of events that is replayed.
+//!
+//! The route's filter is in force only on the replay screen, where it can be seen. There, playing, the
+//! steps and the time bar follow it. On every other page the worker's list has all events.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use everview_protocol::session::{DiffQuery, Filter, Reply, Request, WhatIf};
+use leptos::prelude::*;
+
+use super::{SerialRequests, Store};
+use crate::model::format::position;
+use crate::model::route::{Marks, Page, Route};
+use crate::reactive::react;
+use crate::replay::{ReplayReply, ReplayRequest};
+
+impl Store {
+    /// Returns the filter that is in force.
+    fn listed_filter(self) -> Filter {
+        self.route
+            .with(|it| if it.page == Page::Streams { it.filter.clone() } else { Filter::default() })
+    }
+
+    /// Tells the worker the filter that is in force. It forgets that when it opens another log.
+    pub(super) fn send_filter(self) {
+        self.send(Request::Filter(untrack(|| self.listed_filter())));
+    }
+
+    /// Keeps the worker's list in step with the route, and the index of the current event with both.
+    pub(super) fn keep_list(self) {
+        let filter = Memo::new(move |_| self.listed_filter());
+        react(move || self.send(Request::Filter(filter.get())));
+        let is_shown = Memo::new(move |_| self.route.with(|route| route.page == Page::Streams));
+        let history = self.history();
+        let turn = StoredValue::new(SerialRequests::Free);
+        let want = move || {
+            let on_reply = move |reply| {
+                if let Reply::Place(row) = reply {
+                    self.travel().row.set(row);
+                }
+            };
+            (Request::RowOf { position: self.playhead.get_untracked() }, on_reply)
+        };
+        react(move || {
+            if is_shown.get() {
+                let _ = (self.playhead.get(), self.search.get(), history.get(), filter.get());
+                self.ask_serially(turn, want);
+            }
+        });
+    }
+
+    /// Returns the number of events in the list, if a filter is in force.
+    pub(crate) fn filtered_events(self) -> Option<u64> {
+        self.search.with(|search| search.is_filtered.then_some(search.found))
+    }
+
+    /// Calls `then` with the position of the event at an index of the list, if there is one.
+    pub(crate) fn with_position(self, row: u64, then: impl FnOnce(u64) + 'static) {
+        self.ask(ReplayRequest::Position { row }, move |reply| {
+            if let ReplayReply::Place(Some(position)) = reply {
+                then(position);
+            }
+        });
+    }
+
+    /// Goes to an event on the replay screen, among those of its stream.
+    pub(crate) fn show_event(self, position: u64) {
+        self.is_playing.set(false);
+        self.ask(Request::Event { position }, move |reply| {
+            let stream =
+                if let Reply::Event(Some(event)) = reply { Some(event.row.stream) } else { None };
+            let filter = Filter { stream, ..Filter::default() };
+            let route = self.route.with_untracked(|route| route.on(Page::Streams));
+            self.go(&Route { filter, at: Some(position), ..route });
+        });
+    }
+
+    /// Folds the log again without an event, and shows the rows that end differently.
+    pub(crate) fn replay_without(self, at: u64) {
+        self.is_playing.set(false);
+        self.notice.set(None);
+        self.ask(Request::Fork(WhatIf::Without { position: at }), move |reply| {
+            if let Reply::Impossible(reason) = reply {
+                return self.notice.set(Some(format!("There is no such future: {reason}.")));
+            }
+            self.follow();
+            self.with_differing_views(move |views| self.show_outcome(at, &views));
+        });
+    }
+
+    /// Calls `then` with the views whose last rows differ between the fork and its parent.
+    fn with_differing_views(self, then: impl FnOnce(Vec<String>) + 'static) {
+        let views =
+            self.session.with_untracked(|open| open.as_ref().map(|open| open.views.clone()));
+        let differing = Rc::new(RefCell::new(Vec::new()));
+        for view in views.unwrap_or_default() {
+            let differing = Rc::clone(&differing);
+            let to = self.head_now();
+            let query = DiffQuery { view: view.name.clone(), from: None, to, first: 0, count: 1 };
+            self.ask(Request::Diff(query), move |reply| {
+                if matches!(reply, Reply::Diff(Some(page)) if !page.rows.is_empty()) {
+                    differing.borrow_mut().push(view.name);
+                }
+            });
+        }
+        // A fork is in the tab, so the replies come in the order of the requests.
+        self.ask(Request::Memory, move |_| then(differing.take()));
+    }
+
+    fn show_outcome(self, at: u64, views: &[String]) {
+        let without = position(at);
+        let route = self.route.get_untracked();
+        let open =
+            views.iter().find(|view| matches!(&route.page, Page::View(open) if open == *view));
+        let Some(view) = open.or(views.first()) else {
+            self.route.update(|route| route.event = None);
+            return self.say(format!("Without {without}, every view ends with the same rows."));
+        };
+        self.note_jump();
+        let route = route.on(Page::View(view.clone()));
+        self.route.set(Route { marks: Marks::default(), is_diff: true, ..route });
+        self.say(format!(
+            "Without {without}, these views end with other rows: {}.",
+            views.join(", ")
+        ));
+    }
+}
