@@ -10,6 +10,7 @@
 //!
 //! Nothing here changes the views in use, or stores a version.
 
+mod application;
 mod comparison;
 mod mistake;
 mod publishing;
@@ -23,6 +24,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+pub use application::{application_warning, is_of_application};
 pub use comparison::Comparison;
 pub use mistake::{Mistake, check, check_keeps_rules};
 pub use removal::{HiddenPart, check_keeps_hidden, removed_parts};
@@ -47,7 +49,8 @@ pub struct DryRun {
     pub still_refused: u64,
     /// The first events of each of these kinds, and the one that was asked for, in order.
     pub refused: Vec<RefusedEvent>,
-    /// The names in the draft that no event has, and the reactions whose open requests lack its columns.
+    /// The names in the draft that no event has, the reactions whose open requests lack its columns, and
+    /// a change that an application's next build would undo.
     pub warnings: Vec<Mistake>,
     /// The [`removed_parts`]. A [`Comparison`] leaves them to its caller, who has the text in use.
     #[serde(default)]

@@ -3,7 +3,9 @@
 //! When the user stops typing, `drafting` starts a dry run: in the tab if that has all events, and
 //! else on the node. `effect` shows the cells that differ, and `cause` a refused event. The views
 //! in use stay as they are until `release` publishes the draft or applies it to the tab.
+//! `application` offers the changes for the source of an application, where they last.
 
+mod application;
 mod cause;
 mod drafting;
 mod effect;
@@ -38,6 +40,7 @@ pub(crate) fn DefinitionsPage() -> impl IntoView {
                     <div class="draft-effect">
                         {effect::result(drafting)}
                         {effect::rebuilt(drafting)}
+                        {application::to_copy(drafting)}
                         {release::publish(drafting)}
                         {release::versions(drafting)}
                     </div>

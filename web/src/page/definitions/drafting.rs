@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use everview_protocol::release::{DryRun, Mistake, RefusedEvent};
+use everview_protocol::release::{DryRun, Mistake, RefusedEvent, is_of_application};
 use everview_protocol::session::{DraftRequest, Reply, Request};
 use gloo::timers::future::TimeoutFuture;
 use leptos::prelude::*;
@@ -128,6 +128,11 @@ impl DraftEditor {
     /// Returns the name of the definitions in use, such as `version 7`.
     pub(super) fn name(self) -> String {
         version_name(self.in_use.with(|in_use| in_use.as_ref()?.version))
+    }
+
+    /// Returns true if the definitions in use are a copy of those of an application in TypeScript.
+    pub(super) fn is_of_application(self) -> bool {
+        self.in_use.with(|in_use| in_use.as_ref().is_some_and(|it| is_of_application(&it.text)))
     }
 
     /// Returns true if other definitions came into use after the draft began.

@@ -60,7 +60,12 @@ fn words(drafting: DraftEditor) -> (Vec<Statement>, String, Option<AnyView>) {
     let is_replaying = drafting.is_replaying.get();
     match drafting.replayed.get() {
         _ if !has_draft && drafting.step.get() == ReleaseStep::Done && drafting.is_server => {
-            let says = "It is published: the server and everyone else use it now.";
+            let says = if drafting.is_of_application() {
+                "It is published on the server. Pages keep the views of their bundle, and the \
+                 application’s next build replaces it."
+            } else {
+                "It is published: the server and everyone else use it now."
+            };
             (one(&upper(&drafting.name()), " is in use."), says.into(), None)
         }
         _ if !has_draft && drafting.step.get() == ReleaseStep::Done => {

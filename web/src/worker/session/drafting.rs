@@ -3,7 +3,8 @@
 use everview_core::{DefineError, Definitions, Engine};
 use everview_protocol::definitions::{self, with_toml};
 use everview_protocol::release::{
-    Comparison, Mistake, check, check_keeps_hidden, check_keeps_rules, removed_parts,
+    Comparison, Mistake, application_warning, check, check_keeps_hidden, check_keeps_rules,
+    removed_parts,
 };
 use everview_protocol::session::{DraftRequest, Reply};
 
@@ -20,6 +21,7 @@ pub(super) struct DraftReplay {
     text: String,
     event: Option<u64>,
     removed: Vec<String>,
+    application_warning: Option<Mistake>,
     before: Engine,
     after: Engine,
     comparison: Option<Comparison>,
@@ -66,10 +68,12 @@ impl Session {
                 .map_err(|it| wrong(Mistake::of_reading(&text, &it)))?;
         }
         let removed = removed_parts(in_use, &text);
+        let application_warning = application_warning(in_use, &text);
         let in_use = definitions::parse(in_use).map_err(|error| impossible(&error))?;
         if draft == in_use && draft == *engine.definitions() && engine.position() == engine.head() {
             let mut run = Comparison::of_same(engine, &text, event);
             run.removed = removed;
+            run.warnings.extend(application_warning);
             return Err(Reply::DryRun(Ok(run.into())).into());
         }
         let mut fork = |definitions: &Definitions| {
@@ -82,8 +86,18 @@ impl Session {
         };
         let before = fork(&in_use)?;
         let after = fork(&draft)?;
-        self.dry_run =
-            Some(DraftReplay { id, text, event, removed, before, after, comparison: None }.into());
+        let comparison = None;
+        let replay = DraftReplay {
+            id,
+            text,
+            event,
+            removed,
+            application_warning,
+            before,
+            after,
+            comparison,
+        };
+        self.dry_run = Some(replay.into());
         Ok(())
     }
 
@@ -126,6 +140,7 @@ impl DraftReplay {
         }
         let mut run = comparison.finish((before, after), text, self.event);
         run.removed = std::mem::take(&mut self.removed);
+        run.warnings.extend(self.application_warning.take());
         Some(Reply::DryRun(Ok(run.into())))
     }
 }

@@ -7,7 +7,7 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Progress;
-use everview_protocol::release::{DefinitionsVersion, Mistake, removed_parts};
+use everview_protocol::release::{DefinitionsVersion, Mistake, application_warning, removed_parts};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
@@ -162,8 +162,10 @@ pub(crate) async fn define(
     let via = if headers.contains_key(header::ORIGIN) { "dashboard" } else { "http" };
     let mut publication = publication(by, via, &reason, &headers)?;
     publication.has_read_part = has_partial_tag(&headers);
+    let undone = application_warning(&services.node.definitions().await, &text);
     let replaced = to_its_end(replace(services, text.clone(), publication)).await?;
-    let body = replaced.map_err(|error| placed(error, &text))?;
+    let mut body = replaced.map_err(|error| placed(error, &text))?;
+    body.warnings.extend(undone);
     Ok((StatusCode::ACCEPTED, tag(body.version), axum::Json(body)).into_response())
 }
 
@@ -218,7 +220,8 @@ pub(super) struct Replacement {
     version: Option<u64>,
     /// The parts that only the old definitions have.
     removed: Vec<String>,
-    /// The reactions whose open requests lack columns of the new views, and the nodes that may be too old.
+    /// The reactions whose open requests lack columns of the new views, the nodes that may be too old, and
+    /// a change that an application's next build would undo.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<Mistake>,
 }

@@ -7,7 +7,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use everview_protocol::definitions::sources::newly_read;
-use everview_protocol::release::{DryRun, Mistake, Releases, removed_parts};
+use everview_protocol::release::{DryRun, Mistake, Releases, application_warning, removed_parts};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -67,8 +67,11 @@ pub(crate) async fn dry_run(
     let in_use = services.node.definitions().await;
     let in_use = if is_no_operator { for_viewers(in_use) } else { in_use };
     let built_with = services.node.module_version(&text).await;
+    let undone = application_warning(&in_use, &text);
     let draft = DryRunDraft { text, event, has_event_schemas: false };
-    replay(&services, &in_use, draft, built_with, Problem::from).await.map(Json)
+    let mut run = replay(&services, &in_use, draft, built_with, Problem::from).await?;
+    run.warnings.extend(undone);
+    Ok(Json(run))
 }
 
 async fn replay(
