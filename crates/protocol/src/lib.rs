@@ -24,7 +24,7 @@ pub mod session;
 
 #[cfg(feature = "javascript")]
 pub use everview_sync::javascript;
-pub use everview_sync::{client, definitions, number, wire};
+pub use everview_sync::{client, definitions, devtools, number, wire};
 
 /// The signs with which a spreadsheet begins a formula. In CSV for people, a text that begins with
 /// one gets a `'` before it.

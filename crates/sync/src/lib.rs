@@ -4,6 +4,7 @@
 //!   views from one text.
 //! - [`wire`] has the messages of a node, and copies its log into an engine.
 //! - [`client`] adds the handshake, timeouts, backoff and the queue of commands.
+//! - [`devtools`] has the messages between a running page and the dashboard that inspects it.
 //! - `javascript`, a feature, has the arguments and results of the npm package.
 //!
 //! The crate does no I/O and reads no clock, so the same code runs in browsers, in native programs
@@ -17,6 +18,7 @@ extern crate alloc;
 pub mod client;
 mod compat;
 pub mod definitions;
+pub mod devtools;
 #[cfg(feature = "javascript")]
 pub mod javascript;
 pub mod number;
