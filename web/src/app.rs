@@ -32,6 +32,7 @@ use crate::component::help::Help;
 use crate::component::mapping::MappingDialog;
 use crate::component::notice::Notice;
 use crate::component::opener::Opener;
+use crate::component::page_status::PageLinkBar;
 use crate::component::progress::Progress;
 use crate::dom::{focus, on_window};
 use crate::model::route::Page;
@@ -43,6 +44,7 @@ use crate::page::cluster::ClusterPage;
 use crate::page::commands::CommandsPage;
 use crate::page::definitions::DefinitionsPage;
 use crate::page::overview::OverviewPage;
+use crate::page::queries::QueriesPage;
 use crate::page::settings::SettingsPage;
 use crate::page::streams::StreamsPage;
 use crate::page::view::{OpenView, ViewPage};
@@ -100,6 +102,7 @@ pub(crate) fn App() -> impl IntoView {
                 <Notice text=store.notice />
                 {part(move || store.crash.get().map(|message| view! { <Crash message=Signal::stored(message) /> }))}
                 <ConnectionBar />
+                <PageLinkBar />
                 <CapsuleBar />
                 <Tour />
                 <WhatIfBar />
@@ -171,6 +174,9 @@ fn CurrentPage() -> impl IntoView {
                 Page::Overview
             }
             Page::Application if !is_server.get() => Page::Overview,
+            Page::Queries | Page::Commands if !untrack(|| store.offers(&page.get())) => {
+                Page::Overview
+            }
             page => page,
         };
         match shown {
@@ -183,6 +189,7 @@ fn CurrentPage() -> impl IntoView {
             Page::Definitions => view! { <DefinitionsPage /> }.into_any(),
             Page::Build => view! { <BuildPage /> }.into_any(),
             Page::Commands => view! { <CommandsPage /> }.into_any(),
+            Page::Queries => view! { <QueriesPage /> }.into_any(),
             Page::Cluster(section) => view! { <ClusterPage section /> }.into_any(),
             Page::Chaos => view! { <ChaosPage /> }.into_any(),
             Page::Settings => view! { <SettingsPage /> }.into_any(),

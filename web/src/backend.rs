@@ -2,6 +2,8 @@
 //!
 //! Messages cross as bytes: both ends are of one build, and reading objects takes far more code. Questions
 //! about tiles cross as the objects that a node takes too. A boolean says whether the page runs.
+//! The messages of an inspected page cross as they are, in an array after its origin, and the reports about
+//! them as bytes in an array.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -11,11 +13,12 @@ use everview_driver::{PageChange, PageWatch};
 use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, Reply, Request, Update, WorkerMessage};
 use gloo::events::EventListener;
-use js_sys::{Array, Uint8Array};
+use js_sys::{Array, JsString, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, File, MessageEvent, Worker, WorkerOptions, WorkerType};
 
 use crate::dom::{keep_page, worker_script};
+use crate::model::inspected::PageReport;
 
 type PendingRequests = BTreeMap<u32, Box<dyn FnOnce(Reply)>>;
 
@@ -33,16 +36,21 @@ pub(crate) struct Backend {
     /// The messages that wait until the worker listens; `None` once it does.
     unsent: RefCell<Option<Vec<JsValue>>>,
     listeners: RefCell<Vec<EventListener>>,
+    on_report: Box<dyn Fn(PageReport)>,
     _page: PageWatch,
 }
 
 impl Backend {
-    /// Starts the worker. `react` is called with each of its updates.
+    /// Starts the worker. `react` is called with each of its updates, and `on_report` with its
+    /// reports about an inspected page.
     ///
     /// # Errors
     ///
     /// Returns the browser's error if it cannot start a worker.
-    pub(crate) fn start(react: impl Fn(Update) + 'static) -> Result<Rc<Self>, JsValue> {
+    pub(crate) fn start(
+        react: impl Fn(Update) + 'static,
+        on_report: impl Fn(PageReport) + 'static,
+    ) -> Result<Rc<Self>, JsValue> {
         let options = WorkerOptions::new();
         options.set_type(WorkerType::Module);
         let worker = Worker::new_with_options(&worker_script(), &options)?;
@@ -54,6 +62,7 @@ impl Backend {
             waiting_tiles: RefCell::default(),
             unsent: RefCell::new(Some(Vec::new())),
             listeners: RefCell::default(),
+            on_report: Box::new(on_report),
             _page: watch_page(Weak::clone(backend)),
         });
         listen(&backend, Rc::new(react));
@@ -81,6 +90,11 @@ impl Backend {
     pub(crate) fn ask_tiles(&self, question: &TileQuestion, on_reply: ResponseHandler) {
         self.waiting_tiles.borrow_mut().push_back(on_reply);
         self.post(serde_wasm_bindgen::to_value(question).unwrap_or_default());
+    }
+
+    /// Passes on a message of the inspected page at an origin.
+    pub(crate) fn forward(&self, origin: &str, message: &JsString) {
+        self.post(Array::of2(&origin.into(), message).into());
     }
 
     fn post(&self, message: JsValue) {
@@ -131,6 +145,10 @@ fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
         if let Some(bytes) = data.dyn_ref::<Uint8Array>() {
             return postcard::from_bytes(&bytes.to_vec())
                 .map_or((), |it| backend.receive(it, &*reaction));
+        }
+        if let Some(parts) = data.dyn_ref::<Array>() {
+            let bytes = parts.get(0).unchecked_into::<Uint8Array>().to_vec();
+            return postcard::from_bytes(&bytes).map_or((), &backend.on_report);
         }
         let Some(on_reply) = backend.waiting_tiles.borrow_mut().pop_front() else { return };
         let found = serde_wasm_bindgen::from_value(data);

@@ -24,6 +24,8 @@ pub(crate) mod minimap;
 pub(crate) mod notice;
 pub(crate) mod noticed;
 pub(crate) mod opener;
+pub(crate) mod page_commands;
+pub(crate) mod page_status;
 pub(crate) mod progress;
 pub(crate) mod scale;
 pub(crate) mod sentence;

@@ -25,6 +25,7 @@ pub(crate) mod format;
 pub(crate) mod health;
 pub(crate) mod hour;
 pub(crate) mod incident;
+pub(crate) mod inspected;
 pub(crate) mod json_tree;
 pub(crate) mod line;
 pub(crate) mod map;

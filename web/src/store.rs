@@ -18,6 +18,7 @@ mod commands;
 mod definitions;
 mod find;
 mod forks;
+mod inspected;
 mod line;
 mod markers;
 mod navigation;
@@ -25,6 +26,7 @@ mod node;
 mod nodes;
 mod opening;
 mod origin;
+mod page_link;
 mod past;
 mod publishing;
 mod range;
@@ -54,8 +56,10 @@ pub(crate) use boards::{AskedFigure, SaveState};
 pub(crate) use commands::{CommandDraft, CommandKind, SentCommand, fresh_key};
 pub(crate) use definitions::DraftText;
 pub(crate) use find::{ActiveSearch, SearchOutcome, SearchTarget};
+pub(crate) use inspected::InspectedPage;
 pub(crate) use markers::{PlaybackStop, WatchedStop, words};
 pub(crate) use node::{Login, NodeError, json, post};
+pub(crate) use page_link::PageContact;
 pub(crate) use publishing::InUse;
 
 /// The seed of the cluster that is simulated if the route names no source.
@@ -137,11 +141,13 @@ pub(crate) struct TimeTravelState {
     pub(crate) tour: RwSignal<Option<(EntryPoint, usize)>>,
 }
 
-/// The state of the simulations, or of the server that is followed.
+/// The state of the simulations, or of the server or page that is followed.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ClusterSignals {
     /// The way to and from the open source.
     origin: origin::Origin,
+    /// The running page that the route names.
+    inspected: InspectedPage,
     /// The connection to the server, while one is the source.
     connection: RwSignal<Option<ConnectionState>>,
     /// The cluster, while it is the source.
@@ -231,13 +237,15 @@ impl Store {
             draft: RwSignal::new(CommandDraft::default()),
             editing: StoredValue::default(),
         };
-        match Backend::start(move |update| store.receive_update(update)) {
+        let on_report = move |report| store.inspected().receive(report);
+        match Backend::start(move |update| store.receive_update(update), on_report) {
             Ok(backend) => store.backend.set_value(Some(backend)),
             Err(error) => store.crash.set(Some(format!("the browser starts no worker: {error:?}"))),
         }
         store.restore_budget();
         store.open_first();
         store.sync_route();
+        store.keep_page_link();
         store.keep_login();
         store.keep_health();
         store.keep_boards();
@@ -297,7 +305,7 @@ impl Store {
         self.session.with(|session| session.as_ref().is_none_or(|session| session.is_following))
     }
 
-    /// Returns true if the source adds events by itself and accepts commands.
+    /// Returns true if the source adds events by itself.
     pub(crate) fn goes_on(self) -> bool {
         self.session.with(|session| session.as_ref().is_none_or(|session| session.source.goes_on()))
     }
@@ -401,6 +409,7 @@ impl Store {
             SourceLink::Capsule(text) => self.open_capsule(&text),
             SourceLink::Url(url) => self.open_url(&url),
             SourceLink::Server(url) => self.connect(&url),
+            SourceLink::Page(_) => self.await_page(),
             SourceLink::Scenario(text) => self.play_scenario(text),
             SourceLink::Simulation(seed) => self.simulate(seed),
             SourceLink::Played(seed, steps) => {

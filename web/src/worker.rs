@@ -7,6 +7,7 @@
 //! ```text
 //!  file        ─► shell/stream ─► unpack ─► opening ─┐
 //!  server      ─► shell/server ─► session/followed ──┼─► engine and forks ─► replies, updates
+//!  a page      ─► session/page ──────────────────────┤
 //!  simulation  ─► cluster ─► session/simulated ──────┘   (fork_set)
 //! ```
 //!

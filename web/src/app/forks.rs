@@ -20,11 +20,15 @@ pub(super) fn WhatIfBar() -> impl IntoView {
             let number = fork.number;
             let parent = fork_name(fork.parent);
             let words = format!("{}, branched from {parent} at {}", fork.name, position(fork.parting));
+            let left_out = move || match store.left_out_views().join(", ") {
+                views if views.is_empty() => views,
+                views => format!(". Left out, since they need the page’s code: {views}."),
+            };
             let mode = format!("What if {}", fork_name(Some(number)));
             view! {
                 <div class="what-if-bar" role="group" aria-label="Another future">
                     <strong>{mode}</strong>
-                    <span class="what-if-words">{words}</span>
+                    <span class="what-if-words">{words}{Signal::derive(left_out)}</span>
                     <button type="button" class="button button-strong" on:click=move |_| store.compare_fork_set()>
                         "Compare"
                     </button>

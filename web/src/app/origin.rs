@@ -51,7 +51,9 @@ pub(super) fn NothingOpen() -> impl IntoView {
     let wanted = Memo::new(move |_| store.route.with(|route| route.source.clone()));
     let waiting = move || {
         let words = move || {
-            if store.opening.with(|it| it.as_ref().is_some_and(|it| it.waiting.is_some())) {
+            let is_awaited =
+                store.opening.with(|it| it.as_ref().is_some_and(|it| it.waiting.is_some()));
+            if is_awaited || store.page_origin().is_some() {
                 ""
             } else if store.opening.with(Option::is_some) || store.mapping.with(Option::is_some) {
                 "Nothing is open yet."

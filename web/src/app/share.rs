@@ -75,6 +75,9 @@ pub(super) fn SharePanel() -> impl IntoView {
 /// Says what a link to a source holds, and for whom it opens.
 const fn holds(source: &Source) -> &'static str {
     match source {
+        _ if source.page().is_some() => {
+            "The link leads to this place only in this tab, which your page has opened. It holds no events."
+        }
         Source::File { url: None, .. } => {
             "The link leads to this place, but holds no events: it opens only in this browser, or for someone who has the same file."
         }

@@ -154,7 +154,9 @@ fn playhead_label(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Play
             cluster.stale_ms.map(|stale| format!("{} old", duration(stale)))
         };
         let connection = store.connection().with(|connection| connection.as_ref().and_then(late));
+        let is_unlinked = store.is_page() && store.inspected().with_state(|_| ()).is_none();
         connection
+            .or_else(|| is_unlinked.then(|| "Not linked".to_owned()))
             .or_else(|| store.simulated().cluster.with(|now| now.as_ref().and_then(stale)))
             .filter(|_| is_live)
     };

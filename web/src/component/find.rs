@@ -15,13 +15,14 @@ use crate::store::Store;
 const MAX_VIEWS: usize = 12;
 
 /// The pages, with other words by which people look for them.
-const PAGES: [(&str, &str, Page); 14] = [
+const PAGES: [(&str, &str, Page); 15] = [
     ("Overview", "start home", Page::Overview),
     ("Events", "streams log search", Page::Streams),
     ("Send a command", "write dispatch", Page::Commands),
     ("Views", "tables", Page::Views),
     ("New view", "build choose chart", Page::Build),
     ("Definitions", "edit views toml sql", Page::Definitions),
+    ("Queries", "live waiting pending rejected commands", Page::Queries),
     ("Nodes", "cluster server map machines zones regions", Page::Cluster(ClusterSection::Map)),
     ("Application", "rejected commands users reactions webhooks", Page::Application),
     ("Failovers", "incidents outage", Page::Cluster(ClusterSection::Failovers)),

@@ -5,6 +5,7 @@ use leptos::prelude::*;
 
 use crate::component::health::HealthMark;
 use crate::component::icon::Icon;
+use crate::component::page_status::PageConnection;
 use crate::model::format::host;
 use crate::model::route::{ClusterSection, Page, Route};
 use crate::store::FIRST_SEED;
@@ -71,6 +72,7 @@ pub(crate) fn Header(
             <Pages route />
             <span class="header-space"></span>
             <HealthMark />
+            <PageConnection />
             <button
                 type="button"
                 class="button button-quiet"
@@ -154,10 +156,11 @@ fn Pages(route: Signal<Route>) -> impl IntoView {
     }
 }
 
-const AREAS: [Page; 6] = [
+const AREAS: [Page; 7] = [
     Page::Overview,
     Page::Streams,
     Page::Views,
+    Page::Queries,
     Page::Application,
     Page::Cluster(ClusterSection::Map),
     Page::Chaos,
@@ -169,6 +172,7 @@ const fn area(page: &Page) -> &'static str {
         Page::Overview | Page::Board(_) => "Overview",
         Page::Streams | Page::Commands => "Events",
         Page::Views | Page::View(_) | Page::Definitions | Page::Build => "Views",
+        Page::Queries => "Queries",
         Page::Application => "Application",
         Page::Cluster(_) => "Cluster",
         Page::Chaos => "Faults",
@@ -183,6 +187,7 @@ pub(crate) fn name(source: &Source) -> String {
         Source::Simulation { seed } => format!("A made-up shop, seed {seed}"),
         Source::Scenario { text } => Source::title(text).to_owned(),
         Source::Server { url } => host(url).to_owned(),
+        Source::File { name, .. } if source.page().is_some() => format!("Page: {name}"),
         Source::File { name, .. } => name.clone(),
     }
 }

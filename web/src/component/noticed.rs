@@ -22,7 +22,7 @@ pub(crate) fn NoticedButton() -> impl IntoView {
         let session = store.session.get().filter(|_| is_read)?;
         // The log of a server keeps growing, and the check may read all of it.
         let length =
-            if store.is_server() { session.head.next_power_of_two() } else { session.head };
+            if session.source.goes_on() { session.head.next_power_of_two() } else { session.head };
         Some((session.generation, length))
     });
     react(move || match read.get() {
@@ -56,7 +56,7 @@ pub(crate) fn NoticedButton() -> impl IntoView {
         noticed.with(|found| found.out_of_order.clone()).map(|order| {
             view! {
                 <p>{order}"."</p>
-                <When is_true=move || !store.is_server()>
+                <When is_true=move || !store.is_server() && !store.is_page()>
                     <button type="button" class="button" on:click=sort>"Sort by time"</button>
                 </When>
             }

@@ -155,6 +155,7 @@ pub(crate) fn TimeBar(
                 </p>
                 {children()}
                 <Scale axis line on_axis=calls.follow_axis on_zoom=calls.zoom />
+                <super::page_status::PagePlayhead />
                 // It keeps its place, since the line would move under a pointer that drags.
                 <button
                     type="button"

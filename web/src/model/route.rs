@@ -178,6 +178,8 @@ pub(crate) enum Page {
     Build,
     /// The forms for commands.
     Commands,
+    /// The live queries and the commands of an inspected page.
+    Queries,
     /// The simulated cluster.
     Cluster(ClusterSection),
     /// The commands, users and reactions of a server.
@@ -259,6 +261,8 @@ pub(crate) enum SourceLink {
     File(String),
     /// A capsule, encoded as text.
     Capsule(String),
+    /// The running page that has opened the dashboard, with its origin.
+    Page(String),
 }
 
 impl SourceLink {
@@ -282,6 +286,9 @@ impl SourceLink {
 
     /// Returns the link to an open source.
     pub(crate) fn of(source: &Source) -> Self {
+        if let Some(origin) = source.page() {
+            return Self::Page(origin.into());
+        }
         match source {
             Source::Simulation { seed } => Self::Simulation(*seed),
             Source::Scenario { text } => Self::Scenario(text.clone()),

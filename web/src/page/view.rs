@@ -224,7 +224,7 @@ fn grid_columns(
     sorting: impl Fn(&str) -> ColumnSorting,
 ) -> Vec<GridColumn> {
     let column = |(column, width): (&Column, &usize)| GridColumn {
-        title: column.name.clone(),
+        title: crate::model::inspected::column_title(&column.name).into(),
         width_ch: *width,
         is_number: column.kind == CellKind::Number,
         sorting: sorting(&column.name),

@@ -108,6 +108,7 @@ impl Store {
             match &route.source {
                 Some(SourceLink::Url(url)) => self.open_url(url),
                 Some(SourceLink::Server(url)) => self.connect(url),
+                Some(SourceLink::Page(_)) => self.await_page(),
                 Some(SourceLink::Capsule(text)) => self.open_capsule(text),
                 Some(SourceLink::File(name)) => self.reopen(name.clone()),
                 Some(SourceLink::Simulation(seed)) => self.simulate(*seed),

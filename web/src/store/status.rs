@@ -72,7 +72,9 @@ impl Store {
     pub(crate) fn offers(self, page: &Page) -> bool {
         match page {
             Page::Chaos => self.has_faults(),
-            Page::Cluster(_) => self.goes_on(),
+            Page::Cluster(_) => self.goes_on() && !self.is_page(),
+            Page::Commands => !self.is_page(),
+            Page::Queries => self.is_page(),
             Page::Application => self.is_server() && !self.is_slice(),
             _ => true,
         }

@@ -3,8 +3,8 @@
 use everview_core::command::{Command, CommandBus, Past};
 use everview_core::orders::Orders;
 use everview_core::{
-    CompareError, Diff, DispatchError, Edit, Engine, ForkError, ForkPlan, Forks, NewEvent, Outcome,
-    Position,
+    CompareError, DefineError, Diff, DispatchError, Edit, Engine, ForkError, ForkPlan, Forks,
+    NewEvent, Outcome, Position, StoredError,
 };
 use everview_protocol::session::{ForkState, WhatIf};
 
@@ -18,6 +18,9 @@ const COMMAND: &str = "command/what-if-";
 #[derive(Debug, Default)]
 pub(super) struct ForkSet {
     root: Engine,
+    /// A copy of the root without its registered views, if forks must lack these. Forks are then made
+    /// from this, and it catches up only for them.
+    trunk: Option<Engine>,
     forks: Forks,
     /// The fork that is shown; `None` for the log itself.
     current: Option<u64>,
@@ -34,6 +37,12 @@ pub(super) enum WhatIfError {
     /// The log refuses the change.
     #[error(transparent)]
     Fork(#[from] ForkError),
+    /// The events cannot be copied.
+    #[error(transparent)]
+    Copy(#[from] StoredError),
+    /// The views cannot be built without the registered ones.
+    #[error(transparent)]
+    Define(#[from] DefineError),
     /// The command cannot be decided.
     #[error(transparent)]
     Undecided(#[from] DispatchError),
@@ -49,6 +58,31 @@ impl ForkSet {
     /// Creates the set for an engine, without forks.
     pub(super) fn new(root: Engine) -> Self {
         Self { root, ..Self::default() }
+    }
+
+    /// Leaves the registered views out of forks, with those that read them. A page's recorded
+    /// changes would be wrong for any other events than its own.
+    pub(super) fn leave_out_registered_views(&mut self) {
+        self.trunk = Some(Engine::new(self.root.limits()));
+    }
+
+    /// Notes that the root's events after a position may have been replaced.
+    pub(super) fn note_rewind(&mut self, position: Position) {
+        if let Some(trunk) = self.trunk.as_mut().filter(|trunk| position < trunk.head()) {
+            trunk.rewind(position);
+        }
+    }
+
+    /// Gives the trunk the views, the events and the playhead of the root.
+    fn update_trunk(&mut self) -> Result<(), WhatIfError> {
+        let Some(trunk) = &mut self.trunk else { return Ok(()) };
+        if trunk.definitions() != self.root.definitions() {
+            trunk.expect_server_views(self.root.definitions());
+            trunk.define(self.root.definitions())?;
+        }
+        trunk.read_stored(&self.root.store(trunk.head()))?;
+        trunk.seek(self.root.position());
+        Ok(())
     }
 
     /// Returns the engine that is shown.
@@ -95,7 +129,9 @@ impl ForkSet {
     /// Returns an error if there is no such event, or the log refuses the change.
     pub(super) fn fork(&mut self, what: &WhatIf) -> Result<(), WhatIfError> {
         let (edit, name) = self.edit(what)?;
-        let number = self.forks.fork(&mut self.root, self.current, &name, &[edit])?;
+        self.update_trunk()?;
+        let trunk = self.trunk.as_mut().unwrap_or(&mut self.root);
+        let number = self.forks.fork(trunk, self.current, &name, &[edit])?;
         self.current = Some(number);
         Ok(())
     }
@@ -157,7 +193,10 @@ impl ForkSet {
 
     /// Makes all forks again after the views of the log itself have changed.
     pub(super) fn make_again(&mut self) {
-        let plans = self.plans();
+        let mut plans = self.plans();
+        if !plans.is_empty() && self.update_trunk().is_err() {
+            plans.clear();
+        }
         self.restore(plans);
     }
 
@@ -171,7 +210,8 @@ impl ForkSet {
         let edits = plans.iter().flat_map(|(_, plan)| &plan.edits);
         let numbers = edits.flat_map(|edit| &edit.events).filter_map(number_of);
         self.made_up = numbers.max().unwrap_or_default();
-        self.forks = Forks::of_plans(&mut self.root, plans).unwrap_or_default();
+        let trunk = self.trunk.as_mut().unwrap_or(&mut self.root);
+        self.forks = Forks::of_plans(trunk, plans).unwrap_or_default();
         self.show_fork(self.current.filter(|number| self.forks.get(*number).is_some()));
     }
 
@@ -199,7 +239,8 @@ impl ForkSet {
         let parent = plan.parent;
         let before = before(plan, position);
         let sides = ((parent, before), (Some(number), position));
-        Some(self.forks.diff(&mut self.root, view, sides.0, sides.1))
+        let trunk = self.trunk.as_mut().unwrap_or(&mut self.root);
+        Some(self.forks.diff(trunk, view, sides.0, sides.1))
     }
 }
 

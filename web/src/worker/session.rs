@@ -15,6 +15,7 @@ mod followed;
 mod forks;
 mod mode;
 mod notices;
+mod page;
 mod playhead;
 mod remote;
 mod requests;
@@ -61,6 +62,8 @@ const MAX_REFUSED: usize = 500;
 pub(super) struct Session {
     source: Source,
     mode: SessionMode,
+    /// The log that a page sends from its start, until it is complete.
+    loading_page: Option<Box<page::LoadingPage>>,
     /// The number of inquiries so far, and those that the shell has yet to make.
     inquiries: (u64, Vec<Inquiry>),
     fork_set: ForkSet,
@@ -111,6 +114,7 @@ impl Session {
         Self {
             source: Source::Simulation { seed: 0 },
             mode: SessionMode::File { was_sorted: false },
+            loading_page: None,
             inquiries: (0, Vec::new()),
             fork_set: ForkSet::default(),
             definitions: String::new(),
@@ -141,6 +145,7 @@ impl Session {
     /// Replaces the open log.
     pub(super) fn open(&mut self, opened: OpenedLog) {
         self.leave_node();
+        self.loading_page = None;
         self.source = opened.source;
         self.fork_set = ForkSet::new(opened.engine);
         self.fork_set.restore(opened.forks);
@@ -182,7 +187,9 @@ impl Session {
     /// Returns the part that the browser has yet to keep.
     pub(super) fn take_unsaved(&mut self) -> Option<SessionParts> {
         match self.mode {
-            SessionMode::Arriving | SessionMode::Simulation(_) => return None,
+            SessionMode::Arriving | SessionMode::Simulation(_) | SessionMode::Page(_) => {
+                return None;
+            }
             SessionMode::Server(_) => return self.take_unsaved_log(),
             SessionMode::File { .. } => {}
         }
@@ -304,6 +311,11 @@ impl Session {
                 "a capsule cannot hold the Rust code of the view `{view}`"
             ));
         }
+        if let Some(view) = self.mode.page().and_then(page::PageCopy::recorded_view) {
+            return Reply::Impossible(format!(
+                "a capsule cannot hold the page’s code of the view `{view}`"
+            ));
+        }
         place.breakpoints.extend(super::saved_session::entry_of(&self.boards.text));
         match capsule(&self.source, &self.definitions, &mut self.fork_set, place) {
             Some(capsule) => Reply::Capsule(capsule),
@@ -327,6 +339,7 @@ impl Session {
             SessionMode::Arriving | SessionMode::File { .. } => {
                 Err("events from a file take no commands")
             }
+            SessionMode::Page(_) => Err("a page sends its commands itself"),
             _ if self.fork_set.current().is_some() => Err("another future takes no commands"),
             _ if !self.is_following => Err("the playhead is in the past"),
             SessionMode::Simulation(cluster) => cluster.dispatch(id, command),

@@ -19,6 +19,7 @@ use std::error::Error;
 use std::rc::Rc;
 
 use everview_core::{Capsule, CapsuleError};
+use everview_protocol::devtools::MAX_MESSAGE_BYTES;
 use everview_protocol::session::{
     Asked, Keeping, MappingQuestion, OpeningState, Reply, Update, WorkerMessage,
 };
@@ -96,10 +97,12 @@ pub(crate) fn start() {
     let receiver = Rc::clone(&shell);
     let reader = Rc::clone(&shell);
     let connected = Rc::clone(&shell);
+    let inspector = Rc::clone(&shell);
     port.listen(
         move |asked, more| receive(&receiver, asked, more),
         move |question| reader.session.borrow_mut().tiles(&question, &mut end_of_slice()),
         move |change| server::note_page(&connected, change),
+        move |origin, message| receive_from_page(&inspector, origin, message),
     );
     let clock = Rc::clone(&shell);
     Interval::new(TICK_MS, move || tick(&clock)).forget();
@@ -119,6 +122,17 @@ fn receive(shell: &Rc<Shell>, Asked { id, request }: Asked, more: RequestAttachm
     with(shell, |session| session.handle(id, request));
     do_jobs(shell);
     flush(shell);
+    work(shell);
+}
+
+/// Applies a message of an inspected page. Its report follows the updates, as a reply does.
+fn receive_from_page(shell: &Rc<Shell>, origin: &str, message: &js_sys::JsString) {
+    // A message that is too long is not even copied into this program's memory.
+    let length = message.length() as usize;
+    let text = if length <= MAX_MESSAGE_BYTES { Ok(String::from(message)) } else { Err(length) };
+    let report = shell.session.borrow_mut().receive_from_page(origin, text);
+    flush(shell);
+    report.inspect(|report| shell.port.send_report(report));
     work(shell);
 }
 

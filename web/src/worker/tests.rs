@@ -9,6 +9,7 @@ mod defining;
 mod followed;
 mod futures;
 mod kept;
+mod page;
 mod regions;
 mod snapshot;
 mod travel;

@@ -25,7 +25,7 @@ pub enum Source {
         /// The server's URL.
         url: String,
     },
-    /// A file.
+    /// A file, or the log of a [running page](Source::page).
     File {
         /// The file's name.
         name: String,
@@ -34,16 +34,34 @@ pub enum Source {
     },
 }
 
+/// The beginning of the URL of a running page's log. The page's origin follows.
+const PAGE_SCHEME: &str = "page:";
+
 impl Source {
+    /// Returns the source for the log of a running page at an origin.
+    pub fn of_page(origin: &str) -> Self {
+        let name = origin.split_once("://").map_or(origin, |(_, host)| host).into();
+        Self::File { name, url: Some([PAGE_SCHEME, origin].concat()) }
+    }
+
+    /// Returns the origin of the running page whose log it is.
+    pub const fn page(&self) -> Option<&str> {
+        let Self::File { url: Some(url), .. } = self else { return None };
+        // A constant function can neither compare texts nor call `strip_prefix`.
+        match url.as_bytes() {
+            [b'p', b'a', b'g', b'e', b':', ..] => Some(url.as_str().split_at(PAGE_SCHEME.len()).1),
+            _ => None,
+        }
+    }
+
     /// Returns true if it is a simulated cluster.
     pub const fn is_simulated(&self) -> bool {
         matches!(self, Self::Simulation { .. } | Self::Scenario { .. })
     }
 
-    /// Returns true if it adds events by itself and accepts commands, as a server or a simulated
-    /// cluster does.
+    /// Returns true if it adds events by itself, as a server, a simulated cluster or a page does.
     pub const fn goes_on(&self) -> bool {
-        self.is_simulated() || matches!(self, Self::Server { .. })
+        self.is_simulated() || matches!(self, Self::Server { .. }) || self.page().is_some()
     }
 
     /// Returns the title of a scenario: its first line, if that is a comment.

@@ -25,7 +25,7 @@ fn some_choice(rng: &mut Rng) -> BoardChoice {
 }
 
 fn some_route(rng: &mut Rng) -> Route {
-    let page = match rng.below(10) {
+    let page = match rng.below(11) {
         0 => Page::Overview,
         1 => Page::Streams,
         2 => Page::Views,
@@ -35,9 +35,11 @@ fn some_route(rng: &mut Rng) -> Route {
         6 => Page::Chaos,
         7 => Page::Settings,
         8 => Page::Build,
+        9 => Page::Queries,
         _ => Page::Cluster(ClusterSection::ALL[usize::try_from(rng.below(8)).unwrap()]),
     };
-    let source = match rng.below(8) {
+    let source = match rng.below(9) {
+        7 => Some(SourceLink::Page("http://localhost:5173".into())),
         0 => None,
         4 => Some(SourceLink::Capsule(some_text(rng))),
         1 => Some(SourceLink::Simulation(rng.next_u64())),

@@ -22,6 +22,7 @@ impl fmt::Display for Route {
             Page::Definitions => f.write_str("#/definitions")?,
             Page::Build => f.write_str("#/build")?,
             Page::Commands => f.write_str("#/commands")?,
+            Page::Queries => f.write_str("#/queries")?,
             Page::Cluster(ClusterSection::Map) => f.write_str("#/cluster")?,
             Page::Cluster(section) => write!(f, "#/cluster/{}", section.path())?,
             Page::Application => f.write_str("#/application")?,
@@ -193,6 +194,7 @@ fn page_from_path(path: &str) -> Page {
         ("definitions", _) => Page::Definitions,
         ("build", _) => Page::Build,
         ("commands", _) => Page::Commands,
+        ("queries", _) => Page::Queries,
         ("application", _) | ("cluster", "reactions") => Page::Application,
         ("cluster", path) => {
             let section = ClusterSection::ALL.into_iter().find(|section| section.path() == path);
@@ -230,6 +232,7 @@ impl fmt::Display for SourceLink {
             Self::Server(url) => write!(f, "server:{url}"),
             Self::File(name) => write!(f, "file:{name}"),
             Self::Capsule(text) => write!(f, "capsule:{text}"),
+            Self::Page(origin) => write!(f, "page:{origin}"),
         }
     }
 }
@@ -260,6 +263,10 @@ fn source_from_text(text: &str) -> Option<SourceLink> {
     }
     if let Some(capsule) = text.strip_prefix("capsule:") {
         return Some(SourceLink::Capsule(capsule.into()));
+    }
+    if let Some(origin) = text.strip_prefix("page:") {
+        // These would offer the link to an opener of any origin, or of the dashboard's.
+        return (!matches!(origin, "*" | "/")).then(|| SourceLink::Page(origin.into()));
     }
     (!text.is_empty()).then(|| SourceLink::Url(text.into()))
 }

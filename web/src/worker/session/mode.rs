@@ -1,6 +1,7 @@
 //! The state that a session has only for one kind of source.
 
 use super::followed::FollowedServer;
+use super::page::PageCopy;
 use super::remote::RemoteLog;
 use crate::worker::cluster::Cluster;
 
@@ -12,6 +13,7 @@ pub(super) enum SessionMode {
     },
     Simulation(Box<Cluster>),
     Server(Box<FollowedServer>),
+    Page(PageCopy),
 }
 
 impl SessionMode {
@@ -21,6 +23,10 @@ impl SessionMode {
 
     pub(super) fn cluster_mut(&mut self) -> Option<&mut Cluster> {
         if let Self::Simulation(cluster) = self { Some(cluster) } else { None }
+    }
+
+    pub(super) fn page(&self) -> Option<&PageCopy> {
+        if let Self::Page(copy) = self { Some(copy) } else { None }
     }
 
     pub(super) fn server(&self) -> Option<&FollowedServer> {

@@ -4,9 +4,11 @@ use everview_driver::PageChange;
 use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, WorkerMessage};
 use gloo::events::EventListener;
-use js_sys::{Array, Uint8Array};
+use js_sys::{Array, JsString, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{DedicatedWorkerGlobalScope, File, MessageEvent};
+
+use crate::model::inspected::PageReport;
 
 /// The attachments of a request. They are separate because its type is public and gets no further
 /// fields.
@@ -28,12 +30,14 @@ impl Port {
     }
 
     /// Calls `on_request` with each request of the page, `on_tiles` with each question about
-    /// tiles, and `on_page` when the page is left or runs again, until the worker ends.
+    /// tiles, `on_page` when the page is left or runs again, and `on_inspected` with the origin and
+    /// each message of an inspected page, until the worker ends.
     pub(super) fn listen(
         &self,
         on_request: impl Fn(Asked, RequestAttachments) + 'static,
         on_tiles: impl Fn(TileQuestion) -> TileAnswer + 'static,
         on_page: impl Fn(PageChange) + 'static,
+        on_inspected: impl Fn(&str, &JsString) + 'static,
     ) {
         let scope = self.scope.clone();
         EventListener::new(&self.scope, "message", move |event| {
@@ -49,6 +53,9 @@ impl Port {
                     scope.post_message(&serde_wasm_bindgen::to_value(&found).unwrap_or_default()),
                 );
             };
+            if let Some(origin) = parts.get(0).as_string() {
+                return on_inspected(&origin, parts.get(1).unchecked_ref());
+            }
             if let Ok(asked) =
                 postcard::from_bytes(&parts.get(0).unchecked_into::<Uint8Array>().to_vec())
             {
@@ -62,6 +69,13 @@ impl Port {
             }
         })
         .forget();
+    }
+
+    /// Sends the page a report about the one that it inspects.
+    pub(super) fn send_report(&self, report: &PageReport) {
+        if let Ok(bytes) = postcard::to_allocvec(report) {
+            let _ = self.scope.post_message(&Array::of1(&Uint8Array::from(&*bytes)));
+        }
     }
 
     /// Sends a message to the page.

@@ -1,0 +1,233 @@
+//! A copy of a running page's log, made from the messages of [`everview_protocol::devtools`].
+//!
+//! The copy folds the declared views itself, and replays the recorded changes of the others. A log
+//! that the page sends from its start goes into an engine of its own, which replaces the open one
+//! once it is complete. So a page that reloads never shows as empty. Nothing is stored.
+
+mod recording;
+
+use std::collections::BTreeMap;
+
+use everview_core::{DefineError, Engine, Format, Mapping, MappingError, Position, Reader};
+use everview_protocol::definitions::{self, DefinitionsError};
+use everview_protocol::devtools::{
+    LogStart, LogTail, MAX_MESSAGE_BYTES, PageMessage, PageState, VERSION,
+};
+use everview_protocol::session::Source;
+
+use super::{Session, SessionMode};
+use crate::model::inspected::PageReport;
+use crate::worker::cluster::LogUpdate;
+use crate::worker::opening::{LIMITS, OpenedLog, OpeningError};
+use recording::Recording;
+
+/// The recorded views of a page, by their names.
+#[derive(Debug)]
+pub(super) struct PageCopy {
+    recordings: BTreeMap<String, Recording>,
+    /// False once the page's messages are about another log, or one of them was refused.
+    is_current: bool,
+}
+
+/// A page's log, of which the rest has yet to come.
+pub(super) struct LoadingPage {
+    copy: PageCopy,
+    engine: Engine,
+    definitions: String,
+}
+
+/// The reason why a page's log cannot be copied. The copy stays as it is until the page starts again.
+#[derive(Debug, thiserror::Error)]
+enum PageError {
+    #[error("{0}")]
+    Unavailable(String),
+    #[error("expected a message of at most {MAX_MESSAGE_BYTES} bytes, found one of {0} or more")]
+    TooLong(usize),
+    #[error("a message cannot be read: {0}")]
+    Message(#[from] serde_json::Error),
+    #[error(
+        "expected messages of version {VERSION}, found {0}: use the dashboard of the page’s release"
+    )]
+    Version(u32),
+    #[error("its definitions cannot be read: {0}")]
+    Definitions(#[from] DefinitionsError),
+    #[error("its views cannot be defined: {0}")]
+    Define(#[from] DefineError),
+    #[error(transparent)]
+    Mapping(#[from] MappingError),
+    #[error("expected events after #{head} at the latest, found some after #{after}")]
+    Gap { head: u64, after: u64 },
+    #[error("expected events up to #{expected}, found them up to #{found}{reason}")]
+    Events { expected: u64, found: u64, reason: String },
+    #[error(
+        "expected a row of a recorded view and of a new event, found one of `{view}` at #{position}"
+    )]
+    Change { view: String, position: u64 },
+    #[error(transparent)]
+    Full(OpeningError),
+}
+
+impl LoadingPage {
+    fn new(start: LogStart) -> Result<Self, PageError> {
+        if start.version != VERSION {
+            return Err(PageError::Version(start.version));
+        }
+        let mut engine = Engine::new(LIMITS);
+        let mut recordings = BTreeMap::new();
+        for view in start.recorded {
+            let name = view.name.clone();
+            let recording = Recording::new(view);
+            engine.register_batched(&name, recording.clone())?;
+            recordings.insert(name, recording);
+        }
+        // A page that follows a node lacks the node's views in Rust, and those that read them.
+        let parsed = definitions::parse(&start.definitions)?;
+        engine.expect_server_views(&parsed);
+        engine.define(&parsed)?;
+        let copy = PageCopy { recordings, is_current: true };
+        Ok(Self { copy, engine, definitions: start.definitions })
+    }
+}
+
+impl PageCopy {
+    /// Returns the name of a view that only the page's code can fold, if there is one.
+    pub(super) fn recorded_view(&self) -> Option<&str> {
+        self.recordings.keys().next().map(String::as_str)
+    }
+
+    /// Replaces the end of the log. The new events are not folded yet. After an error, none is added.
+    fn receive(&self, engine: &mut Engine, tail: &LogTail) -> Result<(), PageError> {
+        let head = engine.head().get();
+        if head < tail.after {
+            return Err(PageError::Gap { head, after: tail.after });
+        }
+        let after = Position::new(tail.after);
+        if tail.after < head {
+            engine.rewind(after);
+            self.recordings.values().for_each(|recording| recording.truncate(tail.after));
+        }
+        self.record(tail)?;
+        let mut reader = Reader::new(Format::Ndjson, &Mapping::cloud_events(), "/page", LIMITS)?;
+        engine.receive(&mut reader, tail.lines.as_bytes());
+        engine.receive(&mut reader, b"\n");
+        let found = engine.head().get();
+        if found != tail.last {
+            // The recorded changes would belong to other events.
+            engine.rewind(after);
+            let reason = engine.intake().refusals.first().map(|it| format!(": {}", it.reason));
+            let reason = reason.unwrap_or_default();
+            return Err(PageError::Events { expected: tail.last, found, reason });
+        }
+        Ok(())
+    }
+
+    fn record(&self, tail: &LogTail) -> Result<(), PageError> {
+        let invalid = |view: &str, position| PageError::Change { view: view.into(), position };
+        let recording = |view: &str, position| {
+            let is_new = tail.after < position && position <= tail.last;
+            self.recordings.get(view).filter(|_| is_new).ok_or_else(|| invalid(view, position))
+        };
+        for change in &tail.changes {
+            if !recording(&change.view, change.position)?.add(change) {
+                return Err(invalid(&change.view, change.position));
+            }
+        }
+        for refusal in &tail.refusals {
+            recording(&refusal.view, refusal.position)?.refuse(refusal);
+        }
+        Ok(())
+    }
+}
+
+impl Session {
+    /// Applies a message of the page at an origin, or notes the length of one that is too long.
+    /// Returns the state of the copy, if that has changed.
+    pub(in crate::worker) fn receive_from_page(
+        &mut self,
+        origin: &str,
+        message: Result<String, usize>,
+    ) -> Option<PageReport> {
+        let message = message.map_err(PageError::TooLong);
+        message.and_then(|message| self.apply_page_message(origin, &message)).unwrap_or_else(
+            |error| {
+                self.stop_copying();
+                Some(PageReport::Stopped(error.to_string()))
+            },
+        )
+    }
+
+    fn apply_page_message(
+        &mut self,
+        origin: &str,
+        message: &str,
+    ) -> Result<Option<PageReport>, PageError> {
+        match serde_json::from_str(message)? {
+            PageMessage::Unavailable { reason } => Err(PageError::Unavailable(reason)),
+            PageMessage::Start(start) => {
+                self.stop_copying();
+                self.loading_page = Some(LoadingPage::new(start)?.into());
+                Ok(Some(PageReport::Loading(0)))
+            }
+            PageMessage::Events(tail) => self.receive_page_events(&tail),
+            PageMessage::State(state) => Ok(self.receive_page_state(origin, state)),
+            _ => Ok(None),
+        }
+    }
+
+    fn stop_copying(&mut self) {
+        self.loading_page = None;
+        if let SessionMode::Page(copy) = &mut self.mode {
+            copy.is_current = false;
+        }
+    }
+
+    fn receive_page_events(&mut self, tail: &LogTail) -> Result<Option<PageReport>, PageError> {
+        let full = |bytes| PageError::Full(OpeningError::Full { events: tail.last, bytes });
+        if let Some(LoadingPage { copy, engine, .. }) = self.loading_page.as_deref_mut() {
+            copy.receive(engine, tail)?;
+            engine.seek(engine.head());
+            self.budget.keep_now_and_then(engine).map_err(full)?;
+            return Ok(Some(PageReport::Loading(tail.last)));
+        }
+        let Some(copy) = self.mode.page().filter(|copy| copy.is_current) else { return Ok(None) };
+        let engine = self.fork_set.root_mut();
+        let position = engine.position();
+        let after = Position::new(tail.after);
+        let news = if after < engine.head() { LogUpdate::Rewind(after) } else { LogUpdate::Events };
+        let received = copy.receive(engine, tail);
+        self.fork_set.note_rewind(after);
+        self.follow_log(Position::START, position, news).map_err(full)?;
+        received.map(|()| None)
+    }
+
+    fn receive_page_state(&mut self, origin: &str, state: PageState) -> Option<PageReport> {
+        if let Some(loaded) = self.loading_page.take() {
+            self.open_page(Source::of_page(origin), *loaded);
+        }
+        self.mode.page().filter(|copy| copy.is_current).map(|_| PageReport::Current(state))
+    }
+
+    /// Shows a page's log. If that page has only started again, the playhead, the filter and the
+    /// boards stay, so that a developer sees the same moment with the new code.
+    fn open_page(&mut self, source: Source, loaded: LoadingPage) {
+        let LoadingPage { copy, engine, definitions } = loaded;
+        let is_same = self.source == source;
+        let position = self.fork_set.root().position();
+        let stays = is_same && !self.is_following && position <= engine.head();
+        let list = std::mem::take(&mut self.list);
+        let boards = if is_same { std::mem::take(&mut self.boards.text) } else { String::new() };
+        let forks = Vec::new();
+        self.open(OpenedLog { source, engine, definitions, boards, forks, is_stored: false });
+        if copy.recorded_view().is_some() {
+            self.fork_set.leave_out_registered_views();
+        }
+        self.mode = SessionMode::Page(copy);
+        if is_same {
+            self.list = list;
+            self.list.restart();
+        }
+        if stays {
+            self.seek(position.get());
+        }
+    }
+}
