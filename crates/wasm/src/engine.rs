@@ -38,6 +38,8 @@ pub struct Engine {
     pub(crate) budget: MemoryBudget,
     /// The live lists of an `Everview`, in the order of the numbers of its queries.
     pub(crate) lists: Vec<(u32, core::LiveList)>,
+    /// The text of the last `define`, or of a followed node's later definitions.
+    pub(crate) definitions_text: String,
 }
 
 #[wasm_bindgen]
@@ -61,9 +63,11 @@ impl Engine {
     ///
     /// Throws `definitions-invalid`; the engine then keeps its views.
     pub fn define(&mut self, definitions: &str) -> Result<(), JsValue> {
-        let definitions = parse(definitions)?;
-        self.redefine(|engine| engine.define(&definitions))?
-            .map_err(with_code(Code::DefinitionsInvalid))
+        let parsed = parse(definitions)?;
+        self.redefine(|engine| engine.define(&parsed))?
+            .map_err(with_code(Code::DefinitionsInvalid))?;
+        self.definitions_text = definitions.into();
+        Ok(())
     }
 
     /// Defines the views of a module for `npx everview`, and returns their bound form. It may change
@@ -362,6 +366,12 @@ impl Engine {
     }
 }
 
+/// Returns the text of an engine's definitions, for `everview/devtools`.
+#[wasm_bindgen(js_name = definitionsText, skip_typescript)]
+pub fn definitions_text(engine: &Engine) -> String {
+    engine.definitions_text.clone()
+}
+
 impl From<core::Engine> for Engine {
     fn from(engine: core::Engine) -> Self {
         let commands = PendingCommands::beside(&engine);
@@ -372,6 +382,7 @@ impl From<core::Engine> for Engine {
             commands,
             budget: MemoryBudget::default(),
             lists: Vec::new(),
+            definitions_text: String::new(),
         }
     }
 }

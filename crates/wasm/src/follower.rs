@@ -353,6 +353,9 @@ impl Follower {
                 self.load_past(engine, usize::MAX);
                 engine.inner.expect_server_views(&parsed);
                 self.is_building = engine.ask(|engine| engine.begin_define(&parsed))?.is_ok();
+                if self.is_building {
+                    engine.definitions_text = text;
+                }
                 return Ok(None);
             }
             _ => return Ok(None),

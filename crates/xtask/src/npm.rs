@@ -65,6 +65,7 @@ const MODULES: [PackageModule; 2] = [
             "bin.ts",
             "vite.ts",
             "trial.ts",
+            "devtools.ts",
             "testing.ts",
             "bundled.ts",
             "zones.ts",

@@ -117,6 +117,8 @@ export class Everview<Types extends AppTypes = any> {
     // A worker of the program is running already, and its errors must not be missed.
     const isNow = typeof worker === "object";
     opened.#engine = rendered || last ? lazyEngine(begin, isNow, (error) => opened.#end(error.message)) : await begin();
+    // `everview/devtools` reads this.
+    Object.defineProperty(opened, "~internals", { value: [opened.#engine, opened.#queries, definitions, options.app] });
     await last?.ready();
     if (last) opened.#notePage("wake");
     return opened;

@@ -17,6 +17,7 @@ export function findRows(engine: object, query: object, position?: number, aggre
 export function pollList(engine: object, number: number, query: object): import("./query/change.js").Change | undefined;
 export function closeList(engine: object, number: number): void;
 export function spellingAdvice(engine: object, query: object): string[];
+export function definitionsText(engine: object): string;
 export function eventLines(engine: object, after: number, last: number): Uint8Array<ArrayBuffer>;
 export function draftCommand<Outcome>(engine: object, command: object, expected: string | undefined, now: number, criticalViews: readonly string[]): [lines: string, count: number, outcome: Outcome];
 export function draftInput(engine: object, reader: object, chunks: Uint8Array[]): [lines: string, count: number];

@@ -7,7 +7,7 @@ import { BackendProxy } from "./host/backend-proxy.js";
 import { ConnectionLimit } from "./host/connection-limit.js";
 import { DataParsers } from "./host/data-parsers.js";
 import type { Definitions } from "./definitions.js";
-import { appNotices, findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted, viewExceptions } from "./everview_bg.js";
+import { appNotices, definitionsText, eventLines, findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted, viewExceptions } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
 import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome, ReadOptions } from "./exports.js";
 import type { FollowingEngine } from "./host/following-engine.js";
@@ -290,6 +290,14 @@ export class Host {
 
   inquire(name: keyof Inquiries, values: unknown[]): unknown {
     return (inquiries[name] as (source: InquirySource, ...values: unknown[]) => unknown)({ engine: this.#engine, states: this.#states }, ...values);
+  }
+
+  /** Returns the events after a position up to another one, and what `everview/devtools` needs to keep a copy of them. */
+  readLog(after: number, last: number) {
+    const engine = this.#engine;
+    const { head, confirmed } = engine;
+    const { rewinds = 0, reloads = 0 } = this.#node?.state ?? {};
+    return { definitions: definitionsText(engine), lines: eventLines(engine, after, last), head, confirmed, rewrites: rewinds + reloads };
   }
 
   serverPosition(position: number): number | undefined {

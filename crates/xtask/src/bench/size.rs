@@ -17,8 +17,16 @@ pub(super) fn of_package(report: &mut Report) -> Result<()> {
     let mut files = shipped(&package)?;
     // Copies for pages with a strict policy. Others get what the JavaScript contains.
     files.retain(|file| !file.ends_with("everview_bg.wasm") && !file.ends_with("worker.js"));
-    let for_development =
-        ["cli/dev", "template", "vite.js", "trial.js"].map(|name| package.join(name));
+    let for_development = [
+        "cli/dev",
+        "template",
+        "vite.js",
+        "trial.js",
+        "devtools",
+        "devtools.js",
+        "cli/dashboard.js",
+    ]
+    .map(|name| package.join(name));
     files.retain(|file| !for_development.iter().any(|path| file.starts_with(path)));
     let (simulator, mut engine): (Vec<_>, Vec<_>) = files.into_iter().partition(is_simulator);
     add("package", &engine, report)?;

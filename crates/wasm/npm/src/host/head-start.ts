@@ -5,7 +5,7 @@ import { ConnectionLimit } from "./connection-limit.js";
 import type { FollowingEngine } from "./following-engine.js";
 
 /** The calls of a host that need all events. */
-export const NEED_PAST = ["accept", "atTime", "define", "findAt", "inquire", "seek", "serverPosition"];
+export const NEED_PAST = ["accept", "atTime", "define", "findAt", "inquire", "readLog", "seek", "serverPosition"];
 
 export class HeadStart {
   /** The second engine, until it is of no more use. */

@@ -76,8 +76,12 @@ export class ProjectionStates {
     for (const row of change.rows) if (Array.isArray(row)) row.state = this.#withId(row[0], row.at(-1));
   }
 
+  stateAt(index: unknown): unknown {
+    return this.#states[index as number];
+  }
+
   #withId(id: unknown, index: unknown): object {
-    const fields = fieldsOf(this.#states[index as number]);
+    const fields = fieldsOf(this.stateAt(index));
     return Object.setPrototypeOf({ ...fields, id: fields.id ?? id }, Object.getPrototypeOf(fields));
   }
 
@@ -126,7 +130,7 @@ export class ProjectionStates {
   }
 }
 
-function fieldsOf(state: unknown): Record<string, unknown> {
+export function fieldsOf(state: unknown): Record<string, unknown> {
   return hasFields(state) ? state : { value: state };
 }
 

@@ -61,6 +61,10 @@ export class LiveQueries {
     if (cache) globalThis.addEventListener?.("visibilitychange", this.#leave);
   }
 
+  [Symbol.iterator](): Iterator<OpenQuery> {
+    return this.#all.values();
+  }
+
   open<Row>(number: number, asked: Asked, dates: readonly string[], unwatch: () => void): LiveRows<Row> {
     const key = keyOf(asked);
     const [rendered, cached] = [this.#rendered.get(key), this.#cache?.found.get(key)?.first];

@@ -1,0 +1,99 @@
+// The link to one dashboard: keeps it up to date, and carries out its requests.
+
+import type { InspectedPage } from "./inspected-page.js";
+import { LogSender } from "./log-sender.js";
+import { type PageMessage, parsed, post } from "./messages.js";
+
+export class DashboardLink {
+  #page: InspectedPage;
+  #port: MessagePort;
+  #log: LogSender;
+  #unsubscribe: () => void;
+  /** The last message about the state, or about why there is none. */
+  #last = "";
+  #isDue = false;
+  #isUpdating = false;
+  #isClosed = false;
+
+  constructor(page: InspectedPage, port: MessagePort) {
+    this.#page = page;
+    this.#port = port;
+    this.#log = new LogSender(page, (message) => {
+      this.#last = "";
+      post(port, message);
+    });
+    this.#unsubscribe = page.db.subscribe(() => this.update());
+    port.onmessage = ({ data }) => void this.#carryOut(parsed(data)).catch(warn);
+    this.#goLive();
+    this.update();
+  }
+
+  /** Sends what has changed. Calls during an update cause one more. */
+  update(): void {
+    this.#isDue = true;
+    if (!this.#isUpdating) void this.#run();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#unsubscribe();
+    this.#port.close();
+    this.#goLive();
+    this.update();
+  }
+
+  async #run(): Promise<void> {
+    this.#isUpdating = true;
+    while (this.#isDue && !this.#isClosed) {
+      this.#isDue = false;
+      try {
+        await this.#step();
+      } catch (error) {
+        this.#log.reset();
+        this.#postChanged({ type: "unavailable", reason: (error as Error).message });
+      }
+      await nextTask();
+    }
+    if (this.#isClosed) this.#log.reset();
+    this.#isUpdating = false;
+  }
+
+  async #step(): Promise<void> {
+    if (this.#page.db.connection?.past) throw new Error("the page is loading the events before its snapshot");
+    const confirmed = await this.#log.sendNext();
+    if (confirmed === undefined) this.#isDue = true;
+    else this.#postChanged(this.#page.state(confirmed));
+  }
+
+  #postChanged(message: PageMessage): void {
+    const text = JSON.stringify(message);
+    if (text !== this.#last) this.#port.postMessage(text);
+    this.#last = text;
+  }
+
+  async #carryOut({ type, position, key }: Record<string, unknown>): Promise<void> {
+    if (type === "seek") await this.#page.db.seek(typeof position === "number" ? position : "live");
+    else if (type === "withdraw" && typeof key === "string") await this.#page.withdraw(key);
+    else return;
+    this.#last = "";
+    this.update();
+  }
+
+  #goLive(): void {
+    // Only a closed `Everview` cannot seek, and its rows stay as they are.
+    if (!this.#page.db.isLive) this.#page.db.seek("live").catch(() => undefined);
+  }
+}
+
+function warn(error: Error): void {
+  console.warn(`everview: the dashboard's request has failed: ${error.message}`);
+}
+
+/** Lets the page run. A timer would take a second, since the page is usually in the background. */
+function nextTask(): Promise<void> {
+  const { port1, port2 } = new MessageChannel();
+  port2.postMessage(0);
+  return new Promise((resolve) => {
+    port1.onmessage = () => resolve(port1.close());
+  });
+}
