@@ -166,6 +166,21 @@ fn definitions_end_the_rules_only_if_they_say_so() {
 }
 
 #[test]
+fn a_change_to_the_views_of_a_module_warns_that_it_will_not_last() {
+    let node = Node::without_definitions();
+    let hash = node.put("/app", &telling("kept")).1["app"].clone();
+    let draft = format!("app = {hash}{ORDERS}");
+    let warns = |(status, body): (u16, serde_json::Value)| {
+        assert!(status < 300, "{body}");
+        body["warnings"].to_string().contains("next build undoes this change")
+    };
+
+    assert!(warns(node.post("/definitions/dry-run", &draft)));
+    assert!(warns(node.put("/definitions", &draft)));
+    assert!(!warns(node.put("/app", &telling("kept"))));
+}
+
+#[test]
 fn a_file_is_taken_whenever_it_has_changed() {
     let mut node = Node::start();
     let file = node.folder.path().join("shop.js");
