@@ -30,7 +30,6 @@ import { planOf } from "./host/engine-plan.js";
 import { LiveQueries } from "./query/live-queries.js";
 import { applied, summaryOf } from "./query/change.js";
 import { type RowPage, type RowQuery, type SelectQuery, aggregatesOf, invalidAggregates, requireQuery } from "./query/query.js";
-import { withIssues } from "./app/command-invalid.js";
 import { inVersion, submittedOf } from "./app/outgoing-command.js";
 import { type PageSide, type Running, start } from "./start.js";
 import type { Asked, Table } from "./query/table.js";
@@ -76,6 +75,9 @@ export class Everview<Types extends AppTypes = any> {
 
   private constructor() {}
 
+  /** For `everview/devtools`. */
+  private get "~parts"() { return [this.#engine, this.#queries.all, this.#app]; }
+
   /** With a tag of its own, Vue makes no proxy of it, which could not reach its private fields. */
   get [Symbol.toStringTag](): string {
     return "Everview";
@@ -117,8 +119,6 @@ export class Everview<Types extends AppTypes = any> {
     // A worker of the program is running already, and its errors must not be missed.
     const isNow = typeof worker === "object";
     opened.#engine = rendered || last ? lazyEngine(begin, isNow, (error) => opened.#end(error.message)) : await begin();
-    // `everview/devtools` reads this.
-    Object.defineProperty(opened, "~internals", { value: [opened.#engine, opened.#queries, definitions, options.app] });
     await last?.ready();
     if (last) opened.#notePage("wake");
     return opened;
@@ -522,7 +522,7 @@ export class Everview<Types extends AppTypes = any> {
         this.#usage.noteRefusal(type);
         this.#take({ ...this.#state, queries: [], tokens: [], keeping: undefined });
       }
-      throw error?.code === "command-invalid" ? withIssues(error, submitted.command.type) : error;
+      throw error?.code === "command-invalid" ? this.#pageSide.withIssues(error, submitted.command.type) : error;
     });
     if (outcome.status === "rejected") throw coded("command-rejected", outcome.reason);
     return outcome;

@@ -297,7 +297,9 @@ export class Host {
     const engine = this.#engine;
     const { head, confirmed } = engine;
     const { rewinds = 0, reloads = 0 } = this.#node?.state ?? {};
-    return { definitions: definitionsText(engine), lines: eventLines(engine, after, last), head, confirmed, rewrites: rewinds + reloads };
+    // A worker cannot post the functions that it has imported, and the page has them too.
+    const projectors = this.#states.arePosted ? undefined : this.#definitions.projectors;
+    return { definitions: definitionsText(engine), projectors, lines: eventLines(engine, after, last), head, confirmed, rewrites: rewinds + reloads };
   }
 
   serverPosition(position: number): number | undefined {

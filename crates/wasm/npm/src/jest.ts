@@ -36,6 +36,7 @@ whole.replacement = () => readFileSync(`${__dirname}/everview_bg.wasm`);
 
 jest.doMock("everview", () => require("./everview.js"));
 jest.doMock("everview/app", () => require("./app.js"));
+jest.doMock("everview/devtools", () => require("./devtools.js"));
 jest.doMock("everview/react", () => require("./react.js"));
 jest.doMock("everview/rows", () => require("./rows/index.js"));
 jest.doMock("everview/svelte", () => require("./svelte.js"));

@@ -1,5 +1,6 @@
 // The code of the page's thread that a browser does not need for its first rows. It loads with the engine.
 
+export { withIssues } from "./app/command-invalid.js";
 export { versionNotices } from "./app/version-ambiguities.js";
 export { BackendCaller } from "./host/backend-caller.js";
 export { tokenOrError } from "./host/login.js";

@@ -52,6 +52,7 @@ const QUICK_FILES: &[&str] = &[
     "options",
     "owned",
     "forms",
+    "devtools/link",
 ];
 
 /// The folders below `test` that have npm packages and steps of their own.

@@ -4,7 +4,6 @@ import { jsonCodecOf } from "../app/exact-json.js";
 import type { App } from "../app.js";
 import { coded } from "../border.js";
 import type { Everview, SendOptions } from "../client.js";
-import { type Definitions, definitionsOf } from "../definitions.js";
 import { newId } from "../events.js";
 import type { PendingCommand } from "../keep/state.js";
 import type { LiveQueries } from "../query/live-queries.js";
@@ -12,19 +11,27 @@ import { withTexts } from "../query/table.js";
 import type { Running } from "../start.js";
 import type { PageCommand, PageMessage } from "./messages.js";
 
-type Internals = [engine: Running, queries: LiveQueries, definitions: Definitions, app: App | undefined];
+type Parts = [engine: Running, queries: LiveQueries["all"], app: App | undefined];
+
+/** The position of the last confirmed event of a log, and the lines of the events after it. */
+export interface LogEnd {
+  confirmed: number;
+  predicted: readonly string[];
+}
 
 type Command = Pick<PendingCommand, "key" | "type" | "stream" | "data" | "time">;
 
 /** The number of failed calls of `send` that are listed. */
 const MAX_FAILURES = 20;
 
+/** The engine names the events of a command after its key, which may follow the tag of a user. */
+const COMMAND_EVENT_ID = /^command\/(?:.*·)?(.*)\/\d+$/;
+
 export class InspectedPage {
   readonly db: Everview;
   readonly engine: Running;
-  /** The definitions with their functions, also if the engine runs in a worker. */
-  readonly definitions: Definitions;
-  #queries: LiveQueries;
+  readonly app: App | undefined;
+  #queries: LiveQueries["all"];
   /** The commands whose `send` has thrown. `db.rejected` has only those for which nobody waited. */
   #failures: (Command & { reason: string })[] = [];
   #status: string | undefined;
@@ -32,13 +39,10 @@ export class InspectedPage {
   #unsubscribe: (() => void) | undefined;
 
   constructor(db: Everview) {
-    const internals: Internals | undefined = Object(db)["~internals"];
-    if (!internals) throw coded("argument-invalid", `expected the awaited result of \`Everview.open\`, found ${db}`);
-    const [engine, queries, definitions, app] = internals;
+    const parts: Parts | undefined = Object(db)["~parts"];
+    if (!parts) throw coded("argument-invalid", `expected the awaited result of \`Everview.open\`, found ${db}`);
     this.db = db;
-    this.engine = engine;
-    this.#queries = queries;
-    this.definitions = app ? { ...definitions, projectors: definitionsOf(app.views).projectors } : definitions;
+    [this.engine, this.#queries, this.app] = parts;
     this.#status = db.connection?.status;
     this.#unsubscribe = db.subscribe(() => {
       if (this.#status !== db.connection?.status) this.#sinceMs = Date.now();
@@ -48,8 +52,11 @@ export class InspectedPage {
   }
 
   /** Returns all that is not in the log. */
-  state(confirmed: number): PageMessage {
+  state({ confirmed, predicted }: LogEnd): PageMessage {
     const { isLive, position, connection, pending, rejected } = this.db;
+    const events: { id: string; type: string }[] = predicted.map((line) => JSON.parse(line));
+    const shownAs = (key: string) =>
+      events.filter(({ id }) => COMMAND_EVENT_ID.exec(id)?.[1] === key).map(({ type }) => type);
     const failures = this.#failures.filter(({ key }) => !rejected.some((command) => command.key === key));
     return {
       type: "state",
@@ -61,11 +68,11 @@ export class InspectedPage {
         problem: connection.problem,
         sinceMs: this.#sinceMs,
       },
-      pending: pending.map((command) => described(command, command.rejection)),
+      pending: pending.map((command) => ({ ...described(command, command.rejection), shownAs: shownAs(command.key) })),
       rejected: [...rejected, ...failures]
         .sort((one, other) => one.time - other.time)
         .map((command) => described(command, command.reason)),
-      queries: Array.from(this.#queries, ({ asked, live }) => {
+      queries: Array.from(this.#queries.values(), ({ asked, live }) => {
         const { view, sql, where, orderBy, offset, limit } = withTexts(asked);
         const query = { view, sql, where, orderBy, offset: asCount(offset), limit: asCount(limit) };
         try {

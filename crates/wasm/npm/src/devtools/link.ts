@@ -60,9 +60,9 @@ export class DashboardLink {
 
   async #step(): Promise<void> {
     if (this.#page.db.connection?.past) throw new Error("the page is loading the events before its snapshot");
-    const confirmed = await this.#log.sendNext();
-    if (confirmed === undefined) this.#isDue = true;
-    else this.#postChanged(this.#page.state(confirmed));
+    const end = await this.#log.sendNext();
+    if (end === undefined) this.#isDue = true;
+    else this.#postChanged(this.#page.state(end));
   }
 
   #postChanged(message: PageMessage): void {

@@ -3,7 +3,8 @@
 // Nothing reports that events were taken back. So each read overlaps by the last confirmed event that was sent. If
 // that is another one now, as after an undo, an earlier mark is tried. Predicted events are all compared each time.
 
-import type { InspectedPage } from "./inspected-page.js";
+import { definitionsOf } from "../definitions.js";
+import type { InspectedPage, LogEnd } from "./inspected-page.js";
 import { type PageMessage, type RecordedChange, VERSION } from "./messages.js";
 import { ViewRecorder } from "./view-recorder.js";
 
@@ -41,17 +42,13 @@ export class LogSender {
     this.#post = post;
   }
 
-  /** Sends the next batch. Returns the last confirmed position once the dashboard has all events. */
-  async sendNext(): Promise<number | undefined> {
+  /** Sends the next batch. Returns the end of the log once the dashboard has all events. */
+  async sendNext(): Promise<LogEnd | undefined> {
     const mark = this.#marks.at(-1);
     const from = mark?.position ?? 0;
     const first = mark ? from - 1 : 0;
     const end = from + this.#predicted.length + BATCH_EVENTS;
-    const { definitions, head, confirmed, rewrites, ...read } = await this.#page.engine.call(
-      "readLog",
-      first,
-      end,
-    );
+    const { definitions, head, confirmed, rewrites, ...read } = await this.#page.engine.call("readLog", first, end);
     const lines = new TextDecoder().decode(read.lines).split("\n").slice(0, -1);
     const last = Math.min(end, head);
     if (!mark && lines.length < last) {
@@ -65,7 +62,9 @@ export class LogSender {
     }
     if (definitions !== this.#definitions) {
       this.reset();
-      this.#recorder = await ViewRecorder.open(this.#page.definitions, definitions);
+      const { app } = this.#page;
+      const projectors = read.projectors ?? definitionsOf(app?.views).projectors;
+      this.#recorder = await ViewRecorder.open({ text: definitions, projectors, hasBigints: app?.bigints });
       this.#post({ type: "start", version: VERSION, definitions, recorded: this.#recorder?.views ?? [] });
       this.#definitions = definitions;
       return undefined;
@@ -82,7 +81,7 @@ export class LogSender {
     if (settled > 0) this.#marks.push({ position: from + settled, line: lines[settled - 1] });
     if (this.#marks.length > MAX_MARKS) this.#marks.shift();
     this.#predicted = lines.slice(settled);
-    return last === head ? confirmed : undefined;
+    return last === head ? { confirmed, predicted: this.#predicted } : undefined;
   }
 
   /** Forgets what was sent, and frees its memory. */

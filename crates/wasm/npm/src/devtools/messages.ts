@@ -30,6 +30,7 @@ export interface PageCommand {
   stream: string;
   data: string;
   timeMs: number;
+  shownAs?: string[];
   reason: string | undefined;
 }
 

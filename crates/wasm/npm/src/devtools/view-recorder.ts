@@ -18,8 +18,8 @@ export class ViewRecorder {
   #engine = new Engine();
   #states = new ProjectionStates();
 
-  /** Returns a recorder, unless all views are declared. `text` has those. */
-  static async open(definitions: Definitions, text: string): Promise<ViewRecorder | undefined> {
+  /** Returns a recorder, unless all views are declared. */
+  static async open(definitions: Definitions): Promise<ViewRecorder | undefined> {
     // The module of `setModule` may have views in Rust.
     if (definitions.projectors.length === 0 && !whole.replacement) return undefined;
     // The source of such a module may be a response, which cannot be read twice.
@@ -27,7 +27,7 @@ export class ViewRecorder {
     const recorder = new ViewRecorder(definitions);
     if (recorder.views.length === 0) return void recorder.free();
     // Functions get their events from its upcasters.
-    recorder.#engine.define(text);
+    recorder.#engine.define(definitions.text ?? "");
     return recorder;
   }
 

@@ -31,7 +31,7 @@ interface OpenQuery {
 }
 
 export class LiveQueries {
-  #all = new Map<number, OpenQuery>();
+  readonly all = new Map<number, OpenQuery>();
   #rendered: Map<string, InitialRows>;
   #cache: RowCache | undefined;
   /** True if there may be initial rows. The results of an engine that still loads are then held back. */
@@ -61,23 +61,19 @@ export class LiveQueries {
     if (cache) globalThis.addEventListener?.("visibilitychange", this.#leave);
   }
 
-  [Symbol.iterator](): Iterator<OpenQuery> {
-    return this.#all.values();
-  }
-
   open<Row>(number: number, asked: Asked, dates: readonly string[], unwatch: () => void): LiveRows<Row> {
     const key = keyOf(asked);
     const [rendered, cached] = [this.#rendered.get(key), this.#cache?.found.get(key)?.first];
     const newest = cached && cached.position >= (rendered?.position ?? 0) ? cached : rendered;
     const first = this.#wasLive || (this.#isLoaded && !this.#isBehind(newest)) ? undefined : newest;
     const close = () => {
-      if (!this.#all.delete(number)) return;
+      if (!this.all.delete(number)) return;
       // Later, these rows could be written after the engine has removed their events.
       this.#cache?.flush();
       unwatch();
     };
     const live = new LiveRows<Row>(dates, close, first, rendered);
-    this.#all.set(number, { asked, key, live, first });
+    this.all.set(number, { asked, key, live, first });
     return live;
   }
 
@@ -86,8 +82,8 @@ export class LiveQueries {
     const { head, confirmed, reloads, connection } = this.#state;
     this.#state = state;
     // A head start loses its rows when the user may no longer see some of them.
-    if (connection?.past && head > 0 && state.head === 0) for (const { live } of this.#all.values()) live.forget();
-    for (const [number, watch] of changes) this.#all.get(number)?.live.take(watch);
+    if (connection?.past && head > 0 && state.head === 0) for (const { live } of this.all.values()) live.forget();
+    for (const [number, watch] of changes) this.all.get(number)?.live.take(watch);
     // The head does not show that the log is loaded anew, since pending commands are predicted on the empty log too.
     const hasRestarted = reloads < state.reloads || (confirmed > 0 && state.confirmed === 0);
     if (this.#isLoaded && hasRestarted && (connection?.past || state.connection?.status === "reconnecting")) {
@@ -101,7 +97,7 @@ export class LiveQueries {
   /** Notes that the storage has dropped all rows, since events were removed. */
   saveAgain(): void {
     this.#cache?.found.clear();
-    for (const query of this.#all.values()) query.saved = undefined;
+    for (const query of this.all.values()) query.saved = undefined;
   }
 
   /** Counts the log as incomplete until the engine follows a server. */
@@ -110,7 +106,7 @@ export class LiveQueries {
     for (const [key, { first, server }] of this.#cache?.found ?? []) {
       if (server === this.#server) continue;
       this.#cache?.found.delete(key);
-      for (const query of this.#all.values()) query.live.forget(first);
+      for (const query of this.all.values()) query.live.forget(first);
     }
     this.#follows += 1;
     this.#isLoaded = false;
@@ -135,7 +131,7 @@ export class LiveQueries {
 
   /** Passes on a mistake for which the engine has not started. If it only cannot be loaded, initial rows stay. */
   fail(number: number, { code, message }: Error & { code?: string }): void {
-    const live = this.#all.get(number)?.live;
+    const live = this.all.get(number)?.live;
     if (!live || (code !== "definitions-invalid" && code !== "argument-invalid")) return;
     this.#hasFailed = true;
     live.take({ code, message });
@@ -150,7 +146,7 @@ export class LiveQueries {
 
   #forget(): void {
     this.#cache?.found.clear();
-    for (const { live, first } of this.#all.values()) if (first) live.forget(first);
+    for (const { live, first } of this.all.values()) if (first) live.forget(first);
     this.#refresh();
   }
 
@@ -164,7 +160,7 @@ export class LiveQueries {
     const isLive =
       this.#isLoaded && (connection === undefined || (connection.status === "live" && !connection.progress));
     this.#wasLive ||= isLive;
-    const changed = Array.from(this.#all.values(), (query) => {
+    const changed = Array.from(this.all.values(), (query) => {
       const standing = this.#standing(query, isLive);
       const notify = query.live.show(standing);
       const { answer } = query.live;
