@@ -1,4 +1,4 @@
-import { everview } from "everview/vite";
+import { devtools, everview } from "everview/vite";
 import { defineConfig } from "vite";
 import { RECEIVER, startReceiver } from "./trial/receiver.ts";
 import { addSamples } from "./trial/samples.ts";
@@ -16,6 +16,7 @@ export default defineConfig({
         await addSamples(url);
       },
     }),
+    devtools(),
   ],
   server: page,
   preview: page,

@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result};
 use crate::build::{Build, DEMO_PROFILES};
 use crate::{http, shell};
 pub(crate) use bundle::{EDITOR, bundle};
-pub(crate) use embed::{embed, pack_into};
+pub(crate) use embed::{copy_embedded, embed, pack_into};
 
 /// Builds the dashboard and returns its folder.
 pub(crate) fn build(build: Build) -> Result<PathBuf> {

@@ -18,7 +18,7 @@ use wasm_bindgen_cli_support::Bindgen;
 
 use crate::build::Build;
 use crate::server::{self, ServerBuild};
-use crate::{folder, node, project, shell};
+use crate::{dashboard, folder, node, project, shell};
 pub(crate) use platform::{pack_program, pack_with_reference};
 
 /// The folder with the package's TypeScript, its compiler and its tests.
@@ -90,10 +90,10 @@ pub(crate) const SIMULATOR: &str = "simulator";
 /// Build the npm package, into target/npm/everview.
 #[derive(Debug, clap::Args)]
 pub(crate) struct NpmOptions {
-    /// Make its tarball too, and that of the `everview` program for this machine.
+    /// Make its tarball too, with the dashboard, and that of the `everview` program for this machine.
     #[arg(long)]
     pack: bool,
-    /// With --pack: leave out the program, which only `npx everview` needs.
+    /// With --pack: leave out the program, which only `npx everview` needs, and the dashboard.
     #[arg(long, requires = "pack")]
     no_server: bool,
     #[command(flatten)]
@@ -126,9 +126,9 @@ pub(crate) fn run(options: &NpmOptions) -> Result<()> {
         eprintln!(
             "This builds the package, the dashboard and the server, which takes some minutes."
         );
-        let (program, package) =
-            server::build_beside(kind, || pack_with_reference(&build_as(build)?, &out))?;
-        tarballs.extend([package, pack_program(&program, &out)?]);
+        let (program, package) = server::build_beside(kind, || build_as(build))?;
+        dashboard::copy_embedded(&package)?;
+        tarballs.extend([pack_with_reference(&package, &out)?, pack_program(&program, &out)?]);
         eprintln!("\nThe `everview` program is {}.", kind.description());
     } else {
         let package = build_as(build)?;

@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result};
 
 use crate::build::Build;
 use crate::server::{self, ServerBuild};
-use crate::{folder, node, npm, project, shell};
+use crate::{dashboard, folder, node, npm, project, shell};
 
 /// The folder of the application.
 pub(crate) const FOLDER: &str = "examples/tracker";
@@ -30,8 +30,10 @@ pub(crate) fn check_ports() -> Result<()> {
 pub(crate) fn run() -> Result<()> {
     check_ports()?;
     eprintln!("The first build takes some minutes.");
-    install(&npm::build_as(Build::Quick)?)?;
+    let package = npm::build_as(Build::Quick)?;
     let mut programs = server::build(ServerBuild::Debug)?;
+    dashboard::copy_embedded(&package)?;
+    install(&package)?;
     programs.pop();
     eprintln!("\n== the tracker");
     // Without a platform package, the plugin takes the program from the PATH.

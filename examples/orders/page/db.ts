@@ -1,5 +1,6 @@
 import { Everview } from "everview";
 import { defineApp, projection } from "everview/app";
+import { inspect } from "everview/devtools";
 import { decide, evolve, initialState, type OrderEvent } from "../order.ts";
 
 const app = defineApp({
@@ -12,3 +13,4 @@ const app = defineApp({
 
 // With a login, `keep` is the id of the user.
 export const db = await Everview.open({ app, keep: "guest" });
+if (import.meta.env.DEV) inspect(db);

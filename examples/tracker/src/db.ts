@@ -1,11 +1,13 @@
 // The page's Everview, and the commands that it has not taken.
 
 import { Everview, type RowOf, type TypesOf } from "everview";
+import { inspect } from "everview/devtools";
 import { useSyncExternalStore } from "react";
 import tracker from "../tracker.ts";
 import { token, user } from "./auth.ts";
 
 export const db = await Everview.open({ app: tracker, keep: user });
+if (import.meta.env.DEV) inspect(db);
 
 export type Issue = RowOf<TypesOf<typeof tracker>, "issues">;
 

@@ -6,6 +6,7 @@ import process from "node:process";
 import { parseArgs } from "node:util";
 
 import { buildApp } from "./cli/build.js";
+import { serveDashboard } from "./cli/dashboard.js";
 import { init } from "./cli/dev/init.js";
 import { DevSession } from "./cli/dev/session.js";
 import { LOCAL, PLAIN, REACT } from "./cli/dev/templates.js";
@@ -16,6 +17,7 @@ import { printVersion } from "./cli/version.js";
 
 const USAGE = `usage: npx everview init [--local | --react] [--no-install]
        npx everview dev [APP] [--port PORT] [--access FILE] [--allow-webhook HOST] [--source URL]
+       npx everview dashboard [--port PORT]
        npx everview build APP [--out FILE] [--watch]
        npx everview types SOURCE [--out FILE]
        npx everview --version
@@ -34,6 +36,10 @@ dev runs a node with its dashboard and trial users, on this machine only. The no
   --allow-webhook HOST  a host that reactions may call, such as localhost:9000; may be repeated
   --source URL          the PostgreSQL database that has the tables of the application
 
+dashboard serves the dashboard without a node, on this machine only, for inspect of everview/devtools.
+
+  --port PORT  its port; 4300 by default, and 0 for any free one
+
 build makes one file of an application and its imports, for everview serve --app.
 
   APP         a module whose default export is from defineApp, such as app.ts
@@ -48,6 +54,15 @@ types writes the types of views and commands, for Everview.open<Types>(…).
 The variable EVERVIEW_TOKEN has the key or token for a node that needs one.
 Other commands, such as serve, are passed to the program everview. npx everview help lists them.`;
 
+function portOf(port = "4300"): number {
+  if (!/^\d+$/.test(port) || Number(port) > 65_535) throw new Error(`expected up to 65535 for --port, found ${port}`);
+  return Number(port);
+}
+
+function interrupted(): Promise<unknown> {
+  return new Promise((end) => process.on("SIGINT", end).on("SIGTERM", end));
+}
+
 async function dev(args: string[]): Promise<void> {
   const options = {
     port: { type: "string" },
@@ -56,12 +71,18 @@ async function dev(args: string[]): Promise<void> {
     "allow-webhook": { type: "string", multiple: true },
   } as const;
   const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
-  const { port = "4300", "allow-webhook": allowWebhooks, ...others } = values;
+  const { port, "allow-webhook": allowWebhooks, ...others } = values;
   if (positionals.length > 1) throw new Error(`expected one application, found ${positionals.join(", ")}`);
-  if (!/^\d+$/.test(port) || Number(port) > 65_535) throw new Error(`expected up to 65535 for --port, found ${port}`);
-  const session = await DevSession.start(".", { app: positionals[0], port: Number(port), allowWebhooks, ...others });
-  await new Promise((end) => process.on("SIGINT", end).on("SIGTERM", end));
+  const session = await DevSession.start(".", { app: positionals[0], port: portOf(port), allowWebhooks, ...others });
+  await interrupted();
   await session.close();
+}
+
+async function dashboard(args: string[]): Promise<void> {
+  const { values } = parseArgs({ args, options: { port: { type: "string" } } });
+  const url = await serveDashboard(portOf(values.port));
+  console.log(`The dashboard is at ${url}\nIn your page, call inspect(db, { dashboard: "${url}" })`);
+  await interrupted();
 }
 
 async function buildOrTypes(): Promise<void> {
@@ -89,11 +110,12 @@ async function buildOrTypes(): Promise<void> {
 try {
   const given = process.argv.slice(2);
   const [command, ...args] = given;
-  const isOwn = /^((init|dev|build|types)$|-)/.test((command === "help" && args[0]) || command);
+  const isOwn = /^((init|dev|dashboard|build|types)$|-)/.test((command === "help" && args[0]) || command);
   if (command && !isOwn) process.exit(await runProgram(given));
   if (command === "help" || given.includes("--help") || given.includes("-h")) console.log(USAGE);
   else if (command === "--version" || command === "-V") printVersion();
   else if (command === "dev") await dev(args);
+  else if (command === "dashboard") await dashboard(args);
   else if (command === "init") {
     const flag = { type: "boolean" } as const;
     const { values } = parseArgs({ args, options: { local: flag, react: flag, "no-install": flag } });

@@ -1,4 +1,4 @@
-// `everview/vite`: does what `npx everview dev` does, inside Vite.
+// `everview/vite`: does what `npx everview dev` and `npx everview dashboard` do, inside Vite.
 
 import process from "node:process";
 import { unescape as decode } from "node:querystring";
@@ -6,12 +6,15 @@ import { fileURLToPath } from "node:url";
 
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 
+import { sendDashboardFile } from "./cli/dashboard.js";
 import { NODE_FOLDER } from "./cli/dev/folder.js";
 import type { DevOptions } from "./cli/dev/options.js";
 import { refuse, respond } from "./cli/dev/proxy.js";
 import { SharedSession } from "./cli/dev/shared-session.js";
 
 export type { DevOptions, SetupNode } from "./cli/dev/options.js";
+
+const DASHBOARD_PATH = "/__everview/";
 
 const TRIAL = fileURLToPath(new URL("trial.js", import.meta.url)).replaceAll("\\", "/");
 
@@ -66,6 +69,30 @@ export function everview(options: DevOptions = {}): Plugin {
         this.warn("the page uses everview/trial, which throws in production: give `follow` the token of your login");
       }
       return null;
+    },
+  };
+}
+
+/**
+ * Returns a plugin that serves the dashboard at `/__everview/` in development, for `inspect` of `everview/devtools`. It
+ * starts no node, and adds nothing to a build.
+ *
+ * ```ts
+ * export default defineConfig({ plugins: [devtools()] });
+ * ```
+ */
+export function devtools(): Plugin {
+  return {
+    name: "everview-devtools",
+    configureServer({ middlewares }) {
+      middlewares.use((request, response, next) => {
+        const [path] = String(request.url).split("?");
+        // The dashboard's URLs are relative to its folder.
+        if (path === "/__everview") response.writeHead(307, { location: DASHBOARD_PATH }).end();
+        else if (path.startsWith(DASHBOARD_PATH))
+          void sendDashboardFile(path.slice(DASHBOARD_PATH.length), request, response);
+        else next();
+      });
     },
   };
 }

@@ -1,4 +1,4 @@
-import { everview } from "everview/vite";
+import { devtools, everview } from "everview/vite";
 import { defineConfig } from "vite";
 
-export default defineConfig({ plugins: [everview({ app: "app.ts" })] });
+export default defineConfig({ plugins: [everview({ app: "app.ts" }), devtools()] });

@@ -21,6 +21,14 @@ pub(crate) fn embed(build: Build, dashboard: &Path) -> Result<()> {
     pack_into(build, dashboard, &project::path(FOLDER))
 }
 
+/// Copies the dashboard that was embedded last into a folder of the npm package.
+pub(crate) fn copy_embedded(package: &Path) -> Result<()> {
+    let copy = package.join("dashboard");
+    folder::mirror(&project::path(FOLDER), &copy)?;
+    // With this file, npm would pack none of the others.
+    Ok(fs::remove_file(copy.join(".gitignore"))?)
+}
+
 /// Compresses a built dashboard into a folder, and removes all other files there.
 pub(crate) fn pack_into(build: Build, dashboard: &Path, folder: &Path) -> Result<()> {
     let packed = project::empty_target("dashboard-packed")?;

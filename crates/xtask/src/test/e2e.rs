@@ -10,7 +10,7 @@ use super::count::Runner;
 use super::gate::Gate;
 use super::{rust, wasm};
 use crate::build::Build;
-use crate::{chromium, folder, http, node, npm, programs, project, shell, tracker};
+use crate::{chromium, dashboard, folder, http, node, npm, programs, project, shell, tracker};
 
 pub(super) const FOLDER: &str = "tests/e2e";
 
@@ -98,7 +98,11 @@ pub(super) fn tutorial(gate: &mut Gate) -> Result<()> {
     let tarballs = project::empty_target("tutorial")?;
     // Before the server, which contains it.
     gate.dashboard()?;
-    npm::pack_with_reference(&gate.package()?, &tarballs)?;
+    // The other steps share the package, and pack it more quickly without the dashboard.
+    let package = project::target("npm/with-dashboard");
+    folder::mirror(&gate.package()?, &package)?;
+    dashboard::copy_embedded(&package)?;
+    npm::pack_with_reference(&package, &tarballs)?;
     npm::pack_program(&rust::server()?, &tarballs)?;
     for spec in ["init.spec.ts", "tutorial.spec.ts"] {
         gate.run(Runner::Playwright, of_example(spec)?.env("TARBALLS", &tarballs))?;

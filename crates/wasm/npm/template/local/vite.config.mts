@@ -1,4 +1,5 @@
 import react from "@vitejs/plugin-react";
+import { devtools } from "everview/vite";
 import { defineConfig } from "vite";
 
-export default defineConfig({ plugins: [react()] });
+export default defineConfig({ plugins: [react(), devtools()] });

@@ -1,10 +1,12 @@
 import { Everview } from "everview";
+import { inspect } from "everview/devtools";
 import { trialToken } from "everview/trial";
 import app from "../app.ts";
 
 const user = new URLSearchParams(location.search).get("user") || "guest";
 // Projects on one port share the browser's storage. The prefix keeps their rows and unsent commands apart.
 const db = await Everview.open({ app, keep: `PROJECT_ID/${user}` });
+if (import.meta.env.DEV) inspect(db);
 // An erased task has no title any more.
 const tasks = db.live({ view: "tasks", where: "title IS NOT NULL", orderBy: "added_at" });
 

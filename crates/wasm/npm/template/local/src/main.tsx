@@ -1,4 +1,5 @@
 import { Everview } from "everview";
+import { inspect } from "everview/devtools";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import app from "../app.ts";
@@ -14,11 +15,13 @@ const opening = Everview.open({ app, keep: "tasks-PROJECT_ID", local: true });
 export type Client = Awaited<typeof opening>;
 
 opening.then(
-  (db) =>
+  (db) => {
+    if (import.meta.env.DEV) inspect(db);
     root.render(
       <StrictMode>
         <TaskPage db={db} />
       </StrictMode>,
-    ),
+    );
+  },
   (error) => root.render(<p role="alert">Your tasks cannot be opened: {error.message}</p>),
 );

@@ -1,6 +1,7 @@
 // The client of a signed-in user. It stores their events and unsent commands in the browser, so it works offline.
 
 import { Everview } from "everview";
+import { inspect } from "everview/devtools";
 import { useEffect, useState } from "react";
 import app from "../app.ts";
 import type { Types } from "../everview-types.ts";
@@ -16,9 +17,11 @@ export function useClient(login: Login): { db?: Client; error?: Error } {
   useEffect(() => {
     let isActive = true;
     let db: Client | undefined;
+    let stopInspecting: (() => void) | undefined;
     async function open() {
       db = await Everview.open<Types>({ app, keep: storageOf(login) });
       if (!isActive) return db.close();
+      if (import.meta.env.DEV) stopInspecting = inspect(db);
       setState({ login, db });
       await db.follow("/everview", { token: login.token });
     }
@@ -26,6 +29,7 @@ export function useClient(login: Login): { db?: Client; error?: Error } {
     return () => {
       isActive = false;
       setState(undefined);
+      stopInspecting?.();
       db?.close();
     };
   }, [login]);
