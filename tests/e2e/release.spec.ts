@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { runInNewContext } from "node:vm";
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
 import { event, Server } from "../../crates/wasm/npm/test/server.mjs";
@@ -190,4 +191,21 @@ test("on a server, keeping a built view opens it as a draft", async ({ page }) =
   await expect(page.getByText("Draft, only in this tab")).toBeVisible();
   await go(page, "Views");
   await expect(page.getByRole("main").locator("tbody tr")).toHaveCount(2);
+});
+
+test("a change to an application's views warns that pages lack it, and is offered as its source", async ({ page }) => {
+  const orders = (items: string) => ({ key: "subject", on: { ItemAdded: { set: { items } } } });
+  const views = { orders: orders("data.quantity"), all: { sql: "SELECT COUNT(*) AS orders FROM orders" } };
+  await ask("/app", { method: "PUT", body: `export default ${JSON.stringify({ views })}` });
+  await enter(page, "ann", "#/definitions");
+  await expect(editor(page)).toContainText("COUNT(*)");
+  await editor(page).fill((await editorText(page)).replace("data.quantity", "data.price"));
+  await expect(page.locator("#misspelt")).toContainText("its next build undoes this change");
+  await publish(page).click();
+
+  await expect(result(page)).toContainText("Pages keep the views of their bundle");
+  const text = await page.getByRole("group", { name: "The changed parts" }).textContent();
+  expect(runInNewContext(`JSON.stringify({${text}})`)).toBe(
+    JSON.stringify({ views: { orders: orders("data.price") } }),
+  );
 });

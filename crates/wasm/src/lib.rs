@@ -40,7 +40,7 @@ mod values;
 pub use decider::DeciderDefinition;
 #[doc(hidden)]
 pub use domain::set_domain;
-pub use engine::Engine;
+pub use engine::{Engine, definitions_text};
 pub use follower::Follower;
 pub use lists::{close_list, find_rows, poll_list, spelling_advice};
 pub use live::{
