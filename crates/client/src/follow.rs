@@ -343,6 +343,19 @@ impl Follower {
         self.change(|session, _| session.is_in_past = false)
     }
 
+    /// Adds a button to the page that opens its events, views, queries and commands in the dashboard at a URL,
+    /// whose time bar then rewinds the page. Only that origin gets them. Call it only in development.
+    ///
+    /// It keeps the follower until the next call. Outside a page it does nothing, and the console reports an
+    /// invalid URL.
+    #[cfg(feature = "devtools")]
+    pub fn inspect(&self, dashboard: &str) {
+        core::cfg_select! {
+            target_family = "wasm" => { crate::devtools::inspect(self, dashboard); }
+            _ => { let _ = (self, dashboard); }
+        }
+    }
+
     fn change(
         &self,
         change: impl FnOnce(&mut FollowerSession, &mut Engine) + Send + 'static,
@@ -362,7 +375,7 @@ impl Follower {
         Live(receiver.unwrap_or_else(|_| watch::channel(Vec::new()).1))
     }
 
-    fn update<T: Send + 'static>(
+    pub(crate) fn update<T: Send + 'static>(
         &self,
         update: impl FnOnce(&mut FollowerSession, &mut Engine) -> Result<T> + Send + 'static,
     ) -> Result<T> {

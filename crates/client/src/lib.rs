@@ -11,6 +11,8 @@
 
 extern crate alloc;
 
+#[cfg(all(feature = "devtools", target_family = "wasm"))]
+mod devtools;
 mod error;
 mod everview;
 #[cfg(feature = "follow")]

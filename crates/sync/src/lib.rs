@@ -19,7 +19,11 @@ pub mod client;
 mod compat;
 pub mod definitions;
 pub mod devtools;
+mod event_line;
 #[cfg(feature = "javascript")]
 pub mod javascript;
 pub mod number;
 pub mod wire;
+
+#[doc(hidden)]
+pub use event_line::event_line;

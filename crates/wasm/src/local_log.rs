@@ -4,9 +4,9 @@
 //! the log as it was: the tab that writes a record reads it back as every other tab does.
 
 use everview_core::command::Outbox;
-use everview_core::json::{Json, quote};
-use everview_core::{self as core, DispatchError, Event, Position};
+use everview_core::{self as core, DispatchError, Position};
 use everview_sync::client::Predictions;
+use everview_sync::event_line;
 use everview_sync::javascript::{Command, Outcome, moment};
 use js_sys::{Array, Reflect, Uint8Array};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -18,9 +18,6 @@ use crate::engine::{Engine, exact, place};
 use crate::error::{Code, with_code};
 use crate::reader::Reader;
 use crate::values::out;
-
-/// The attributes that are written as the engine has understood them.
-const ENVELOPE: [&str; 7] = ["specversion", "id", "source", "type", "subject", "time", "data"];
 
 /// Returns the events after a position up to another one as NDJSON, with all their attributes.
 #[wasm_bindgen(js_name = eventLines, skip_typescript)]
@@ -136,22 +133,5 @@ fn check_critical_views(
 
 fn lines(engine: &core::Engine, after: Position, last: Position) -> String {
     let events = engine.log().after(after).take_while(|event| event.position <= last);
-    events.map(|event| line(&event)).collect()
-}
-
-/// Returns an event as CloudEvents JSON, which needs no mapping to be read again.
-fn line(event: &Event<'_>) -> String {
-    let mut line = event.to_new().to_json();
-    line.pop();
-    // A record that is the data, such as a row of CSV, has no attributes.
-    let record = (event.raw != event.data).then(|| event.record());
-    for (name, value) in record.into_iter().flat_map(Json::members) {
-        if !ENVELOPE.contains(&&*name) {
-            line.push(',');
-            quote(&name, &mut line);
-            line.extend([":", value.text()]);
-        }
-    }
-    // In valid JSON, line feeds are only between values.
-    line.replace(['\n', '\r'], " ") + "}\n"
+    events.map(|event| event_line(&event)).collect()
 }

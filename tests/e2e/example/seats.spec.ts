@@ -290,3 +290,54 @@ test("the dashboard has rows, past and Why of such views from the node, and fork
   await timeBar(page).press("End");
   await expect(count).toHaveText(/3$/);
 });
+
+test("the dashboard has the page's rows at each position, its commands, and rewinds it", async ({ context }) => {
+  const bookings = ["A1 ann", "B2 bob", "A3 ann", "B4 cy"];
+  for (const [stream, guest] of bookings.map((booking) => booking.split(" "))) await book(stream, guest);
+  const page = await visit(context, "dee");
+  const opened = context.waitForEvent("page");
+  await page.getByRole("button", { name: "Everview", exact: true }).click();
+  const dashboard = await opened;
+  const show = (route: string) => dashboard.evaluate((hash) => location.assign(hash), route);
+  // A cell may also show by how much it has changed.
+  const rows = () =>
+    dashboard
+      .locator(".grid-row")
+      .evaluateAll((all) =>
+        all.map((row) =>
+          [...row.querySelectorAll("td")].map((cell) => [...cell.childNodes].find((it) => it instanceof Text)?.data),
+        ),
+      );
+  async function compare(position: number, at = `&at=${position}`) {
+    const taken = bookings.slice(0, position).sort();
+    await show(`#/views/seats?as=table${at}`);
+    await expect(page.locator(".hall .taken")).toHaveText(taken);
+    await expect.poll(async () => (await rows()).map((row) => row.join(" ")).sort()).toEqual(taken);
+    await show(`#/views/guests?as=table${at}`);
+    const guests = await page.getByRole("listitem").allTextContents();
+    await expect.poll(async () => (await rows()).map((row) => row.join(": ")).sort()).toEqual(guests.sort());
+  }
+  await expect(timeBar(dashboard)).toHaveAttribute("aria-valuemax", "4");
+  for (const position of [3, 1, 2]) await compare(position);
+  await expect(page.getByRole("button", { name: "in the past, at event 2 of 4" })).toBeVisible();
+  await compare(4, "");
+
+  await seat(page, "A1").click();
+  await expect(page.getByRole("alert")).toHaveText("A1 is taken by ann.");
+  await kill();
+  await seat(page, "A2").click();
+  bookings.push("A2 dee");
+  await compare(5, "");
+  await show("#/streams");
+  await expect(dashboard.getByText("A1 is taken by ann.")).toBeVisible();
+  await dashboard.getByRole("button", { name: "Withdraw" }).click();
+  await expect(seat(page, "A2")).toHaveText("A2");
+  await expect(timeBar(dashboard)).toHaveAttribute("aria-valuemax", "4");
+
+  await start();
+  await compare(2);
+  await page.reload();
+  await compare(3);
+  await dashboard.close();
+  await expect(page.getByRole("status")).toHaveText("Live");
+});

@@ -101,6 +101,9 @@ pub(crate) trait AnyList {
     fn refresh(&mut self, engine: Result<&mut Engine>);
 
     fn has_reader(&self) -> bool;
+
+    #[cfg(all(feature = "devtools", target_family = "wasm"))]
+    fn describe(&self) -> everview_sync::devtools::PageQuery;
 }
 
 pub(super) struct TypedList<T> {
@@ -156,5 +159,21 @@ impl<T: DeserializeOwned> AnyList for TypedList<T> {
 
     fn has_reader(&self) -> bool {
         !self.reader.is_closed()
+    }
+
+    #[cfg(all(feature = "devtools", target_family = "wasm"))]
+    fn describe(&self) -> everview_sync::devtools::PageQuery {
+        let (sql, skipped, read) = self.selection.describe();
+        let now = self.reader.borrow();
+        let mut query = everview_sync::devtools::PageQuery::default();
+        query.view = sql.is_none().then_some(read.view);
+        query.sql = sql.map(str::to_owned);
+        query.condition = read.filter;
+        query.order_by = read.order;
+        query.offset = (0 < skipped).then_some(skipped as u64);
+        query.limit = read.limit.map(|limit| limit as u64);
+        query.error = now.error.as_ref().map(Error::to_string);
+        query.rows = (!now.is_loading && now.error.is_none()).then(|| now.rows.len() as u64);
+        query
     }
 }

@@ -4,6 +4,8 @@
 //! client, and publishes last. So readers never see the middle of a step.
 
 mod commands;
+#[cfg(all(feature = "devtools", target_family = "wasm"))]
+mod inspection;
 
 use std::cell::RefCell;
 use std::rc::{Rc, Weak};
@@ -49,6 +51,8 @@ pub(crate) struct FollowerSession {
     connection: Rc<watch::Sender<Connection>>,
     pub(super) pending: watch::Sender<Vec<PendingCommand>>,
     pub(super) rejected: watch::Sender<Vec<RejectedCommand>>,
+    #[cfg(all(feature = "devtools", target_family = "wasm"))]
+    inspection: inspection::Inspection,
     #[cfg(target_family = "wasm")]
     _page: everview_driver::PageWatch,
 }
@@ -105,6 +109,8 @@ impl FollowerSession {
             connection,
             pending: watch::Sender::default(),
             rejected: watch::Sender::default(),
+            #[cfg(all(feature = "devtools", target_family = "wasm"))]
+            inspection: inspection::Inspection::default(),
             #[cfg(target_family = "wasm")]
             _page: {
                 let driver = Rc::clone(&driver);
@@ -162,6 +168,8 @@ impl FollowerSession {
                 }
                 applied
             });
+            #[cfg(all(feature = "devtools", target_family = "wasm"))]
+            self.inspection.note_rewind(applied.as_ref().ok().and_then(|it| it.rewound));
             applied.map_err(|error| Error::Views(error.to_string()))?;
             self.predict(state, Predictions::settle);
         }
@@ -223,6 +231,8 @@ impl FollowerSession {
         send_changed(&self.pending, || self.queue.pending());
         send_changed(&self.rejected, || self.queue.rejected());
         send_changed(&self.connection, || connection);
+        #[cfg(all(feature = "devtools", target_family = "wasm"))]
+        self.inspection.note_step(client, &self.finished);
         for (command, result) in self.finished.drain(..) {
             // The caller need not wait for it.
             let _ = command.caller.map(|caller| caller.send(result));

@@ -1,5 +1,6 @@
 //! The rows that a reader asks for.
 
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -7,7 +8,7 @@ use core::ops::Range;
 use super::cursor::{LastRow, PageCursor, RowReference, RowValues};
 use super::subquery::enclose_if_subquery;
 use super::{Read, ReadError};
-use crate::sql::bind_parameter;
+use crate::sql::{bind_parameter, sql_literal, sql_name};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Position, Value};
 
@@ -69,6 +70,20 @@ impl Selection {
     /// Returns the name of the view. It is empty for a `SELECT`.
     pub fn view(&self) -> &str {
         &self.read.view
+    }
+
+    /// Returns its `SELECT` if it has one, the number of rows that it skips, and its other parts as a
+    /// read, in whose condition [`Selection::within`] is written out. This is for showing it.
+    #[doc(hidden)]
+    pub fn describe(&self) -> (Option<&str>, usize, Read) {
+        let mut read = self.read.clone();
+        if let Some((column, values)) = &self.within {
+            let list: Vec<String> = values.iter().map(sql_literal).collect();
+            let listed = format!("{} IN ({})", sql_name(column), list.join(", "));
+            let both = read.filter.map(|filter| format!("{listed} AND ({filter})"));
+            read.filter = both.or(Some(listed));
+        }
+        (self.select.as_deref(), self.skip, read)
     }
 
     /// Keeps the rows that meet a condition, in SQL over the columns.

@@ -20,6 +20,9 @@ struct Guest {
 
 fn main() -> Result<(), Error> {
     let theatre = Everview::follow("http://127.0.0.1:4350").domain(seats::domain()).start()?;
+    if cfg!(debug_assertions) {
+        theatre.inspect("http://127.0.0.1:4350");
+    }
     mount_to_body(|| {
         provide_follower(theatre);
         view! { <h1>"Seats"</h1> <StatusLine /> <Hall /> <Past /> <Guests /> <Unsaved /> }
