@@ -57,7 +57,8 @@
 //! ```
 //!
 //! `state` follows the events that it speaks of, whenever a part of it has changed, and after
-//! each `seek`.
+//! each `seek`. The first one after a `start` says that the log is complete, and the dashboard shows
+//! it from then on. A field that is `null` may also be missing.
 //!
 //! ```json
 //! {"type": "state", "confirmed": 6, "position": null,
@@ -176,7 +177,8 @@ pub struct RecordedView {
     /// The other columns. The last one of a `projection` keeps the name `(state index)`, so that SQL
     /// treats it as in the page, but its cells are the states themselves, as JSON.
     pub columns: Vec<String>,
-    /// The types of events that it reads; none if it reads all, or if they are not known.
+    /// The types of events that it reads; none if it reads all, if they are not known, or if the
+    /// page has upcasters in code.
     pub events: Option<Vec<String>>,
 }
 
