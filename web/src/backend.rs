@@ -1,8 +1,9 @@
 //! The page's end of the connection to the worker.
 //!
 //! Messages cross as bytes: both ends are of one build, and reading objects takes far more code. Questions
-//! about tiles cross as the objects that a node takes too. A boolean says whether the page runs, and
-//! a bare `ArrayBuffer` is a message of the replay screen.
+//! about tiles cross as the objects that a node takes too. A boolean says whether the page runs.
+//! The messages of an inspected page cross as they are, in an array after its origin, and the reports about
+//! them as bytes in an array.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -12,11 +13,12 @@ use everview_driver::{PageChange, PageWatch};
 use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, Reply, Request, Update, WorkerMessage};
 use gloo::events::EventListener;
-use js_sys::{Array, ArrayBuffer, Uint8Array};
+use js_sys::{Array, ArrayBuffer, JsString, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, File, MessageEvent, Worker, WorkerOptions, WorkerType};
 
 use crate::dom::{keep_page, worker_script};
+use crate::model::inspected::PageReport;
 use crate::replay::{ReplayReply, ReplayRequest};
 
 type PendingRequests<R> = BTreeMap<u32, Box<dyn FnOnce(R)>>;
@@ -64,16 +66,21 @@ pub(crate) struct Backend {
     /// The messages that wait until the worker listens; `None` once it does.
     unsent: RefCell<Option<Vec<JsValue>>>,
     listeners: RefCell<Vec<EventListener>>,
+    on_report: Box<dyn Fn(PageReport)>,
     _page: PageWatch,
 }
 
 impl Backend {
-    /// Starts the worker. `react` is called with each of its updates.
+    /// Starts the worker. `react` is called with each of its updates, and `on_report` with its
+    /// reports about an inspected page.
     ///
     /// # Errors
     ///
     /// Returns the browser's error if it cannot start a worker.
-    pub(crate) fn start(react: impl Fn(Update) + 'static) -> Result<Rc<Self>, JsValue> {
+    pub(crate) fn start(
+        react: impl Fn(Update) + 'static,
+        on_report: impl Fn(PageReport) + 'static,
+    ) -> Result<Rc<Self>, JsValue> {
         let options = WorkerOptions::new();
         options.set_type(WorkerType::Module);
         let worker = Worker::new_with_options(&worker_script(), &options)?;
@@ -86,6 +93,7 @@ impl Backend {
             waiting_tiles: RefCell::default(),
             unsent: RefCell::new(Some(Vec::new())),
             listeners: RefCell::default(),
+            on_report: Box::new(on_report),
             _page: watch_page(Weak::clone(backend)),
         });
         listen(&backend, Rc::new(react));
@@ -120,6 +128,11 @@ impl Backend {
     pub(crate) fn ask_tiles(&self, question: &TileQuestion, on_reply: ResponseHandler) {
         self.waiting_tiles.borrow_mut().push_back(on_reply);
         self.post(serde_wasm_bindgen::to_value(question).unwrap_or_default());
+    }
+
+    /// Passes on a message of the inspected page at an origin.
+    pub(crate) fn forward(&self, origin: &str, message: &JsString) {
+        self.post(Array::of2(&origin.into(), message).into());
     }
 
     fn post(&self, message: JsValue) {
@@ -174,6 +187,10 @@ fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
         if data.is_instance_of::<ArrayBuffer>() {
             return postcard::from_bytes(&Uint8Array::new(&data).to_vec())
                 .map_or((), |it| backend.receive_replay(it));
+        }
+        if let Some(parts) = data.dyn_ref::<Array>() {
+            let bytes = parts.get(0).unchecked_into::<Uint8Array>().to_vec();
+            return postcard::from_bytes(&bytes).map_or((), &backend.on_report);
         }
         let Some(on_reply) = backend.waiting_tiles.borrow_mut().pop_front() else { return };
         let found = serde_wasm_bindgen::from_value(data);

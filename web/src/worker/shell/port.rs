@@ -4,10 +4,11 @@ use everview_driver::PageChange;
 use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, WorkerMessage};
 use gloo::events::EventListener;
-use js_sys::{Array, ArrayBuffer, Uint8Array};
+use js_sys::{Array, ArrayBuffer, JsString, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{DedicatedWorkerGlobalScope, File, MessageEvent};
 
+use crate::model::inspected::PageReport;
 use crate::replay::{ReplayReply, ReplayRequest};
 
 /// The attachments of a request. They are separate because its type is public and gets no further
@@ -29,14 +30,16 @@ impl Port {
         Self { scope: js_sys::global().unchecked_into() }
     }
 
-    /// Calls `on_request` and `on_replay` with each request of the page, `on_tiles` with each question
-    /// about tiles, and `on_page` when the page is left or runs again, until the worker ends.
+    /// Calls `on_request` with each request of the page, `on_tiles` with each question about
+    /// tiles, `on_page` when the page is left or runs again, and `on_inspected` with the origin and
+    /// each message of an inspected page, until the worker ends.
     pub(super) fn listen(
         &self,
         on_request: impl Fn(Asked, RequestAttachments) + 'static,
         on_replay: impl Fn((u32, ReplayRequest)) + 'static,
         on_tiles: impl Fn(TileQuestion) -> TileAnswer + 'static,
         on_page: impl Fn(PageChange) + 'static,
+        on_inspected: impl Fn(&str, &JsString) + 'static,
     ) {
         let scope = self.scope.clone();
         EventListener::new(&self.scope, "message", move |event| {
@@ -56,6 +59,9 @@ impl Port {
                     scope.post_message(&serde_wasm_bindgen::to_value(&found).unwrap_or_default()),
                 );
             };
+            if let Some(origin) = parts.get(0).as_string() {
+                return on_inspected(&origin, parts.get(1).unchecked_ref());
+            }
             if let Ok(asked) =
                 postcard::from_bytes(&parts.get(0).unchecked_into::<Uint8Array>().to_vec())
             {
@@ -75,6 +81,13 @@ impl Port {
     pub(super) fn send_replay(&self, reply: &(u32, ReplayReply)) {
         if let Ok(bytes) = postcard::to_allocvec(reply) {
             let _ = self.scope.post_message(&Uint8Array::from(&*bytes).buffer());
+        }
+    }
+
+    /// Sends the page a report about the one that it inspects.
+    pub(super) fn send_report(&self, report: &PageReport) {
+        if let Ok(bytes) = postcard::to_allocvec(report) {
+            let _ = self.scope.post_message(&Array::of1(&Uint8Array::from(&*bytes)));
         }
     }
 
