@@ -11,7 +11,7 @@ import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
 
 import { event, Server } from "../../crates/wasm/npm/test/server.mjs";
-import { press, source, test, timeBar, visit } from "./dashboard.js";
+import { pick, press, source, test, timeBar, visit } from "./dashboard.js";
 import { slowLine } from "./slow-line.js";
 
 process.env.EVERVIEW ??= join(import.meta.dirname, "../../target/debug/everview");
@@ -87,9 +87,39 @@ test("the range says which period, and the time bar as of when", { tag: "@quick"
   await page.goto(`${page.url()}&at=${(3 * 24 + 6) * 5}`);
 
   await expect(page.locator(".board-past")).toContainText("Thu 5 Mar 2026, 05:00");
-  await expect(revenue).toContainText(
-    /Thu 5 Mar 2026.*€40\.00±€0\.00 vs €40\.00 for the same part of the day before, as counted now/,
-  );
+  await expect(revenue).toContainText(/Thu 5 Mar 2026.*€40\.00±€0\.00 vs the day before/);
+  await revenue.getByRole("button", { name: "vs the day before" }).click();
+  const why = page.getByRole("complementary", { name: "Why" });
+  await expect(why).toContainText("compares €40.00 with €40.00 from 4 Mar, 00:00 to 4 Mar, 05:01.");
+
+  await page.getByLabel("Period", { exact: true }).selectOption("Last 7 days");
+  await expect(revenue).toContainText("The log does not cover the 7 days before");
+});
+
+test("a log is counted until the link names a measure, and a type keeps its colour", async ({ page }) => {
+  const logged = Array.from({ length: 300 }, (_, at) => ({
+    ...event(`${at}`, ["Forked", "Pushed", "Starred"][at % 3] ?? "", `repo-${at % 17}`, { size: (at * 7) % 23 }),
+    time: new Date(Date.UTC(2026, 2, 1) + at * 3_600_000).toISOString(),
+  }));
+  const size = logged.reduce((sum, _, at) => sum + ((at * 7) % 23), 0);
+  await visit(page);
+  await pick(page, "log.ndjson", Buffer.from(logged.map((it) => JSON.stringify(it)).join("\n")));
+  const lead = page.locator(".tile-value").first();
+  await expect(lead).toHaveText("300");
+  await expect(tile(page, "Records by type")).toContainText("Pushed100");
+
+  await page.getByLabel("Measure").focus();
+  await page.keyboard.press("ArrowDown");
+  await expect(page).toHaveURL(/measure=sum:size/);
+  await expect(page.getByLabel("Measure")).toBeFocused();
+  await page.reload();
+  await expect(lead).toHaveText(size.toLocaleString("en-US"));
+  await expect(saved(page)).toHaveText("Proposed from the views");
+
+  const legend = tile(page, "Size by day and type").locator(".chart-entry");
+  await expect(legend.last()).toHaveClass(/series-2/);
+  await legend.getByRole("button", { name: "Filter by Starred" }).click();
+  await expect(legend).toHaveClass([/series-2/]);
 });
 
 async function csvOf(page: Page, title: string): Promise<string[]> {

@@ -201,11 +201,16 @@ test("the past of the cluster is as it was, down to moments at which nobody led"
 
   await part(page, "Failovers");
   await expect(page.locator("#incident-story")).toContainText("led after", { timeout: 20_000 });
-  await page.locator(".stop", { hasText: "During" }).getByRole("button", { name: "Go there" }).click();
+  const length = await page.locator("#failovers span.number").innerText();
+  await part(page, "Uptime");
+  await expect(page.locator("#sla .big").nth(1)).toHaveText(length);
+  await part(page, "Failovers");
+  await page.locator(".led-nobody").first().click();
   await expect(page.locator("#past-words")).toContainText("The past: the cluster as it was when this page had #");
   await expect(page.locator(".lane-area .moment")).toHaveText("You are here");
   await part(page, "Nodes");
   await expect(answer).toContainText("Nobody leads");
+  await expect(page.getByText("A real cluster needs no majority of its own nodes")).toBeVisible();
   await expect(page.locator(".map-off")).toHaveCount(1);
   await expect(page.getByRole("button", { name: `Bring back ${before}` })).toBeDisabled();
 

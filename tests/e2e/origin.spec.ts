@@ -69,7 +69,6 @@ test("a single server leads to a simulated failover in one press, and back", { t
     const story = page.locator("#incident-story");
     await expect(story).toHaveText(/^[A-C] was killed\. [A-C] led after \d\.\d s\. Nothing was lost\.$/);
     await expect(page.locator("#failovers span.number")).toHaveText([await story.locator("b").last().innerText()]);
-    await expect(page.getByText("A real cluster needs no majority of its own nodes")).toBeVisible();
 
     await frame(page).getByRole("link", { name: "Back to" }).click();
     await expect(source(page)).toHaveText(new URL(server.url).host);

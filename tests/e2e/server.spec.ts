@@ -175,11 +175,11 @@ test("an erased subject leaves the page, and the audit says so", async ({ page }
   server = await new Server("--log-keys", keys).start();
   await server.post(placed("1", "zelda"), placed("2", "o-2"));
   await page.goto(`${server.url}/#/views/streams`);
-  await expect(rows(page)).toHaveText([/\$audit/, /o-2/, /zelda/]);
+  await expect(rows(page)).toHaveText([/o-2/, /zelda/]);
 
   everview("erase", "zelda", "--node", server.url);
 
-  await expect(rows(page)).toHaveText([/\$audit/, /\$erased-1/, /o-2/]);
+  await expect(rows(page)).toHaveText([/\$erased-1/, /o-2/]);
   await go(page, "Events");
   await expect(page.getByRole("main")).toContainText("$erased-1");
   expect(await page.content()).not.toMatch(/[>"]zelda[<"]/);

@@ -54,8 +54,8 @@ pub use filter::{BoardFilter, MAX_FILTERS};
 pub use outline::{ColumnFacts, ColumnKind, Outline, ViewFacts};
 pub use period::Period;
 pub use question::{
-    BoardRange, BoardReading, BoardSpan, Threshold, TileAlert, TileAnswer, TileFigure,
-    TileQuestion, TileReading,
+    BoardRange, BoardReading, BoardSpan, Threshold, TileAlert, TileAnswer, TileComparison,
+    TileFigure, TileQuestion, TileReading,
 };
 pub use reader::TileReader;
 #[expect(deprecated, reason = "a release offered it")]

@@ -14,6 +14,7 @@ pub(crate) mod fields;
 mod meaning;
 mod profile;
 mod recipe;
+mod running_total;
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -23,14 +24,17 @@ use alloc::vec::Vec;
 use everview_core::{Log, Position, Timestamp};
 
 use crate::definitions::ANY_STREAM;
-use crate::wire::AUDIT_TYPE;
+use crate::wire::{AUDIT_STREAM, AUDIT_TYPE};
 use draft::toml;
-use profile::{DataProfile, GroupColumn};
+use profile::{DataProfile, GroupColumn, MeasureColumn};
 
 pub use draft::{EVERY, Group, ViewDraft, Work, field_name, groups};
 pub use fields::{fields, fields_of};
 pub(crate) use meaning::NumberMeaning;
 pub use recipe::{Comparison, Duration, Recipe, Unit, Way};
+
+/// The line of the views of [`ANY_STREAM`] that counts an event.
+const ADD_EVENT: &str = "add = { events = \"1\" }";
 
 /// The events whose times are compared.
 const TIMES: u64 = 500;
@@ -38,8 +42,11 @@ const TIMES: u64 = 500;
 /// The name of the view with a row for each event.
 pub(crate) const RECORDS: &str = "records";
 
-/// The maximum number of types of events in which an amount is looked for.
-const MAX_TYPES: usize = 12;
+/// The beginning of the names of the views with totals.
+pub(crate) const TOTALS_PREFIX: &str = "events_by_";
+
+/// The maximum number of fields by which a growing log is totalled.
+const MAX_TOTALLED_GROUPS: usize = 3;
 
 /// The maximum number of values of a field by which a growing log is totalled.
 const MAX_GROUP_VALUES: usize = 50;
@@ -47,7 +54,7 @@ const MAX_GROUP_VALUES: usize = 50;
 /// Returns definitions for a table: the view `records` with the time, the measures and the groups of
 /// each event, and [`ANY_STREAM`] if there are streams or types.
 pub fn propose_table(log: &Log) -> String {
-    let profile = DataProfile::of(log, EVERY);
+    let profile = DataProfile::of(log);
     let column = |name: &str, sql: &str| format!("{} = {}\n", recipe::table(name), toml(sql));
     let time = span_ms(log).map(|_| column("time", "time"));
     let measures = profile.measures.iter().map(|it| column(&it.name, &it.sql));
@@ -55,68 +62,60 @@ pub fn propose_table(log: &Log) -> String {
     let columns: String = time.into_iter().chain(measures).chain(groups).collect();
     // Events without a stream are in that of their source.
     let has_streams = log.get(log.head()).is_none_or(|event| event.subject != event.source);
+    let has_audit = log.types().any(|(name, _)| name.starts_with(AUDIT_TYPE));
+    let when = if has_audit { without_audit() } else { String::new() };
     let generic = if has_streams || 1 < log.streams().count().max(log.types().count()) {
-        ANY_STREAM
+        ANY_STREAM.replace(ADD_EVENT, &format!("{when}{ADD_EVENT}"))
     } else {
-        ""
+        String::new()
     };
+    let clause = if has_audit { format!("[views.{RECORDS}.on.\"*\"]\n{when}") } else { when };
     format!(
         "# A row for each record. `iif` leaves a cell empty that is no number.\n\n\
-         [views.{RECORDS}]\nkey = \"position\"\n[views.{RECORDS}.on.\"*\".set]\n{columns}\n{generic}"
+         [views.{RECORDS}]\nkey = \"position\"\n{clause}[views.{RECORDS}.on.\"*\".set]\n{columns}\n{generic}"
     )
 }
 
-/// Returns definitions for a log: up to three views of its own, and [`ANY_STREAM`]. The log is
-/// `longer` times as long as what it has so far.
+/// Returns definitions for a log: its events and their amounts by time, by up to three groups, and as in
+/// [`ANY_STREAM`]. The log is `longer` times as long as what it has so far.
 pub fn propose(log: &Log, longer: u64) -> String {
     let longer = i64::try_from(longer).unwrap_or(i64::MAX);
-    let span = span_ms(log).map(|span| span.saturating_mul(longer));
-    let is_own = |name: &str| !name.starts_with(AUDIT_TYPE) && !name.contains(',');
-    let mut types: Vec<_> = log.types().filter(|(name, _)| is_own(name)).collect();
-    types.sort_by_key(|(name, count)| (u64::MAX - count, *name));
-    let profiles: Vec<_> =
-        types.iter().take(MAX_TYPES).map(|(name, _)| (*name, DataProfile::of(log, name))).collect();
-    let amounts =
-        profiles.iter().filter_map(|(name, profile)| Some((*name, profile.measures.first()?)));
-    let amount =
-        amounts.filter(|(_, it)| it.meaning().is_amount()).min_by_key(|(_, it)| it.meaning());
+    let profile = DataProfile::of(log);
+    let sum = |it: &MeasureColumn| format!(", {} = {}", recipe::table(&it.name), toml(&it.sql));
+    let sums: String = profile.measures.iter().filter(|it| it.has_total).map(sum).collect();
+    let add = format!("{}add = {{ events = \"1\"{sums} }}", without_audit());
     let mut views = BTreeMap::new();
-    let mut add_view = |event_type: &str, group: &str, key: &str, set: &str| {
-        let (stem, column, value) = match amount.filter(|(name, _)| *name == event_type) {
-            Some((_, amount)) => (amount.name.clone(), &*amount.name, &*amount.sql),
-            None if event_type == EVERY => ("events".into(), "events", "1"),
-            None => (draft::plain(event_type), "events", "1"),
-        };
-        let name = recipe::table(&format!("{stem}_by_{group}"));
+    let mut add_view = |group: &str, key: &str, set: &str| {
+        let name = recipe::table(&format!("{TOTALS_PREFIX}{group}"));
         // A view refuses an event whose key is NULL.
-        let text = format!(
-            "[views.{name}]\nkey = {}\n\n[views.{name}.on.{}]\n{set}add = {{ {} = {} }}\n\n",
-            toml(&format!("coalesce({key}, '(none)')")),
-            toml(event_type),
-            recipe::table(column),
-            toml(value),
-        );
+        let key = toml(&format!("coalesce({key}, '(none)')"));
+        let text = format!("[views.{name}]\nkey = {key}\n[views.{name}.on.\"*\"]\n{set}{add}\n\n");
         views.entry(name).or_insert(text);
     };
-    if let Some(period) = span.map(Group::of_span) {
-        for event_type in amount.map(|(name, _)| name).into_iter().chain([EVERY]) {
-            add_view(event_type, &period.name(), period.key(), "");
-        }
+    if let Some(period) = span_ms(log).map(|span| Group::of_span(span.saturating_mul(longer))) {
+        add_view(&period.name(), period.key(), "");
     }
     // Numbers that repeat in the first events are mostly counters, whose view would grow with the log.
     let is_bounded =
         |it: &&GroupColumn| !it.is_number && (2..=MAX_GROUP_VALUES).contains(&it.distinct);
-    let grouped = profiles
-        .iter()
-        .filter_map(|(name, profile)| Some((*name, profile.groups.iter().find(is_bounded)?)));
-    if let Some((name, group)) =
-        grouped.min_by_key(|(name, _)| amount.is_none_or(|(of, _)| of != *name))
-    {
+    let groups = profile.groups.iter().filter(|it| it.name != "type").filter(is_bounded);
+    for group in groups.take(MAX_TOTALLED_GROUPS) {
         // A computed key is only called `key`, so a column gives the group its name.
         let set = format!("set = {{ {} = {} }}\n", recipe::table(&group.name), toml(&group.sql));
-        add_view(name, &group.name, &group.sql, &set);
+        add_view(&group.name, &group.sql, &set);
     }
-    views.into_values().collect::<String>() + ANY_STREAM
+    views.into_values().collect::<String>() + &ANY_STREAM.replace(ADD_EVENT, &add)
+}
+
+/// Returns the column of the proposed views that nearly all events have, and whose sum means something.
+pub(crate) fn plain_amount(log: &Log) -> Option<String> {
+    let mut measures = DataProfile::of(log).measures.into_iter();
+    measures.find(|it| it.meaning().is_amount() && it.has_total && it.is_common).map(|it| it.name)
+}
+
+/// Returns the line of a clause that leaves out the events that a node writes about itself.
+fn without_audit() -> String {
+    format!("when = \"subject <> '{AUDIT_STREAM}'\"\n")
 }
 
 /// Returns the milliseconds from the earliest event to the latest, if they have times.

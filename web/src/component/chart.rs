@@ -14,8 +14,8 @@ pub(crate) fn draw(chart: &Chart) -> AnyView {
     let name = |(left, text): &(f64, String)| {
         view! { <span class="chart-name" style:--at=format!("{left}%")>{text.clone()}</span> }
     };
-    let series = |(index, [ended, open]): (usize, &[String; 2])| {
-        view! { <g class=format!("chart-series series-{index}")><path d=ended.clone() /><path d=open.clone() /></g> }
+    let series = |(colour, [ended, open]): (&usize, &[String; 2])| {
+        view! { <g class=format!("chart-series series-{colour}")><path d=ended.clone() /><path d=open.clone() /></g> }
     };
     let line = chart.average.clone();
     view! {
@@ -28,7 +28,7 @@ pub(crate) fn draw(chart: &Chart) -> AnyView {
                 <path class="chart-bars" d=chart.bars.clone() />
                 <path class="chart-here" d=chart.here.clone() />
                 {line.clone().map(|line| view! { <path class="chart-line" d=line /> })}
-                {chart.lines.iter().enumerate().rev().map(series).collect_view()}
+                {chart.colours.iter().zip(&chart.lines).rev().map(series).collect_view()}
             </svg>
             {line.map(|_| view! { <span class="chart-about">"average of 7 days"</span> })}
             {chart.pointed.as_ref().map(pointed)}

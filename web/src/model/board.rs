@@ -7,10 +7,13 @@ use everview_protocol::board::{
 
 use super::date::Date;
 use super::format::counted;
-use super::unit::{amount, capital, change, words};
+use super::unit::{capital, words};
 
 pub(crate) mod alert;
+pub(crate) mod colours;
+pub(crate) mod comparison;
 pub(crate) mod layout;
+pub(crate) mod selector;
 #[cfg(test)]
 mod tests;
 
@@ -132,23 +135,6 @@ pub(crate) fn dated(range: &str, time: &TileTime) -> String {
         }
         Some(noun) => format!("{range}, by {noun} time"),
         None => format!("{range}, by {name}"),
-    }
-}
-
-/// Returns the change of a number: in percent if it is a sum that was above zero.
-pub(crate) fn difference(tile: &TileSpec, now: f64, earlier: f64) -> String {
-    let unit = tile.shown_unit();
-    let by = now - earlier;
-    let is_relative = tile.measure.per == Divisor::One
-        && !tile.is_median
-        && 0.0 < earlier
-        && by.abs() < 10.0 * earlier;
-    match () {
-        () if by == 0.0 => format!("±{}", amount(0.0, unit)),
-        () if is_relative && !matches!(unit, Unit::Percent | Unit::Share) => {
-            change(by / earlier, Unit::Share)
-        }
-        () => change(by, unit),
     }
 }
 

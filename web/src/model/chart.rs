@@ -44,6 +44,8 @@ pub(crate) struct Chart {
     pub(crate) average: Option<String>,
     /// Lines over time: each over the periods that have ended, and on to the one that has not.
     pub(crate) lines: Vec<[String; 2]>,
+    /// The colour of each line.
+    pub(crate) colours: Vec<usize>,
     /// Round values, with their heights from the top.
     pub(crate) values: Vec<(f64, String)>,
     /// Dates, with their places.

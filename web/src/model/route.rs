@@ -7,7 +7,7 @@
 use everview_protocol::session::{Filter, Sort, Source};
 
 use super::axis::AxisKind;
-pub(crate) use board::{BoardChoice, RangeChoice};
+pub(crate) use board::{BoardChoice, MeasureChoice, RangeChoice};
 
 mod board;
 #[cfg(test)]
@@ -56,7 +56,7 @@ pub(crate) struct Route {
     pub(crate) edited: Option<String>,
     /// The refused event that a draft is to repair.
     pub(crate) refused: Option<u64>,
-    /// The range and the filters of the boards.
+    /// The range, the filters and the measure of the boards.
     pub(crate) board: BoardChoice,
 }
 

@@ -2,7 +2,7 @@
 //!
 //! All parts share a `BoardState`. `reading` requests the contents of the tiles, from the worker
 //! or, while the tab lacks the log, from the node. Edits of tiles are saved by `store/boards.rs`.
-//! The range and the filters belong to the reader, so they are in the route and never saved.
+//! The range, the filters and the measure of a proposed board belong to the reader, so they are in the route.
 
 mod alert;
 mod bar;
@@ -23,6 +23,7 @@ use web_sys::{Element, HtmlElement, KeyboardEvent};
 
 use crate::dom::{focus, on_window};
 use crate::model::board::layout::{TileArea, arrange};
+use crate::model::board::selector::MeasureSelector;
 use crate::model::route::BoardChoice;
 use crate::page::overview::Summary;
 use crate::reactive::{part, react};
@@ -32,6 +33,9 @@ use bar::{BoardBar, Remarks};
 use reading::TileContents;
 use tile::TileSlot;
 pub(crate) use why::FigureDrawer;
+
+/// The number of events each of which may bring the first group or time of a new application.
+const FIRST_EVENTS: u64 = 32;
 
 /// The state of the page, which all its parts share.
 #[derive(Clone, Copy)]
@@ -44,7 +48,7 @@ struct BoardState {
     /// All boards. While none is saved, this is the proposed one.
     boards: Memo<Vec<BoardSpec>>,
     board: Memo<Option<BoardSpec>>,
-    /// The range and the filters in the link.
+    /// The reader's choices in the link.
     choice: Memo<BoardChoice>,
     contents: RwSignal<TileContents>,
     /// A new tile after the others, which is not saved before the user confirms it.
@@ -66,9 +70,14 @@ impl BoardState {
         let store = expect_context::<Store>();
         let name = StoredValue::new(name);
         let outline = RwSignal::new(None::<Outline>);
+        let choice = Memo::new(move |_| store.route.with(|route| route.board.clone()));
+        let proposed = move |outline: &Outline| {
+            let chosen = choice.get().measure.zip(MeasureSelector::of(outline));
+            let switched = chosen.and_then(|(measure, selector)| selector.board(&measure));
+            BoardSpec::from(switched.unwrap_or_else(|| outline.proposed.clone()))
+        };
         let boards = Memo::new(move |_| match store.boards().all.get() {
-            Some(all) if all.is_empty() => outline
-                .with(|outline| outline.iter().map(|it| it.proposed.clone().into()).collect()),
+            Some(all) if all.is_empty() => outline.with(|it| it.iter().map(proposed).collect()),
             all => all.unwrap_or_default(),
         });
         let draft = RwSignal::new(None);
@@ -86,7 +95,7 @@ impl BoardState {
             outline,
             boards,
             board,
-            choice: Memo::new(move |_| store.route.with(|route| route.board.clone())),
+            choice,
             contents: RwSignal::default(),
             draft,
             menu: RwSignal::new(None),
@@ -211,8 +220,8 @@ impl BoardState {
         });
     }
 
-    /// Asks for the columns of the views: for new views, whenever the log has doubled, and when an
-    /// import of older events reaches the present.
+    /// Asks for the columns of the views: for new views, for each of the first events, whenever the log has doubled,
+    /// and when an import of older events reaches the present.
     fn keep_outline(self) {
         let store = self.store();
         let history = store.history();
@@ -228,7 +237,11 @@ impl BoardState {
                     .map(|it| it.name.clone())
                     .collect::<Vec<_>>()
             });
-            let growth = (store.head().checked_ilog2(), has_reached_present.get());
+            let growth = (
+                store.head().min(FIRST_EVENTS),
+                store.head().checked_ilog2(),
+                has_reached_present.get(),
+            );
             (history.get().0, store.is_remote(), growth, names)
         });
         react(move || {

@@ -298,10 +298,12 @@ fn Result(building: ViewBuilder, shown: Signal<String>) -> impl IntoView {
         });
         count.map(|count| counted(count, "row"))
     };
+    // The table has the bars of groups itself.
+    let is_over_time = move || chart.with(|it| it.as_ref().is_none_or(|it| it.unit_ms.is_some()));
     view! {
         <section class="build-result" aria-label="Your view">
             <div class="build-title"><h2>"Your view, as you choose"</h2><span class="faint">{Signal::derive(count)}</span></div>
-            <ChartPane chart />
+            <When is_true=is_over_time><ChartPane chart /></When>
             <div class="table-scroll build-rows" tabindex="0" role="region" aria-label="Rows of your view">
                 {part(rows)}
             </div>

@@ -14,10 +14,11 @@ use leptos::prelude::*;
 use crate::component::badge::{Badge, Tone};
 use crate::model::fault::FaultDraft;
 use crate::model::format::duration;
+use crate::model::incident::rounded_duration;
 use crate::model::quorum::sentence;
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::model::scenario::SCENARIOS;
-use crate::page::cluster::{ModelNote, Violation};
+use crate::page::cluster::Violation;
 use crate::reactive::{When, part};
 use crate::store::Store;
 use done::Done;
@@ -59,7 +60,6 @@ pub(crate) fn ChaosPage() -> impl IntoView {
                 </p>
             </div>
             <When is_true=move || !store.is_server() otherwise=real>
-                <ModelNote />
                 <Violation cluster />
                 <EffectCard cluster />
                 <Inject cluster />
@@ -126,7 +126,7 @@ fn effect(cluster: &ClusterState) -> AnyView {
         <p>
             {format!(
                 "{} without service of {} simulated. Available: {}; the objective is {}.",
-                duration(sla.down_ms),
+                rounded_duration(sla.down_ms),
                 duration(sla.measured_ms),
                 sla.availability.as_deref().unwrap_or("not measured yet"),
                 sla.objective,

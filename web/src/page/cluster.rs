@@ -88,7 +88,7 @@ fn Simulated(section: ClusterSection) -> impl IntoView {
         <div class="sections" role="group" aria-label="Parts of the cluster">
             {TABS.into_iter().chain([(ClusterSection::Study, "Compare designs")]).map(|(section, word)| tab(section, word, chosen, store)).collect_view()}
         </div>
-        <ModelNote />
+        {(chosen == ClusterSection::Map).then(|| view! { <ModelNote /> })}
         {if chosen == ClusterSection::Study { view! { <StudyPart /> }.into_any() } else { view! { <Parts section=chosen /> }.into_any() }}
         {(chosen == ClusterSection::Failovers).then(|| fold(ClusterSection::Conflicts, "Conflicts", || view! { <Conflicts /> }.into_any()))}
         {(chosen == ClusterSection::Map).then(|| fold(ClusterSection::Nodes, "As a table", || content(ClusterSection::Nodes)))}
@@ -97,7 +97,7 @@ fn Simulated(section: ClusterSection) -> impl IntoView {
 
 /// Says where the simulated cluster differs from a real one. Regions need no majority in either.
 #[component]
-pub(crate) fn ModelNote() -> impl IntoView {
+fn ModelNote() -> impl IntoView {
     let store = expect_context::<Store>();
     view! {
         <p class="hint model-note" hidden=move || store.is_regional()>

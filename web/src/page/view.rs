@@ -17,7 +17,7 @@ use everview_protocol::session::{
 use leptos::prelude::*;
 
 use changed::{ChangedCells, changes, first_row};
-use chart::{ChartPane, drawn};
+use chart::{ChartPane, adds_to_table, drawn};
 use diff::DiffPane;
 use finder::Finder;
 use head::ViewHead;
@@ -151,8 +151,7 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
     let reveal = first_row(store, name, count);
     let is_diff = Memo::new(move |_| store.route.with(|route| route.is_diff));
     let form = Memo::new(move |_| {
-        let has_chart =
-            chart.with(|chart| chart.as_ref().is_some_and(|chart| 1 < chart.bars.len()));
+        let has_chart = chart.with(|chart| adds_to_table(chart.as_ref(), is_narrow.get()));
         has_chart.then(|| store.route.with(|route| route.form))
     });
     view! {

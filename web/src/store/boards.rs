@@ -47,6 +47,8 @@ pub(crate) struct AskedFigure {
     pub(crate) title: String,
     pub(crate) unit: Unit,
     pub(crate) question: TileQuestion,
+    /// The sentences that explain its comparison with the range before.
+    pub(crate) comparison: Option<String>,
 }
 
 /// The state of this tab's changes.

@@ -145,7 +145,7 @@ impl Cluster {
             witness: Engine::default(),
             check: None,
             violation: None,
-            observer: AvailabilityObserver::new(),
+            observer: AvailabilityObserver::default(),
         }
     }
 

@@ -405,7 +405,7 @@ impl FileOpener {
             return Ok(OpeningStep::Unreadable(asked, problem));
         }
         let longer = self.total.unwrap_or(0) / self.unpacker.packed_bytes().max(1);
-        let definitions = proposal_for(glance.log(), mapping, longer.max(1));
+        let definitions = proposal_for(glance.log(), longer.max(1));
         let mut reading =
             ActiveRead { engine: Engine::new(LIMITS), reader: reader()?, definitions };
         define(&mut reading);

@@ -1,6 +1,6 @@
 //! The views for a log without definitions.
 
-use everview_core::{Log, Mapping, orders};
+use everview_core::{Log, orders};
 use everview_protocol::definitions::ANY_STREAM;
 use everview_protocol::proposal::{propose, propose_table};
 
@@ -40,12 +40,11 @@ pub(super) fn proposal(has_orders: bool) -> String {
 }
 
 /// Returns the definitions for a log by what its first events say. It is `longer` times as long.
-pub(super) fn proposal_for(log: &Log, mapping: &Mapping, longer: u64) -> String {
+pub(super) fn proposal_for(log: &Log, longer: u64) -> String {
     if log.types().any(|(name, _)| name == ORDER_PLACED) {
         return proposal(true);
     }
-    let is_short = log.head().get().saturating_mul(longer) <= MAX_TABLE_ROWS;
-    if is_short && *mapping != Mapping::cloud_events() {
+    if log.head().get().saturating_mul(longer) <= MAX_TABLE_ROWS {
         propose_table(log)
     } else {
         propose(log, longer)

@@ -399,6 +399,13 @@ fn times_that_can_be_read_in_two_ways_are_asked_about() {
 }
 
 #[test]
+fn an_event_that_is_a_second_early_is_not_worth_a_notice() {
+    let mut session = file(&[0, 2, 1, 3].map(order_event).join("\n"));
+    let Reply::Noticed(noticed) = reply(&mut session, Request::Noticed) else { panic!() };
+    assert_eq!(noticed.out_of_order, None);
+}
+
+#[test]
 fn events_that_are_newest_first_are_told_and_put_in_order() {
     let lines: Vec<String> = orders(4).lines().rev().map(str::to_owned).collect();
     let mut session = file(&lines.join("\n"));
@@ -514,9 +521,8 @@ fn what_a_failover_costs_is_measured_and_taken_from_the_budget() {
     reply(&mut session, Request::Inject { text: format!("kill {leader}") });
     let after = (0..60).map(|_| cluster(&mut session)).last().expect("sixty of them");
     let sla = after.sla;
-    let total = after.failovers[0].total_ms.expect("it is over");
     assert_eq!(sla.outages, 1);
-    assert!(0 < sla.down_ms && sla.down_ms <= total, "{} of {total} ms", sla.down_ms);
+    assert_eq!(Some(sla.down_ms), crate::model::incident::led_after(&after.failovers[0]));
     assert_eq!(sla.left_ms, 3_153_600 - sla.down_ms);
     assert_eq!(sla.to_repair_ms, Some(sla.down_ms));
     assert_eq!(sla.measured_ms - before.sla.measured_ms, 6_000);

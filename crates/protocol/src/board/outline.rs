@@ -11,6 +11,7 @@ use super::plan::{definition, rollup};
 use super::proposal::propose;
 use super::{Board, Unit};
 use crate::definitions::slices::is_about_rights;
+use crate::proposal::NumberMeaning;
 
 /// The rows of a view by which its columns are judged.
 const SAMPLE: usize = 400;
@@ -110,12 +111,8 @@ fn facts(engine: &Engine, view: View<'_>) -> ViewFacts {
             () if values.iter().all(is_number) && is_sum => ColumnKind::Amount,
             () if values.is_empty() => ColumnKind::Unknown,
             () if values.iter().all(is_number) && !is_key => {
-                let is_part = [
-                    "average", "avg", "mean", "median", "largest", "smallest", "max", "min",
-                    "last", "unit",
-                ];
-                let is_money = Unit::of_column(name).is_money()
-                    && !name.split('_').any(|word| is_part.contains(&word));
+                let is_money =
+                    Unit::of_column(name).is_money() && NumberMeaning::of(name).is_amount();
                 if is_money { ColumnKind::Amount } else { ColumnKind::Number }
             }
             () if values.iter().any(is_date) || MAX_GROUPS < values.len() => ColumnKind::Text,

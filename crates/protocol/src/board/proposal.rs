@@ -1,10 +1,10 @@
 //! The board that is proposed for some views: up to three numbers beside a chart or list, and four tiles below.
 //!
-//! The choice is heuristic: it ranks the sums and counts that the views offer. `records` handles a
-//! table whose rows are all in one view, and `title` names the measures whose column names would
+//! `events` handles the views that are themselves proposed. For views that somebody has written, the choice is
+//! heuristic: it ranks the sums and counts that they offer. `title` names the measures whose column names would
 //! mislead.
 
-mod records;
+mod events;
 #[cfg(test)]
 mod tests;
 mod title;
@@ -21,7 +21,6 @@ use super::{
     Board, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, Tile, TileSpec, TileTime, Unit,
     ViewFacts,
 };
-use crate::proposal::NumberMeaning;
 use title::{CountedPart, titled};
 
 const BOARD_NAME: &str = "Main board";
@@ -45,15 +44,15 @@ impl ViewFacts {
         Measure { column: column.map(Into::into), by: self.group(), ..self.count() }
     }
 
-    /// Returns the columns whose totals mean something: no prices, and no sums that only serve an average.
+    /// Returns the columns whose totals mean something: no sums that only serve an average.
     fn amounts(&self) -> impl Iterator<Item = &str> {
         self.named(ColumnKind::Amount).filter(|name| {
-            let meaning = NumberMeaning::of(name);
-            let is_rate = Unit::of_column(name).is_money() && meaning != NumberMeaning::Unknown;
-            let is_averaged =
-                self.columns.iter().any(|it| it.name.strip_prefix("average_") == Some(name));
-            meaning.is_amount() || !is_rate && !is_averaged
+            !self.columns.iter().any(|it| it.name.strip_prefix("average_") == Some(name))
         })
+    }
+
+    fn has_column(&self, name: &str) -> bool {
+        self.columns.iter().any(|column| column.name == name)
     }
 
     fn count(&self) -> Measure {
@@ -63,11 +62,6 @@ impl ViewFacts {
     fn group(&self) -> Option<String> {
         self.named(ColumnKind::Group).min_by_key(|name| *name == "key").map(Into::into)
     }
-}
-
-/// The sum of the first rows of an order means little, and so does that of an alert's rows.
-fn is_summable(view: &ViewFacts) -> bool {
-    !view.is_ranking && view.columns.iter().all(|column| column.name != "alert_value")
 }
 
 /// Returns true if a measure only counts the rows of another view again, as `n` of `COUNT(*) AS n` does.
@@ -84,7 +78,8 @@ fn is_money(measure: &Measure) -> bool {
 /// Returns the sums and counts that the views offer, the most telling first and each name once.
 fn sums<'a>(engine: &Engine, views: &'a [ViewFacts]) -> Vec<(&'a ViewFacts, Measure)> {
     let mut sums = Vec::new();
-    for view in views.iter().filter(|view| is_summable(view)) {
+    // The sum of the first rows of an order means little.
+    for view in views.iter().filter(|view| !view.is_ranking) {
         let sum = |name: Option<&str>| {
             (view, Measure { column: name.map(Into::into), by: view.group(), ..view.count() })
         };
@@ -133,6 +128,8 @@ fn time_basis(engine: &Engine, measure: &Measure) -> Option<(TileTime, String)> 
 struct ChartableSpan {
     period: Period,
     last_ms: i64,
+    /// True if they cover several periods.
+    is_long: bool,
 }
 
 fn history(engine: &Engine, measure: &Measure, clock_ms: Option<i64>) -> Option<ChartableSpan> {
@@ -153,8 +150,8 @@ fn history(engine: &Engine, measure: &Measure, clock_ms: Option<i64>) -> Option<
     let shortest = if clock_ms.is_some() { Period::Hour } else { Period::Minute };
     let period = Period::of_span(now - span.from);
     let period = resolution.filter(|it| period.length_ms() < it.length_ms()).unwrap_or(period);
-    (2 * period.length_ms().max(shortest.length_ms()) <= span.to - span.from)
-        .then_some(ChartableSpan { period, last_ms })
+    let is_long = 2 * period.length_ms().max(shortest.length_ms()) <= span.to - span.from;
+    (span.from < span.to).then_some(ChartableSpan { period, last_ms, is_long })
 }
 
 /// Returns a board for some views. It shows the present period if money is coming in, and otherwise totals.
@@ -164,7 +161,9 @@ pub(super) fn propose(
     is_live: bool,
     clock_ms: Option<i64>,
 ) -> Board {
-    if let Some(board) = records::board(engine, views, clock_ms) {
+    // The views of an alert only serve its webhook.
+    let views: Vec<_> = views.iter().filter(|it| !it.has_column("alert_value")).cloned().collect();
+    if let Some(board) = events::board(engine, &views, clock_ms) {
         return board;
     }
     let mut board = Board { name: BOARD_NAME.into(), ..Board::default() };
@@ -174,7 +173,8 @@ pub(super) fn propose(
         if specific.is_empty() { &views[views.len().saturating_sub(1)..] } else { &specific };
     let sums = sums(engine, views);
     let Some((view, main)) = sums.first() else { return board };
-    let history = history(engine, main, clock_ms);
+    // A count is worth a chart from its first minute on, so that a new application has one.
+    let history = history(engine, main, clock_ms).filter(|it| it.is_long || main.column.is_none());
     board.period = history.as_ref().map(|it| it.period).or(clock_ms.map(|_| Period::Day));
     let is_recent =
         |it: &ChartableSpan| clock_ms.is_none_or(|now| now - it.last_ms < it.period.length_ms());
@@ -204,7 +204,7 @@ pub(super) fn propose(
         () => tile(Kind::Table, main, Reach::Total, Size::Large),
     };
     let mut others = Vec::from([large]);
-    for tile in below(engine, views, main, history.is_some()) {
+    for tile in below(engine, views, main, history.is_some_and(|it| it.is_long)) {
         let is_same = |it: &Tile| it.kind == tile.kind && it.measure.view == tile.measure.view;
         let is_repeated =
             |it: &Tile| is_same(it) && (it.kind == Kind::Table || it.measure == tile.measure);
@@ -252,10 +252,14 @@ fn below(engine: &Engine, views: &[ViewFacts], main: &Measure, has_history: bool
         Some(Measure { by: Some(by.into()), ..view.count() })
     });
     let grouped =
-        views.iter().filter(|view| is_summable(view) && !view.has_streams).map(ViewFacts::measure);
+        views.iter().filter(|view| !view.is_ranking && !view.has_streams).map(ViewFacts::measure);
     let grouped =
         grouped.filter(|it| it.column.is_some() && !is_recount(engine, it)).chain([main.clone()]);
-    let grouped = steps.into_iter().chain(grouped).filter(|measure| measure.by.is_some());
+    let counted = views.iter().filter(|view| view.name == main.view && main.column.is_none());
+    let counts = counted
+        .flat_map(|view| view.named(ColumnKind::Group))
+        .map(|by| Measure { by: Some(by.into()), ..main.clone() });
+    let grouped = steps.into_iter().chain(grouped).chain(counts).filter(|it| it.by.is_some());
     let mut bars = grouped.map(|measure| medium(Kind::Bars, &measure));
     let listed =
         views.iter().filter(|view| view.is_ranking).chain(streams.iter().copied()).chain(views);

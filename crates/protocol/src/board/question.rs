@@ -242,4 +242,29 @@ pub struct TileReading {
     /// Its alerts.
     #[serde(default)]
     pub alerts: Vec<TileAlert>,
+    /// The state of a number's comparison with the range before; none if there is nothing to compare.
+    #[serde(default)]
+    pub comparison: Option<TileComparison>,
+}
+
+/// The state of a number's comparison with the range before. Times are milliseconds since 1970.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum TileComparison {
+    /// The content has the earlier number.
+    Known {
+        /// The start of the times that it covers.
+        from_ms: i64,
+        /// The first time after them.
+        to_ms: i64,
+    },
+    /// The time was up. Asking again goes on from there.
+    Pending,
+    /// The log begins too late.
+    NotCovered {
+        /// The time to which it would have to reach back.
+        from_ms: i64,
+    },
 }

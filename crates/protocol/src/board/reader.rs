@@ -4,6 +4,7 @@
 //! `SELECT`s stay open in the [`TileReader`], so repeating the question continues the work.
 
 mod chart;
+mod comparison;
 mod range;
 mod selects;
 mod table;
@@ -21,8 +22,10 @@ use super::plan::{TilePlan, row_groups};
 use super::times::{log_sample, time_at, usual_span};
 use super::{
     BoardFilter, BoardRange, BoardReading, BoardSpan, BoardsError, Kind, MAX_FILTERS, MOST_TILES,
-    Outline, Period, TileAnswer, TileContent, TileQuestion, TileReading, TileSpec, TileTime, alert,
+    Outline, Period, TileAnswer, TileComparison, TileContent, TileQuestion, TileReading, TileSpec,
+    TileTime, alert,
 };
+pub(super) use chart::MAX_LINES;
 use selects::OpenSelects;
 pub(super) use selects::STEP_ROWS;
 
@@ -81,6 +84,8 @@ pub(super) struct ReadPass<'a> {
     shown_sql: String,
     /// The caveats of the tile that is being read.
     caveats: Vec<String>,
+    /// The comparison of the tile that is being read.
+    comparison: Option<TileComparison>,
 }
 
 impl TileReader {
@@ -196,6 +201,7 @@ impl<'a> ReadPass<'a> {
             is_complete: true,
             shown_sql: String::new(),
             caveats: Vec::new(),
+            comparison: None,
         })
     }
 
@@ -254,6 +260,7 @@ impl<'a> ReadPass<'a> {
             is_recomputed: false,
             row_groups: row_groups(self.engine, &tile.measure.view),
             alerts: alert::alerts_of(self, saved),
+            comparison: self.comparison.take(),
         };
         if let TileContent::Table(table) = &reading.content
             && let Ok(plan) = self.table_plan(tile)

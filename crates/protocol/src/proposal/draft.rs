@@ -237,7 +237,7 @@ impl ViewDraft {
             .min_by_key(|(_, field)| (meaning(field), u64::MAX - field.different));
         let work = |field: &FieldFacts| {
             let path = field.path.clone();
-            if meaning(field).is_amount() { Work::Sum(path) } else { Work::Average(path) }
+            if meaning(field).has_total() { Work::Sum(path) } else { Work::Average(path) }
         };
         let category = |known: &TypeFields| {
             let is_it = |field: &&FieldFacts| {

@@ -1,7 +1,7 @@
 //! The fields of the events' data, found in a sample.
 
 use alloc::borrow::ToOwned as _;
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use alloc::{format, vec};
@@ -11,6 +11,7 @@ use everview_core::{Log, Position, Rng, Value};
 
 use super::EVERY;
 use crate::session::{FieldFacts, TypeFields};
+use crate::wire::AUDIT_STREAM;
 
 #[cfg(test)]
 mod tests;
@@ -109,11 +110,10 @@ pub fn fields_of(types: &[TypeFields], event_type: &str) -> Option<TypeFields> {
     Some(TypeFields { event_type: EVERY.into(), count, fields, example })
 }
 
-/// Returns the number of sampled events of a type or of [`EVERY`], and the values of their types and
-/// fields. The events come from the whole log, since a table is often sorted by a group.
-pub(super) fn sampled_values(log: &Log, event_type: &str) -> (usize, Vec<SeenValues>) {
+/// Returns the number of sampled events, and the values of their types and fields. The events come from the whole
+/// log, since a table is often sorted by a group.
+pub(super) fn sampled_values(log: &Log) -> (usize, Vec<SeenValues>) {
     const WANTED: u64 = 2_000;
-    let is_wanted = |name: &str| event_type == EVERY || name == event_type;
     let events = log.head().get() - log.base().get();
     let draws = events.min(WANTED);
     let mut sampled = SampledEvents::default();
@@ -122,14 +122,23 @@ pub(super) fn sampled_values(log: &Log, event_type: &str) -> (usize, Vec<SeenVal
     let mut rng = Rng::new(1);
     for draw in 0..draws {
         let position = log.base().next().get() + draw * events / draws + rng.below(events / draws);
-        if let Some(event) = log.get(Position::new(position)).filter(|it| is_wanted(it.event_type))
+        if let Some(event) =
+            log.get(Position::new(position)).filter(|it| it.subject != AUDIT_STREAM)
         {
             types.values.push(event.event_type.into());
             sampled.add(&event.data);
         }
     }
+    let count = types.values.len();
     sampled.fields.insert(0, types);
-    (sampled.events, sampled.fields)
+    (count, sampled.fields)
+}
+
+/// Returns the values in the data of an event, by their paths.
+pub(super) fn values_of(data: &str) -> BTreeMap<String, Value> {
+    let mut sampled = SampledEvents::default();
+    sampled.add(data);
+    sampled.fields.into_iter().filter_map(|mut it| Some((it.path, it.values.pop()?))).collect()
 }
 
 impl SampledEvents {

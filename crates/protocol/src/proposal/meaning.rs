@@ -1,24 +1,18 @@
-//! Classifies the numbers of a column by its name: amounts, prices, levels and labels.
+//! Classifies the numbers of a column by its name.
 //!
-//! Only names that are known for amounts are totalled, since an average is never nonsense where a
-//! total often is.
+//! A name is that of an amount only if each of its words says so. `tax_rate` and `max_fare` are then none, without a
+//! list of all that has no total. An amount that is missed costs the reader one choice on the board.
 
 use super::draft::plain;
 
-/// Words for amounts, in the order in which people ask for them.
-const AMOUNTS: &str = "revenue sale turnover total amount amt subtotal gross net profit spend spent \
-    expense cost fare payment paid debit credit donation budget tip fee tax toll cent umsatz betrag \
-    quantity qty menge anzahl units sold count cnt num items orders cases deaths injured killed visits visitors \
-    views pageviews clicks impressions downloads sessions passengers rides trips rentals precipitation precip \
-    rain rainfall generation consumption kwh mwh byte sum";
+/// Words for amounts of money, in the order in which people ask for them.
+const AMOUNTS: &str = "revenue sale turnover total amount amt subtotal profit spend expense cost fare \
+    payment donation tip fee tax toll umsatz betrag cent";
 
-/// Words for numbers that have no total, whatever else their name says.
-const LEVELS: &str = "rate ratio percent percentage pct share margin per each average avg mean median \
-    min max minimum maximum largest smallest cumulative cum running ytd balance stock level limit \
-    score rating temperature temp age speed pressure humidity";
+/// Words that may stand beside them.
+const QUALIFIERS: &str = "gross net order line price";
 
-/// Words for measurements that have a total only if their name says so.
-const READINGS: &str = "close value delay duration latency distance weight volume";
+pub(super) const CURRENCIES: &str = "cent pence eur usd gbp";
 
 /// Words for the price of one thing.
 const PRICES: &str = "price unitprice priceeach preis einzelpreis";
@@ -27,19 +21,19 @@ const PRICES: &str = "price unitprice priceeach preis einzelpreis";
 const QUANTITIES: &str = "quantity qty quantityordered menge units";
 
 /// The last words of names for numbers that identify, date or locate something.
-const LABELS: &str = "id no nr num number code key index zip zipcode postcode fips phone sku version \
-    order invoice customer type cluster segment status method flag rank sequence seq year yr quarter month week weekday day hour minute date \
-    timestamp at lat latitude lon lng long longitude";
+const LABELS: &str = "id pid tid uid port no nr num number code key index zip zipcode postcode fips phone sku \
+    version order invoice customer type cluster segment status method flag rank sequence seq year yr quarter month \
+    week weekday day hour minute date timestamp at lat latitude lon lng long longitude";
 
 /// The meaning of a column's numbers. A smaller one is more telling.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum NumberMeaning {
-    /// They can be totalled. The number is the rank among amounts.
+    /// Money that can be totalled. The number is the rank among amounts.
     Amount(usize),
-    /// The price of one thing, which has only an average.
+    /// The number of things that were bought.
+    Quantity,
+    /// The price of one thing.
     Price,
-    /// A rate or a reading, which has only an average.
-    Level,
     /// The name does not tell.
     Unknown,
     /// An id, a code, a part of a date or a coordinate, which measures nothing.
@@ -52,16 +46,16 @@ impl NumberMeaning {
         let has = |list| rank(&name, list).is_some();
         let last = name.rsplit('_').next().unwrap_or_default();
         let is_joined_label = ["number", "code"].iter().any(|end| last.ends_with(end));
-        if has(LEVELS) {
-            Self::Level
-        } else if is_joined_label || LABELS.split(' ').any(|label| label == last) {
+        let is_about_money =
+            |word| [AMOUNTS, QUALIFIERS, CURRENCIES].iter().any(|list| rank(word, list).is_some());
+        if is_joined_label || LABELS.split(' ').any(|label| label == last) {
             Self::Label
-        } else if has(PRICES) && !has("total") || has("unit") && has("cost amount") {
+        } else if has(PRICES) && !has("total") {
             Self::Price
-        } else if let Some(rank) = rank(&name, AMOUNTS) {
-            Self::Amount(rank)
-        } else if has(READINGS) {
-            Self::Level
+        } else if has(QUANTITIES) {
+            Self::Quantity
+        } else if name.split('_').all(is_about_money) {
+            rank(&name, AMOUNTS).map_or(Self::Unknown, Self::Amount)
         } else {
             Self::Unknown
         }
@@ -70,10 +64,10 @@ impl NumberMeaning {
     pub(crate) const fn is_amount(self) -> bool {
         matches!(self, Self::Amount(_))
     }
-}
 
-pub(super) fn is_quantity(name: &str) -> bool {
-    rank(name, QUANTITIES).is_some()
+    pub(super) const fn has_total(self) -> bool {
+        matches!(self, Self::Amount(_) | Self::Quantity)
+    }
 }
 
 /// Returns the place of the first word in a list that a name in snake case has, also in the plural.

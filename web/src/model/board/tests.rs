@@ -3,8 +3,10 @@ use everview_protocol::board::{
 };
 
 use super::alert::without_alert;
+use super::colours::GroupColours;
+use super::comparison::difference;
 use super::layout::{GRID_COLUMNS, arrange};
-use super::{difference, keywords, merge, title};
+use super::{keywords, merge, title};
 
 fn board(name: &str, tiles: usize) -> BoardSpec {
     BoardSpec::new(name.into(), vec![TileSpec::default(); tiles])
@@ -44,6 +46,7 @@ fn a_tile_is_named_after_what_it_shows() {
     });
     assert_eq!(title(&tile, Period::Day, Some(3_600_000), &[]), "Revenue by hour and region");
     assert_eq!(difference(&tile, 105.4, 100.0), "+5.4 %");
+    assert_eq!(difference(&tile, 64.2, 100.0), "−36 %");
     assert_eq!(difference(&tile, 250.0, 0.0), "+€2.50");
     tile.kind = Kind::Number;
     tile.measure.per = Divisor::Column("orders".into());
@@ -51,6 +54,16 @@ fn a_tile_is_named_after_what_it_shows() {
     assert_eq!(difference(&tile, 3_695.0, 3_953.0), "−€2.58");
     tile.is_median = true;
     assert_eq!(title(&tile, Period::Day, None, &["region".into()]), "Median revenue per region");
+}
+
+#[test]
+fn a_group_keeps_its_colour_and_shares_it_with_no_other_line() {
+    let mut colours = GroupColours::default();
+    assert_eq!(colours.assign("region", &["east", "north", "south", "west"]), [0, 1, 2, 3]);
+    assert_eq!(colours.assign("region", &["south"]), [2]);
+    assert_eq!(colours.assign("wind", &["south"]), [0]);
+    assert_eq!(colours.assign("region", &["islands"]), [0]);
+    assert_eq!(colours.assign("region", &["east", "islands", "north", "west"]), [0, 2, 1, 3]);
 }
 
 #[test]

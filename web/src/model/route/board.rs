@@ -1,4 +1,4 @@
-//! The range and the filters of a board. They belong to its reader, so they are in the link and never saved.
+//! The range, the filters and the measure of a board. They belong to its reader, so they are in the link and never saved.
 
 use core::fmt;
 
@@ -11,6 +11,36 @@ pub(crate) struct BoardChoice {
     /// The range; none for the present period of the board's own length.
     pub(crate) range: Option<RangeChoice>,
     pub(crate) filters: Vec<BoardFilter>,
+    /// The measure of a proposed board; none for the one that is preselected.
+    pub(crate) measure: Option<MeasureChoice>,
+}
+
+/// A measure. Its text is `count`, `sum:fare` or `average:fare`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum MeasureChoice {
+    Count,
+    Sum(String),
+    Average(String),
+}
+
+impl MeasureChoice {
+    pub(super) fn from_text(text: &str) -> Option<Self> {
+        match text.split_once(':') {
+            Some(("sum", column)) => Some(Self::Sum(column.into())),
+            Some(("average", column)) => Some(Self::Average(column.into())),
+            _ => (text == "count").then_some(Self::Count),
+        }
+    }
+}
+
+impl fmt::Display for MeasureChoice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Count => f.write_str("count"),
+            Self::Sum(column) => write!(f, "sum:{column}"),
+            Self::Average(column) => write!(f, "average:{column}"),
+        }
+    }
 }
 
 /// A range. Its text is `day`, `day@2026-03-05T12:00:00.000Z`, `24h`, `7d` or `2026-03-02..2026-03-04`.

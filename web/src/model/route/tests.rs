@@ -21,7 +21,14 @@ fn some_choice(rng: &mut Rng) -> BoardChoice {
     };
     let filters = (0..rng.below(3))
         .map(|index| BoardFilter::new(&format!("{index}:{}", some_text(rng)), &some_text(rng)));
-    BoardChoice { range, filters: filters.collect() }
+    let filters = filters.collect();
+    let measure = match rng.below(4) {
+        0 => None,
+        1 => Some(MeasureChoice::Count),
+        2 => Some(MeasureChoice::Sum(some_text(rng))),
+        _ => Some(MeasureChoice::Average(some_text(rng))),
+    };
+    BoardChoice { range, filters, measure }
 }
 
 fn some_route(rng: &mut Rng) -> Route {

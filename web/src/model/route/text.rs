@@ -6,8 +6,8 @@ use everview_protocol::board::BoardFilter;
 use everview_protocol::session::Sort;
 
 use super::{
-    Bookmark, Breakpoint, ClusterSection, Page, RangeChoice, Route, SelectedRow, SourceLink,
-    ViewForm,
+    Bookmark, Breakpoint, ClusterSection, MeasureChoice, Page, RangeChoice, Route, SelectedRow,
+    SourceLink, ViewForm,
 };
 use crate::model::axis::AxisKind;
 
@@ -44,6 +44,7 @@ impl Route {
         add("src", self.source.as_ref().map(ToString::to_string));
         add("at", self.at.map(|at| at.to_string()));
         add("range", self.board.range.as_ref().map(ToString::to_string));
+        add("measure", self.board.measure.as_ref().map(ToString::to_string));
         for filter in &self.board.filters {
             add("where", Some(pair_text(&filter.column, &filter.value)));
         }
@@ -84,6 +85,7 @@ impl Route {
             "src" => self.source = source_from_text(&value),
             "at" => self.at = value.parse().ok(),
             "range" => self.board.range = RangeChoice::from_text(&value),
+            "measure" => self.board.measure = MeasureChoice::from_text(&value),
             "where" => {
                 if let Some((column, value)) = value.split_once(':') {
                     self.board.add_filter(BoardFilter::new(&decoded(column), value));

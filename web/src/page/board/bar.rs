@@ -6,7 +6,7 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::BoardState;
-use super::range::{FilterChips, RangeChooser};
+use super::range::{FilterChips, MeasureChooser, RangeChooser};
 use crate::component::icon::Icon;
 use crate::dom::close_elsewhere;
 use crate::model::board::free_name;
@@ -102,6 +102,7 @@ pub(super) fn BoardBar(board_state: BoardState) -> impl IntoView {
     view! {
         <div class="board-bar">
             <Chooser board_state />
+            <MeasureChooser board_state />
             <RangeChooser board_state />
             <FilterChips board_state />
             {part(flag)}

@@ -3,8 +3,7 @@
 use std::ops::Range;
 
 use everview_protocol::board::{
-    BoardFilter, BoardSpan, Divisor, Figure, Point, Series, Size, TileContent, TileFigure,
-    TileSpec, TileTime, Unit,
+    BoardFilter, Divisor, Figure, Point, Series, Size, TileContent, TileFigure, TileSpec, Unit,
 };
 use everview_protocol::session::{Bar, ChartPage};
 use leptos::prelude::*;
@@ -13,13 +12,14 @@ use web_sys::{Element, KeyboardEvent, MouseEvent};
 
 use super::reading::ShownTile;
 use super::table::table;
-use super::tile::Slot;
+use super::tile::{Slot, is_present};
 use crate::component::badge::{Badge, Tone};
 use crate::component::chart::{NamedBar, draw, named_bars};
 use crate::component::icon::Icon;
 use crate::dom::focus_later;
 use crate::model::axis::float;
-use crate::model::board::{difference, keywords, measure_name, period_name};
+use crate::model::board::comparison::{Comparison, difference, earlier_name};
+use crate::model::board::{keywords, measure_name, period_name};
 use crate::model::chart::lines::SparklineShape;
 use crate::model::chart::{Chart, LATE, LabelStyle};
 use crate::model::date::DAY_MS;
@@ -31,7 +31,6 @@ pub(super) fn content(slot: Slot) -> AnyView {
     let tile = slot.tile.get();
     let note = |text: &'static str| view! { <p class="tile-note">{text}</p> }.into_any();
     let Some(shown) = slot.content.get() else { return note("…") };
-    let now_ms = shown.now_ms;
     let caveats = caveats(&tile, &shown);
     let figures = match shown.reading.content.clone() {
         TileContent::Later => note("…"),
@@ -39,12 +38,10 @@ pub(super) fn content(slot: Slot) -> AnyView {
             let word = Signal::stored("Nothing to show".to_owned());
             view! { <div class="tile-note"><Badge tone=Signal::stored(Tone::Warn) word /><p>{problem}</p></div> }.into_any()
         }
-        TileContent::Number { line, earlier, before } => {
-            number(slot, &tile, &line, earlier, &before, &shown)
-        }
+        TileContent::Number { line, before, .. } => number(slot, &tile, &line, &before, &shown),
         TileContent::Lines { lines, .. } if lines.is_empty() => note(no_rows(&shown)),
         TileContent::Lines { times, lines: all, rest, window_ms } => {
-            view! { {key(slot, &tile, &all, rest)} {lines(slot, &all, times.0..times.1, now_ms, window_ms)} }.into_any()
+            view! { {key(slot, &tile, &all, rest, &shown.colours)} {lines(slot, &all, times.0..times.1, window_ms, &shown)} }.into_any()
         }
         TileContent::Columns(all) => columns(slot, &tile, &all, &shown),
         TileContent::Bars { bars, .. } if bars.is_empty() => note(no_rows(&shown)),
@@ -140,30 +137,34 @@ fn filter_of(tile: &TileSpec, figure: &Figure) -> Option<BoardFilter> {
     Some(BoardFilter::new(tile.split_by()?, figure.group.as_ref()?))
 }
 
-/// Says what a number is compared with. Rows count as they are now, so that is not the number that was shown then.
-fn baseline(shown: &ShownTile) -> String {
-    let Range { start, end } = shown.range_ms;
-    let days = (end - start + DAY_MS / 2) / DAY_MS;
-    let length = match shown.choice.span() {
-        None => shown.period.name().to_owned(),
-        Some(BoardSpan::LastHours(hours)) => format!("{hours} hours"),
-        Some(_) if days == 1 => "day".to_owned(),
-        Some(_) => format!("{days} days"),
+/// Draws the change of a number since the range before, or says why there is none.
+fn change(slot: Slot, tile: &TileSpec, shown: &ShownTile) -> Option<AnyView> {
+    let is_present = is_present(slot.board_state, shown);
+    let earlier = earlier_name(shown.choice.span(), shown.period, &shown.range_ms, is_present);
+    let words = match shown.comparison {
+        Some(Comparison::Known { now, before, .. }) => {
+            let icon = now.partial_cmp(&before).filter(|order| order.is_ne());
+            let icon = icon.map(|order| if order.is_gt() { Icon::Rise } else { Icon::Fall }.draw());
+            view! { {icon}<b>{difference(tile, now, before)}</b><span>{format!(" vs {earlier}")}</span> }.into_any()
+        }
+        Some(Comparison::NotCovered { .. }) => {
+            view! { <span>{format!("The log does not cover {earlier}")}</span> }.into_any()
+        }
+        None if shown.is_pending() => {
+            view! { <span>{format!("Comparing with {earlier}…")}</span> }.into_any()
+        }
+        None => return None,
     };
-    let is_whole =
-        end <= shown.now_ms || matches!(shown.choice.span(), Some(BoardSpan::LastHours(_)));
-    format!(
-        "for the {}{length} before{}",
-        if is_whole { "" } else { "same part of the " },
-        if shown.reading.time == Some(TileTime::Events) { "" } else { ", as counted now" },
-    )
+    let drawn = view! {
+        <button type="button" class="ask tile-change" title="Why?" aria-busy=shown.is_pending().to_string() on:click=move |_| slot.explain(TileFigure::Group(None))>{words}</button>
+    };
+    Some(drawn.into_any())
 }
 
 fn number(
     slot: Slot,
     tile: &TileSpec,
     line: &Series,
-    earlier: Option<f64>,
     earlier_points: &[Point],
     shown: &ShownTile,
 ) -> AnyView {
@@ -172,16 +173,7 @@ fn number(
         line.figure.value.map_or(("–".to_owned(), String::new()), |it| parts(it, unit));
     let is_open =
         slot.board_state.asked.with(|it| matches!(it, Some((at, _)) if *at == slot.index));
-    let delta = line.figure.value.zip(earlier).map(|(now, before)| {
-        let icon = now.partial_cmp(&before).filter(|order| order.is_ne());
-        view! {
-            <p class="tile-change">
-                {icon.map(|order| if order.is_gt() { Icon::Rise } else { Icon::Fall }.draw())}
-                <b>{difference(tile, now, before)}</b>
-                <span>{format!(" vs {} {}", amount(before, unit), baseline(shown))}</span>
-            </p>
-        }
-    });
+    let delta = change(slot, tile, shown);
     let spark = SparklineShape::new(&line.points, earlier_points).map(|spark| {
         view! {
             <div class="spark" class:spark-here=is_open aria-hidden="true">
@@ -207,7 +199,7 @@ fn number(
 }
 
 /// Draws the name and the colour of each line, with its number over all that is drawn.
-fn key(slot: Slot, tile: &TileSpec, lines: &[Series], rest: u64) -> AnyView {
+fn key(slot: Slot, tile: &TileSpec, lines: &[Series], rest: u64, colours: &[usize]) -> AnyView {
     let whole =
         if tile.is_median || tile.measure.per != Divisor::One { "Overall" } else { "Total" };
     let unit = tile.shown_unit();
@@ -224,7 +216,7 @@ fn key(slot: Slot, tile: &TileSpec, lines: &[Series], rest: u64) -> AnyView {
             .filter(|_| unit.is_money())
             .map_or_else(|| values[index].clone(), |it| rounded(it, unit));
         view! {
-            <span class=format!("chart-entry series-{index}")>
+            <span class=format!("chart-entry series-{}", colours[index])>
                 {name}": "
                 <button type="button" class="ask" title="Over the whole chart. Why?" on:click=move |_| slot.explain(TileFigure::Group(group.clone()))><b>{value}</b></button>
             </span>
@@ -239,9 +231,10 @@ fn lines(
     slot: Slot,
     lines: &[Series],
     times: Range<i64>,
-    now: i64,
     window_ms: Option<i64>,
+    shown: &ShownTile,
 ) -> AnyView {
+    let now = shown.now_ms;
     let label_style = slot.label_style(&slot.tile.get(), now);
     let Range { start: from, end: to } = times;
     let is_open = now < to && !slot.board_state.store().is_finished();
@@ -252,6 +245,7 @@ fn lines(
         .is_some_and(|(start, length)| (start + 1..start + length * 6 / 7).contains(&now));
     let open_after = if is_open || is_cut_short { now - window_ms.unwrap_or(0) } else { i64::MAX };
     let mut chart = Chart::of_lines(lines, (from, to), open_after, label_style);
+    chart.colours.clone_from(&shown.colours);
     chart.not_yet =
         is_open.then(|| float(now.max(from).abs_diff(from)) / float(to.abs_diff(from)) * 100.0);
     let at = chart.not_yet.unwrap_or(100.0);

@@ -1,4 +1,4 @@
-//! The controls for what a reader chooses: the range, and the chips of the filters.
+//! The controls for what a reader chooses: the measure, the range, and the chips of the filters.
 
 use everview_protocol::board::{BoardFilter, BoardSpan, Kind, Period, Reach, TileSpec};
 use leptos::prelude::*;
@@ -8,6 +8,7 @@ use super::content::label;
 use super::menu::choice;
 use crate::component::icon::Icon;
 use crate::dom::focus;
+use crate::model::board::selector::MeasureSelector;
 use crate::model::board::{days_name, period_name, rolling_name};
 use crate::model::route::{BoardChoice, RangeChoice};
 use crate::model::unit::{capital, words};
@@ -38,6 +39,33 @@ impl BoardState {
     pub(super) fn filter_name(self, filter: &BoardFilter) -> String {
         format!("{}: {}", words(&filter.column), label(&filter.value, self.zone()))
     }
+}
+
+/// The measure of a proposed board. The tiles of a saved one have their own.
+#[component]
+pub(super) fn MeasureChooser(board_state: BoardState) -> impl IntoView {
+    let is_proposed = move || {
+        board_state.store().boards().all.with(|all| all.as_ref().is_some_and(Vec::is_empty))
+    };
+    let offered = Memo::new(move |_| {
+        board_state.outline.with(|outline| {
+            let selector = MeasureSelector::of(outline.as_ref().filter(|_| is_proposed())?)?;
+            let options = selector.options();
+            let shown = selector.shown(board_state.choice.get().measure.as_ref());
+            (1 < options.len()).then_some((options, shown))
+        })
+    });
+    let list = move || {
+        let (options, shown) = offered.get()?;
+        let (measures, names): (Vec<_>, Vec<_>) = options.into_iter().unzip();
+        let choose = move |index: usize| {
+            board_state.choose(|choice| choice.measure = measures.get(index).cloned());
+        };
+        Some(
+            view! { <div class="board-measure">{choice("Measure", names, shown, Box::new(choose))}</div> },
+        )
+    };
+    part(list)
 }
 
 /// Returns true if a tile shows the chosen period of the calendar. Otherwise that is only the step of the charts.

@@ -4,12 +4,15 @@ use std::ops::Range;
 use std::time::Duration;
 
 use everview_protocol::board::{
-    BoardRange, BoardReading, Period, TileAnswer, TileContent, TileQuestion, TileReading, TileSpec,
+    BoardRange, BoardReading, Period, TileAnswer, TileComparison, TileContent, TileQuestion,
+    TileReading, TileSpec,
 };
 use leptos::prelude::*;
 
 use super::BoardState;
 use crate::dom::now_ms;
+use crate::model::board::colours::GroupColours;
+use crate::model::board::comparison::Comparison;
 use crate::model::route::{BoardChoice, RangeChoice};
 use crate::reactive::react;
 use crate::store::SerialRequests;
@@ -30,6 +33,7 @@ pub(super) struct TileContents {
     pub(super) last: BoardReading,
     /// The reason why there is no newer one.
     pub(super) problem: Option<String>,
+    colours: GroupColours,
 }
 
 /// The content of a tile.
@@ -44,6 +48,10 @@ pub(super) struct ShownTile {
     pub(super) choice: BoardChoice,
     /// True if it is that of an earlier position or range.
     pub(super) is_outdated: bool,
+    /// The comparison of a number. While the next one is pending, this is the last one that was known.
+    pub(super) comparison: Option<Comparison>,
+    /// The colour of each line.
+    pub(super) colours: Vec<usize>,
 }
 
 /// Returns a tile without what only changes its look.
@@ -61,18 +69,52 @@ impl TileContents {
     }
 
     fn take(&mut self, tiles: Vec<TileSpec>, choice: &BoardChoice, mut last: BoardReading) {
-        let all = tiles.into_iter().zip(std::mem::take(&mut last.tiles)).map(|(tile, reading)| {
-            let is_outdated = reading.content == TileContent::Later;
-            let known =
-                self.of(&tile).filter(|_| is_outdated).map(|it| ShownTile { is_outdated, ..it });
-            let now_ms = last.now_ms.unwrap_or_default();
-            let range_ms = last.range_ms.map_or(0..0, |(from, to)| from..to);
-            let choice = choice.clone();
-            let shown =
-                ShownTile { reading, now_ms, period: last.period, range_ms, choice, is_outdated };
-            (tile, known.unwrap_or(shown))
-        });
-        *self = Self { all: all.collect(), last, problem: None };
+        let mut all = Vec::new();
+        for (tile, reading) in tiles.into_iter().zip(std::mem::take(&mut last.tiles)) {
+            let mut shown = ShownTile {
+                now_ms: last.now_ms.unwrap_or_default(),
+                period: last.period,
+                range_ms: last.range_ms.map_or(0..0, |(from, to)| from..to),
+                choice: choice.clone(),
+                is_outdated: reading.content == TileContent::Later,
+                comparison: Comparison::of(&reading),
+                colours: self.colours.of_lines(&tile, &reading.content),
+                reading,
+            };
+            match self.of(&tile) {
+                Some(known) if shown.is_outdated => {
+                    shown = ShownTile { is_outdated: true, ..known }
+                }
+                Some(known) if shown.is_pending() => shown.keep_comparison(known),
+                _ => {}
+            }
+            all.push((tile, shown));
+        }
+        self.all = all;
+        self.last = last;
+        self.problem = None;
+    }
+}
+
+impl ShownTile {
+    pub(super) fn is_pending(&self) -> bool {
+        self.reading.comparison == Some(TileComparison::Pending)
+    }
+
+    /// Takes over the comparison and the curves of an earlier reading, unless that was about other rows.
+    fn keep_comparison(&mut self, known: Self) {
+        if (&known.choice, known.period) != (&self.choice, self.period) {
+            return;
+        }
+        self.comparison = known.comparison;
+        if let TileContent::Number { line, before, .. } = &mut self.reading.content
+            && let TileContent::Number { line: known_line, before: known_before, .. } =
+                known.reading.content
+            && line.points.is_empty()
+        {
+            line.points = known_line.points;
+            *before = known_before;
+        }
     }
 }
 

@@ -72,15 +72,19 @@ pub(super) fn heading(tile: &TileSpec, shown: Option<&ShownTile>) -> String {
     title(tile, shown.map(|shown| shown.period).unwrap_or_default(), window, row_groups)
 }
 
+/// Returns true if words such as "today" and "last" are true of a tile's range. They need a real clock.
+pub(super) fn is_present(board_state: BoardState, shown: &ShownTile) -> bool {
+    board_state.clock_ms().is_some()
+        && board_state.store().is_following()
+        && shown.range_ms.contains(&shown.now_ms)
+}
+
 /// Returns the name of the times that a tile with a range covers.
 fn range_name(board_state: BoardState, shown: &ShownTile) -> String {
     let ShownTile { period, range_ms, .. } = shown;
     let zone = board_state.zone();
     let days = |from: i64, to: i64| days_name(&zone.date(from), &zone.date(to - 1));
-    // "Today" and "last" are true only beside a real clock.
-    let is_present = board_state.clock_ms().is_some()
-        && board_state.store().is_following()
-        && range_ms.contains(&shown.now_ms);
+    let is_present = is_present(board_state, shown);
     if let Some(span) = shown.choice.span() {
         let end = || period_name(&zone.date(range_ms.end), Period::Minute);
         return match (rolling_name(span), span) {
@@ -238,6 +242,7 @@ pub(super) fn TileSlot(
             view! { <div id="floating" class=side role="dialog" aria-label="Menu of the tile" tabindex="-1"><TileMenu slot_of=slot /></div> }
         })
     };
+    let has_rows = Memo::new(move |_| slot.tile.with(|tile| tile.kind != Kind::Number));
     let opens = Memo::new(move |_| {
         slot.tile.with(|tile| {
             (tile.kind != Kind::Query && tile.size != Size::Small && tile.size != Size::Medium)
@@ -283,7 +288,7 @@ pub(super) fn TileSlot(
                     <span class="tile-caption">{covered}</span>
                 </div>
                 {part(open)}
-                {download_button(slot)}
+                {part(move || has_rows.get().then(|| download_button(slot)))}
                 {part(menu)}
             </div>
             <div class="tile-body">{part(move || content(slot))}</div>

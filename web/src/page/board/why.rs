@@ -1,6 +1,6 @@
 //! Shows Why for a figure of a tile, and goes on doing so while the playhead moves.
 
-use everview_protocol::board::{TileAnswer, TileFigure, TileQuestion, Unit};
+use everview_protocol::board::{Period, TileAnswer, TileFigure, TileQuestion, TileTime, Unit};
 use everview_protocol::session::WhyPage;
 use leptos::prelude::*;
 
@@ -48,7 +48,12 @@ impl BoardState {
                     .into_iter()
                     .chain(filters.map(|it| self.filter_name(it)));
                 let title = parts.collect::<Vec<_>>().join(" / ");
+                let time_name = |time: i64| period_name(&self.zone().date(time), Period::Minute);
+                let is_by_rows = shown.reading.time != Some(TileTime::Events);
+                let comparison =
+                    shown.comparison.map(|it| it.explained(&tile, is_by_rows, time_name));
                 AskedFigure {
+                    comparison,
                     title,
                     unit,
                     question: TileQuestion::Why { tile, range: self.range(), figure },
@@ -69,7 +74,7 @@ impl BoardState {
 type WhyResult = Option<(String, Unit, TileAnswer)>;
 
 fn ask(store: Store, turn: StoredValue<SerialRequests>, found: RwSignal<WhyResult>) {
-    let Some(AskedFigure { title, unit, question }) = store.boards().why.get() else {
+    let Some(AskedFigure { title, unit, question, .. }) = store.boards().why.get() else {
         return found.set(None);
     };
     if turn.get_value() != SerialRequests::Free {
@@ -105,6 +110,7 @@ pub(crate) fn FigureDrawer() -> impl IntoView {
     react(move || ask(store, turn, found));
     let title = Memo::new(move |_| asked.with(|it| it.as_ref().map(|it| it.title.clone())));
     let found = Memo::new(move |_| found.get().filter(|it| Some(&it.0) == title.get().as_ref()));
+    let comparison = Memo::new(move |_| asked.with(|it| it.as_ref()?.comparison.clone()));
     let by_size = RwSignal::new(false);
     let body = move || match found.get() {
         Some((_, unit, TileAnswer::Why { sql, why })) => {
@@ -123,6 +129,7 @@ pub(crate) fn FigureDrawer() -> impl IntoView {
                     <h2 class="drawer-about">{part(move || title.get())}</h2>
                     <button type="button" class="icon" aria-label="Close" title="Close (Esc)" on:click=move |_| asked.set(None)>{Icon::Close.draw()}</button>
                 </header>
+                {part(move || comparison.get().map(|text| view! { <p class="why-comparison">{text}</p> }))}
                 {part(body)}
             </aside>
         </When>

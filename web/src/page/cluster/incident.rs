@@ -87,14 +87,11 @@ pub(super) fn Incident(
             .get()
             .map(|lanes| failover.with_value(|failover| draw(&lanes, failover, store, known, here)))
     };
-    let stops =
-        move || failover.with_value(|failover| known.with(|known| stops(failover, known, store)));
     view! {
         <section class="incident-story" aria-label="One failover">
             <p class="answer" id="incident-story">{part(says)}</p>
             <p class="incident-signs">{part(signs)}</p>
             {part(picture)}
-            <div class="stops">{part(stops)}</div>
         </section>
     }
 }
@@ -197,53 +194,4 @@ fn position_at(moments: &[IncidentMoment], at_ms: u64) -> u64 {
     let next = moments.partition_point(|moment| moment.at_ms <= at_ms);
     let moment = next.checked_sub(1).and_then(|last| moments.get(last)).or(moments.first());
     moment.map_or(0, |moment| moment.position)
-}
-
-/// Before, during and after, each as a place to go to.
-fn stops(failover: &FailoverState, known: &IncidentState, store: Store) -> AnyView {
-    let (Some(first), Some(last)) = (known.moments.first(), known.moments.last()) else {
-        return ().into_any();
-    };
-    let led = |moment: &IncidentMoment| match &moment.leader {
-        Some(leader) => format!("{leader} leads. Writes are answered."),
-        None => "Nobody leads. Reading works, writing waits.".to_owned(),
-    };
-    let middle = failover.at_ms + failover.total_ms.unwrap_or(last.at_ms - failover.at_ms) / 2;
-    let during = known.moments.iter().rfind(|moment| moment.at_ms <= middle).unwrap_or(first);
-    let stop = |name: &'static str, moment: &IncidentMoment, before: Option<&IncidentMoment>| {
-        let at = moment.at_ms;
-        let position = moment.position;
-        let more = before.map(|before| moment.committed.saturating_sub(before.committed));
-        let more = more.filter(|more| 0 < *more);
-        view! {
-            <section class="stop">
-                <h2>
-                    {name}
-                    <button type="button" class="button button-quiet" on:click=move |_| store.jump_to_moment(position, at)>
-                        "Go there"
-                    </button>
-                </h2>
-                <p class="page-summary">{led(moment)}</p>
-                <table class="table">
-                    <tbody>
-                        <tr>
-                            <th scope="row">"Events"</th>
-                            <td class="number" class:changed=more.is_some()>
-                                {more.map(|more| view! { <span class="grid-change">{format!("+{}", grouped(more))}</span> })}
-                                {grouped(moment.committed)}
-                            </td>
-                        </tr>
-                        <tr><th scope="row">"Writes that wait"</th><td class="number">{grouped(moment.waiting)}</td></tr>
-                        <tr><th scope="row">"Age of what people see"</th><td class="number">{duration(moment.stale_ms)}</td></tr>
-                    </tbody>
-                </table>
-            </section>
-        }
-    };
-    view! {
-        {stop("Before", first, None)}
-        {stop("During", during, Some(first))}
-        {failover.total_ms.map(|_| stop("After", last, Some(during)))}
-    }
-    .into_any()
 }

@@ -183,7 +183,7 @@ fn Details(status: Memo<StatusReport>, cluster: RwSignal<ClusterReport>) -> impl
         }
     };
     view! {
-        <div class="stops server-parts">
+        <div class="server-parts">
             <section class="stop node" aria-label="Node">
                 <h2>"This page's connection"</h2>
                 <NodeCard connection=store.connection() has_facts=true />

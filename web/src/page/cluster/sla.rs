@@ -4,9 +4,10 @@ use everview_protocol::session::{ClusterState, SlaState};
 use leptos::prelude::*;
 
 use crate::model::format::{counted, duration};
+use crate::model::incident::rounded_duration;
 use crate::reactive::part;
 
-/// The availability that the page's own client measured, and the rest of the error budget.
+/// The availability for the page's own client, and the rest of the error budget.
 #[component]
 pub(crate) fn Sla(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let sla =
@@ -32,7 +33,7 @@ fn parts(sla: &SlaState) -> AnyView {
             "{}, {} apart and {} long on average.",
             counted(sla.outages, "outage"),
             duration(between),
-            duration(repair),
+            rounded_duration(repair),
         ),
         _ => "No outage yet.".to_owned(),
     };
@@ -44,10 +45,10 @@ fn parts(sla: &SlaState) -> AnyView {
                 <p>{format!("is the objective: {} may be without service.", duration(sla.allowed_ms))}</p>
             </div>
             <div class="card">
-                <p class="big">{duration(sla.down_ms)}</p>
+                <p class="big">{rounded_duration(sla.down_ms)}</p>
                 <p>
                     {format!(
-                        "without service, of {} simulated, as the client of this page saw it. {outages}",
+                        "without service, of {} simulated. {outages} A failover counts until a new leader takes writes.",
                         duration(sla.measured_ms),
                     )}
                 </p>

@@ -55,6 +55,11 @@ pub(in crate::page) fn drawn(
     known
 }
 
+/// Returns true if a chart shows more than its table, which has the bars of groups itself unless it is narrow.
+pub(super) fn adds_to_table(chart: Option<&ChartPage>, is_narrow: bool) -> bool {
+    chart.is_some_and(|chart| 1 < chart.bars.len() && (chart.unit_ms.is_some() || is_narrow))
+}
+
 /// The chart. A press on a bar chooses its row.
 #[component]
 pub(in crate::page) fn ChartPane(

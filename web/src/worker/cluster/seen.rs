@@ -59,7 +59,7 @@ impl Cluster {
                 .health()
                 .and_then(stale_since)
                 .map(|since| milliseconds(now.millis_since(since))),
-            sla: self.observer.state(),
+            sla: self.observer.state(&self.all_failovers()),
             beliefs: Vec::new(),
             chaos,
             terms: self.past.terms().iter().map(term).collect(),
@@ -90,10 +90,14 @@ impl Cluster {
 
     /// Returns the failovers that had begun at a moment, the latest first.
     fn failovers(&self, now: Timestamp) -> Vec<FailoverState> {
-        let World::OneLog(simulation) = &self.world else { return Vec::new() };
-        let failovers = simulation.failovers();
+        let failovers = self.all_failovers();
         let begun = failovers.iter().filter(|failover| failover.start <= now);
         begun.rev().map(|failover| self.failover(&until(failover, now))).collect()
+    }
+
+    fn all_failovers(&self) -> Vec<Failover> {
+        let World::OneLog(simulation) = &self.world else { return Vec::new() };
+        simulation.failovers()
     }
 
     fn since_start(&self, at: Timestamp) -> u64 {

@@ -9,6 +9,7 @@ pub(super) enum SessionMode {
     /// A file, of which the rest is still read.
     Arriving,
     File {
+        /// True if sorting has moved an event by more than clocks differ.
         was_sorted: bool,
     },
     Simulation(Box<Cluster>),

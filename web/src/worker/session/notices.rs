@@ -1,6 +1,6 @@
 //! Notices about the open events, and putting them into the order of their times.
 
-use everview_core::Engine;
+use everview_core::{Engine, Log, Position};
 use everview_protocol::definitions::sources;
 use everview_protocol::session::{Keeping, Noticed, Reply};
 
@@ -12,11 +12,27 @@ const IN_USE: &str =
 
 const SORTED: &str = "the events were sorted by time. To keep the order of the file, open it again without “Sort by time”";
 
+/// The time by which the clocks of writers may differ without a notice, in milliseconds.
+const CLOCK_SKEW_MS: i64 = 2_000;
+
+/// Returns true if an event is dated before an earlier one, and by more than clocks differ.
+fn runs_backwards(log: &Log) -> bool {
+    let Some(disorder) = log.disorder() else { return false };
+    let Some((mut latest, _)) = log.latest_up_to(disorder.first) else { return false };
+    let positions = (disorder.first.get()..=log.head().get()).map(Position::new);
+    positions.filter_map(|position| log.time(position)).any(|time| {
+        latest = latest.max(time);
+        CLOCK_SKEW_MS < latest.millis_since(time)
+    })
+}
+
 impl Session {
     /// Sorts a file that was just read, if it needs that. If that fails, the notice about its order stays.
     pub(in crate::worker) fn sort_file(&mut self) {
-        if self.fork_set.root().log().disorder().is_some() && self.order_by_time() == Reply::Done {
-            self.mode = SessionMode::File { was_sorted: true };
+        let log = self.fork_set.root().log();
+        let is_worth_notice = runs_backwards(log);
+        if log.disorder().is_some() && self.order_by_time() == Reply::Done {
+            self.mode = SessionMode::File { was_sorted: is_worth_notice };
         }
     }
 
@@ -46,9 +62,10 @@ pub(super) fn noticed(engine: &Engine, mode: &SessionMode) -> Noticed {
     let warnings = engine.warnings().into_iter().map(|warning| warning.to_string());
     let in_streams = engine.log().out_of_order().map(|found| found.to_string());
     let in_log = engine.log().disorder().map(|found| found.to_string());
+    let out_of_order = in_log.into_iter().chain(in_streams).reduce(|a, b| format!("{a}; {b}"));
     Noticed {
         notices: warnings.chain(notices).chain(misspelt(engine)).take(MAX_REFUSED).collect(),
-        out_of_order: in_log.into_iter().chain(in_streams).reduce(|a, b| format!("{a}; {b}")),
+        out_of_order: out_of_order.filter(|_| runs_backwards(engine.log())),
     }
 }
 

@@ -1,5 +1,6 @@
 use everview_core::orders::{OrderStream, VIEWS};
-use everview_core::{Engine, Epoch, Format, Log, Mapping, Reader, Timestamp, sample};
+use everview_core::{Engine, Epoch, Format, Log, Mapping, NewEvent, Reader, Timestamp, sample};
+use serde_json::{Value, json};
 
 use crate::board::{
     BoardRange, BoardSpec, Divisor, Kind, Outline, TileAnswer, TileContent, TileQuestion,
@@ -69,9 +70,8 @@ fn invoices_lead_with_quantity_times_price() {
         [
             "revenue = 300",
             "Lines revenue by country",
-            "records = 60",
-            "quantity = 120",
             "Bars revenue by country",
+            "records = 60",
             "Bars revenue by invoice_no",
             "Table records"
         ]
@@ -79,23 +79,94 @@ fn invoices_lead_with_quantity_times_price() {
 }
 
 #[test]
-fn only_amounts_are_totalled() {
+fn only_a_plain_amount_of_nearly_all_rows_takes_the_place_of_the_count() {
     let lead = |name: &str, row: fn(i64) -> String| {
         first_screen(&mut opened(&dated(name, row), "", propose_table)).remove(0)
     };
     let small = |day| format!("{}", 1 + day % 3);
-    for name in ["price", "tax_rate", "unit_cost", "temp", "cost_per_click", "wind", "größe"] {
-        assert_eq!(lead(name, small), format!("average {name} = 2"));
-    }
-    for name in ["SalesID", "payment_type", "order", "year", "latitude", "zip"] {
+    for name in ["price", "tax_rate", "unit_cost", "max_fare", "size", "bytes", "größe", "SalesID"]
+    {
         assert_eq!(lead(name, small), "records = 60", "{name}");
     }
     assert_eq!(lead("Total Price", small), "total_price = 120");
     assert_eq!(lead("sales", |_| "\"$1,000.50\"".into()), "sales = 60030");
-    assert_eq!(lead("amount", |day| if day == 0 { "+100" } else { "-1" }.into()), "amount = 41");
-    assert_eq!(lead("built", |day| format!("{}", 1990 + day % 7)), "records = 60");
-    assert_eq!(lead("ticket", |day| format!("{day}")), "records = 60");
-    assert_eq!(lead("cases", |day| format!("{day}")), "average cumulative_cases = 29.5");
+    assert_eq!(lead("amount", |day| ["+3", "-1"][usize::from(day % 2 == 0)].into()), "amount = 60");
+    assert_eq!(lead("amount", |day| ["5", ""][usize::from(day % 2 == 0)].into()), "records = 60");
+    assert_eq!(lead("total", |day| format!("{day}")), "records = 60");
+    let by_country =
+        |day| format!("{},{}", ["a", "b"][usize::from(day % 2 == 0)], day + day % 2 * 100);
+    assert_eq!(lead("country,total", by_country), "records = 60");
+}
+
+/// Returns an engine with the views that are proposed for 300 events in 50 streams, and one of the audit.
+fn logged(data: fn(usize) -> Value, views: fn(&Log) -> String) -> Engine {
+    let mut engine = Engine::default();
+    for (at, hour) in (0..=300).zip(0..) {
+        let is_audit = at == 300;
+        let event = NewEvent {
+            id: at.to_string(),
+            source: "/in".into(),
+            event_type: if is_audit {
+                "everview.KeyAdded"
+            } else {
+                ["Opened", "Paid", "Paid"][at % 3]
+            }
+            .into(),
+            subject: if is_audit { "$audit".into() } else { format!("case-{}", at % 50) },
+            time: Some(Timestamp::from_millis(hour * 3_600_000)),
+            data: data(at).to_string(),
+        };
+        engine.append(Epoch::new(1), &event).unwrap();
+    }
+    engine.define(&definitions::parse(&views(engine.log())).unwrap()).unwrap();
+    engine
+}
+
+type Proposal = fn(&Log) -> String;
+
+/// Both ways to propose views, each with the name of its count.
+const PROPOSALS: [(Proposal, &str); 2] =
+    [(propose_table, "records"), (|log| propose(log, 1), "events")];
+
+#[test]
+fn a_log_is_counted_over_time_by_type_and_by_groups_without_its_audit() {
+    let data = |at: usize| {
+        let level = ["info", "warn"][at % 2];
+        json!({ "pid": 4_000 + at * 7 % 300, "size": at * 31 % 977, "level": level })
+    };
+    for (views, name) in PROPOSALS {
+        let screen = first_screen(&mut logged(data, views));
+        let expected = [
+            format!("{name} = 300"),
+            format!("Lines {name} by type"),
+            format!("Bars {name} by type"),
+            "Streams started = 50".into(),
+            format!("Bars {name} by level"),
+        ];
+        assert_eq!(screen[..5], expected);
+    }
+}
+
+#[test]
+fn what_a_stream_adds_up_or_repeats_is_not_summed() {
+    for (views, name) in PROPOSALS {
+        let lead = |data| first_screen(&mut logged(data, views)).remove(0);
+        let running = |at: usize| json!({ "total_amount": (at / 50 + 1) * (1 + at % 50 * 7 % 11) });
+        assert_eq!(lead(running), format!("{name} = 300"));
+        assert_eq!(lead(|at| json!({ "amount": at % 50 * 7 % 11 })), format!("{name} = 300"));
+        assert_eq!(lead(|at| json!({ "total": at / 50, "fee": at % 3 })), "fee = 300");
+    }
+}
+
+#[test]
+fn the_views_of_an_alert_change_no_proposal() {
+    let alert = "[views.alert_events_above]\nsql = 'SELECT COUNT(*) AS alert_value FROM streams'";
+    for (views, _) in PROPOSALS {
+        let mut engine = logged(|_| json!({}), views);
+        let before = first_screen(&mut engine);
+        engine.define(&definitions::parse(&(views(engine.log()) + alert)).unwrap()).unwrap();
+        assert_eq!(first_screen(&mut engine), before);
+    }
 }
 
 #[test]

@@ -12,11 +12,13 @@ use crate::board::calendar::{TimeGrain, TimeSpan};
 use crate::board::error::TileError;
 use crate::board::plan::TilePlan;
 use crate::board::times::time_of;
-use crate::board::{Figure, Kind, Period, Point, Reach, Series, TileContent, TileSpec};
+use crate::board::{
+    Figure, Kind, Period, Point, Reach, Series, TileComparison, TileContent, TileSpec,
+};
 use crate::inquiry::rows::text;
 
 /// The maximum number of lines, columns and bars of a tile.
-const MAX_LINES: usize = 4;
+pub(in crate::board) const MAX_LINES: usize = 4;
 const MAX_COLUMNS: i64 = 14;
 const MAX_BARS: usize = 12;
 
@@ -172,26 +174,34 @@ impl ReadPass<'_> {
             let then = self.earlier(range, now);
             previous.to = (then - then.rem_euclid(step) + step).clamp(previous.from, previous.to);
         }
-        // The number stands also without its comparison and its curves.
-        let mut earlier = self.value(&plan.within(previous)).ok().flatten();
+        let (mut comparison, mut earlier) = self.compare(&plan, previous);
         let sql = self.periods_sql(&both, grain, tile.reach);
-        let values =
-            sql.and_then(|sql| self.periods(&both, &sql)).unwrap_or_default().remove(&Value::Null);
+        let values = sql.and_then(|sql| self.periods(&both, &sql));
+        // Only the curves tell whether rows are dated later than now.
+        if earlier.is_some() && values == Err(TileError::Later) {
+            (comparison, earlier) = (Some(TileComparison::Pending), None);
+        }
+        let values = values.unwrap_or_default().remove(&Value::Null);
         let last_start = values.as_ref().and_then(|values| values.keys().next_back());
         if last_start.is_some_and(|start| now + CLOCK_SKEW_MS < *start) {
             self.caveats
                 .push("Not compared, since it counts rows that are dated later than now.".into());
-            earlier = None;
+            (comparison, earlier) = (None, None);
+            previous.to = previous.from;
+        } else if matches!(comparison, Some(TileComparison::NotCovered { .. })) {
             previous.to = previous.from;
         }
         let curve = |span, last| Some(self.curve(&plan, values.as_ref()?, span, last));
         let value = value?;
         let points = curve(TimeSpan { from: range.from, to: now }, value).unwrap_or_default();
-        let mut before = curve(previous, earlier).filter(|_| has_earlier_curve).unwrap_or_default();
+        let mut before = curve(previous, earlier)
+            .filter(|_| has_earlier_curve && previous.from < previous.to)
+            .unwrap_or_default();
         for (time, _) in &mut before {
             *time = (*time + range.from - previous.from).min(now);
         }
         before.retain(|(time, _)| points.last().is_some_and(|(last, _)| time <= last));
+        self.comparison = comparison;
         Ok(TileContent::Number {
             line: Series { figure: self.figure(tile, span, value), points },
             earlier,
@@ -226,7 +236,7 @@ impl ReadPass<'_> {
         self.note_undated(tile)?;
         let Found { mut rows, matching, .. } = self.ranking(&plan)?;
         rows.truncate(MAX_LINES);
-        // By their names, so that a line keeps its colour while others overtake it.
+        // By their names, so that a line keeps its place in the legend while others overtake it.
         rows.sort();
         let group_of = |row: &Row| row[..row.len() - 1].first().cloned();
         if Some(MAX_BARS) < matching {

@@ -40,7 +40,7 @@ fn engine(more_views: &str) -> Engine {
         ("a", "10-24T22:30", 2),
         ("a", "10-25T01:30", 30),
         ("b", "10-25T00:30", 400),
-        ("b", "10-24T08:00", 5_000),
+        ("b", "10-24T04:00", 5_000),
         ("b", "10-24T21:00", -7),
     ];
     for (till, at, cents) in sales {
@@ -118,7 +118,59 @@ fn the_range_says_which_period_and_a_query_gets_its_bounds() {
     range["within_ms"] = time("10-24T12:00").into();
     let sql = "SELECT SUM(cents) FROM sales WHERE sold_at >= :from AND sold_at < :to";
     assert_eq!(shown(&json!({ "kind": "query", "sql": sql }), &range), "4993");
-    assert_eq!(shown(&tile("sales", "cents", json!({ "reach": "period" })), &range), "4993 0");
+    assert_eq!(shown(&tile("sales", "cents", json!({ "reach": "period" })), &range), "4993");
+}
+
+/// Returns a shop with a sale every so many minutes, the last one on 20 March at nine.
+fn steady_shop(sales: i64, minutes: i64) -> Engine {
+    let mut engine = Engine::default();
+    engine.define(&definitions::parse(VIEWS).unwrap()).unwrap();
+    for back in (0..sales).rev() {
+        let event = NewEvent {
+            id: back.to_string(),
+            source: "/shop".into(),
+            event_type: "Sold".into(),
+            subject: "a".into(),
+            time: Some(Timestamp::from_millis(time("03-20T09:00") - back * minutes * 60_000)),
+            data: r#"{"cents":2}"#.into(),
+        };
+        engine.append(Epoch::new(1), &event).unwrap();
+    }
+    engine
+}
+
+/// Returns the state of the comparison of the last seven days, and the earlier number.
+fn compared(reader: &mut TileReader, engine: &mut Engine, now: &str, is_due: bool) -> Value {
+    let range = json!({ "span": { "last_days": 7 }, "clock_ms": time(now) });
+    let question =
+        json!({ "read": { "tiles": [tile("sales", "cents", json!({}))], "range": range } });
+    let question = serde_json::from_value(question).unwrap();
+    let answer = json!(reader.answer(engine, &question, &mut || is_due));
+    let shown = &answer["reading"]["tiles"][0];
+    json!([shown["comparison"], shown["content"]["number"]["earlier"]])
+}
+
+#[test]
+fn nothing_is_compared_with_days_before_the_log() {
+    let after = |days| {
+        compared(&mut TileReader::default(), &mut steady_shop(days, 24 * 60), "03-20T12:00", false)
+    };
+    let from_ms = time("03-07T00:00");
+    for days in [1, 8, 13] {
+        assert_eq!(after(days), json!([{ "not_covered": { "from_ms": from_ms } }, null]));
+    }
+    let known = json!({ "known": { "from_ms": from_ms, "to_ms": time("03-13T12:01") } });
+    assert_eq!(after(14), json!([known, 14.0]));
+}
+
+#[test]
+fn a_comparison_is_pending_while_its_new_bound_is_read() {
+    let mut engine = steady_shop(6_000, 5);
+    let mut reader = TileReader::default();
+    compared(&mut reader, &mut engine, "03-20T12:00", false);
+    assert_eq!(compared(&mut reader, &mut engine, "03-20T12:05", true), json!(["pending", null]));
+    let sales = 6 * 24 * 12 + 12 * 12 + 2;
+    assert_eq!(compared(&mut reader, &mut engine, "03-20T12:05", false)[1], f64::from(2 * sales));
 }
 
 #[test]

@@ -164,7 +164,7 @@ fn views_are_proposed_from_the_events_until_others_are_chosen() {
     };
     let events: Vec<String> = (1..=10).map(pay).collect();
     assert_eq!(node.post("/events", &format!("[{}]", events.join(","))).0, 201);
-    wait_for_view(&node, "amount_by_region");
+    wait_for_view(&node, "events_by_region");
     let proposed = node.text("/definitions");
 
     node.restart();

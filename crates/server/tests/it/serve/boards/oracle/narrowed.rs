@@ -113,6 +113,7 @@ impl ReaderCase {
                 datetime(t / 1000 + 60 * {ahead}, 'unixepoch') AS local FROM events;
             CREATE VIEW sales AS SELECT * FROM sold WHERE {within} AND {kept});
             CREATE VIEW earlier AS SELECT * FROM sold WHERE {before} AND {kept});
+            CREATE VIEW older AS SELECT * FROM sold WHERE NOT ({within} OR {before}) AND t < {NOW} - 100 * {DAY};
             CREATE VIEW tills AS SELECT * FROM sold WHERE {within} AND {kept} AND f.name = 'till');
             CREATE VIEW revenue AS SELECT * FROM sales WHERE cents NOT BETWEEN 0 AND 500;
             CREATE VIEW ranked AS SELECT till, sum(cents) AS cents FROM sold WHERE {within} AND {kept} AND f.name <> 'till')
@@ -146,7 +147,7 @@ impl ReaderCase {
         let text = |value: Option<f64>| value.unwrap().to_string();
         let found: Vec<Vec<String>> = match &shown.content {
             TileContent::Number { line, earlier, .. } => {
-                vec![[line.figure.value, *earlier].iter().flatten().map(f64::to_string).collect()]
+                vec![vec![text(line.figure.value), earlier.map_or("–".into(), |it| it.to_string())]]
             }
             TileContent::Bars { bars, .. } => {
                 bars.iter().map(|bar| vec![bar.group.clone().unwrap(), text(bar.value)]).collect()
@@ -231,11 +232,11 @@ fn tiles(has_span: bool) -> Vec<(Value, &'static str)> {
     if has_span {
         all.push((
             tile("number", "sales", None),
-            "SELECT total(cents), (SELECT total(cents) FROM earlier) FROM sales",
+            "SELECT total(cents), (SELECT (SELECT total(cents) FROM earlier) FROM older LIMIT 1) FROM sales",
         ));
         all.push((tile("columns", "sales", None), ""));
     } else {
-        all.push((tile("number", "doubled", None), "SELECT 2 * total(cents) FROM best"));
+        all.push((tile("number", "doubled", None), "SELECT 2 * total(cents), NULL FROM best"));
     }
     all
 }
