@@ -69,7 +69,7 @@ test("a table asks for its fields, and is read with the corrections", { tag: "@q
   await pick(page, "permits.csv", fixture("permits.csv"));
   const dialog = page.getByRole("dialog", { name: "Which field is which?" });
   await expect(dialog).toBeVisible();
-  await expect(dialog.getByRole("cell", { name: "Kim, A." })).toBeVisible();
+  await expect(dialog.getByRole("cell", { name: "Kim, A.", exact: true })).toBeVisible();
   await expect(dialog.getByLabel(/^Type/)).toHaveValue("activity");
   await expect(dialog.getByLabel(/^Stream/)).toHaveValue("case");
   await expect(dialog.getByLabel(/^Time/)).toHaveValue("timestamp");
@@ -79,6 +79,30 @@ test("a table asks for its fields, and is read with the corrections", { tag: "@q
   await goToView(page, "streams");
   const keys = async () => (await cells(page)).map((row) => row[0]);
   await expect.poll(keys).toEqual(["Kim, A.", "Lee"]);
+});
+
+test("several files become one log, with the events that the dialog previews", async ({ page }) => {
+  const table = (day: number) => Buffer.from(`Date,Time,Level\n2026-03-${day},09:15:00,INFO\n2026-03-${day},17:05:10,WARN\n`);
+  const file = (name: string, buffer: Buffer) => ({ name, mimeType: "application/octet-stream", buffer });
+  await source(page).click();
+  await page
+    .locator("#file-input")
+    .setInputFiles([file("d-10.csv.gz", gzipSync(table(14))), file("d-9.csv", table(13)), file("d-11.csv", Buffer.from(""))]);
+  const dialog = page.getByRole("dialog", { name: "Which field is which?" });
+  const last = dialog.getByRole("region", { name: "The first events" }).getByRole("row").last();
+  await expect(last).toContainText(/13 Mar 2026.*17:05:10.*WARN/);
+  await dialog.getByLabel(/^Clock/).selectOption("");
+  await expect(last).toContainText(/13 Mar 2026.*00:00:00.*WARN/);
+  await dialog.getByLabel(/^Clock/).selectOption("Level");
+  await expect(dialog.getByRole("status")).toContainText("Line 2");
+  await dialog.getByLabel(/^Clock/).selectOption("Time");
+  await dialog.getByRole("button", { name: "Read the file like this" }).click();
+  await expect(source(page)).toHaveText("d-9.csv and 2 more files");
+  await expect(page.getByRole("alert")).toContainText("d-11.csv was left out: it is empty.");
+  await page.reload();
+  await goToView(page, "streams");
+  const keys = async () => (await cells(page)).map((row) => row[0]);
+  await expect.poll(keys).toEqual(["/d-10.csv.gz", "/d-9.csv"]);
 });
 
 test("a file with ambiguous dates asks for their order", async ({ page }) => {

@@ -115,7 +115,7 @@ pub(crate) fn App() -> impl IntoView {
         </div>
         <Opener
             is_open=is_opener_open
-            on_file=move |file| store.open_file(&file)
+            on_files=move |files| store.open_files(&files)
             on_sort=move |is_sorted| store.sort_files(is_sorted)
             on_url=move |url: String| store.open_url(&url)
             on_connect=move |url: String| store.connect(&url)
@@ -124,6 +124,7 @@ pub(crate) fn App() -> impl IntoView {
         <MappingDialog
             question=store.mapping
             problem=store.notice
+            on_preview=Callback::new(move |(request, on_reply)| store.preview_mapping(request, on_reply))
             on_confirm=move |request| store.confirm_mapping(request)
             on_cancel=move |()| store.cancel_opening()
         />
@@ -254,7 +255,7 @@ fn EventDrawer() -> impl IntoView {
     })
 }
 
-/// Opens a file that the user drops anywhere. Returns true while a file is over the page.
+/// Opens the files that the user drops anywhere. Returns true while a file is over the page.
 fn watch_drops(store: Store) -> RwSignal<bool> {
     use wasm_bindgen::JsCast as _;
     let is_dropping = RwSignal::new(false);
@@ -272,8 +273,8 @@ fn watch_drops(store: Store) -> RwSignal<bool> {
         is_dropping.set(false);
         let files =
             event.unchecked_ref::<DragEvent>().data_transfer().and_then(|data| data.files());
-        if let Some(file) = files.and_then(|files| files.get(0)) {
-            store.open_file(&file);
+        if let Some(files) = files {
+            store.open_files(&files);
         }
     });
     is_dropping

@@ -15,7 +15,7 @@ use everview_protocol::session::{Asked, Reply, Request, Update, WorkerMessage};
 use gloo::events::EventListener;
 use js_sys::{Array, ArrayBuffer, JsString, Uint8Array};
 use wasm_bindgen::prelude::*;
-use web_sys::{ErrorEvent, File, MessageEvent, Worker, WorkerOptions, WorkerType};
+use web_sys::{ErrorEvent, MessageEvent, Worker, WorkerOptions, WorkerType};
 
 use crate::dom::{keep_page, worker_script};
 use crate::model::inspected::PageReport;
@@ -51,6 +51,14 @@ impl WorkerRequest for ReplayRequest {
             backend.post(Uint8Array::from(&*bytes).buffer().into());
         }
     }
+}
+
+/// What a request cannot hold itself.
+pub(crate) enum Attachment {
+    /// The files to open as one log.
+    Files(Vec<web_sys::File>),
+    /// A mapping is only tried. The reply has the first events.
+    DryRun,
 }
 
 /// A worker, and the requests that it has not answered yet.
@@ -100,11 +108,11 @@ impl Backend {
         Ok(backend)
     }
 
-    /// Sends a request, with a file if it needs one, and calls `on_reply` with its reply.
+    /// Sends a request, with an attachment if it needs one, and calls `on_reply` with its reply.
     pub(crate) fn ask(
         &self,
         request: Request,
-        file: Option<&File>,
+        attachment: Option<Attachment>,
         on_reply: impl FnOnce(Reply) + 'static,
     ) {
         let id = self.asked.get() + 1;
@@ -112,9 +120,12 @@ impl Backend {
         self.waiting.borrow_mut().insert(id, Box::new(on_reply));
         if let Ok(bytes) = postcard::to_allocvec(&Asked { id, request }) {
             let message = Uint8Array::from(&*bytes);
-            self.post(
-                Array::of3(&message, &file.cloned().into(), &self.keeps_order.get().into()).into(),
-            );
+            let attachment = attachment.map(|attachment| match attachment {
+                Attachment::Files(files) => files.iter().collect::<Array>().into(),
+                Attachment::DryRun => JsValue::TRUE,
+            });
+            let keeps_order = self.keeps_order.get().into();
+            self.post(Array::of3(&message, &attachment.unwrap_or_default(), &keeps_order).into());
         }
     }
 

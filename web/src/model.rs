@@ -21,6 +21,7 @@ pub(crate) mod column;
 pub(crate) mod date;
 pub(crate) mod fault;
 pub(crate) mod figure;
+pub(crate) mod files;
 pub(crate) mod form;
 pub(crate) mod format;
 pub(crate) mod health;

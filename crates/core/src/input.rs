@@ -1,4 +1,4 @@
-//! Reads events from bytes: NDJSON, a JSON array or CSV, in chunks of any size.
+//! Reads events from bytes: NDJSON, a JSON array, CSV or an access log, in chunks of any size.
 //!
 //! A [`Reader`] is given a [`Format`], detects the encoding and line ends from the first bytes,
 //! cuts the input into records and reads each record's envelope through a [`Mapping`]. A record
@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! chunks ─► detect, encoding ─► framing ─► csv, embedded_json, ─► mapping ─► InputSink
-//!                                  │       event_stream                         ▲
+//!                                  │       event_stream, access_log             ▲
 //!                                  └───────── records of a known layout ────────┘
 //! ```
 //!
@@ -23,6 +23,7 @@
 //! bounded. The input as a whole may have any length, unless the program sets
 //! [`Limits::input_bytes`].
 
+mod access_log;
 mod batch;
 mod csv;
 mod csv_columns;
@@ -42,6 +43,7 @@ mod refusal;
 mod sampled;
 mod standard;
 mod suggest_mapping;
+mod time_columns;
 mod times;
 
 use alloc::borrow::Cow;
@@ -51,7 +53,7 @@ use alloc::vec::Vec;
 
 use crate::Limits;
 use crate::encoding::json::Json;
-use crate::log::{EnvelopePaths, ParsedRecord, input_with};
+use crate::log::{EnvelopePaths, EnvelopeRole, ParsedRecord, input_with};
 use csv_table::{CsvLine, CsvTable};
 use detect::InputForm;
 use embedded_json::RECORD_SEPARATOR;
@@ -66,6 +68,7 @@ pub(crate) use refusal::excerpt;
 pub use refusal::{RefuseReason, Refused};
 use sampled::SampleSink;
 pub use sampled::sample;
+use time_columns::TimeColumns;
 
 /// The format of an input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,6 +93,7 @@ pub struct Reader {
     framer: Framer,
     limits: Limits,
     mapping: CompiledMapping,
+    time_columns: Option<TimeColumns>,
     /// The input's name, which is the source of records that have no source field.
     source: String,
     /// The number of records so far. Refused records count, the header of a CSV file does not.
@@ -140,12 +144,15 @@ impl Reader {
         source: impl Into<String>,
         limits: Limits,
     ) -> Result<Self, MappingError> {
+        let mapping = mapping.compile()?;
+        let time = mapping.paths()[EnvelopeRole::Time as usize].as_deref();
         Ok(Self {
             format,
             stage: DetectionStage::Detecting(Vec::new()),
             framer: Framer::new(format, limits.record_bytes),
             limits,
-            mapping: mapping.compile()?,
+            time_columns: time.and_then(TimeColumns::of),
+            mapping,
             source: source.into(),
             records: 0,
             table: CsvTable::default(),
@@ -294,6 +301,9 @@ impl Reader {
         if let Some(guess) = self.mapping.times.guess() {
             sink.remark(InputPlace::default(), guess);
         }
+        if let Some(notice) = self.time_columns.as_ref().and_then(TimeColumns::never_found) {
+            sink.remark(InputPlace::default(), notice);
+        }
         for (field, role, closest) in self.mapping.never_found() {
             sink.remark(InputPlace::default(), NoticeKind::NoField { field, role, closest });
         }
@@ -318,6 +328,14 @@ impl Reader {
         }
         if self.format == Format::Csv {
             self.row(place, &text, sink);
+        } else if let DetectionStage::Reading(InputForm { is_access_log: true, .. }) = self.stage {
+            match access_log::object(&text) {
+                Ok(object) => self.object(place, &object, sink),
+                Err(reason) => {
+                    self.records += 1;
+                    sink.refuse(place, reason, bytes);
+                }
+            }
         } else if embedded_json::is_event_line(text.trim_ascii_start()) {
             self.event_line(place, text.trim_ascii(), sink);
         } else {
@@ -388,6 +406,8 @@ impl Reader {
 
     /// Reads an object, which is an event or contains a list of events.
     fn object(&mut self, place: InputPlace, json: &str, sink: &mut impl InputSink) {
+        let joined = self.time_columns.as_mut().and_then(|columns| columns.join(json));
+        let json = joined.as_deref().unwrap_or(json);
         let number = self.records + 1;
         if sink.known_record(place, json.as_bytes(), number) {
             self.records = number;
@@ -531,7 +551,8 @@ struct ReaderAndSink<'a, S> {
 
 impl<S: InputSink> FrameSink for ReaderAndSink<'_, S> {
     fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)> {
-        let Reader { records, limits, .. } = self.reader;
+        // A line whose time is yet to be joined is not the record that the log stores.
+        let Reader { records, limits, time_columns: None, .. } = self.reader else { return None };
         let (lines, taken) = self.sink.known_lines(rest, *records + 1, limits.record_bytes);
         *records += lines;
         (0 < lines).then_some((lines, taken))

@@ -10,9 +10,9 @@ use crate::component::dialog::Dialog;
 pub(crate) fn Opener(
     /// True while the dialog is open.
     is_open: RwSignal<bool>,
-    /// Called with the file that the user chose.
+    /// Called with the files that the user chose.
     #[prop(into)]
-    on_file: Callback<web_sys::File>,
+    on_files: Callback<web_sys::FileList>,
     /// Called with true if files are to be sorted by time.
     #[prop(into)]
     on_sort: Callback<bool>,
@@ -30,9 +30,9 @@ pub(crate) fn Opener(
     let server = RwSignal::new("http://127.0.0.1:4300".to_owned());
     let seed = RwSignal::new("42".to_owned());
     let picked = move |input: HtmlInputElement| {
-        if let Some(file) = input.files().and_then(|files| files.get(0)) {
+        if let Some(files) = input.files().filter(|files| 0 < files.length()) {
             is_open.set(false);
-            on_file.run(file);
+            on_files.run(files);
         }
     };
     let open_url = move |event: leptos::ev::SubmitEvent| {
@@ -62,12 +62,13 @@ pub(crate) fn Opener(
                 <section>
                     <h3>"A file"</h3>
                     <p class="hint">
-                        "NDJSON, a JSON array or CSV, gzipped or not. It stays on this computer. You can also drop it anywhere on the page."
+                        "NDJSON, a JSON array, CSV or an access log, gzipped or not. Several files become one log. They stay on this computer. You can also drop them anywhere on the page."
                     </p>
                     <label class="button button-strong file-button">
                         "Choose a file…"
                         <input
                             type="file"
+                            multiple
                             class="visually-hidden"
                             id="file-input"
                             on:change:target=move |event| picked(event.target())

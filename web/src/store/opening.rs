@@ -4,6 +4,8 @@ use everview_protocol::session::{Reply, Request, Source, StepState};
 use leptos::prelude::*;
 
 use super::Store;
+use crate::backend::Attachment;
+use crate::model::files;
 use crate::model::route::{Route, SourceLink};
 use crate::model::tour::EntryPoint;
 
@@ -13,18 +15,22 @@ impl Store {
         self.backend.get_value().inspect(|backend| backend.keeps_order.set(!is_sorted));
     }
 
-    /// Opens a file of this computer.
-    pub(crate) fn open_file(self, file: &web_sys::File) {
+    /// Opens files of this computer as one log, in the order of their names.
+    pub(crate) fn open_files(self, list: &web_sys::FileList) {
+        let mut files: Vec<_> = (0..list.length()).filter_map(|index| list.get(index)).collect();
+        files.sort_by_key(|file| files::sort_key(&file.name()));
+        let Some(first) = files.first() else { return };
+        let name = files::log_name(&first.name(), files.len());
         self.begin_opening();
         // A link to a file that this browser lacks leads to its place once that file is opened.
         let is_awaited = |route: &Route| {
             self.session.with_untracked(Option::is_none)
-                && route.source == Some(SourceLink::File(file.name()))
+                && route.source == Some(SourceLink::File(name.clone()))
         };
         let wanted = Some(self.route.get_untracked()).filter(is_awaited);
         self.seeks.update_value(|seeks| seeks.wanted = wanted);
         if let Some(backend) = self.backend.get_value() {
-            backend.ask(Request::OpenFile { name: file.name() }, Some(file), |_| {});
+            backend.ask(Request::OpenFile { name }, Some(Attachment::Files(files)), |_| {});
         }
     }
 
@@ -81,6 +87,13 @@ impl Store {
     pub(crate) fn confirm_mapping(self, request: Request) {
         self.mapping.set(None);
         self.send(request);
+    }
+
+    /// Tries a mapping on the waiting file. The reply has the first events, or the problem.
+    pub(crate) fn preview_mapping(self, request: Request, on_reply: Callback<Reply>) {
+        if let Some(backend) = self.backend.get_value() {
+            backend.ask(request, Some(Attachment::DryRun), move |reply| on_reply.run(reply));
+        }
     }
 
     /// Shows the events so far of the file that is being opened.

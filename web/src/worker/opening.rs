@@ -2,9 +2,11 @@
 //!
 //! The file is read into an engine of its own, so the open log stays as it is if that fails or is
 //! cancelled. The user can have the events so far shown earlier. The rest is then read into the
-//! engine that is shown.
+//! engine that is shown. Several files are read into the same engine, one after the other (`series`).
 
+mod preview;
 mod question;
+mod series;
 
 use everview_core::{
     Capsule, DUPLICATE_WINDOW, Engine, ForkPlan, Format, Limits, Mapping, MappingError, Position,
@@ -16,6 +18,7 @@ use everview_protocol::session::{MappingQuestion, OpeningState, Source};
 use super::proposal::proposal_for;
 use super::unpack::{UnpackError, Unpacker};
 use question::{is_cloud_events, question, refused_samples, unclear_time};
+use series::FileSeries;
 
 /// The bytes by which CloudEvents are recognised.
 const SAMPLE_BYTES: usize = 1 << 16;
@@ -71,6 +74,8 @@ pub(super) struct FileOpener {
     is_shown: bool,
     /// The start time in milliseconds, for the rate.
     begun: f64,
+    /// The state that lasts from file to file, if there are several.
+    series: Option<FileSeries>,
 }
 
 struct ActiveRead {
@@ -108,6 +113,12 @@ pub(super) enum OpeningError {
     /// It has another format.
     #[error("{0}")]
     Foreign(RefuseReason),
+    /// It is a capsule among other files.
+    #[error("it is a capsule, which can only be opened alone")]
+    Capsule,
+    /// Each of several files was left out.
+    #[error("{0}")]
+    AllLeftOut(String),
     /// It is too long, which is known before it is read.
     #[error("it has {} MB, and {} MB are the most that is opened here: {ELSEWHERE}", found >> 20, LIMITS.input_bytes >> 20)]
     TooLong {
@@ -177,6 +188,7 @@ impl FileOpener {
             reading: None,
             is_shown: false,
             begun: now,
+            series: None,
         }
     }
 
@@ -200,6 +212,10 @@ impl FileOpener {
     /// Returns the events so far, to be shown, with the engine into which the rest is read. Returns
     /// nothing if there are none, or if they are shown already.
     pub(super) fn show(&mut self) -> Option<OpenedLog> {
+        // A later file may still need a mapping, or be cancelled.
+        if self.series.is_some() {
+            return None;
+        }
         if self.is_clear() {
             self.begin().ok()?;
         }
@@ -228,7 +244,7 @@ impl FileOpener {
 
     fn opened(&self, mut engine: Engine, definitions: String) -> OpenedLog {
         engine.seek(engine.head());
-        let source = Source::File { name: self.name.clone(), url: self.url.clone() };
+        let source = Source::File { name: self.log_name().into(), url: self.url.clone() };
         OpenedLog {
             source,
             engine,
@@ -250,6 +266,10 @@ impl FileOpener {
     ///
     /// Returns an error if the file cannot be opened, or not be read to its end.
     pub(super) fn step(&mut self, shown: Option<&mut Engine>) -> Result<OpeningStep, OpeningError> {
+        self.read_chunk(shown).or_else(|error| self.leave_out(error))
+    }
+
+    fn read_chunk(&mut self, shown: Option<&mut Engine>) -> Result<OpeningStep, OpeningError> {
         if let Some(found) = self.total.filter(|total| LIMITS.input_bytes < *total) {
             return Err(OpeningError::TooLong { found });
         }
@@ -264,6 +284,9 @@ impl FileOpener {
         let Some(reading) = &mut self.reading else {
             self.start.extend_from_slice(&chunk);
             if Capsule::is_begun(&self.start) {
+                if self.series.is_some() {
+                    return Err(OpeningError::Capsule);
+                }
                 let is_too_long = LIMITS.input_bytes < self.unpacked;
                 return if is_too_long {
                     Err(OpeningError::GoesOn)
@@ -327,7 +350,12 @@ impl FileOpener {
             self.wanted_bytes = TABLE_SAMPLE_BYTES;
             return Ok(OpeningStep::Again);
         }
-        Ok(OpeningStep::Asks(Box::new(self.question())))
+        let question = self.question();
+        self.confirmed = self.series.as_ref().and_then(|series| series.mapping_for(&question));
+        if self.confirmed.is_some() {
+            return self.begin();
+        }
+        Ok(OpeningStep::Asks(Box::new(question)))
     }
 
     fn question(&self) -> MappingQuestion {
@@ -337,7 +365,9 @@ impl FileOpener {
         if !self.is_whole && 1 < records.len() {
             records.pop();
         }
-        question(&self.name, format, &records)
+        let question = question(&self.name, format, &records);
+        let guess = Mapping::of_access_log(&self.start).unwrap_or(question.guess);
+        MappingQuestion { guess, ..question }
     }
 
     /// Reads on with a mapping that the user confirmed, or asks for the format of its times.
@@ -354,32 +384,34 @@ impl FileOpener {
         self.begin()
     }
 
+    fn reader(&self, mapping: &Mapping, times: Option<TimeFormat>) -> Result<Reader, MappingError> {
+        let source = format!("/{}", self.name);
+        let reader = Reader::new(Format::detect(&self.start), mapping, source, LIMITS)?;
+        Ok(times.into_iter().fold(reader.with_empty_fields_allowed(), Reader::with_time_format))
+    }
+
+    /// Returns an engine with the events at the start of the file.
+    fn glance(&self, mut reader: Reader) -> Engine {
+        let mut glance = Engine::new(LIMITS);
+        glance.read(&mut reader, &self.start);
+        if self.is_whole {
+            glance.finish(&mut reader);
+        }
+        glance
+    }
+
     /// Reads on. It asks instead if the times can be read in more than one way, or no record in any.
     fn read_as(
         &mut self,
         mapping: &Mapping,
         times: Option<TimeFormat>,
     ) -> Result<OpeningStep, OpeningError> {
-        let format = Format::detect(&self.start);
-        let source = format!("/{}", self.name);
-        let reader = || {
-            let reader =
-                Reader::new(format, mapping, source.clone(), LIMITS)?.with_empty_fields_allowed();
-            Ok::<_, MappingError>(match times {
-                Some(times) => reader.with_time_format(times),
-                None => reader,
-            })
-        };
-        let mut trial = reader()?;
-        if !self.is_whole && trial.needs_longer_start(&self.start) {
+        let reader = self.reader(mapping, times)?;
+        if !self.is_whole && reader.needs_longer_start(&self.start) {
             self.wanted_bytes = 4 * self.start.len();
             return Ok(OpeningStep::Again);
         }
-        let mut glance = Engine::new(LIMITS);
-        glance.read(&mut trial, &self.start);
-        if self.is_whole {
-            glance.finish(&mut trial);
-        }
+        let glance = self.glance(self.reader(mapping, times)?);
         let asked = |unclear_time| {
             Box::new(MappingQuestion { guess: mapping.clone(), unclear_time, ..self.question() })
         };
@@ -404,11 +436,16 @@ impl FileOpener {
                 format!("{} {verdict}. Line {}: {}.", self.name, first.line, first.reason);
             return Ok(OpeningStep::Unreadable(asked, problem));
         }
-        let longer = self.total.unwrap_or(0) / self.unpacker.packed_bytes().max(1);
-        let definitions = proposal_for(glance.log(), longer.max(1));
-        let mut reading =
-            ActiveRead { engine: Engine::new(LIMITS), reader: reader()?, definitions };
-        define(&mut reading);
+        let earlier = self.series.as_mut().and_then(|series| series.earlier.take());
+        let mut reading = match earlier {
+            Some(earlier) => ActiveRead { reader, ..earlier },
+            None => ActiveRead { engine: Engine::new(LIMITS), reader, definitions: String::new() },
+        };
+        if reading.engine.head() == Position::START {
+            let longer = self.total.unwrap_or(0) / self.unpacker.packed_bytes().max(1);
+            reading.definitions = proposal_for(glance.log(), longer.max(1));
+            define(&mut reading);
+        }
         reading.engine.read(&mut reading.reader, &self.start);
         self.start = Vec::new();
         self.reading = Some(reading);
@@ -426,10 +463,11 @@ impl FileOpener {
     ///
     /// Returns an error if the file contains no events.
     pub(super) fn finish(&mut self) -> Result<OpenedLog, OpeningError> {
-        let Some(ActiveRead { mut engine, mut reader, definitions }) = self.reading.take() else {
-            return Err(OpeningError::Empty);
+        self.end_file();
+        let ActiveRead { engine, definitions, .. } = match &mut self.series {
+            Some(series) => series.finish()?,
+            None => self.reading.take().ok_or(OpeningError::Empty)?,
         };
-        engine.finish(&mut reader);
         let intake = engine.intake();
         if intake.accepted == 0 {
             let Some(first) = intake.refusals.first() else { return Err(OpeningError::Empty) };
@@ -452,17 +490,18 @@ impl FileOpener {
     /// Returns the progress. `now` is in milliseconds, and `shown` is the engine that
     /// [`FileOpener::show`] returned, if it did.
     pub(super) fn state(&self, now: f64, shown: Option<&Engine>) -> OpeningState {
-        let own = self.reading.as_ref().map(|reading| &reading.engine);
+        let earlier = self.series.as_ref().and_then(|series| series.earlier.as_ref());
+        let own = self.reading.as_ref().or(earlier).map(|reading| &reading.engine);
         let intake = shown.or(own).map(Engine::intake);
         let events = intake.map_or(0, |intake| intake.accepted);
         OpeningState {
-            name: self.name.clone(),
+            name: self.log_name().into(),
             bytes: self.bytes,
             total: self.total,
             events,
             events_per_second: per_second(events, now - self.begun),
             refused: intake.map_or(0, |intake| intake.refused),
-            can_show: !self.is_shown && (0 < events || self.is_clear()),
+            can_show: !self.is_shown && self.series.is_none() && (0 < events || self.is_clear()),
             is_shown: self.is_shown,
             waiting: None,
         }

@@ -15,13 +15,14 @@ mod spill_file;
 mod stream;
 
 use std::cell::RefCell;
+use std::collections::VecDeque;
 use std::error::Error;
 use std::rc::Rc;
 
 use everview_core::{Capsule, CapsuleError};
 use everview_protocol::devtools::MAX_MESSAGE_BYTES;
 use everview_protocol::session::{
-    Asked, Keeping, MappingQuestion, OpeningState, Reply, Update, WorkerMessage,
+    Asked, Keeping, MappingQuestion, OpeningState, Reply, Request, Update, WorkerMessage,
 };
 use gloo::timers::callback::Interval;
 use gloo::timers::future::TimeoutFuture;
@@ -52,8 +53,8 @@ const MAX_CAPSULE_BYTES: u64 = 64 << 20;
 pub(super) struct Shell {
     port: Port,
     session: RefCell<Session>,
-    /// The file that came with the last message.
-    posted: RefCell<Option<File>>,
+    /// The files that came with the last message.
+    posted: RefCell<VecDeque<File>>,
     /// True if files are not sorted by time.
     keeps_order: RefCell<bool>,
     /// The number of the current opening. It grows when another begins, or when it is cancelled.
@@ -75,6 +76,8 @@ struct OpenTask {
     number: u32,
     opening: Rc<RefCell<FileOpener>>,
     bytes: ByteStream,
+    /// The files that are read into the same log after this one.
+    later: VecDeque<File>,
 }
 
 /// Starts the worker, which answers the page from now on.
@@ -84,7 +87,7 @@ pub(crate) fn start() {
     let shell = Rc::new(Shell {
         port: port.clone(),
         session: RefCell::new(Session::new()),
-        posted: RefCell::new(None),
+        posted: RefCell::default(),
         keeps_order: RefCell::new(false),
         opening: RefCell::new(0),
         arriving: RefCell::new(None),
@@ -123,7 +126,11 @@ pub(crate) fn start() {
 
 /// Answers a message of the page.
 fn receive(shell: &Rc<Shell>, Asked { id, request }: Asked, more: RequestAttachments) {
-    shell.posted.replace(more.file);
+    if more.is_dry_run {
+        let reply = preview(shell, &request).unwrap_or(Reply::Done);
+        return shell.port.send(&WorkerMessage::Reply { id, reply });
+    }
+    shell.posted.replace(more.files);
     shell.keeps_order.replace(more.keeps_order);
     with(shell, |session| session.handle(id, request));
     do_jobs(shell);
@@ -369,31 +376,40 @@ fn end_arriving(shell: &Shell) {
     with(shell, Session::end_arriving);
 }
 
-/// Opens the file that came with the last message.
+/// Opens the files that came with the last message as one log.
 pub(super) fn open_file(shell: &Rc<Shell>, name: String) {
-    if let Some(file) = shell.posted.take() {
-        open_blob(shell, name, &file);
-    }
+    let mut later = shell.posted.take();
+    let total = later.iter().map(|file| size(file)).sum();
+    let Some(first) = later.pop_front() else { return };
+    let opening = FileOpener::new(name, None, Some(total), js_sys::Date::now());
+    let opening = if later.is_empty() { opening } else { opening.of_several(first.name()) };
+    open_blob(shell, opening, &first, later);
+}
+
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole number")]
+fn size(file: &Blob) -> u64 {
+    file.size() as u64
 }
 
 /// Opens a file of made-up orders.
 pub(super) fn open_example(shell: &Rc<Shell>) {
     let parts = js_sys::Array::of1(&example().into());
     match web_sys::Blob::new_with_str_sequence(&parts) {
-        Ok(file) => open_blob(shell, EXAMPLE.to_owned(), &file),
+        Ok(file) => {
+            let total = Some(size(&file));
+            let opening = FileOpener::new(EXAMPLE.to_owned(), None, total, js_sys::Date::now());
+            open_blob(shell, opening, &file, VecDeque::new());
+        }
         Err(error) => fail(shell, EXAMPLE, &StreamError::from(error)),
     }
 }
 
-fn open_blob(shell: &Rc<Shell>, name: String, file: &Blob) {
+fn open_blob(shell: &Rc<Shell>, opening: FileOpener, file: &Blob, later: VecDeque<File>) {
     let number = begin(shell);
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole number")]
-    let total = Some(file.size() as u64);
-    let opening = FileOpener::new(name, None, total, js_sys::Date::now());
     match ByteStream::of_blob(file) {
         Ok(bytes) => {
             let opening = Rc::new(RefCell::new(opening));
-            spawn_local(read(Rc::clone(shell), OpenTask { number, opening, bytes }));
+            spawn_local(read(Rc::clone(shell), OpenTask { number, opening, bytes, later }));
         }
         Err(error) => fail(shell, opening.name(), &error),
     }
@@ -414,7 +430,7 @@ pub(super) fn open_url(shell: &Rc<Shell>, url: String) {
             _ if *shell.opening.borrow() != number => {}
             Ok(bytes) => {
                 let opening = Rc::new(RefCell::new(opening));
-                read(shell, OpenTask { number, opening, bytes }).await;
+                read(shell, OpenTask { number, opening, bytes, later: VecDeque::new() }).await;
             }
             Err(error) => fail(&shell, opening.name(), &error),
         }
@@ -434,6 +450,17 @@ pub(super) fn confirm(shell: &Rc<Shell>, mapping: &everview_core::Mapping, times
         Ok(_) => spawn_local(read(Rc::clone(shell), task)),
         Err(error) => fail(shell, task.opening.borrow().name(), &error),
     }
+}
+
+/// Returns the first events that a request to confirm a mapping would give.
+fn preview(shell: &Shell, request: &Request) -> Option<Reply> {
+    let (mapping, times) = match request {
+        Request::ConfirmMapping(mapping) => (mapping, None),
+        Request::ConfirmTimes(mapping, times) => (mapping, times.parse().ok()),
+        _ => return None,
+    };
+    let events = shell.waiting.borrow().as_ref()?.opening.borrow().preview(mapping, times);
+    Some(events.map_or_else(Reply::Invalid, Reply::Events))
 }
 
 /// Shows the events that were read so far. The rest is added to them.
@@ -475,7 +502,18 @@ async fn read(shell: Rc<Shell>, mut task: OpenTask) {
                 shell.port.send(&WorkerMessage::Update(Update::Notice(problem)));
                 return ask(&shell, task, *question);
             }
-            Ok(OpeningStep::Done) => return finish(&shell, &task.opening),
+            Ok(OpeningStep::Done) => {
+                let Some(file) = task.later.pop_front() else {
+                    return finish(&shell, &task.opening);
+                };
+                task.opening.borrow_mut().next_file(file.name());
+                match ByteStream::of_blob(&file) {
+                    // A file that was left out has not been read to its end.
+                    Ok(bytes) => std::mem::replace(&mut task.bytes, bytes).cancel(),
+                    Err(error) => return fail_reading(&shell, &task, &error),
+                }
+                *shell.arriving.borrow_mut() = Some(task.clone());
+            }
             Err(error) => {
                 task.bytes.cancel();
                 return fail_reading(&shell, &task, &error);
@@ -492,7 +530,7 @@ fn ask(shell: &Shell, task: OpenTask, question: MappingQuestion) {
 
 /// Shows a file that was read to its end, unless it is shown already.
 fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
-    let name = opening.borrow().name().to_owned();
+    let name = opening.borrow().log_name().to_owned();
     let capsule = opening.borrow_mut().capsule();
     if let Some(bytes) = capsule {
         return open_capsule(shell, &name, bytes);
@@ -508,6 +546,9 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
             Ok(opened) => with(shell, |session| session.open(opened)),
             Err(error) => return fail(shell, &name, &error),
         }
+    }
+    if let Some(losses) = opening.borrow().losses() {
+        shell.port.send(&WorkerMessage::Update(Update::Notice(losses)));
     }
     if !*shell.keeps_order.borrow() {
         with(shell, Session::sort_file);

@@ -12,6 +12,7 @@ mod kept;
 mod page;
 mod regions;
 mod replay;
+mod several_files;
 mod snapshot;
 mod travel;
 

@@ -45,7 +45,10 @@ impl CompiledMapping {
             return needed.iter().all(|path| path.is_none() || has(path));
         }
         if self.paths().iter().any(Option::is_some) {
-            return self.paths().iter().any(has);
+            // The time may be joined from several fields.
+            let time = self.paths()[EnvelopeRole::Time as usize].iter().flatten().next();
+            let date = time.and_then(|name| object.get(name.split_once('+')?.0));
+            return date.is_some() || self.paths().iter().any(has);
         }
         has_type(object)
     }

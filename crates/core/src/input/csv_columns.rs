@@ -43,6 +43,8 @@ pub(super) struct CsvColumns {
     usual: DecimalMark,
     /// Another column clearly has decimal commas.
     has_commas: bool,
+    /// No column of the first records showed the decimal mark.
+    is_mark_unknown: bool,
     /// Values since the last call of [`Self::take_odd`] that are not numbers in a column of
     /// numbers, each with its column.
     odd: Vec<(usize, String)>,
@@ -112,7 +114,8 @@ impl CsvColumns {
             DecimalMark::Point
         };
         // With semicolons and no other number to compare with, `1.234` may be either.
-        if has_semicolons && !has_commas && !has_points {
+        self.is_mark_unknown = !has_commas && !has_points;
+        if has_semicolons && self.is_mark_unknown {
             let examples = columns.iter().map(|column| column.unclear.clone());
             self.unclear = (0..).zip(examples).filter_map(|(n, text)| Some((n, text?))).collect();
         }
@@ -140,6 +143,12 @@ impl CsvColumns {
             let mut first = ColumnSample::default();
             first.add(field);
             let found = first.kind(self.usual, self.has_commas);
+            // After integers, `1.500` may well be one too.
+            let mark = if field.contains(',') { DecimalMark::Comma } else { DecimalMark::Point };
+            let is_doubted = *kind == ColumnKind::Integers || self.usual == DecimalMark::Comma;
+            if is_doubted && self.is_mark_unknown && found == ColumnKind::Numbers(mark) {
+                self.unclear.extend(first.unclear.map(|value| (column, value)));
+            }
             if *kind == ColumnKind::Open || matches!(found, ColumnKind::Numbers(_)) {
                 *kind = found;
             }

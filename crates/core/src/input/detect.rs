@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::encoding::Utf16Decoder;
-use super::{BYTE_ORDER_MARK, Format, RefuseReason, embedded_json};
+use super::{BYTE_ORDER_MARK, Format, RefuseReason, access_log, embedded_json};
 use crate::encoding::json::{Json, JsonProblem};
 
 /// The greatest number of bytes that are looked at.
@@ -23,11 +23,14 @@ pub(super) struct InputForm {
     pub(super) is_return_only: bool,
     /// JSON objects end with their brackets, since they have several lines each or share a long one.
     pub(super) is_multiline: bool,
+    /// Each line is a request to a web server.
+    pub(super) is_access_log: bool,
 }
 
 impl Format {
     /// Detects the format of an input from its first bytes: an array after `[`, NDJSON after `{` or
     /// if lines have JSON objects after other text, and CSV otherwise. Comments may stand before JSON.
+    /// An access log counts as NDJSON, since each of its lines is read as an object.
     pub fn detect(bytes: &[u8]) -> Self {
         let decoded = decoded(&bytes[..bytes.len().min(MAX_SNIFFED_BYTES)]);
         let text = decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded).trim_ascii_start();
@@ -40,6 +43,7 @@ impl Format {
             Some(_) if embedded_json::are_lines(lines(text).take(MAX_SNIFFED_LINES)) => {
                 Self::Ndjson
             }
+            Some(_) if access_log::is_first_line(first_line(text)) => Self::Ndjson,
             Some(_) => Self::Csv,
         }
     }
@@ -157,7 +161,13 @@ impl InputForm {
         let is_return_only = format != Format::JsonArray && is_return_only(format, text, is_clear)?;
         let is_multiline =
             format == Format::Ndjson && is_multiline(after_comments(text), is_clear)?;
-        Some(Ok(Self { utf16: Utf16Decoder::of(start), is_return_only, is_multiline }))
+        let is_access_log = format == Format::Ndjson && access_log::is_first_line(first_line(text));
+        Some(Ok(Self {
+            utf16: Utf16Decoder::of(start),
+            is_return_only,
+            is_multiline,
+            is_access_log,
+        }))
     }
 }
 
@@ -272,6 +282,12 @@ fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
 
 fn first_line(text: &[u8]) -> &[u8] {
     lines(text).next().unwrap_or_default()
+}
+
+/// Returns the first line of an input that is not empty, in any encoding.
+pub(super) fn first_text_line(start: &[u8]) -> Vec<u8> {
+    let decoded = decoded(&start[..start.len().min(MAX_SNIFFED_BYTES)]);
+    first_line(decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded)).to_vec()
 }
 
 /// Replaces carriage returns by line feeds.

@@ -10,10 +10,16 @@ impl Reader {
     pub(crate) fn next_line(&self) -> Option<NextLine> {
         let is_plain = matches!(
             self.stage,
-            DetectionStage::Reading(InputForm { utf16: None, is_return_only: false, .. })
+            DetectionStage::Reading(InputForm {
+                utf16: None,
+                is_return_only: false,
+                is_access_log: false,
+                ..
+            })
         );
         let is_decided = !self.mapping.is_open() && !self.needs_look_ahead();
         let has_no_limit = self.limits.input_bytes == u64::MAX;
+        let is_plain = is_plain && self.time_columns.is_none();
         (is_plain && self.framer.cuts_lines() && is_decided && has_no_limit).then(|| NextLine {
             line: self.framer.place().line,
             record: self.records + 1,

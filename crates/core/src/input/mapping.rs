@@ -31,6 +31,7 @@ pub struct Mapping {
     /// The event's stream. By default it is the source.
     pub subject: Option<String>,
     /// The time when it happened, as a text or a number. By default the event has none.
+    /// `Date+Time` joins outermost fields, unless one has that very name.
     pub time: Option<String>,
     /// The sequence number that the source gives the event. A gap or a step back in these numbers
     /// is noticed.

@@ -118,6 +118,9 @@ pub enum RefuseReason {
         /// Bytes from the start of the record.
         offset: usize,
     },
+    /// A line of an access log is not a request in the Common or the Combined Log Format.
+    #[error("expected a line of an access log, as in `client - user [time] \"request\" 200 511`")]
+    NoRequest,
     /// The log refused the event.
     #[error("{0}")]
     Append(AppendError),

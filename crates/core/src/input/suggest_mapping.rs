@@ -6,8 +6,9 @@ use alloc::vec::Vec;
 
 use super::Mapping;
 use super::mapping::{is_scalar, quote_field};
-use super::times::{is_none, is_time, is_time_sized, is_year, is_year_field};
-use crate::encoding::json::Json;
+use super::time_columns::joined;
+use super::times::{is_loose, is_none, is_time, is_time_sized, is_year, is_year_field};
+use crate::encoding::json::{Json, quote};
 use crate::suggest::is_alike;
 use crate::value::time::number_in;
 
@@ -26,7 +27,8 @@ impl Mapping {
 
     /// Suggests a mapping for the first records of an input, or none if no field looks like the
     /// event's type or time. Show it to the user before it is used. An id field whose values repeat
-    /// becomes the stream instead.
+    /// becomes the stream instead. The data is the whole record, unless the mapping names all
+    /// other fields.
     ///
     /// ```
     /// use everview_core::Mapping;
@@ -42,10 +44,20 @@ impl Mapping {
             return Some(Self::cloud_events());
         }
         let mut sample = FieldSample { records: records.len(), ..FieldSample::default() };
-        for record in records {
-            sample.add(record, None);
+        for record in &records {
+            sample.add(*record, None);
         }
-        sample.mapping()
+        let mut mapping = sample.mapping(&records)?;
+        mapping.data = sample.data.filter(|data| {
+            let Self { id, source, event_type, subject, time, sequence, .. } = &mapping;
+            let named = [id, source, event_type, subject, time, sequence];
+            let is_kept = |path: String| {
+                path == *data || named.iter().any(|field| field.as_ref() == Some(&path))
+            };
+            let mut members = records.iter().flat_map(|record| record.members());
+            members.all(|(name, value)| value.is_null() || is_kept(quote_field(&name)))
+        });
+        Some(mapping)
     }
 }
 
@@ -123,12 +135,64 @@ impl<'a> FieldSample<'a> {
         names.iter().filter_map(|name| outer().find(|it| is_alike(&it.name, name))).collect()
     }
 
-    fn mapping(&self) -> Option<Mapping> {
+    /// Returns a field with dates and one with their times of day, such as `Date` and `Time`.
+    /// `time` is the field that is the likeliest time by itself.
+    fn time_columns(
+        &self,
+        time: Option<&SampledField<'a>>,
+        records: &[Json<'a>],
+    ) -> Option<(&SampledField<'a>, &SampledField<'a>)> {
+        let outer = || self.fields.iter().filter(|it| !it.is_nested && !it.name.contains('+'));
+        let is_date = |field: &&SampledField<'_>| match time {
+            Some(time) => time.path == field.path,
+            None => is_alike(&field.name, "date"),
+        };
+        let date = outer().find(is_date)?;
+        // `StartTime` belongs to `StartDate`, and `ResponseTime` to no date.
+        let topic = |name: &str, known: &[&str]| {
+            let mut words = words(name);
+            let count = words.len();
+            words.retain(|word| !known.contains(&word.as_str()));
+            (words.len() < count, words)
+        };
+        let clock = outer().find(|clock| {
+            let (is_named, of) = topic(&clock.name, &CLOCK_WORDS);
+            let is_time_in = |record: &Json<'_>| {
+                let values = [date, *clock].map(|field| record.get(&field.name));
+                values[1].filter(|clock| !is_none(*clock))?;
+                let mut text = String::new();
+                quote(&joined(&values)?, &mut text);
+                Some(is_time(Json::from_checked(&text)))
+            };
+            let sampled = records.iter().step_by(records.len() / MAX_TRIED + 1);
+            let mut tried = sampled.filter_map(is_time_in);
+            is_named
+                && (of.is_empty() || of == topic(&date.name, &TIME_WORDS).1)
+                && tried.next() == Some(true)
+                && tried.all(|is_time| is_time)
+        })?;
+        Some((date, clock))
+    }
+
+    /// Returns the field with the level of a log's lines, or with the method of its requests.
+    fn level(&self) -> Option<&SampledField<'a>> {
+        let is_known = |value: &Json<'_>| {
+            let text = value.text().trim_matches('"');
+            LEVEL_VALUES.iter().any(|known| text.eq_ignore_ascii_case(known))
+        };
+        let mut named = self.named(&LEVELS).into_iter();
+        named.find(|it| self.records <= it.values.len() && it.values.iter().any(is_known))
+    }
+
+    /// Returns the mapping of all but the data.
+    fn mapping(&self, records: &[Json<'a>]) -> Option<Mapping> {
         // A record without its id, source or type would be refused.
         let is_complete = |field: &&SampledField<'_>| self.records <= field.values.len();
         let complete = |names: &[&str]| self.named(names).into_iter().find(is_complete);
         let ranked = self.fields.iter().filter_map(|it| Some((it.time_rank(self.records)?, it)));
         let time = ranked.min_by_key(|(rank, _)| *rank).map(|(_, field)| field);
+        let columns = self.time_columns(time, records);
+        let time = time.or(columns.map(|(date, _)| date));
         // A log may have a few lines that are no events, whereas a table has empty cells.
         let event_type = self.named(&TYPES).into_iter().find(|field| {
             let is_usual = !field.has_nulls && self.records <= 2 * field.values.len();
@@ -148,14 +212,15 @@ impl<'a> FieldSample<'a> {
             ranked.min_by_key(|(rank, _)| *rank).map(|(_, field)| field)
         });
         let path = |field: Option<&SampledField<'_>>| field.map(|field| field.path.clone());
+        let both = columns.map(|(date, clock)| [&date.name, "+", &clock.name].concat());
         Some(Mapping {
             id: path(id.filter(|_| repeated.is_none())),
             source: path(event_type.and(complete(&["source"]))),
-            event_type: path(event_type),
+            event_type: path(event_type.or_else(|| self.level())),
             subject: path(subject),
-            time: path(time),
+            time: both.as_deref().map(quote_field).or_else(|| path(time)),
             sequence: path(event_type.and(complete(&SEQUENCES))),
-            data: self.data.clone(),
+            data: None,
         })
     }
 }
@@ -170,7 +235,7 @@ impl SampledField<'_> {
 
     /// Returns the penalties of the field as the event's time, the most important first, or none if
     /// its values are no times.
-    fn time_rank(&self, records: usize) -> Option<([bool; 6], usize)> {
+    fn time_rank(&self, records: usize) -> Option<([bool; 7], usize)> {
         let words = words(&self.name);
         let known = TIMES.iter().position(|name| is_alike(&self.name, name));
         let is_named = known.is_some() || words.iter().any(|it| TIME_WORDS.contains(&it.as_str()));
@@ -179,11 +244,15 @@ impl SampledField<'_> {
         let mut tried = 0;
         let mut times = 0;
         let mut has_clock = false;
+        let mut has_loose = false;
         for value in present().step_by(self.values.len() / MAX_TRIED + 1) {
             let text = value.text().trim_matches('"');
             let number = number_in(text.as_bytes());
             // An id or an amount can have the size of a time too.
             let fits = number.is_none_or(|number| is_named && is_time_sized(number));
+            let is_loose = is_loose(text);
+            let fits = fits && (is_named || !is_loose);
+            has_loose |= is_loose;
             tried += 1;
             times +=
                 usize::from(fits && is_time(*value) || has_years && number.is_some_and(is_year));
@@ -200,6 +269,7 @@ impl SampledField<'_> {
             has_years,
             is_constant && known.is_none(),
             !has_clock,
+            has_loose,
         ];
         (0 < times && tried * 3 <= times * 4).then_some((doubts, known.unwrap_or(TIMES.len())))
     }
@@ -302,6 +372,16 @@ const SEQUENCES: [&str; 3] = ["sequence", "event_number", "stream_version"];
 /// Words in the names of times.
 const TIME_WORDS: [&str; 10] =
     ["time", "timestamp", "date", "datetime", "day", "at", "ts", "dt", "epoch", "utc"];
+
+/// Words in the names of times of day.
+const CLOCK_WORDS: [&str; 12] = [
+    "time", "clock", "hour", "of", "day", "utc", "local", "uhrzeit", "zeit", "heure", "hora", "ora",
+];
+
+/// The names of fields that serve as the type if no other does, and values by which they are known.
+const LEVELS: [&str; 5] = ["level", "severity", "log_level", "level_name", "method"];
+const LEVEL_VALUES: [&str; 8] =
+    ["debug", "info", "notice", "warn", "warning", "error", "get", "post"];
 
 /// The beginnings of words in the names of times at which something else than the event happened.
 const SECONDARY_TIMES: [&str; 13] = [

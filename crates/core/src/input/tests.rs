@@ -1,5 +1,6 @@
 mod forms;
 mod identity;
+mod logs;
 mod tables;
 
 use alloc::format;

@@ -8,7 +8,7 @@ use super::suggest_mapping::words;
 use super::{NoticeKind, RefuseReason};
 use crate::encoding::json::Json;
 use crate::value::time::{
-    DateNumbers, DateOrder, TimeUnit, WrittenTime, digits, number_in, parse, whole,
+    DateNumbers, DateOrder, TimeUnit, WrittenTime, digits, loose, number_in, parse, whole,
 };
 use crate::{Decimal, TimeFormat, TimeProblem, Timestamp, TimestampError};
 
@@ -123,6 +123,11 @@ pub(super) fn is_none(value: Json<'_>) -> bool {
 pub(super) fn is_time(value: Json<'_>) -> bool {
     let read = TimeDetector::of_single(value).read(value, String::new);
     matches!(read, Ok(_) | Err(RefuseReason::UnclearTime { .. }))
+}
+
+/// Returns true if a text is a time only with unusual separators, so that it may be a code as well.
+pub(super) fn is_loose(text: &str) -> bool {
+    parse::read(text.as_bytes()).is_none() && loose::read(text.as_bytes()).is_some()
 }
 
 /// Returns true if a number has the size of a moment, in any unit, or the digits of a date.
@@ -249,7 +254,9 @@ impl SeenTimes {
         if let Some(number) = number_in(text) {
             return self.numbers.add(number);
         }
-        let Some(WrittenTime::Numbers(numbers)) = parse::read(text) else {
+        let loose = || loose::read(text).filter(|_| !loose::may_end_with_zone(text));
+        let written = parse::read(text).or_else(|| loose().map(WrittenTime::Numbers));
+        let Some(WrittenTime::Numbers(numbers)) = written else {
             // `01/01/2026` is clear by itself, but does not tell how the next day is written.
             let mut parts = text.split(|byte| b"/-".contains(byte));
             self.either += usize::from(parts.next() == parts.next() && text.len() >= 6);

@@ -3,6 +3,7 @@
 
 mod date;
 mod format;
+pub(crate) mod loose;
 pub(crate) mod moment;
 pub(crate) mod parse;
 pub(crate) mod zone;

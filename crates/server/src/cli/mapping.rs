@@ -90,9 +90,8 @@ impl std::str::FromStr for FieldAssignment {
     }
 }
 
-/// Returns the mapping for these options. If a field is assigned twice, the last option counts.
-pub(crate) fn assigned(assignments: &[FieldAssignment]) -> Mapping {
-    let mut mapping = Mapping::default();
+/// Returns a mapping as these options change it. If a field is assigned twice, the last option counts.
+pub(crate) fn assigned(mut mapping: Mapping, assignments: &[FieldAssignment]) -> Mapping {
     for FieldAssignment { part, path } in assignments {
         *part.of_mut(&mut mapping) = Some(path.clone());
     }
@@ -145,7 +144,7 @@ fn fields_hint(record: &str) -> String {
 
 /// Quotes a word for a shell if needed.
 fn shell_word(word: &str) -> String {
-    let is_plain = |character: char| character.is_alphanumeric() || "=:._/-".contains(character);
+    let is_plain = |character: char| character.is_alphanumeric() || "=:._/-+".contains(character);
     if word.chars().all(is_plain) {
         return word.to_owned();
     }

@@ -11,8 +11,8 @@ use std::{panic, thread};
 
 use everview_core::{
     AppendError, DefineError, DefineProblem, Definitions, Engine, FoldStage, Format, IngestStage,
-    Limits, MappingError, Position, ReadError as QueryError, Reader, RefuseReason, SqlProblem,
-    TimeFormat, Timestamp,
+    Limits, Mapping, MappingError, Position, ReadError as QueryError, Reader, RefuseReason,
+    SqlProblem, TimeFormat, Timestamp,
 };
 use everview_node::log::metadata::{CompactionRecord, TimeBeforeCut};
 use everview_node::log::{CHOSEN, SourceLog, SqliteLog};
@@ -29,7 +29,7 @@ use parser_pool::ParserPool;
 
 const MAP_HELP: &str = "\
 For files that are not CloudEvents: the field of a record that is the event's id, source, type, \
-subject, time, sequence or data, such as type=event_name; may be repeated";
+subject, time, sequence or data, such as type=event_name or time=Date+Time; may be repeated";
 
 /// The maximum number of stretches of events that are read and not yet folded.
 const STRETCHES: usize = 64;
@@ -68,8 +68,8 @@ pub(crate) struct ReplayOptions {
 // The events and definitions of a replay. A doc comment would replace the help of its commands.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ReplaySources {
-    /// Event files, in the order of their events: NDJSON, a JSON array or CSV, also with gzip; `-`
-    /// is standard input. docs/explore/event-files.md lists other formats. Or the folder of a log
+    /// Event files, in the order of their events: NDJSON, a JSON array, CSV or access logs, also with
+    /// gzip; `-` is standard input. docs/explore/event-files.md lists other formats. Or the folder of a log
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
@@ -98,7 +98,7 @@ pub(crate) struct FileOptions {
     #[arg(long = "map", value_name = "FIELD=PATH", help = MAP_HELP)]
     assignments: Vec<FieldAssignment>,
 
-    /// The format of times that are ambiguous in a file: day-first, month-first, seconds and others
+    /// The format of times that are ambiguous in a file: day-first, seconds, a pattern such as yy-MM-dd, and others
     #[arg(long, value_name = "FORMAT")]
     time_format: Option<TimeFormat>,
 
@@ -447,11 +447,10 @@ impl FileOptions {
             return Err(ReplayError::Foreign { file, reason });
         }
         let format = Format::detect(start);
-        let mapping = if self.assignments.is_empty() {
-            mapping::detected(format, start)
-                .map_err(|error| ReplayError::MappingNeeded { file, error })?
-        } else {
-            mapping::assigned(&self.assignments)
+        let mapping = match Mapping::of_access_log(start) {
+            None if self.assignments.is_empty() => mapping::detected(format, start)
+                .map_err(|error| ReplayError::MappingNeeded { file, error })?,
+            known => mapping::assigned(known.unwrap_or_default(), &self.assignments),
         };
         let reader = Reader::new(format, &mapping, name, limits)?;
         Ok(self.time_format.into_iter().fold(reader, Reader::with_time_format))

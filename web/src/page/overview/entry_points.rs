@@ -31,9 +31,9 @@ pub(super) fn EntryPoints() -> impl IntoView {
 fn OpenDoor() -> impl IntoView {
     let store = expect_context::<Store>();
     let picked = move |input: HtmlInputElement| {
-        if let Some(file) = input.files().and_then(|files| files.get(0)) {
+        if let Some(files) = input.files().filter(|files| 0 < files.length()) {
             store.begin_tour(EntryPoint::Events);
-            store.open_file(&file);
+            store.open_files(&files);
         }
     };
     let example = move |_| {
@@ -52,7 +52,7 @@ fn OpenDoor() -> impl IntoView {
             <p class="door-foot">
                 <label class="button button-strong file-button">
                     "Choose a file"
-                    <input type="file" class="visually-hidden" on:change:target=move |event| picked(event.target()) />
+                    <input type="file" multiple class="visually-hidden" on:change:target=move |event| picked(event.target()) />
                 </label>
                 <span>"or drop it here. "<button type="button" class="link" on:click=example>"Try one"</button></span>
             </p>

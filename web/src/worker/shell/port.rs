@@ -1,5 +1,7 @@
 //! The worker's end of the connection to the page.
 
+use std::collections::VecDeque;
+
 use everview_driver::PageChange;
 use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, WorkerMessage};
@@ -14,7 +16,9 @@ use crate::replay::{ReplayReply, ReplayRequest};
 /// The attachments of a request. They are separate because its type is public and gets no further
 /// fields.
 pub(super) struct RequestAttachments {
-    pub(super) file: Option<File>,
+    pub(super) files: VecDeque<File>,
+    /// True if a mapping is only to be tried.
+    pub(super) is_dry_run: bool,
     pub(super) keeps_order: bool,
 }
 
@@ -65,10 +69,12 @@ impl Port {
             if let Ok(asked) =
                 postcard::from_bytes(&parts.get(0).unchecked_into::<Uint8Array>().to_vec())
             {
+                let files = parts.get(1).dyn_into::<Array>().unwrap_or_default();
                 on_request(
                     asked,
                     RequestAttachments {
-                        file: parts.get(1).dyn_into().ok(),
+                        files: files.iter().map(JsCast::unchecked_into).collect(),
+                        is_dry_run: parts.get(1) == JsValue::TRUE,
                         keeps_order: parts.get(2).is_truthy(),
                     },
                 );

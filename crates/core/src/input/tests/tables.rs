@@ -5,12 +5,12 @@ use alloc::string::{String, ToString as _};
 
 use crate::{Engine, Format, Mapping, Position, Reader, sample};
 
-fn suggested(input: &str) -> Mapping {
+pub(super) fn suggested(input: &str) -> Mapping {
     let records = sample(Format::detect(input.as_bytes()), input.as_bytes(), usize::MAX);
     Mapping::suggest(&records).unwrap_or_default()
 }
 
-fn opened(input: &str, chunk_bytes: usize) -> Engine {
+pub(super) fn opened(input: &str, chunk_bytes: usize) -> Engine {
     let mut engine = Engine::default();
     let format = Format::detect(input.as_bytes());
     let mut reader = Reader::new(format, &suggested(input), "/in", engine.limits()).unwrap();
@@ -34,6 +34,16 @@ fn type_stream_and_time_are_suggested_by_values_and_names() {
         ("type,date\ncash,2026-01-01\n,2026-01-02\n", "- - date"),
         ("type,time\nA,5\n", "type - time"),
         (r#"{"rows":[{"sold":"2026-01-01"}]}"#, "- - sold"),
+        ("Date,Time,Level\n2026-03-02,09:15:00,INFO\n", "Level - Date+Time"),
+        ("Date,Time\n081109,203615\n", "- - Date+Time"),
+        ("Datum;Uhrzeit\n13.02.2026;09:15\n", "- - Datum+Uhrzeit"),
+        ("start_date,end_time,start_time\n2026-03-02,10:00,09:15\n", "- - start_date+start_time"),
+        ("date,response_time,duration\n2026-03-02,00:15,00:20\n", "- - date"),
+        ("date,time\n2026-03-02,09:15\n2026-03-02,soon\n", "- - date"),
+        ("date,time\n2026-03-02 09:15,09:15\n", "- - date"),
+        ("day,level,method\n2026-03-02,7,cash\n", "- - day"),
+        ("time,n\n20260302-9:15:0:7,1\n", "- - time"),
+        ("sort_code,n\n20-12-30,1\n", "- - -"),
         ("amount,phone\n46024,1772355600\n", "- - -"),
     ] {
         let Mapping { event_type, subject, time, .. } = suggested(input);

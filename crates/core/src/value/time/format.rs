@@ -5,16 +5,17 @@ use core::fmt;
 use core::str::FromStr;
 
 use super::parse::{self, DateNumbers, WrittenTime};
-use super::{MICROS_PER_DAY, Timestamp, days_from_civil, days_in_month};
+use super::{MICROS_PER_DAY, Timestamp, days_from_civil, days_in_month, loose};
 use crate::Decimal;
 
 /// The format of an input's times: whether the day, the month or the year comes first, and the unit
 /// of numbers. A [`crate::Reader`] detects it from the first times. Set it if they are ambiguous.
 ///
 /// Its text is `day-first`, `month-first`, `year-first`, `seconds`, `milliseconds`, `microseconds`,
-/// `nanoseconds`, `days` (since 1899-12-30, as in spreadsheets) or `digits` (`20260102151731`). An
-/// order and a unit may be combined, as in `day-first,seconds`. A pattern such as `dd/MM/yyyy` or
-/// `%d/%m/%Y` can be read too, but only its order counts.
+/// `nanoseconds`, `days` (since 1899-12-30, as in spreadsheets), `digits` (`20260102151731`) or
+/// `short-digits` (`260102151731`). An order and a unit may be combined, as in `day-first,seconds`.
+/// A pattern such as `dd/MM/yyyy` or `%y%m%d` can be read too. It stands for its order, and for
+/// digits if it has no separators. Any separators are read.
 ///
 /// ```
 /// use everview_core::TimeFormat;
@@ -38,7 +39,7 @@ pub(crate) enum DateOrder {
     Year,
 }
 
-/// The unit of times that are numbers. Except for the last two, they count from 1970.
+/// The unit of times that are numbers. Except for the last three, they count from 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum TimeUnit {
     Seconds,
@@ -49,6 +50,8 @@ pub(crate) enum TimeUnit {
     Days,
     /// Not a count: the digits are those of a year, or of a date with or without a time of day.
     Digits,
+    /// The digits of a date whose year has two, with or without a time of day.
+    ShortDigits,
 }
 
 const ORDERS: [(&str, DateOrder); 3] = [
@@ -56,13 +59,14 @@ const ORDERS: [(&str, DateOrder); 3] = [
     ("month-first", DateOrder::Month),
     ("year-first", DateOrder::Year),
 ];
-const UNITS: [(&str, TimeUnit); 6] = [
+const UNITS: [(&str, TimeUnit); 7] = [
     ("seconds", TimeUnit::Seconds),
     ("milliseconds", TimeUnit::Milliseconds),
     ("microseconds", TimeUnit::Microseconds),
     ("nanoseconds", TimeUnit::Nanoseconds),
     ("days", TimeUnit::Days),
     ("digits", TimeUnit::Digits),
+    ("short-digits", TimeUnit::ShortDigits),
 ];
 
 /// A text that is not a [`TimeFormat`].
@@ -87,19 +91,16 @@ impl FromStr for TimeFormat {
             format.order = order.map(|(_, order)| *order).or(format.order);
             format.unit = unit.map(|(_, unit)| *unit).or(format.unit);
             if order.is_none() && unit.is_none() {
-                let order = order_of_pattern(text);
                 let error = || TimeFormatError { found: text.chars().take(60).collect() };
-                return order
-                    .map(|order| Self { order: Some(order), unit: None })
-                    .ok_or_else(error);
+                return of_pattern(text).ok_or_else(error);
             }
         }
         Ok(format)
     }
 }
 
-/// Returns the order in a pattern, as `strftime` writes it, or as Java, Excel and others do.
-fn order_of_pattern(pattern: &str) -> Option<DateOrder> {
+/// Returns the format of a pattern, as `strftime` writes it, or as Java, Excel and others do.
+fn of_pattern(pattern: &str) -> Option<TimeFormat> {
     let find = |letters: &[&str]| letters.iter().find_map(|letter| pattern.find(letter));
     let [year, month, day] = if pattern.contains('%') {
         [find(&["%Y", "%y"]), find(&["%m", "%b", "%B"]), find(&["%d", "%e"])]
@@ -109,11 +110,21 @@ fn order_of_pattern(pattern: &str) -> Option<DateOrder> {
     let year = year?;
     let month = month?;
     let day = day?;
-    Some(match year.min(month).min(day) {
+    let order = match year.min(month).min(day) {
         first if first == year => DateOrder::Year,
         first if first == month => DateOrder::Month,
         _ => DateOrder::Day,
-    })
+    };
+    let is_compact = [year, day].iter().any(|other| other.abs_diff(month) == 2)
+        && pattern.as_bytes()[year.min(month).min(day)..year.max(month).max(day)]
+            .iter()
+            .all(|byte| byte.is_ascii_alphabetic() || *byte == b'%');
+    let unit = match find(&["yyy", "YYY", "%Y"]) {
+        None => Some(TimeUnit::ShortDigits),
+        // Digits that begin with a whole year are detected.
+        Some(_) => (order != DateOrder::Year).then_some(TimeUnit::Digits),
+    };
+    Some(TimeFormat { order: Some(order), unit: unit.filter(|_| is_compact) })
 }
 
 impl fmt::Display for TimeFormat {
@@ -165,8 +176,19 @@ impl TimeFormat {
         let numbers = match parse::read(text) {
             Some(WrittenTime::Moment(time)) => return Ok(time),
             Some(WrittenTime::Numbers(numbers)) => numbers,
-            None => return parse::read_month(text).ok_or(TimeProblem::NoTime),
+            None => {
+                if let Some(month) = parse::read_month(text) {
+                    return Ok(month);
+                }
+                let numbers = loose::read(text).ok_or(TimeProblem::NoTime)?;
+                self.order.map(|_| numbers).ok_or(TimeProblem::EitherOrder)?
+            }
         };
+        self.choose(numbers)
+    }
+
+    /// Returns the moment that the numbers of a date stand for in this format.
+    fn choose(self, numbers: DateNumbers) -> Result<Timestamp, TimeProblem> {
         let DateNumbers { day_first, month_first, year_first, is_dotted } = numbers;
         match self.order {
             Some(DateOrder::Day) => day_first.ok_or(TimeProblem::OtherOrder),
@@ -191,7 +213,7 @@ impl TimeFormat {
             Some(TimeUnit::Seconds) => 1_000_000,
             Some(TimeUnit::Microseconds) => 1,
             Some(TimeUnit::Days) => return day(number),
-            Some(TimeUnit::Nanoseconds | TimeUnit::Digits) => return None,
+            Some(TimeUnit::Nanoseconds | TimeUnit::Digits | TimeUnit::ShortDigits) => return None,
         };
         let micros = number.checked_mul(Decimal::from(millionths))?;
         within(micros.trunc().to_i64()?)
@@ -207,8 +229,18 @@ impl TimeFormat {
             Some(TimeUnit::Microseconds) => within(number),
             Some(TimeUnit::Nanoseconds) => within(number.div_euclid(1_000)),
             Some(TimeUnit::Days) => day(number.into()),
-            Some(TimeUnit::Digits) => digits(number).or_else(|| parse::start_of_month(number, 1)),
+            Some(TimeUnit::Digits | TimeUnit::ShortDigits) => self.read_digits(number),
         }
+    }
+
+    #[inline(never)]
+    fn read_digits(self, number: i64) -> Option<Timestamp> {
+        let ordered = |date_digits| self.choose(loose::read_number(number, date_digits)?).ok();
+        if self.unit == Some(TimeUnit::ShortDigits) {
+            return ordered(6).or_else(|| digits(number));
+        }
+        let whole_year = digits(number).or_else(|| parse::start_of_month(number, 1));
+        whole_year.or_else(|| self.order.and_then(|_| ordered(8)))
     }
 
     /// Returns true if the size of a number suits the format's unit. A unit that was detected from
@@ -216,7 +248,8 @@ impl TimeFormat {
     #[inline]
     pub(crate) fn suits(self, number: i64) -> bool {
         let usual = self.unit.unwrap_or(TimeUnit::Milliseconds);
-        TimeUnit::of(number).is_none_or(|unit| unit == usual) || usual == TimeUnit::Digits
+        TimeUnit::of(number).is_none_or(|unit| unit == usual)
+            || matches!(usual, TimeUnit::Digits | TimeUnit::ShortDigits)
     }
 }
 
@@ -308,11 +341,47 @@ mod tests {
             ("mm/dd/yyyy", "month-first"),
             ("yyyy-MM-dd", "year-first"),
             ("%y/%m/%d", "year-first"),
+            ("yyyyMMdd", "year-first"),
+            ("ymd", "year-first"),
+            ("%y%m%d %H%M", "year-first,short-digits"),
+            ("ddMMyyyy", "day-first,digits"),
         ] {
             assert_eq!(format(text).to_string(), format_text, "{text}");
         }
         for text in ["", "british", "HH:mm", "day-first,hours"] {
             assert_eq!(text.parse::<TimeFormat>().unwrap_err().found, text);
+        }
+    }
+
+    #[test]
+    fn a_time_is_read_as_its_pattern_writes_it() {
+        let dates =
+            ["yy-MM-dd", "dd-MM-yy", "MM_dd_yy", "dd MM yyyy", "yy/MM/dd", "yyyy年MM月dd日"];
+        let compact = ["yyMMdd", "ddMMyy", "MMddyyyy", "ddMMyyyy", "ddMMMyy", "yyyy-MMM-dd"];
+        let clocks = [
+            ("", "00:00:00"),
+            (" HH:mm", "09:05:00"),
+            ("'T'HH-mm-ss", "09:05:07"),
+            (" HH'h'mm", "09:05:00"),
+            ("_HHmmss", "09:05:07"),
+            ("-HH.mm.ss.SSS", "09:05:07.040"),
+            ("-HH:mm:ss:SSS", "09:05:07.040"),
+        ];
+        let written = |pattern: &str| {
+            let letters = ["yyyy", "yy", "MM", "dd", "HH", "mm", "ss", "SSS", "'"];
+            let values = ["2026", "26", "03", "02", "09", "05", "07", "040", ""];
+            let start = pattern.replace("MMM", "Mar");
+            letters.iter().zip(values).fold(start, |text, (from, to)| text.replace(from, to))
+        };
+        let patterns = dates
+            .iter()
+            .chain(&compact)
+            .flat_map(|date| clocks.map(|(clock, expected)| ([date, clock].concat(), expected)));
+        let digits = ["yyMMddHHmmss", "ddMMyyyyHHmmss"].map(|it| (it.into(), "09:05:07"));
+        for (pattern, clock) in patterns.chain(digits) {
+            let text = written(&pattern);
+            let expected = ["2026-03-02T", clock].concat().parse().unwrap();
+            assert_eq!(format(&pattern).read(text.as_bytes()), Ok(expected), "{pattern}: {text}");
         }
     }
 
@@ -344,6 +413,16 @@ mod tests {
             ("seconds", "9999999999999", Err(TimeProblem::NoTime)),
             ("yyyy-MM-dd", "1767225600250", Ok("2026-01-01T00:00:00.250Z")),
             ("yyyy-MM-dd", "12", Err(TimeProblem::NoTime)),
+            ("seconds", "26-01-02", Err(TimeProblem::EitherOrder)),
+            ("year-first", "26-01-02 3:17 PM -05:00", Ok("2026-01-02T20:17:00.000Z")),
+            ("year-first", "26-01-02 15:17-05:00", Ok("2026-01-02T20:17:00.000Z")),
+            ("year-first", "20260102-0:7:5:11", Ok("2026-01-02T00:07:05.011Z")),
+            ("month-first", "Jun 14 15:16:01", Err(TimeProblem::NoTime)),
+            ("month-first", "03-17 16.13.38", Err(TimeProblem::NoTime)),
+            ("day-first", "09:11:20", Err(TimeProblem::NoTime)),
+            ("year-first", "2026-01-02+01:00", Err(TimeProblem::NoTime)),
+            ("year-first", "2026/1/2 下午3:17", Err(TimeProblem::NoTime)),
+            ("year-first", "26-01-02 15:17 XYZ", Err(TimeProblem::NoTime)),
         ] {
             let found = format(format_text).read(text.as_bytes());
             let expected = expected.map(|moment| moment.parse().unwrap());

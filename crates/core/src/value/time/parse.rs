@@ -24,7 +24,7 @@ pub(crate) struct DateNumbers {
 }
 
 /// The longest text that is read as a time.
-const MAX_TEXT_BYTES: usize = 100;
+pub(super) const MAX_TEXT_BYTES: usize = 100;
 
 const MONTHS: [&[u8; 3]; 12] = [
     b"jan", b"feb", b"mar", b"apr", b"may", b"jun", b"jul", b"aug", b"sep", b"oct", b"nov", b"dec",
@@ -106,13 +106,7 @@ pub(crate) fn read(text: &[u8]) -> Option<WrittenTime> {
         }
     }
     let year = date.year?;
-    let moment = |year: i64, month: i64, day: i64| {
-        if !(1..=12).contains(&month) || day < 1 || day > days_in_month(year, month) {
-            return None;
-        }
-        let moment = days_from_civil(year, month, day) * MICROS_PER_DAY + micros;
-        (Timestamp::MIN.0..=Timestamp::MAX.0).contains(&moment).then_some(Timestamp(moment))
-    };
+    let moment = |year: i64, month: i64, day: i64| moment(year, month, day, micros);
     let (first, second) = date.month_and_day;
     let month_first = moment(year, first, second);
     if date.open == DateAmbiguity::Nothing {
@@ -129,6 +123,20 @@ pub(crate) fn read(text: &[u8]) -> Option<WrittenTime> {
     }
     let is_dotted = date.is_dotted;
     Some(WrittenTime::Numbers(DateNumbers { day_first, month_first, year_first, is_dotted }))
+}
+
+/// Returns the moment that is `micros` after the start of a day, if there is such a day.
+pub(super) fn moment(year: i64, month: i64, day: i64, micros: i64) -> Option<Timestamp> {
+    if !(1..=12).contains(&month) || day < 1 || day > days_in_month(year, month) {
+        return None;
+    }
+    let moment = days_from_civil(year, month, day) * MICROS_PER_DAY + micros;
+    (Timestamp::MIN.0..=Timestamp::MAX.0).contains(&moment).then_some(Timestamp(moment))
+}
+
+/// Returns the number of the month with this name, from 1.
+pub(super) fn month(name: &[u8]) -> Option<i64> {
+    number_of_name(&MONTHS, name)
 }
 
 /// Reads a month without a day, such as `2026-03`, `03/2026` or `Mar 2026`, as its first moment.
@@ -164,17 +172,17 @@ pub(crate) fn has_offset(text: &[u8]) -> bool {
 }
 
 /// The rest of a text, which is still to be read.
-struct TimeRest<'a>(&'a [u8]);
+pub(super) struct TimeRest<'a>(pub(super) &'a [u8]);
 
 impl<'a> TimeRest<'a> {
-    fn take(&mut self, accepts: impl Fn(&u8) -> bool) -> &'a [u8] {
+    pub(super) fn take(&mut self, accepts: impl Fn(&u8) -> bool) -> &'a [u8] {
         let count = self.0.iter().take_while(|byte| accepts(byte)).count();
         let (taken, rest) = self.0.split_at(count);
         self.0 = rest;
         taken
     }
 
-    fn one_of(&mut self, bytes: &[u8]) -> Option<u8> {
+    pub(super) fn one_of(&mut self, bytes: &[u8]) -> Option<u8> {
         let first = *self.0.first().filter(|first| bytes.contains(first))?;
         self.0 = &self.0[1..];
         Some(first)
@@ -184,12 +192,12 @@ impl<'a> TimeRest<'a> {
         self.take(|byte| *byte == b' ');
     }
 
-    fn word(&mut self) -> &'a [u8] {
+    pub(super) fn word(&mut self) -> &'a [u8] {
         self.take(u8::is_ascii_alphabetic)
     }
 
     /// Reads a number. Returns it with the number of its digits.
-    fn number(&mut self) -> Option<(i64, usize)> {
+    pub(super) fn number(&mut self) -> Option<(i64, usize)> {
         let digits = self.take(u8::is_ascii_digit);
         let number = core::str::from_utf8(digits).ok()?.parse().ok()?;
         Some((number, digits.len()))
@@ -199,7 +207,7 @@ impl<'a> TimeRest<'a> {
         self.number().filter(|(_, count)| *count == digits).map(|(number, _)| number)
     }
 
-    fn short_number(&mut self) -> Option<i64> {
+    pub(super) fn short_number(&mut self) -> Option<i64> {
         self.number().filter(|(_, count)| *count <= 2).map(|(number, _)| number)
     }
 
@@ -274,7 +282,7 @@ impl<'a> TimeRest<'a> {
     }
 
     /// Reads a time of day. Returns the microseconds since midnight.
-    fn time_of_day(&mut self, is_compact: bool) -> Option<i64> {
+    pub(super) fn time_of_day(&mut self, is_compact: bool) -> Option<i64> {
         let (mut hour, count) = self.number()?;
         let mut minute = None;
         let mut second = None;
@@ -325,7 +333,7 @@ impl<'a> TimeRest<'a> {
     }
 
     /// Reads a time zone. Returns the minutes ahead of UTC, which is the default.
-    fn zone(&mut self) -> Option<i64> {
+    pub(super) fn zone(&mut self) -> Option<i64> {
         self.spaces();
         let mut minutes = 0;
         let word = self.word();
@@ -360,7 +368,7 @@ impl<'a> TimeRest<'a> {
     }
 }
 
-const fn of_two_digits(year: i64) -> i64 {
+pub(super) const fn of_two_digits(year: i64) -> i64 {
     if year < 70 { 2000 + year } else { 1900 + year }
 }
 

@@ -145,6 +145,20 @@ fn a_file_that_is_nearly_cloudevents_asks_for_a_mapping() {
 }
 
 #[test]
+fn an_access_log_needs_no_mapping_and_an_option_changes_one_field() {
+    let line = |client: &str, request: &str| {
+        format!(
+            "{client} - - [02/Mar/2026:10:05:01 +0000] \"{request} HTTP/1.1\" 200 5 \"-\" \"a, b\"\n"
+        )
+    };
+    let file = written("access.log", (line("::1", "GET /a") + &line("::1", "PUT /a?b")).as_bytes());
+    for (options, subject) in [(&[][..], "::1"), (&["--map", "subject=path"], "/a")] {
+        let rows = replay(&file, &streams(), options).rows("streams");
+        assert_eq!(rows, json!([{"subject": subject, "last": "PUT", "events": 2}]));
+    }
+}
+
+#[test]
 fn a_single_public_view_is_the_only_view() {
     let views = written("public.toml", b"[views.v]\nkey = 'subject'\non.Sold = {}\npublic = true");
     let file = written("sold.ndjson", event(1, "Sold", "").as_bytes());
