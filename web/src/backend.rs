@@ -1,9 +1,4 @@
 //! The page's end of the connection to the worker.
-//!
-//! Messages cross as bytes: both ends are of one build, and reading objects takes far more code. Questions
-//! about tiles cross as the objects that a node takes too. A boolean says whether the page runs.
-//! The messages of an inspected page cross as they are, in an array after its origin, and the reports about
-//! them as bytes in an array.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -13,11 +8,12 @@ use everview_driver::{PageChange, PageWatch};
 use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, Reply, Request, Update, WorkerMessage};
 use gloo::events::EventListener;
-use js_sys::{Array, ArrayBuffer, JsString, Uint8Array};
+use js_sys::{Array, JsString};
 use wasm_bindgen::prelude::*;
-use web_sys::{ErrorEvent, MessageEvent, Worker, WorkerOptions, WorkerType};
+use web_sys::{ErrorEvent, File, Worker, WorkerOptions, WorkerType};
 
 use crate::dom::{keep_page, worker_script};
+use crate::message::{ToPage, ToWorker, pack, unpack};
 use crate::model::inspected::PageReport;
 use crate::replay::{ReplayReply, ReplayRequest};
 
@@ -36,7 +32,7 @@ impl WorkerRequest for Request {
     type Reply = Reply;
 
     fn send(self, backend: &Backend, on_reply: Box<dyn FnOnce(Reply)>) {
-        backend.ask(self, None, on_reply);
+        backend.ask(self, &[], on_reply);
     }
 }
 
@@ -44,21 +40,10 @@ impl WorkerRequest for ReplayRequest {
     type Reply = ReplayReply;
 
     fn send(self, backend: &Backend, on_reply: Box<dyn FnOnce(ReplayReply)>) {
-        let id = backend.asked.get() + 1;
-        backend.asked.set(id);
+        let id = backend.next_id();
         backend.waiting_replay.borrow_mut().insert(id, on_reply);
-        if let Ok(bytes) = postcard::to_allocvec(&(id, self)) {
-            backend.post(Uint8Array::from(&*bytes).buffer().into());
-        }
+        backend.post(&ToWorker::Replay(id, self), &JsValue::NULL);
     }
-}
-
-/// What a request cannot hold itself.
-pub(crate) enum Attachment {
-    /// The files to open as one log.
-    Files(Vec<web_sys::File>),
-    /// A mapping is only tried. The reply has the first events.
-    DryRun,
 }
 
 /// A worker, and the requests that it has not answered yet.
@@ -108,45 +93,41 @@ impl Backend {
         Ok(backend)
     }
 
-    /// Sends a request, with an attachment if it needs one, and calls `on_reply` with its reply.
-    pub(crate) fn ask(
-        &self,
-        request: Request,
-        attachment: Option<Attachment>,
-        on_reply: impl FnOnce(Reply) + 'static,
-    ) {
-        let id = self.asked.get() + 1;
-        self.asked.set(id);
-        self.waiting.borrow_mut().insert(id, Box::new(on_reply));
-        if let Ok(bytes) = postcard::to_allocvec(&Asked { id, request }) {
-            let message = Uint8Array::from(&*bytes);
-            let attachment = attachment.map(|attachment| match attachment {
-                Attachment::Files(files) => files.iter().collect::<Array>().into(),
-                Attachment::DryRun => JsValue::TRUE,
-            });
-            let keeps_order = self.keeps_order.get().into();
-            self.post(Array::of3(&message, &attachment.unwrap_or_default(), &keeps_order).into());
-        }
+    /// Sends a request with the files that it opens, and calls `on_reply` with its reply.
+    pub(crate) fn ask(&self, request: Request, files: &[File], on_reply: Box<dyn FnOnce(Reply)>) {
+        let asked = self.await_reply(request, on_reply);
+        let message = ToWorker::Request { asked, keeps_order: self.keeps_order.get() };
+        self.post(&message, &files.iter().collect::<Array>());
     }
 
-    fn receive_replay(&self, (id, reply): (u32, ReplayReply)) {
-        let on_reply = self.waiting_replay.borrow_mut().remove(&id);
-        if let Some(on_reply) = on_reply {
-            on_reply(reply);
-        }
+    /// Tries a request that confirms a mapping, and calls `on_reply` with the first events.
+    pub(crate) fn dry_run(&self, request: Request, on_reply: Box<dyn FnOnce(Reply)>) {
+        self.post(&ToWorker::DryRun(self.await_reply(request, on_reply)), &JsValue::NULL);
     }
 
     pub(crate) fn ask_tiles(&self, question: &TileQuestion, on_reply: ResponseHandler) {
         self.waiting_tiles.borrow_mut().push_back(on_reply);
-        self.post(serde_wasm_bindgen::to_value(question).unwrap_or_default());
+        self.post(&ToWorker::Tiles, &serde_wasm_bindgen::to_value(question).unwrap_or_default());
     }
 
     /// Passes on a message of the inspected page at an origin.
     pub(crate) fn forward(&self, origin: &str, message: &JsString) {
-        self.post(Array::of2(&origin.into(), message).into());
+        self.post(&ToWorker::Inspected { origin: origin.into() }, message);
     }
 
-    fn post(&self, message: JsValue) {
+    fn next_id(&self) -> u32 {
+        self.asked.update(|id| id + 1);
+        self.asked.get()
+    }
+
+    fn await_reply(&self, request: Request, on_reply: Box<dyn FnOnce(Reply)>) -> Asked {
+        let id = self.next_id();
+        self.waiting.borrow_mut().insert(id, on_reply);
+        Asked { id, request }
+    }
+
+    fn post(&self, message: &ToWorker, attachment: &JsValue) {
+        let message = pack(message, attachment);
         match &mut *self.unsent.borrow_mut() {
             Some(unsent) => unsent.push(message),
             // This fails only for data that cannot be copied, which messages never contain.
@@ -154,22 +135,33 @@ impl Backend {
         }
     }
 
-    fn receive(&self, incoming: WorkerMessage, react: &dyn Fn(Update)) {
+    fn receive(&self, incoming: ToPage, attachment: JsValue, react: &dyn Fn(Update)) {
         match incoming {
-            WorkerMessage::Reply { id, reply } => {
-                let on_reply = self.waiting.borrow_mut().remove(&id);
-                if let Some(on_reply) = on_reply {
-                    on_reply(reply);
+            ToPage::Session(WorkerMessage::Reply { id, reply }) => settle(&self.waiting, id, reply),
+            ToPage::Session(WorkerMessage::Update(Update::Ready)) => {
+                for message in self.unsent.take().into_iter().flatten() {
+                    drop(self.worker.post_message(&message));
                 }
-            }
-            WorkerMessage::Update(Update::Ready) => {
-                let unsent = self.unsent.borrow_mut().take();
-                unsent.into_iter().flatten().for_each(|message| self.post(message));
                 // Any sooner, and the files that are on their way would be downloaded a second time.
                 keep_page();
             }
-            WorkerMessage::Update(update) => react(update),
+            ToPage::Session(WorkerMessage::Update(update)) => react(update),
+            ToPage::Replay(id, reply) => settle(&self.waiting_replay, id, reply),
+            ToPage::Tiles => {
+                let Some(on_reply) = self.waiting_tiles.borrow_mut().pop_front() else { return };
+                let found = serde_wasm_bindgen::from_value(attachment);
+                on_reply(found.unwrap_or_else(|error| TileAnswer::Problem(error.to_string())));
+            }
+            ToPage::Inspected(report) => (self.on_report)(report),
         }
+    }
+}
+
+/// Passes a reply to its callback, which may send further requests.
+fn settle<R>(waiting: &RefCell<PendingRequests<R>>, id: u32, reply: R) {
+    let on_reply = waiting.borrow_mut().remove(&id);
+    if let Some(on_reply) = on_reply {
+        on_reply(reply);
     }
 }
 
@@ -178,9 +170,9 @@ fn watch_page(backend: Weak<Backend>) -> PageWatch {
     PageWatch::new(move |change| {
         let Some(backend) = backend.upgrade() else { return };
         match change {
-            PageChange::Leave => backend.post(JsValue::FALSE),
-            PageChange::Return => backend.post(JsValue::TRUE),
-            _ => backend.ask(Request::Wake, None, drop),
+            PageChange::Leave => backend.post(&ToWorker::Running(false), &JsValue::NULL),
+            PageChange::Return => backend.post(&ToWorker::Running(true), &JsValue::NULL),
+            _ => backend.ask(Request::Wake, &[], Box::new(drop)),
         }
     })
 }
@@ -189,23 +181,9 @@ fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
     let receiver = Rc::downgrade(backend);
     let reaction = Rc::clone(&react);
     let message = EventListener::new(&backend.worker, "message", move |event| {
-        let data = event.unchecked_ref::<MessageEvent>().data();
-        let Some(backend) = receiver.upgrade() else { return };
-        if let Some(bytes) = data.dyn_ref::<Uint8Array>() {
-            return postcard::from_bytes(&bytes.to_vec())
-                .map_or((), |it| backend.receive(it, &*reaction));
+        if let (Some(backend), Some((message, attachment))) = (receiver.upgrade(), unpack(event)) {
+            backend.receive(message, attachment, &*reaction);
         }
-        if data.is_instance_of::<ArrayBuffer>() {
-            return postcard::from_bytes(&Uint8Array::new(&data).to_vec())
-                .map_or((), |it| backend.receive_replay(it));
-        }
-        if let Some(parts) = data.dyn_ref::<Array>() {
-            let bytes = parts.get(0).unchecked_into::<Uint8Array>().to_vec();
-            return postcard::from_bytes(&bytes).map_or((), &backend.on_report);
-        }
-        let Some(on_reply) = backend.waiting_tiles.borrow_mut().pop_front() else { return };
-        let found = serde_wasm_bindgen::from_value(data);
-        on_reply(found.unwrap_or_else(|error| TileAnswer::Problem(error.to_string())));
     });
     let error = EventListener::new(&backend.worker, "error", move |event| {
         let message = event.dyn_ref::<ErrorEvent>().map(ErrorEvent::message).unwrap_or_default();

@@ -1,7 +1,7 @@
 //! The Everview dashboard: a page that shows, and a worker that runs the engine.
 //!
 //! `show` is the whole program of the page, and [`work`] that of the worker. They share only
-//! messages, mostly those of [`everview_protocol::session`], so the page never blocks on the
+//! the messages of `message`, mostly those of [`everview_protocol::session`], so the page never blocks on the
 //! engine. The page holds no log: it requests the rows that are visible.
 //!
 //! ```text
@@ -30,6 +30,7 @@ mod backend;
 mod component;
 #[cfg(target_family = "wasm")]
 mod dom;
+mod message;
 mod model;
 #[cfg(target_family = "wasm")]
 mod page;

@@ -1,7 +1,7 @@
 //! The messages of the replay screen, between the page and its worker.
 //!
 //! They are apart from [`everview_protocol::session`], whose enums were released and get no further
-//! variants. Each crosses with the number of its request.
+//! variants.
 
 use everview_protocol::inquiry::changes::EventChanges;
 use serde::{Deserialize, Serialize};

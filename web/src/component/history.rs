@@ -5,6 +5,7 @@ use everview_protocol::session::{CauseRow, RowChange, VersionCell};
 use leptos::prelude::*;
 
 use crate::model::format::position;
+use crate::model::inspected::column_title;
 use crate::model::unit::{cell, cell_change};
 use crate::model::why::RowEvent;
 use crate::store::Store;
@@ -78,7 +79,7 @@ fn changed(
     let before = before.map(|before| format!("{} → ", text(before))).unwrap_or_default();
     view! {
         <span class="step-cell" class:step-explained=is_explained>
-            <span class="step-about">{changed.column.clone()}</span> " "
+            <span class="step-about">{column_title(&changed.column).to_owned()}</span> " "
             <span class="step-values">{before + &text(&changed.text)}</span> " "
             {by.filter(|_| is_explained).map(|by| view! { <span class="step-amount">{by} " "</span> })}
         </span>

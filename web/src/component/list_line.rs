@@ -27,11 +27,10 @@ pub(super) fn ListLine(calls: TimeBarCalls) -> impl IntoView {
     let with_position = move |number: u64, then: Box<dyn FnOnce(u64)>| {
         store.with_position(number.min(count.get_untracked()).saturating_sub(1), then);
     };
-    let seek =
-        move |number| with_position(number, Box::new(move |at| drop(calls.seek.try_run(at))));
+    let seek = move |number| with_position(number, Box::new(move |at| calls.seek.run(at)));
     let mark = Callback::new(move |(from, to)| {
         let with_end = move |from| {
-            with_position(to, Box::new(move |to| drop(calls.mark_range.try_run((from, to)))));
+            with_position(to, Box::new(move |to| calls.mark_range.run((from, to))));
         };
         with_position(from, Box::new(with_end));
     });

@@ -9,6 +9,7 @@ use crate::component::badge::Tone;
 use crate::component::icon::Icon;
 use crate::component::lane::{Faults, Leaders, Versions};
 use crate::component::list_line::ListLine;
+use crate::component::page_status::PagePlayhead;
 use crate::component::scale::{Scale, Whole};
 use crate::component::ticks::Ticks;
 use crate::component::track::{Track, share_at};
@@ -161,7 +162,7 @@ pub(crate) fn TimeBar(
                 </p>
                 {children()}
                 <Scale axis line on_axis=calls.follow_axis on_zoom=calls.zoom />
-                <super::page_status::PagePlayhead />
+                <PagePlayhead />
                 // It keeps its place, since the line would move under a pointer that drags.
                 <button
                     type="button"

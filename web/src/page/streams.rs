@@ -12,6 +12,7 @@ mod refused;
 
 use leptos::prelude::*;
 
+use crate::component::page_commands::PageCommands;
 use crate::model::route::Page;
 use crate::reactive::When;
 use crate::store::Store;
@@ -34,7 +35,8 @@ pub(crate) fn StreamsPage() -> impl IntoView {
                     <ListHeading />
                     <Filters />
                     <EventList />
-                    <When is_true=move || store.goes_on()>
+                    <PageCommands stream=Memo::new(move |_| store.route.with(|route| route.filter.stream.clone())) />
+                    <When is_true=move || store.goes_on() && store.offers(&Page::Commands)>
                         <a class="button button-quiet replay-command" href=Signal::derive(commands)>"Send a command"</a>
                     </When>
                 </section>

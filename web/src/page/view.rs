@@ -29,6 +29,7 @@ use crate::dom::media;
 use crate::model::chart::unit_name;
 use crate::model::column::{ColumnFormat, KeyedCell};
 use crate::model::format::{counted, grouped, position};
+use crate::model::inspected::column_title;
 use crate::model::route::ViewForm;
 use crate::reactive::{When, react};
 use crate::store::{SerialRequests, Store};
@@ -224,7 +225,7 @@ fn grid_columns(
     sorting: impl Fn(&str) -> ColumnSorting,
 ) -> Vec<GridColumn> {
     let column = |(column, width): (&Column, &usize)| GridColumn {
-        title: crate::model::inspected::column_title(&column.name).into(),
+        title: column_title(&column.name).into(),
         width_ch: *width,
         is_number: column.kind == CellKind::Number,
         sorting: sorting(&column.name),

@@ -4,7 +4,6 @@ use everview_protocol::session::{Reply, Request, Source, StepState};
 use leptos::prelude::*;
 
 use super::Store;
-use crate::backend::Attachment;
 use crate::model::files;
 use crate::model::route::{Route, SourceLink};
 use crate::model::tour::EntryPoint;
@@ -30,7 +29,7 @@ impl Store {
         let wanted = Some(self.route.get_untracked()).filter(is_awaited);
         self.seeks.update_value(|seeks| seeks.wanted = wanted);
         if let Some(backend) = self.backend.get_value() {
-            backend.ask(Request::OpenFile { name }, Some(Attachment::Files(files)), |_| {});
+            backend.ask(Request::OpenFile { name }, &files, Box::new(drop));
         }
     }
 
@@ -92,7 +91,7 @@ impl Store {
     /// Tries a mapping on the waiting file. The reply has the first events, or the problem.
     pub(crate) fn preview_mapping(self, request: Request, on_reply: Callback<Reply>) {
         if let Some(backend) = self.backend.get_value() {
-            backend.ask(request, Some(Attachment::DryRun), move |reply| on_reply.run(reply));
+            backend.dry_run(request, Box::new(move |reply| on_reply.run(reply)));
         }
     }
 

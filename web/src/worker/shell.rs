@@ -9,6 +9,7 @@
 mod cipher;
 mod inquiry;
 mod port;
+mod receive;
 mod record_store;
 mod server;
 mod spill_file;
@@ -20,9 +21,8 @@ use std::error::Error;
 use std::rc::Rc;
 
 use everview_core::{Capsule, CapsuleError};
-use everview_protocol::devtools::MAX_MESSAGE_BYTES;
 use everview_protocol::session::{
-    Asked, Keeping, MappingQuestion, OpeningState, Reply, Request, Update, WorkerMessage,
+    Keeping, MappingQuestion, OpeningState, Reply, Update, WorkerMessage,
 };
 use gloo::timers::callback::Interval;
 use gloo::timers::future::TimeoutFuture;
@@ -33,7 +33,8 @@ use super::example::{EXAMPLE, example};
 use super::opening::{FileOpener, OpenedLog, OpeningStep};
 use super::saved_session::{self, ReopenError};
 use super::session::Session;
-use port::{Port, RequestAttachments};
+use crate::message::ToPage;
+use port::Port;
 use server::Connection;
 use stream::{ByteStream, StreamError};
 
@@ -98,55 +99,16 @@ pub(crate) fn start() {
         last_tick: RefCell::new(js_sys::Date::now()),
     });
     let receiver = Rc::clone(&shell);
-    let replayer = Rc::clone(&shell);
-    let reader = Rc::clone(&shell);
-    let connected = Rc::clone(&shell);
-    let inspector = Rc::clone(&shell);
-    port.listen(
-        move |asked, more| receive(&receiver, asked, more),
-        move |(id, request)| {
-            with(&replayer, |session| session.handle_replay(id, request));
-            do_jobs(&replayer);
-            flush(&replayer);
-        },
-        move |question| reader.session.borrow_mut().tiles(&question, &mut end_of_slice()),
-        move |change| server::note_page(&connected, change),
-        move |origin, message| receive_from_page(&inspector, origin, message),
-    );
+    port.listen(move |message, attachment| receive::receive(&receiver, message, attachment));
     let clock = Rc::clone(&shell);
     Interval::new(TICK_MS, move || tick(&clock)).forget();
-    port.send(&WorkerMessage::Update(Update::Ready));
+    port.send(WorkerMessage::Update(Update::Ready));
     spawn_local(async move {
         // Without a file to spill to, everything stays in memory.
         if let Ok(storage) = spill_file::open().await {
             with(&shell, |session| session.spill_to(storage));
         }
     });
-}
-
-/// Answers a message of the page.
-fn receive(shell: &Rc<Shell>, Asked { id, request }: Asked, more: RequestAttachments) {
-    if more.is_dry_run {
-        let reply = preview(shell, &request).unwrap_or(Reply::Done);
-        return shell.port.send(&WorkerMessage::Reply { id, reply });
-    }
-    shell.posted.replace(more.files);
-    shell.keeps_order.replace(more.keeps_order);
-    with(shell, |session| session.handle(id, request));
-    do_jobs(shell);
-    flush(shell);
-    work(shell);
-}
-
-/// Applies a message of an inspected page. Its report follows the updates, as a reply does.
-fn receive_from_page(shell: &Rc<Shell>, origin: &str, message: &js_sys::JsString) {
-    // A message that is too long is not even copied into this program's memory.
-    let length = message.length() as usize;
-    let text = if length <= MAX_MESSAGE_BYTES { Ok(String::from(message)) } else { Err(length) };
-    let report = shell.session.borrow_mut().receive_from_page(origin, text);
-    flush(shell);
-    report.inspect(|report| shell.port.send_report(report));
-    work(shell);
 }
 
 fn do_jobs(shell: &Rc<Shell>) {
@@ -163,8 +125,10 @@ fn with(shell: &Shell, act: impl FnOnce(&mut Session)) {
 
 fn flush(shell: &Shell) {
     with(shell, |session| {
-        session.drain().iter().for_each(|message| shell.port.send(message));
-        session.take_replay_replies().iter().for_each(|reply| shell.port.send_replay(reply));
+        session.drain().into_iter().for_each(|message| shell.port.send(message));
+        for (id, reply) in session.take_replay_replies() {
+            shell.port.send(ToPage::Replay(id, reply));
+        }
     });
 }
 
@@ -187,7 +151,7 @@ fn send_progress(shell: &Shell) {
     if let Some(OpenTask { opening, .. }) = &*shell.arriving.borrow() {
         let session = shell.session.borrow();
         let state = session.progress(&opening.borrow(), js_sys::Date::now());
-        shell.port.send(&WorkerMessage::Update(Update::Opening(Some(state))));
+        shell.port.send(WorkerMessage::Update(Update::Opening(Some(state))));
     }
 }
 
@@ -252,7 +216,7 @@ pub(super) fn send_saved_sessions(shell: &Rc<Shell>, id: u32) {
     spawn_local(async move {
         let kept = record_store::list().await;
         let reply = kept.map_or_else(|error| Reply::Impossible(error.to_string()), Reply::Kept);
-        shell.port.send(&WorkerMessage::Reply { id, reply });
+        shell.port.send(WorkerMessage::Reply { id, reply });
     });
 }
 
@@ -272,7 +236,7 @@ pub(super) fn forget(shell: &Rc<Shell>, id: u32, name: String) {
             }
             Err(error) => Reply::Impossible(error.to_string()),
         };
-        shell.port.send(&WorkerMessage::Reply { id, reply });
+        shell.port.send(WorkerMessage::Reply { id, reply });
     });
 }
 
@@ -285,7 +249,7 @@ pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
     spawn_local(async move {
         let number = begin(&shell);
         let state = OpeningState { name: name.clone(), ..OpeningState::default() };
-        shell.port.send(&WorkerMessage::Update(Update::Opening(Some(state))));
+        shell.port.send(WorkerMessage::Update(Update::Opening(Some(state))));
         match record_store::read(&name).await {
             _ if *shell.opening.borrow() != number => {}
             Ok((about, events)) => match saved_session::reopen(&about, &events) {
@@ -322,7 +286,7 @@ pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
         match opened {
             Ok((opened, opened_capsule)) => {
                 place(&shell, opened);
-                shell.port.send(&WorkerMessage::Update(Update::Capsule(opened_capsule)));
+                shell.port.send(WorkerMessage::Update(Update::Capsule(opened_capsule)));
             }
             Err(error) => fail(&shell, &file, &error),
         }
@@ -362,7 +326,7 @@ pub(super) fn give_up(shell: &Shell) {
     let given_up = [shell.waiting.take(), shell.arriving.take()];
     given_up.iter().flatten().for_each(|task| task.bytes.cancel());
     end_arriving(shell);
-    shell.port.send(&WorkerMessage::Update(Update::Opening(None)));
+    shell.port.send(WorkerMessage::Update(Update::Opening(None)));
 }
 
 /// Cancels the file that is being opened, and returns the number of the next opening.
@@ -425,7 +389,7 @@ pub(super) fn open_url(shell: &Rc<Shell>, url: String) {
         let opening =
             FileOpener::new(name.to_owned(), Some(url.clone()), None, js_sys::Date::now());
         let state = opening.state(js_sys::Date::now(), None);
-        shell.port.send(&WorkerMessage::Update(Update::Opening(Some(state))));
+        shell.port.send(WorkerMessage::Update(Update::Opening(Some(state))));
         match ByteStream::of_url(&url).await {
             _ if *shell.opening.borrow() != number => {}
             Ok(bytes) => {
@@ -444,23 +408,12 @@ pub(super) fn confirm(shell: &Rc<Shell>, mapping: &everview_core::Mapping, times
     match confirmed {
         Ok(OpeningStep::Asks(question)) => ask(shell, task, *question),
         Ok(OpeningStep::Unreadable(question, problem)) => {
-            shell.port.send(&WorkerMessage::Update(Update::Notice(problem)));
+            shell.port.send(WorkerMessage::Update(Update::Notice(problem)));
             ask(shell, task, *question);
         }
         Ok(_) => spawn_local(read(Rc::clone(shell), task)),
         Err(error) => fail(shell, task.opening.borrow().name(), &error),
     }
-}
-
-/// Returns the first events that a request to confirm a mapping would give.
-fn preview(shell: &Shell, request: &Request) -> Option<Reply> {
-    let (mapping, times) = match request {
-        Request::ConfirmMapping(mapping) => (mapping, None),
-        Request::ConfirmTimes(mapping, times) => (mapping, times.parse().ok()),
-        _ => return None,
-    };
-    let events = shell.waiting.borrow().as_ref()?.opening.borrow().preview(mapping, times);
-    Some(events.map_or_else(Reply::Invalid, Reply::Events))
 }
 
 /// Shows the events that were read so far. The rest is added to them.
@@ -499,7 +452,7 @@ async fn read(shell: Rc<Shell>, mut task: OpenTask) {
             }
             Ok(OpeningStep::Unreadable(question, problem)) => {
                 *shell.arriving.borrow_mut() = None;
-                shell.port.send(&WorkerMessage::Update(Update::Notice(problem)));
+                shell.port.send(WorkerMessage::Update(Update::Notice(problem)));
                 return ask(&shell, task, *question);
             }
             Ok(OpeningStep::Done) => {
@@ -524,7 +477,7 @@ async fn read(shell: Rc<Shell>, mut task: OpenTask) {
 
 /// Asks the user how to read a file, which waits for the answer.
 fn ask(shell: &Shell, task: OpenTask, question: MappingQuestion) {
-    shell.port.send(&WorkerMessage::Update(Update::Mapping(question)));
+    shell.port.send(WorkerMessage::Update(Update::Mapping(question)));
     *shell.waiting.borrow_mut() = Some(task);
 }
 
@@ -538,7 +491,7 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
     if opening.borrow().is_shown() {
         with(shell, |session| session.finish_arriving(&mut opening.borrow_mut()));
         end_arriving(shell);
-        shell.port.send(&WorkerMessage::Update(Update::Opening(None)));
+        shell.port.send(WorkerMessage::Update(Update::Opening(None)));
     } else {
         end_arriving(shell);
         let opened = opening.borrow_mut().finish();
@@ -548,7 +501,7 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
         }
     }
     if let Some(losses) = opening.borrow().losses() {
-        shell.port.send(&WorkerMessage::Update(Update::Notice(losses)));
+        shell.port.send(WorkerMessage::Update(Update::Notice(losses)));
     }
     if !*shell.keeps_order.borrow() {
         with(shell, Session::sort_file);
@@ -573,14 +526,14 @@ fn fail(shell: &Shell, name: &str, error: &dyn Error) {
 fn send_failure(shell: &Shell, name: &str, is_shown: bool, error: &dyn Error) {
     let name = name.to_owned();
     let reason = error.to_string();
-    shell.port.send(&WorkerMessage::Update(Update::Opening(None)));
-    shell.port.send(&WorkerMessage::Update(Update::OpeningFailed { name, reason, is_shown }));
+    shell.port.send(WorkerMessage::Update(Update::Opening(None)));
+    shell.port.send(WorkerMessage::Update(Update::OpeningFailed { name, reason, is_shown }));
 }
 
 /// Reports panics to the page, since they end the worker.
 fn report_panics() {
     std::panic::set_hook(Box::new(|panic| {
         let message = panic.to_string();
-        Port::of_this_worker().send(&WorkerMessage::Update(Update::Crashed { message }));
+        Port::of_this_worker().send(WorkerMessage::Update(Update::Crashed { message }));
     }));
 }

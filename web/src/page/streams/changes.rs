@@ -8,6 +8,7 @@ use super::chooser::stream_name;
 use crate::model::changes::{changed_rows, is_notable, reason_words, why_nothing};
 use crate::model::column::{ColumnFormat, EMPTY, KeyedCell};
 use crate::model::format::{counted, grouped, position};
+use crate::model::inspected::column_title;
 use crate::model::route::Page;
 use crate::reactive::{When, part, react};
 use crate::replay::{ReplayReply, ReplayRequest};
@@ -137,7 +138,7 @@ fn table(view: &str, page: &DiffPage, store: Store, zone: Zone) -> impl IntoView
         })
         .collect();
     let title = |(_, format, is_number): &(usize, ColumnFormat, bool)| {
-        view! { <th scope="col" class:number=*is_number>{format.name.clone()}</th> }
+        view! { <th scope="col" class:number=*is_number>{column_title(&format.name).to_owned()}</th> }
     };
     let row = |row: &DiffRow| {
         let cell = |(index, format, is_number): &(usize, ColumnFormat, bool)| {

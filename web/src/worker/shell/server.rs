@@ -208,7 +208,7 @@ impl Listener for ShellListener {
         }
         let waiting = problem.map(|it| Waiting { problem: format!("{it}{}", hint(url)), others });
         let state = OpeningState { name: url.clone(), waiting, ..OpeningState::default() };
-        shell.port.send(&WorkerMessage::Update(Update::Opening(Some(state))));
+        shell.port.send(WorkerMessage::Update(Update::Opening(Some(state))));
     }
 
     fn carry_out(&self, _: &mut Client, output: ClientOutput) {

@@ -1,0 +1,73 @@
+//! Dispatches the messages of the page.
+
+use std::rc::Rc;
+
+use everview_driver::PageChange;
+use everview_protocol::board::TileAnswer;
+use everview_protocol::devtools::MAX_MESSAGE_BYTES;
+use everview_protocol::session::{Asked, Reply, Request, WorkerMessage};
+use wasm_bindgen::{JsCast, JsValue};
+
+use super::{Shell, do_jobs, end_of_slice, flush, server, with, work};
+use crate::message::{ToPage, ToWorker};
+
+/// Answers a message of the page.
+pub(super) fn receive(shell: &Rc<Shell>, message: ToWorker, attachment: JsValue) {
+    match message {
+        ToWorker::Request { asked: Asked { id, request }, keeps_order } => {
+            let files = attachment.unchecked_into::<js_sys::Array>();
+            shell.posted.replace(files.iter().map(JsCast::unchecked_into).collect());
+            shell.keeps_order.replace(keeps_order);
+            with(shell, |session| session.handle(id, request));
+            do_jobs(shell);
+            flush(shell);
+            work(shell);
+        }
+        ToWorker::DryRun(Asked { id, request }) => {
+            let reply = preview(shell, &request).unwrap_or(Reply::Done);
+            shell.port.send(WorkerMessage::Reply { id, reply });
+        }
+        ToWorker::Replay(id, request) => {
+            with(shell, |session| session.handle_replay(id, request));
+            do_jobs(shell);
+            flush(shell);
+        }
+        ToWorker::Tiles => {
+            let answer = match serde_wasm_bindgen::from_value(attachment) {
+                Ok(question) => shell.session.borrow_mut().tiles(&question, &mut end_of_slice()),
+                Err(error) => TileAnswer::Problem(error.to_string()),
+            };
+            let answer = serde_wasm_bindgen::to_value(&answer).unwrap_or_default();
+            shell.port.send_with(&ToPage::Tiles, &answer);
+        }
+        ToWorker::Inspected { origin } => {
+            receive_from_page(shell, &origin, attachment.unchecked_ref())
+        }
+        ToWorker::Running(true) => server::note_page(shell, PageChange::Return),
+        ToWorker::Running(false) => server::note_page(shell, PageChange::Leave),
+    }
+}
+
+/// Applies a message of an inspected page. Its report follows the updates, as a reply does.
+fn receive_from_page(shell: &Rc<Shell>, origin: &str, message: &js_sys::JsString) {
+    // A message that is too long is not even copied into this program's memory.
+    let length = message.length() as usize;
+    let text = if length <= MAX_MESSAGE_BYTES { Ok(String::from(message)) } else { Err(length) };
+    let report = shell.session.borrow_mut().receive_from_page(origin, text);
+    flush(shell);
+    if let Some(report) = report {
+        shell.port.send(ToPage::Inspected(report));
+    }
+    work(shell);
+}
+
+/// Returns the first events that a request to confirm a mapping would give.
+fn preview(shell: &Shell, request: &Request) -> Option<Reply> {
+    let (mapping, times) = match request {
+        Request::ConfirmMapping(mapping) => (mapping, None),
+        Request::ConfirmTimes(mapping, times) => (mapping, times.parse().ok()),
+        _ => return None,
+    };
+    let events = shell.waiting.borrow().as_ref()?.opening.borrow().preview(mapping, times);
+    Some(events.map_or_else(Reply::Invalid, Reply::Events))
+}
