@@ -10,11 +10,9 @@ use super::figure::difference;
 use super::format::{counted, grouped};
 use super::unit;
 
-mod application;
+pub(crate) mod application;
 #[cfg(test)]
 mod tests;
-
-pub(crate) use application::changes_for_application;
 
 /// A short sentence: its key words, and the rest.
 pub(crate) type Statement = (String, String);

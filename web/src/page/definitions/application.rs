@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use super::drafting::{DraftEditor, ReleaseStep};
 use super::{button, caption};
 use crate::dom::copy;
-use crate::model::release::changes_for_application;
+use crate::model::release::application::changes_for_application;
 use crate::reactive::part;
 
 pub(super) fn to_copy(drafting: DraftEditor) -> AnyView {

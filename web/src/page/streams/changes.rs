@@ -42,7 +42,8 @@ pub(super) fn Changes() -> impl IntoView {
         (history.get(), position, filter, store.filtered_events())
     });
     react(move || {
-        asked.track();
+        // A memo that is only tracked is never computed, and so never changes.
+        let _ = asked.get();
         store.ask_serially(turn, want);
     });
     // Events of other streams leave the screen alone, and with it the focus and a selection.
@@ -121,29 +122,48 @@ fn of_view(changes: &ViewChanges, store: Store, zone: Zone) -> impl IntoView + u
     }
 }
 
+/// A column in the table of a view's changes.
+struct ShownColumn {
+    /// Its index among the cells of a row.
+    index: usize,
+    format: ColumnFormat,
+    is_number: bool,
+    /// True if it is no key and nothing in it changed, so that a narrow screen can leave it out.
+    is_context: bool,
+}
+
 /// Draws the key of each row, all cells that changed, and the first few of the others.
 fn table(view: &str, page: &DiffPage, store: Store, zone: Zone) -> impl IntoView + use<> {
     let cells =
         |index: usize| page.rows.iter().filter_map(move |row| Some((row, row.cells.get(index)?)));
     let keys = page.columns.iter().filter(|column| column.is_key).count().max(1);
     let shown: Vec<_> = (page.columns.iter().enumerate())
-        .filter(|(index, _)| {
-            *index < keys + CONTEXT_COLUMNS
-                || cells(*index).any(|(row, cell)| is_changed(row, cell))
-        })
         .map(|(index, column)| {
             let texts =
                 cells(index).map(|(row, cell)| KeyedCell { key: &row.key, text: &cell.text });
-            (index, ColumnFormat::new(column, texts), 0 < index && column.kind == CellKind::Number)
+            ShownColumn {
+                index,
+                format: ColumnFormat::new(column, texts),
+                is_number: 0 < index && column.kind == CellKind::Number,
+                is_context: keys <= index && !cells(index).any(|(row, cell)| is_changed(row, cell)),
+            }
         })
+        .filter(|column| !column.is_context || column.index < keys + CONTEXT_COLUMNS)
         .collect();
-    let title = |(_, format, is_number): &(usize, ColumnFormat, bool)| {
-        view! { <th scope="col" class:number=*is_number>{column_title(&format.name).to_owned()}</th> }
+    let title = |ShownColumn { format, is_number, is_context, .. }: &ShownColumn| {
+        view! {
+            <th scope="col" class:number=*is_number class:replay-context=*is_context>
+                {column_title(&format.name).to_owned()}
+            </th>
+        }
     };
     let row = |row: &DiffRow| {
-        let cell = |(index, format, is_number): &(usize, ColumnFormat, bool)| {
+        let cell = |ShownColumn { index, format, is_number, is_context }: &ShownColumn| {
             let cell = row.cells.get(*index)?;
-            let text = |text: &str| zone.readable(&format.text(text));
+            let readable = |text: &str| zone.readable(&format.text(text));
+            // Rounding must not hide a change, such as that of a time within one second.
+            let is_hidden = cell.before.as_deref().map(readable) == Some(readable(&cell.text));
+            let text = |text: &str| if is_hidden { text.to_owned() } else { readable(text) };
             let before =
                 cell.before.as_deref().map(|before| view! { <small>{text(before)} " → "</small> });
             let value = text(&cell.text);
@@ -156,7 +176,7 @@ fn table(view: &str, page: &DiffPage, store: Store, zone: Zone) -> impl IntoView
                 RowChange::Removed => "removed ",
             };
             Some(view! {
-                <td class:number=*is_number class:replay-changed=is_changed(row, cell)>
+                <td class:number=*is_number class:replay-context=*is_context class:replay-changed=is_changed(row, cell)>
                     {(*index == 0 && !sign.is_empty()).then(|| view! { <small>{sign}</small> })}
                     {before}
                     <a href=Signal::derive(why) title="Why?">{value}</a>

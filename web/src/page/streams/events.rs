@@ -69,7 +69,7 @@ fn time_of_row(store: Store, row: Signal<Option<u64>>) -> RwSignal<Option<i64>> 
         (Request::Events { first: row.get_untracked().unwrap_or_default(), count: 1 }, on_reply)
     };
     react(move || {
-        listing.track();
+        let _ = listing.get();
         if row.get().is_some() {
             store.ask_serially(turn, want);
         }
