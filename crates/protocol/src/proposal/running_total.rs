@@ -65,7 +65,8 @@ impl StreamSample {
         let numbers: Vec<_> =
             self.0.iter().filter_map(|event| Some((event, number(event.1.get(path)?)?))).collect();
         let Some(((_, first_fields), first)) = numbers.first() else { return false };
-        let is_varied = numbers.iter().any(|(_, number)| number != first);
+        // A fixed fee with a few exceptions restates nothing.
+        let is_varied = 4 <= numbers.iter().filter(|(_, number)| number != first).count();
         let Steps { all, rises, falls } =
             Steps::of(numbers.iter().map(|((stream, _), number)| (stream, *number)));
         // A table without streams may have a running total for each value of a column, such as a country.

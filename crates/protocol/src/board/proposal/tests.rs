@@ -70,8 +70,9 @@ fn invoices_lead_with_quantity_times_price() {
         [
             "revenue = 300",
             "Lines revenue by country",
-            "Bars revenue by country",
             "records = 60",
+            "Streams started = 30",
+            "Bars revenue by country",
             "Bars revenue by invoice_no",
             "Table records"
         ]

@@ -441,7 +441,7 @@ fn ids_and_groups_are_no_numbers() {
 #[test]
 fn a_span_may_be_the_whole_calendar_and_is_refused_if_it_is_none() {
     let dates = |first| json!({ "span": { "dates": { "first": first, "last": "0000-01-01" } } });
-    assert_eq!(shown(&tile("sales", "cents", json!({})), &dates("9999-12-31")), "5426 0");
+    assert_eq!(shown(&tile("sales", "cents", json!({})), &dates("9999-12-31")), "5426");
     let answer = ask(json!({ "read": { "tiles": [], "range": dates("2026-02-30") } }));
     assert_eq!(answer["problem"], "Expected a date such as 2026-01-31, found `2026-02-30`.");
 }
