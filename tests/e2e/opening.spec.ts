@@ -99,7 +99,11 @@ test("several files become one log, with the events that the dialog previews", a
   await dialog.getByRole("button", { name: "Read the file like this" }).click();
   await expect(source(page)).toHaveText("d-9.csv and 2 more files");
   await expect(page.getByRole("alert")).toContainText("d-11.csv was left out: it is empty.");
+  await go(page, "Settings");
+  await expect(page.getByRole("main").getByText("Saved in this browser")).toBeVisible();
+  await expect(page).toHaveURL(/src=file:d-9/);
   await page.reload();
+  await expect(source(page)).toHaveText("d-9.csv and 2 more files");
   await goToView(page, "streams");
   const keys = async () => (await cells(page)).map((row) => row[0]);
   await expect.poll(keys).toEqual(["/d-10.csv.gz", "/d-9.csv"]);
