@@ -155,6 +155,8 @@ pub(super) struct SeenTimes {
     day_first: usize,
     month_first: usize,
     either: usize,
+    /// The number of times with unusual separators at the start of the input.
+    loose: usize,
     years: YearOrderEvidence,
 }
 
@@ -254,8 +256,12 @@ impl SeenTimes {
         if let Some(number) = number_in(text) {
             return self.numbers.add(number);
         }
-        let loose = || loose::read(text).filter(|_| !loose::may_end_with_zone(text));
-        let written = parse::read(text).or_else(|| loose().map(WrittenTime::Numbers));
+        let mut written = parse::read(text);
+        // After usual times, an unusual one is rather damaged.
+        if written.is_none() && self.loose + 1 == self.count && !loose::may_end_with_zone(text) {
+            written = loose::read(text).map(WrittenTime::Numbers);
+            self.loose += usize::from(written.is_some());
+        }
         let Some(WrittenTime::Numbers(numbers)) = written else {
             // `01/01/2026` is clear by itself, but does not tell how the next day is written.
             let mut parts = text.split(|byte| b"/-".contains(byte));

@@ -101,9 +101,13 @@ fn a_joined_time_may_lack_a_part_but_not_a_whole_column() {
 fn the_order_of_dates_with_unusual_separators_is_detected_or_asked_for() {
     let engine = with_time("at", "at,n\n081109 203615,1\n081110 000037,1\n");
     assert_eq!(times(&engine), ["2008-11-09T20:36:15", "2008-11-10T00:00:37"]);
-    for unclear in ["01_02_2026", "2026-03-02-05:00"] {
-        let engine = with_time("at", &format!("at,n\n{unclear},1\n"));
-        assert!(engine.intake().refusals[0].reason.to_string().contains("--time-format"));
+    for (rows, reason) in [
+        ("01_02_2026,1", "--time-format"),
+        ("2026-03-02-05:00,1", "found `2026-03-02-05:00`"),
+        ("2026-03-02 09:15:00,1\n2026-03-02 09:5:00,1", "found `2026-03-02 09:5:00`"),
+    ] {
+        let engine = with_time("at", &format!("at,n\n{rows}\n"));
+        assert!(engine.intake().refusals[0].reason.to_string().contains(reason), "{rows}");
     }
 }
 

@@ -181,7 +181,11 @@ impl TimeFormat {
                     return Ok(month);
                 }
                 let numbers = loose::read(text).ok_or(TimeProblem::NoTime)?;
-                self.order.map(|_| numbers).ok_or(TimeProblem::EitherOrder)?
+                match (self.order, numbers.day_first.or(numbers.month_first)) {
+                    (Some(_), _) => numbers,
+                    (None, Some(_)) => return Err(TimeProblem::EitherOrder),
+                    (None, None) => return Err(TimeProblem::NoTime),
+                }
             }
         };
         self.choose(numbers)
