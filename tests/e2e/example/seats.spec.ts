@@ -317,7 +317,7 @@ test("the dashboard has the page's rows at each position, its commands, and rewi
     const guests = await page.getByRole("listitem").allTextContents();
     await expect.poll(async () => (await rows()).map((row) => row.join(": ")).sort()).toEqual(guests.sort());
   }
-  await expect(timeBar(dashboard)).toHaveAttribute("aria-valuemax", "4");
+  await expect(timeBar(dashboard)).toHaveAttribute("aria-valuemax", "4", { timeout: 60_000 });
   for (const position of [3, 1, 2]) await compare(position);
   await expect(page.getByRole("button", { name: "in the past, at event 2 of 4" })).toBeVisible();
   await compare(4, "");

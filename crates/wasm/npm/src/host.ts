@@ -299,7 +299,7 @@ export class Host {
     const { rewinds = 0, reloads = 0 } = this.#node?.state ?? {};
     // A worker cannot post the functions that it has imported, and the page has them too.
     const projectors = this.#states.arePosted ? undefined : this.#definitions.projectors;
-    return { definitions: definitionsText(engine), projectors, lines: eventLines(engine, after, last), head, confirmed, rewrites: rewinds + reloads };
+    return { definitions: definitionsText(engine), projectors, lines: eventLines(engine, after, last), head, confirmed, rewrites: rewinds + reloads, isOpening: this.#isOpening };
   }
 
   serverPosition(position: number): number | undefined {

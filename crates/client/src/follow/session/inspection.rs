@@ -64,6 +64,10 @@ impl FollowerSession {
         let confirmed = self.outbox.position();
         let log = match self.panic() {
             Some(panic) => Err(panic.to_string()),
+            // With the empty log of a reloaded page, the dashboard would lose its position.
+            None if !self.has_loaded && self.connection.borrow().problem.is_none() => {
+                Err("the page is loading its events".into())
+            }
             None => self.inspection.log.update(engine, confirmed).map_err(|it| it.to_string()),
         };
         match log {

@@ -11,6 +11,7 @@ export class DashboardLink {
   #unsubscribe: () => void;
   /** The last message about the state, or about why there is none. */
   #last = "";
+  #hasSentState = false;
   #isDue = false;
   #isUpdating = false;
   #isClosed = false;
@@ -59,10 +60,14 @@ export class DashboardLink {
   }
 
   async #step(): Promise<void> {
-    if (this.#page.db.connection?.past) throw new Error("the page is loading the events before its snapshot");
+    // With the empty log of a reloaded page, the dashboard would lose its position.
+    const isOpening = !this.#hasSentState && (await this.#page.engine.call("readLog", 0, 0)).isOpening;
+    const { problem, past } = this.#page.db.connection ?? {};
+    if (past || (isOpening && !problem)) throw new Error("the page is loading its events");
     const end = await this.#log.sendNext();
     if (end === undefined) this.#isDue = true;
     else this.#postChanged(this.#page.state(end));
+    this.#hasSentState ||= end !== undefined;
   }
 
   #postChanged(message: PageMessage): void {

@@ -75,7 +75,8 @@ class Reader {
   /** Waits until its events have these amounts. */
   has(amounts) {
     const own = () => this.lines.map((line) => JSON.parse(line).data.cents);
-    return until(() => isDeepStrictEqual(own(), amounts), 20_000).catch(() => assert.deepEqual(own(), amounts));
+    const isEqual = () => this.lines.length === amounts.length && isDeepStrictEqual(own(), amounts);
+    return until(isEqual).catch(() => assert.deepEqual(own(), amounts));
   }
 
   /** Compares the recorded views with those of the page. */
@@ -151,6 +152,20 @@ test("predictions move behind a backend's events, and go with a rejection or a w
   await until(() => reader.state.pending.length + reader.state.rejected.length === 0);
 });
 
+test("a page that is still loading sends no empty log", async (context) => {
+  const bank = new Bank([1, 2]);
+  let isReleased = false;
+  bank.aroundPull = (run) => until(() => isReleased).then(run);
+  const db = await Everview.open({ views });
+  void db.follow(bank);
+  const reader = new Reader(context, db);
+
+  await until(() => reader.unavailable ?? reader.start);
+  assert.deepEqual([reader.unavailable?.reason, reader.start], ["the page is loading its events", undefined]);
+  isReleased = true;
+  await reader.has([1, 2]);
+});
+
 test("the dashboard rewinds the live queries, until its link ends", async (context) => {
   const db = await Everview.open({ views });
   await db.add([deposit("ann", 1), deposit("bob", 2)]);
@@ -186,6 +201,5 @@ test("a page without views of its own sends those of its node, and their next ve
   const late = await Everview.open();
   await late.follow(node.url, { start: "snapshot" });
   const other = new Reader(context, late);
-  await until(() => other.unavailable);
-  assert.match(other.unavailable.reason, /lacks the events before its snapshot/);
+  await until(() => /lacks the events before its snapshot/.test(other.unavailable?.reason));
 });
