@@ -201,6 +201,8 @@ test("the rows are the page's at random positions, also after an undo and reload
   shop = await startShop(page, baseURL, true);
   await compare(dashboard, shop, position);
 
+  // The dashboard writes the source back into a route without one, but not at once.
+  await expect(dashboard).toHaveURL(/src=page:/);
   await dashboard.reload();
   await expect(dashboard.getByText("Your page shows this moment too")).toBeVisible();
   await compare(dashboard, shop, 1 + below(28));
@@ -290,11 +292,11 @@ test("a what-if names the views that it leaves out, and a draft is offered for c
   const dashboard = await openDashboard(page);
   await expect(where(dashboard)).toHaveText(/Live/);
 
-  await showRoute(dashboard, "#/views/declared?event=2");
-  await dashboard
-    .getByRole("button", { name: /Replay without it|This event had not happened/ })
-    .first()
-    .click();
+  await showRoute(dashboard, "#/streams?at=2");
+  const changes = dashboard.getByRole("region", { name: "Changes" });
+  await expect(changes).toHaveAttribute("data-position", "2");
+  await expect(changes).toContainText("stock a function of the");
+  await changes.getByRole("button", { name: "Replay without it" }).click();
   const whatIf = dashboard.getByRole("group", { name: "Another future" });
   await expect(whatIf).toContainText("Left out, since they need the page’s code: carts, stock, all_carts.");
   await whatIf.getByRole("button", { name: "Discard" }).click();

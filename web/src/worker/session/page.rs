@@ -17,6 +17,7 @@ use everview_protocol::session::Source;
 
 use super::{Session, SessionMode};
 use crate::model::inspected::PageReport;
+use crate::model::json_tree::indented;
 use crate::worker::cluster::LogUpdate;
 use crate::worker::opening::{LIMITS, OpenedLog, OpeningError};
 use recording::Recording;
@@ -85,7 +86,10 @@ impl LoadingPage {
         engine.expect_server_views(&parsed);
         engine.define(&parsed)?;
         let copy = PageCopy { recordings, is_current: true };
-        Ok(Self { copy, engine, definitions: start.definitions })
+        // The JSON of an application is a single line, which nobody can edit.
+        let text = start.definitions;
+        let definitions = if text.starts_with('{') { indented(&text) } else { text };
+        Ok(Self { copy, engine, definitions })
     }
 }
 
@@ -95,7 +99,7 @@ impl PageCopy {
         self.recordings.keys().next().map(String::as_str)
     }
 
-    /// Replaces the end of the log. The new events are not folded yet. After an error, none is added.
+    /// Replaces the end of the log, and leaves the playhead to the caller. After an error, no event is added.
     fn receive(&self, engine: &mut Engine, tail: &LogTail) -> Result<(), PageError> {
         let head = engine.head().get();
         if head < tail.after {
@@ -109,7 +113,7 @@ impl PageCopy {
         self.record(tail)?;
         let mut reader = Reader::new(Format::Ndjson, &Mapping::cloud_events(), "/page", LIMITS)?;
         engine.receive(&mut reader, tail.lines.as_bytes());
-        engine.receive(&mut reader, b"\n");
+        engine.finish(&mut reader);
         let found = engine.head().get();
         if found != tail.last {
             // The recorded changes would belong to other events.
