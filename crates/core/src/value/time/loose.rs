@@ -35,7 +35,7 @@ pub(crate) fn read(text: &[u8]) -> Option<DateNumbers> {
         let (third, last) = rest.date_part()?;
         // In `09:11:20` and in `Jun 14 15:16:01`, a part of the clock would pass for a short year.
         let is_clock = count != 4 && third.1 != 4 && [separator, last].contains(&&b":"[..]);
-        if is_clock || separator != next && separator.is_ascii() {
+        if is_clock || separator != next && (separator.is_ascii() || next.is_ascii()) {
             return None;
         }
         let parts = [(first, count), second, third];
