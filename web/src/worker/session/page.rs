@@ -81,13 +81,15 @@ impl LoadingPage {
             engine.register_batched(&name, recording.clone())?;
             recordings.insert(name, recording);
         }
+        // A page may declare no view, but a definitions file needs their table.
+        let text =
+            if start.definitions.is_empty() { "[views]\n".into() } else { start.definitions };
         // A page that follows a node lacks the node's views in Rust, and those that read them.
-        let parsed = definitions::parse(&start.definitions)?;
+        let parsed = definitions::parse(&text)?;
         engine.expect_server_views(&parsed);
         engine.define(&parsed)?;
         let copy = PageCopy { recordings, is_current: true };
         // The JSON of an application is a single line, which nobody can edit.
-        let text = start.definitions;
         let definitions = if text.starts_with('{') { indented(&text) } else { text };
         Ok(Self { copy, engine, definitions })
     }

@@ -129,6 +129,20 @@ fn a_page_that_starts_again_is_shown_as_before_until_its_log_is_complete() {
 }
 
 #[test]
+fn a_page_needs_no_declared_view() {
+    let log = [(1, 0, 5)];
+    let mut session = Session::new();
+    let mut start = start();
+    start["definitions"] = "".into();
+
+    for message in [start, tail(&log, 0), json!({"type": "state"})] {
+        send(&mut session, &message);
+    }
+
+    check(&mut session, "recorded", &log);
+}
+
+#[test]
 fn a_what_if_lacks_the_recorded_views_and_their_readers() {
     let mut log = vec![(1, 0, 5), (2, 1, 7), (3, 0, 1)];
     let mut session = linked(&log);
