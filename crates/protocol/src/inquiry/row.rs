@@ -59,7 +59,9 @@ fn one_per_event(why: &Why) -> Vec<&Cause> {
         row.columns.iter().position(|column| Some(column) == cause.column.as_ref())
     };
     let events = why.causes.chunk_by(|one, next| one.position == next.position);
-    events.filter_map(|causes| causes.iter().max_by_key(importance)).collect()
+    // An event that adds a row is also a cause of the cells that it leaves empty.
+    let rank = |cause: &&Cause| (cause.before != cause.after, importance(cause));
+    events.filter_map(|causes| causes.iter().max_by_key(rank)).collect()
 }
 
 fn cause(engine: &Engine, cause: &Cause) -> CauseRow {
