@@ -1,7 +1,7 @@
 //! Writes the changes of a draft as TypeScript, in the form that `defineApp` takes.
 
 use everview_core::json::{Json, quote};
-use everview_protocol::definitions::{self, with_toml};
+use everview_protocol::definitions::with_toml;
 
 /// The parts that an application declares as a definitions file does.
 const SECTIONS: [&str; 6] = ["views", "upcasters", "tables", "events", "slices", "reactions"];
@@ -12,7 +12,6 @@ const MAX_INLINE_BYTES: usize = 60;
 /// Returns the new and changed entries of each part, and names the removed ones. Returns none if
 /// there are none, or if the draft cannot be read.
 pub(crate) fn changes_for_application(in_use: &str, draft: &str) -> Option<String> {
-    definitions::parse(draft).ok()?;
     let [in_use, draft] = [in_use, draft].map(compact_json);
     let in_use = Json::parse(&in_use).ok()?;
     let draft = Json::parse(&draft).ok()?;
@@ -103,5 +102,6 @@ mod tests {
         );
         assert_eq!(changes_for_application(IN_USE, &IN_USE.replace(": ", ":")), None);
         assert_eq!(changes_for_application(IN_USE, "{"), None);
+        assert_eq!(changes_for_application(IN_USE, "[views"), None);
     }
 }
