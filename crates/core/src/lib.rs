@@ -74,7 +74,7 @@ pub use query::{
 pub use rng::Rng;
 pub use spill::{ColdError, ColdFile, ColdStorage};
 pub use sql::{
-    EvaluateError, Rollup, RollupColumn, RollupKind, SqlError, SqlProblem, quote_name,
+    EvaluateError, Rollup, RollupColumn, RollupKind, STATE_INDEX, SqlError, SqlProblem, quote_name,
     sql_enclosed, sql_literal, sql_name,
 };
 pub use stale::{Stale, StaleRow};

@@ -58,7 +58,8 @@ pub use parser::rollup::{Rollup, RollupColumn, RollupKind};
 pub(crate) use parser::select::{parse_select, parse_select_over};
 pub(crate) use parser::source::changed_view;
 pub(crate) use parser::terms::parse_order;
-pub(crate) use state_index::{STATE_INDEX, has_state_index, known_columns};
+pub use state_index::STATE_INDEX;
+pub(crate) use state_index::{has_state_index, known_columns};
 
 #[cfg(test)]
 mod tests;

@@ -8,7 +8,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 /// The name of the column. The package's `query/change.ts` has it too.
-pub(crate) const STATE_INDEX: &str = "(state index)";
+#[doc(hidden)]
+pub const STATE_INDEX: &str = "(state index)";
 
 /// Returns true if the rows of a view with these columns end with the index of a state.
 pub(crate) fn has_state_index(columns: &[String]) -> bool {

@@ -4,7 +4,7 @@ use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use everview_core::{Engine, RollupKind, Row, Value, View, ViewDefinition};
+use everview_core::{Engine, RollupKind, Row, STATE_INDEX, Value, View, ViewDefinition};
 use serde::{Deserialize, Serialize};
 
 use super::plan::{definition, rollup};
@@ -108,6 +108,7 @@ fn facts(engine: &Engine, view: View<'_>) -> ViewFacts {
         // The names or titles of a few streams are no groups.
         let is_name = has_streams && values.len() == rows.len();
         let kind = match () {
+            () if name == STATE_INDEX => ColumnKind::Text,
             () if values.iter().all(is_number) && is_sum => ColumnKind::Amount,
             () if values.is_empty() => ColumnKind::Unknown,
             () if values.iter().all(is_number) && !is_key => {
