@@ -297,10 +297,10 @@ impl Session {
             for PendingInquiry { purpose, .. } in pending.into_values() {
                 match purpose {
                     InquiryPurpose::Page(id, _) | InquiryPurpose::Move(Some((id, _))) => {
-                        asked.push(id)
+                        asked.push(id);
                     }
                     InquiryPurpose::Changes(id) => {
-                        self.replay_replies.push((id, ReplayReply::Changes(Ok(None))))
+                        self.replay_replies.push((id, ReplayReply::Changes(Ok(None))));
                     }
                     InquiryPurpose::Move(None) | InquiryPurpose::Search => {}
                 }

@@ -41,7 +41,7 @@ pub(super) fn receive(shell: &Rc<Shell>, message: ToWorker, attachment: JsValue)
             shell.port.send_with(&ToPage::Tiles, &answer);
         }
         ToWorker::Inspected { origin } => {
-            receive_from_page(shell, &origin, attachment.unchecked_ref())
+            receive_from_page(shell, &origin, attachment.unchecked_ref());
         }
         ToWorker::Running(true) => server::note_page(shell, PageChange::Return),
         ToWorker::Running(false) => server::note_page(shell, PageChange::Leave),

@@ -114,7 +114,7 @@ impl Session {
             }
             Request::Step { forward } => self.step_remotely(id, self.stepped(forward, true)),
             Request::StepUnfiltered { forward } => {
-                self.step_remotely(id, self.stepped(forward, false))
+                self.step_remotely(id, self.stepped(forward, false));
             }
             Request::Play { elapsed_ms, pace, limit } => {
                 let time = |at: u64| *remote.times.get(&at)?;
