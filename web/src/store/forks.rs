@@ -39,6 +39,11 @@ impl Store {
     /// Deletes a fork and all forks that were made from it.
     pub(crate) fn discard_future(self, fork: u64) {
         self.is_playing.set(false);
+        if untrack(|| self.fork()).is_some_and(|shown| shown.number == fork) {
+            // The comparison and its sentence were about this fork.
+            self.route.update(|route| route.is_diff = false);
+            self.travel().outcome.set(None);
+        }
         self.send(Request::Discard { fork });
     }
 

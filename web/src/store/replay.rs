@@ -90,7 +90,7 @@ impl Store {
     }
 
     /// Calls `then` with the views whose last rows differ between the fork and its parent.
-    fn with_differing_views(self, then: impl FnOnce(Vec<String>) + 'static) {
+    fn with_differing_views(self, then: impl FnOnce(Vec<DifferingView>) + 'static) {
         let views =
             self.session.with_untracked(|open| open.as_ref().map(|open| open.views.clone()));
         let differing = Rc::new(RefCell::new(Vec::new()));
@@ -99,8 +99,12 @@ impl Store {
             let to = self.head_now();
             let query = DiffQuery { view: view.name.clone(), from: None, to, first: 0, count: 1 };
             self.ask(Request::Diff(query), move |reply| {
-                if matches!(reply, Reply::Diff(Some(page)) if !page.rows.is_empty()) {
-                    differing.borrow_mut().push(view.name);
+                if let Reply::Diff(Some(page)) = reply
+                    && !page.rows.is_empty()
+                {
+                    let mut keys = page.columns.iter().filter(|column| column.is_key);
+                    let is_by_position = keys.any(|column| column.name == "position");
+                    differing.borrow_mut().push(DifferingView { name: view.name, is_by_position });
                 }
             });
         }
@@ -108,21 +112,36 @@ impl Store {
         self.ask(Request::Memory, move |_| then(differing.take()));
     }
 
-    fn show_outcome(self, at: u64, views: &[String]) {
+    fn show_outcome(self, at: u64, views: &[DifferingView]) {
         let without = position(at);
         let route = self.route.get_untracked();
-        let open =
-            views.iter().find(|view| matches!(&route.page, Page::View(open) if open == *view));
-        let Some(view) = open.or(views.first()) else {
+        let is_open =
+            |view: &DifferingView| matches!(&route.page, Page::View(it) if *it == view.name);
+        let Some(shown) = views.iter().min_by_key(|view| (view.is_by_position, !is_open(view)))
+        else {
             self.route.update(|route| route.event = None);
-            return self.say(format!("Without {without}, every view ends with the same rows."));
+            let all =
+                if untrack(|| self.left_out_views()).is_empty() { "view" } else { "replayed view" };
+            return self.say(format!("Without {without}, every {all} ends with the same rows."));
         };
         self.note_jump();
-        let route = route.on(Page::View(view.clone()));
+        let route = route.on(Page::View(shown.name.clone()));
         self.route.set(Route { marks: Marks::default(), is_diff: true, ..route });
+        let names: Vec<_> = views.iter().map(|view| &*view.name).collect();
+        let moved = views.iter().find(|view| view.is_by_position).map(|view| {
+            format!(" In {}, each later event has moved up by one position.", view.name)
+        });
         self.say(format!(
-            "Without {without}, these views end with other rows: {}.",
-            views.join(", ")
+            "Without {without}, these views end with other rows: {}.{}",
+            names.join(", "),
+            moved.unwrap_or_default()
         ));
     }
+}
+
+/// A view whose last rows differ without an event.
+struct DifferingView {
+    name: String,
+    /// True if its key has the position of an event, so that all later rows differ and show little.
+    is_by_position: bool,
 }
