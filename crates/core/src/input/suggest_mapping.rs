@@ -164,12 +164,14 @@ impl<'a> FieldSample<'a> {
                 quote(&joined(&values)?, &mut text);
                 Some(is_time(Json::from_checked(&text)))
             };
+            if !(is_named && (of.is_empty() || of == topic(&date.name, &TIME_WORDS).1)) {
+                return false;
+            }
             let sampled = records.iter().step_by(records.len() / MAX_TRIED + 1);
-            let mut tried = sampled.filter_map(is_time_in);
-            is_named
-                && (of.is_empty() || of == topic(&date.name, &TIME_WORDS).1)
-                && tried.next() == Some(true)
-                && tried.all(|is_time| is_time)
+            let (tried, times) = sampled
+                .filter_map(is_time_in)
+                .fold((0, 0), |(tried, times), is_time| (tried + 1, times + usize::from(is_time)));
+            are_mostly_times(times, tried)
         })?;
         Some((date, clock))
     }
@@ -271,7 +273,7 @@ impl SampledField<'_> {
             !has_clock,
             has_loose,
         ];
-        (0 < times && tried * 3 <= times * 4).then_some((doubts, known.unwrap_or(TIMES.len())))
+        are_mostly_times(times, tried).then_some((doubts, known.unwrap_or(TIMES.len())))
     }
 
     /// Returns a smaller number for a likelier stream, or none unless the field identifies things
@@ -289,6 +291,11 @@ impl SampledField<'_> {
         (is_candidate && (2..self.values.len()).contains(&self.distinct()))
             .then_some((!is_named).into())
     }
+}
+
+/// Returns true if three in four values are times. A few unreadable ones do not stop a suggestion.
+const fn are_mostly_times(times: usize, tried: usize) -> bool {
+    0 < times && tried * 3 <= times * 4
 }
 
 /// Returns true if a record is CloudEvents JSON: it has a `specversion`, or it has the required

@@ -40,6 +40,10 @@ fn type_stream_and_time_are_suggested_by_values_and_names() {
         ("start_date,end_time,start_time\n2026-03-02,10:00,09:15\n", "- - start_date+start_time"),
         ("date,response_time,duration\n2026-03-02,00:15,00:20\n", "- - date"),
         ("date,time\n2026-03-02,09:15\n2026-03-02,soon\n", "- - date"),
+        (
+            "date,time\n32/13/2026,09:00\n2026-03-02,09:15\n2026-03-02,09:30\n2026-03-03,09:45\n",
+            "- - date+time",
+        ),
         ("date,time\n2026-03-02 09:15,09:15\n", "- - date"),
         ("day,level,method\n2026-03-02,7,cash\n", "- - day"),
         ("time,n\n20260302-9:15:0:7,1\n", "- - time"),
