@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::super::{Format, Mapping, Reader};
-use crate::{Engine, Limits, NoticeKind, Position};
+use crate::{Engine, Limits, Notice, NoticeKind, Position};
 
 fn read_all(mapping: &Mapping, inputs: &[(&str, &str)]) -> Engine {
     let mut engine = Engine::default();
@@ -133,4 +133,23 @@ fn a_cloudevent_is_written_as_it_was_read() {
     let engine = read_all(&Mapping::cloud_events(), &[("in", line)]);
     let event = engine.log().get(Position::new(1)).unwrap();
     assert_eq!(event.to_json(), line);
+}
+
+#[test]
+fn events_without_their_stream_are_reported_only_for_their_own_input() {
+    let mapping = Mapping { subject: Some("case".into()), ..Mapping::default() };
+    let inputs = [
+        ("a", "{\"case\":\"x\",\"n\":1}\n{\"n\":2}\n"),
+        ("b", "{\"case\":\"x\",\"n\":3}\n"),
+        ("c", "{\"case\":\"x\",\"n\":4}\n{\"n\":5}\n{\"n\":6}\n"),
+    ];
+    let engine = read_all(&mapping, &inputs);
+    let notices: Vec<_> = engine.notices().iter().map(Notice::to_string).collect();
+    assert_eq!(
+        notices,
+        [
+            "a: 1 event without `case` is in the stream `a`",
+            "c: 2 events without `case` are in the stream `c`"
+        ]
+    );
 }
