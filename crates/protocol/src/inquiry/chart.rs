@@ -31,11 +31,8 @@ const DAY_MS: i64 = 86_400_000;
 /// streams, whose names say nothing.
 pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
     let view = engine.view(&query.view).filter(|view| view.len() <= MAX_ROWS)?;
-    let has_streams = engine.definitions().views.iter().any(|(name, definition)| {
-        *name == query.view
-            && matches!(definition, ViewDefinition::Table(it) if it.key == ["subject"])
-    });
-    if has_streams && MAX_GROUP_BARS < view.len() {
+    let has_events = is_keyed_by(engine, &query.view, "position");
+    if is_keyed_by(engine, &query.view, "subject") && MAX_GROUP_BARS < view.len() {
         return None;
     }
     let columns = view.columns();
@@ -71,7 +68,7 @@ pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
         Some(Bar {
             key: text_from_key(key),
             time_ms: row.first().filter(|_| names == 1 && !is_ambiguous).and_then(time),
-            label,
+            label: if has_events { format!("Event #{label}") } else { label },
             value: number(value)?,
             text: text(value),
         })
@@ -93,6 +90,12 @@ pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
         bars.truncate(most);
     }
     Some(ChartPage { column: columns.get(column)?.clone(), unit_ms, bars, rest: rest as u64 })
+}
+
+fn is_keyed_by(engine: &Engine, view: &str, key: &str) -> bool {
+    engine.definitions().views.iter().any(|(name, definition)| {
+        name == view && matches!(definition, ViewDefinition::Table(it) if it.key == [key])
+    })
 }
 
 /// Returns the least time between two bars, or nothing unless all of them have a time.

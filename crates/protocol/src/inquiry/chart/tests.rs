@@ -58,3 +58,12 @@ fn a_bar_is_named_by_all_the_columns_that_tell_its_row_apart() {
     let page = chart(&engine, &query("both", None)).unwrap();
     assert!(page.bars.iter().any(|bar| bar.label == "north, paid"), "{page:?}");
 }
+
+#[test]
+fn the_bar_of_an_event_is_not_named_by_a_bare_position() {
+    let mut engine = engine();
+    let views = "[views.records]\nkey = \"position\"\non.\"*\".set = { amount = \"position\" }\n";
+    engine.define(&definitions::parse(views).unwrap()).unwrap();
+    let page = chart(&engine, &query("records", None)).unwrap();
+    assert_eq!(page.bars[0].label, "Event #3000");
+}
