@@ -16,6 +16,7 @@ use everview_protocol::definitions;
 use everview_protocol::session::{MappingQuestion, OpeningState, Source};
 
 use super::proposal::proposal_for;
+use super::saved_session::ReadReport;
 use super::unpack::{UnpackError, Unpacker};
 use question::{is_cloud_events, question, refused_samples, unclear_time};
 use series::FileSeries;
@@ -167,6 +168,8 @@ pub(super) struct OpenedLog {
     pub(super) forks: Vec<(u64, ForkPlan)>,
     /// True if the browser keeps its events already.
     pub(super) is_stored: bool,
+    /// The report that was stored with its events.
+    pub(super) report: ReadReport,
 }
 
 impl FileOpener {
@@ -252,6 +255,7 @@ impl FileOpener {
             boards: String::new(),
             forks: Vec::new(),
             is_stored: false,
+            report: ReadReport::default(),
         }
     }
 

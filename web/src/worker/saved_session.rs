@@ -7,7 +7,10 @@ use everview_core::{
     Capsule, CapsuleError, DefineError, Divergence, Engine, Position, StoredError,
 };
 use everview_protocol::definitions;
-use everview_protocol::session::{OpenedCapsule, SharedCapsule, SharedPlace, Source, Verdict};
+use everview_protocol::session::{
+    OpenedCapsule, RefusedRecord, SharedCapsule, SharedPlace, Source, Verdict,
+};
+use serde::{Deserialize, Serialize};
 
 use super::fork_set::ForkSet;
 use super::opening::{LIMITS, OpenedLog};
@@ -32,6 +35,33 @@ const CAPSULE_OF: &str = "capsule of ";
 /// Boards are stored among the breakpoints of a capsule, under this name, which no view can have.
 /// So capsules with boards have the layout of those without.
 const BOARDS: &str = "";
+
+/// The name of a [`ReadReport`] among the breakpoints of a description. Earlier releases ignore it.
+const READ_REPORT: &str = ".read";
+
+/// What was refused, dropped or guessed while a file was read. Its stored events do not show that.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct ReadReport {
+    pub(super) refused: u64,
+    pub(super) duplicates: u64,
+    /// The first refused records.
+    pub(super) refusals: Vec<RefusedRecord>,
+    pub(super) notices: Vec<String>,
+}
+
+impl ReadReport {
+    /// Returns it as an entry among breakpoints, unless it is empty.
+    fn to_entry(&self) -> Option<(String, String)> {
+        let json = serde_json::to_string(self).ok().filter(|_| *self != Self::default())?;
+        Some((READ_REPORT.into(), json))
+    }
+
+    fn from_entries(breakpoints: &[(String, String)]) -> Option<Self> {
+        let (_, json) = breakpoints.iter().find(|(name, _)| name == READ_REPORT)?;
+        serde_json::from_str(json).ok()
+    }
+}
 
 /// Returns boards as an entry among breakpoints, if there are any.
 pub(super) fn entry_of(boards: &str) -> Option<(String, String)> {
@@ -89,6 +119,7 @@ impl SessionParts {
         name: &str,
         definitions: &str,
         boards: &str,
+        report: &ReadReport,
         fork_set: &mut ForkSet,
         is_whole: bool,
     ) -> Self {
@@ -98,7 +129,7 @@ impl SessionParts {
             name: name.into(),
             definitions: definitions.into(),
             proof: Capsule::proof(engine, 1),
-            breakpoints: entry_of(boards).into_iter().collect(),
+            breakpoints: entry_of(boards).into_iter().chain(report.to_entry()).collect(),
             forks,
             ..Capsule::default()
         };
@@ -175,9 +206,10 @@ fn replay(capsule: &Capsule, events: &[u8]) -> Result<Engine, ReopenError> {
 
 fn opened(capsule: Capsule, engine: Engine, is_stored: bool) -> OpenedLog {
     let Capsule { name, definitions, forks, breakpoints, .. } = capsule;
+    let report = ReadReport::from_entries(&breakpoints).unwrap_or_default();
     let boards = breakpoints.into_iter().find(|(view, _)| view == BOARDS).unwrap_or_default().1;
     let source = Source::File { name, url: None };
-    OpenedLog { source, engine, definitions, boards, forks, is_stored }
+    OpenedLog { source, engine, definitions, boards, forks, is_stored, report }
 }
 
 fn verdict(capsule: &Capsule, engine: &mut Engine) -> Verdict {

@@ -26,8 +26,8 @@ use everview_core::{ColdStorage, Command, Position, Progress};
 use everview_protocol::inquiry::playhead::{playhead, types};
 use everview_protocol::inquiry::question::Playhead;
 use everview_protocol::session::{
-    BuildingState, Filter, HistoryQuery, IntakeState, Keeping, MemoryState, RefusedRecord, Reply,
-    SearchState, SessionState, SharedPlace, Source, Update, ViewPage, ViewQuery, WorkerMessage,
+    BuildingState, Filter, HistoryQuery, IntakeState, Keeping, MemoryState, Reply, SearchState,
+    SessionState, SharedPlace, Source, Update, ViewPage, ViewQuery, WorkerMessage,
 };
 
 use super::budget::MemoryBudget;
@@ -39,7 +39,7 @@ use super::list::EventList;
 use super::opening::OpenedLog;
 use super::row::history;
 use super::rows::definition;
-use super::saved_session::{SessionParts, TooLarge, capsule};
+use super::saved_session::{ReadReport, SessionParts, TooLarge, capsule};
 use super::shell;
 use super::study::StudyRun;
 use crate::model::playback::Playback;
@@ -86,6 +86,8 @@ pub(super) struct Session {
     grid: Grid,
     diff: DiffCache,
     boards: boards::SessionBoards,
+    /// The report of a file that was read before a reload. The engine does not know it.
+    stored_report: ReadReport,
     budget: MemoryBudget,
     /// True if the page knows that spilled data cannot be read back.
     has_failed: bool,
@@ -133,6 +135,7 @@ impl Session {
             grid: Grid::default(),
             diff: DiffCache::default(),
             boards: boards::SessionBoards::default(),
+            stored_report: ReadReport::default(),
             budget: MemoryBudget::default(),
             has_failed: false,
             keeping: Keeping::Never,
@@ -155,6 +158,7 @@ impl Session {
         self.fork_set.restore(opened.forks);
         self.definitions = opened.definitions;
         self.boards.text = opened.boards;
+        self.stored_report = opened.report;
         self.building = None;
         self.previous = None;
         self.end_build(Reply::Done);
@@ -210,15 +214,18 @@ impl Session {
             self.keeping = Keeping::Failed { reason: error.to_string() };
             return None;
         }
-        (unsaved != UnsavedPart::Nothing).then(|| {
-            SessionParts::of(
-                name,
-                &self.definitions,
-                &self.boards.text,
-                &mut self.fork_set,
-                is_whole,
-            )
-        })
+        if unsaved == UnsavedPart::Nothing {
+            return None;
+        }
+        let report = self.read_report();
+        Some(SessionParts::of(
+            name,
+            &self.definitions,
+            &self.boards.text,
+            &report,
+            &mut self.fork_set,
+            is_whole,
+        ))
     }
 
     /// Records if the browser keeps a session, unless another is open by now.
@@ -353,15 +360,6 @@ impl Session {
         }
     }
 
-    fn refused(&self) -> Vec<RefusedRecord> {
-        let record = |refused: &everview_core::Refused| RefusedRecord {
-            line: refused.line,
-            offset: refused.offset,
-            reason: refused.reason.to_string(),
-        };
-        self.fork_set.engine().intake().refusals.iter().take(MAX_REFUSED).map(record).collect()
-    }
-
     /// Updates the playhead and the list after the log itself has changed. `base` and `position`
     /// are the start of the log and the playhead before.
     ///
@@ -456,11 +454,16 @@ impl Session {
             digest,
             views,
             types: remote.map_or_else(|| types(log), |remote| remote.head.types.clone()),
-            streams: if remote.is_some() { 0 } else { log.streams().count() as u64 },
+            streams: match self.mode {
+                _ if remote.is_some() => 0,
+                // An undo may have taken the only event of a stream.
+                SessionMode::Page(_) => log.streams().filter(|it| 0 < it.1).count() as u64,
+                _ => log.streams().count() as u64,
+            },
             intake: IntakeState {
                 accepted: remote.map_or(intake.accepted, |remote| remote.end().get()),
-                duplicates: intake.duplicates,
-                refused: intake.refused,
+                duplicates: intake.duplicates + self.stored_report.duplicates,
+                refused: intake.refused + self.stored_report.refused,
                 gaps: intake.gap_count,
             },
             generation: self.generation,

@@ -120,14 +120,15 @@ pub(super) fn EventList() -> impl IntoView {
     let rows = Signal::derive(move || {
         let top = shown.get().0;
         known.with(|page| {
-            let mut before = None;
-            let one = |(index, event): (u64, _)| {
+            let mut earlier = None;
+            let one = |(index, event): (u64, &EventRow)| {
                 let mark = match Some(index).cmp(&current.get()) {
                     std::cmp::Ordering::Less => RowMark::Plain,
                     std::cmp::Ordering::Equal => RowMark::Playhead,
                     std::cmp::Ordering::Greater => RowMark::Later,
                 };
-                let cells = cells(event, before.replace(event), zone, index == top);
+                let cells = cells(event, earlier, zone, index == top);
+                earlier = event.time_ms.or(earlier);
                 GridRow { cells, mark, ..GridRow::default() }
             };
             GridRows { first: page.first, rows: (page.first..).zip(&page.rows).map(one).collect() }
@@ -233,10 +234,9 @@ fn columns() -> Vec<GridColumn> {
     ["position", "time", "gap", "type", "stream", "data"].map(column).into()
 }
 
-/// Returns the cells of an event that is listed after another one. The day stands at the top of the
+/// Returns the cells of an event that is listed after one with an earlier time. The day stands at the top of the
 /// list, and wherever it changes.
-fn cells(event: &EventRow, before: Option<&EventRow>, zone: Zone, is_top: bool) -> Vec<String> {
-    let earlier = before.and_then(|before| before.time_ms);
+fn cells(event: &EventRow, earlier: Option<i64>, zone: Zone, is_top: bool) -> Vec<String> {
     let time = event.time_ms.map(|time| {
         let date = zone.date(time);
         let is_same_day = earlier.is_some_and(|it| zone.date(it).with_year() == date.with_year());

@@ -147,11 +147,12 @@ fn SearchProgress() -> impl IntoView {
     let is_running =
         move || search.with(|now| now.is_filtered && !now.is_stopped && now.scanned < now.head);
     let words = move || {
+        let is_in_stream = store.route.with(|route| route.filter.stream.is_some());
         search.with(|now| {
             format!(
-                "{} of {} match{}",
+                "{}{} match{}",
                 grouped(now.found),
-                grouped(now.head),
+                if is_in_stream { String::new() } else { format!(" of {}", grouped(now.head)) },
                 if now.scanned < now.head {
                     format!(" · {} % searched", percent(now.scanned, now.head))
                 } else {

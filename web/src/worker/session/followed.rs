@@ -25,6 +25,7 @@ use super::mode::SessionMode;
 use super::remote::RemoteLog;
 use crate::worker::cluster::LogUpdate;
 use crate::worker::opening::{LIMITS, OpenedLog, OpeningError};
+use crate::worker::saved_session::ReadReport;
 use copy::LogCopy;
 
 /// The shortest interruption that is reported, in milliseconds.
@@ -115,6 +116,7 @@ impl Session {
             boards: String::new(),
             forks: Vec::new(),
             is_stored: false,
+            report: ReadReport::default(),
         });
         let remote = head.map(|(node, head)| RemoteLog::new(node, head, now));
         let state = ConnectionState {

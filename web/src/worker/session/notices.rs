@@ -2,9 +2,10 @@
 
 use everview_core::{Engine, Log, Position};
 use everview_protocol::definitions::sources;
-use everview_protocol::session::{Keeping, Noticed, Reply};
+use everview_protocol::session::{Keeping, Noticed, RefusedRecord, Reply};
 
 use super::{MAX_REFUSED, Session, SessionMode, UnsavedPart};
+use crate::worker::saved_session::ReadReport;
 
 /// The reason why the events cannot be reordered.
 const IN_USE: &str =
@@ -27,6 +28,25 @@ fn runs_backwards(log: &Log) -> bool {
 }
 
 impl Session {
+    /// Returns what was refused, dropped or guessed while the events were read, also before a reload.
+    pub(super) fn read_report(&self) -> ReadReport {
+        let engine = self.fork_set.engine();
+        let intake = engine.intake();
+        let record = |refused: &everview_core::Refused| RefusedRecord {
+            line: refused.line,
+            offset: refused.offset,
+            reason: refused.reason.to_string(),
+        };
+        let was_sorted = matches!(self.mode, SessionMode::File { was_sorted: true });
+        let mut report = self.stored_report.clone();
+        report.refused += intake.refused;
+        report.duplicates += intake.duplicates;
+        report.refusals.extend(intake.refusals.iter().take(MAX_REFUSED).map(record));
+        report.notices.extend(engine.notices().iter().take(MAX_REFUSED).map(ToString::to_string));
+        report.notices.extend(was_sorted.then(|| SORTED.to_owned()));
+        report
+    }
+
     /// Sorts a file that was just read, if it needs that. If that fails, the notice about its order stays.
     pub(in crate::worker) fn sort_file(&mut self) {
         let log = self.fork_set.root().log();
@@ -56,15 +76,13 @@ impl Session {
 }
 
 /// Returns notices about the events. The refused records are listed separately.
-pub(super) fn noticed(engine: &Engine, mode: &SessionMode) -> Noticed {
-    let sorted = matches!(mode, SessionMode::File { was_sorted: true }).then(|| SORTED.to_owned());
-    let notices = engine.notices().iter().map(ToString::to_string).chain(sorted);
+pub(super) fn noticed(engine: &Engine, report: ReadReport) -> Noticed {
     let warnings = engine.warnings().into_iter().map(|warning| warning.to_string());
     let in_streams = engine.log().out_of_order().map(|found| found.to_string());
     let in_log = engine.log().disorder().map(|found| found.to_string());
     let out_of_order = in_log.into_iter().chain(in_streams).reduce(|a, b| format!("{a}; {b}"));
     Noticed {
-        notices: warnings.chain(notices).chain(misspelt(engine)).take(MAX_REFUSED).collect(),
+        notices: warnings.chain(report.notices).chain(misspelt(engine)).take(MAX_REFUSED).collect(),
         out_of_order: out_of_order.filter(|_| runs_backwards(engine.log())),
     }
 }

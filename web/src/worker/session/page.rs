@@ -20,6 +20,7 @@ use crate::model::inspected::PageReport;
 use crate::model::json_tree::indented;
 use crate::worker::cluster::LogUpdate;
 use crate::worker::opening::{LIMITS, OpenedLog, OpeningError};
+use crate::worker::saved_session::ReadReport;
 use recording::Recording;
 
 /// The recorded views of a page, by their names.
@@ -223,7 +224,15 @@ impl Session {
         let list = std::mem::take(&mut self.list);
         let boards = if is_same { std::mem::take(&mut self.boards.text) } else { String::new() };
         let forks = Vec::new();
-        self.open(OpenedLog { source, engine, definitions, boards, forks, is_stored: false });
+        self.open(OpenedLog {
+            source,
+            engine,
+            definitions,
+            boards,
+            forks,
+            is_stored: false,
+            report: ReadReport::default(),
+        });
         if copy.recorded_view().is_some() {
             self.fork_set.leave_out_registered_views();
         }

@@ -110,8 +110,8 @@ impl Session {
                 let reply = self.undo_define();
                 return self.reply_when_built(id, reply);
             }
-            Request::Refused => Reply::Refused(self.refused()),
-            Request::Noticed => Reply::Noticed(noticed(self.fork_set.engine(), &self.mode)),
+            Request::Refused => Reply::Refused(self.read_report().refusals),
+            Request::Noticed => Reply::Noticed(noticed(self.fork_set.engine(), self.read_report())),
             Request::Misspelt => Reply::Misspelt(misspelt(self.fork_set.engine())),
             Request::OrderByTime => self.order_by_time(),
             Request::Capsule(place) => self.capsule(place),

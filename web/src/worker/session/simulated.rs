@@ -11,6 +11,7 @@ use super::{Session, SessionMode};
 use crate::worker::cluster::Cluster;
 use crate::worker::opening::OpenedLog;
 use crate::worker::proposal::{REGIONS, proposal};
+use crate::worker::saved_session::ReadReport;
 use crate::worker::shell;
 use crate::worker::study::StudyRun;
 
@@ -77,6 +78,7 @@ impl Session {
             boards: String::new(),
             forks: Vec::new(),
             is_stored: false,
+            report: ReadReport::default(),
         });
         self.mode = SessionMode::Simulation(cluster.into());
     }

@@ -38,6 +38,27 @@ fn a_kept_session_is_the_same_again_with_its_definitions() {
 }
 
 #[test]
+fn refused_records_and_notices_are_still_there_after_each_reload() {
+    let report = |session: &mut Session| {
+        let intake = session.state().intake;
+        let lists = [Request::Refused, Request::Noticed].map(|request| reply(session, request));
+        ((intake.refused, intake.duplicates), lists)
+    };
+    let mut session = file(&format!("{}\n{}\n{{\"id\":\"z\",\"ty", orders(4), orders(1)));
+    let expected = report(&mut session);
+    assert_eq!(expected.0, (1, 1));
+    let whole = session.take_unsaved().unwrap();
+    let events = whole.events.unwrap();
+    let mut about = whole.about;
+    for _ in 0..2 {
+        let mut again = Session::new();
+        again.open(reopen(&about, &events).unwrap());
+        assert_eq!(report(&mut again), expected);
+        about = again.take_unsaved().unwrap().about;
+    }
+}
+
+#[test]
 fn what_is_damaged_or_of_another_session_is_refused() {
     let whole = file(&orders(40)).take_unsaved().unwrap();
     let other = file(&orders(38)).take_unsaved().unwrap();
