@@ -227,7 +227,7 @@ test("the past of the cluster is as it was, down to moments at which nobody led"
   await page.getByLabel("faults and lost leaders").check();
   await page.getByTitle("Marked moments").click();
   await page.getByLabel("Speed").selectOption("count:10000");
-  await page.getByRole("button", { name: "Play" }).click();
+  await page.getByRole("button", { name: "Play", exact: true }).click();
   await expect(page.locator("#time-said")).toHaveText(/^Stopped at #[\d,]+: ⚡ /);
   const place = await timeBar(page).getAttribute("aria-valuenow");
   await press(page, "Home");

@@ -99,7 +99,7 @@ test("a log beyond the memory budget stays on the node, which answers", async ({
   await expect(page.getByRole("complementary")).toContainText("1 event made it");
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
   await page.keyboard.press("Escape");
-  await page.getByRole("button", { name: "Play" }).click();
+  await page.getByRole("button", { name: "Play", exact: true }).click();
   await expect(flag(page)).toHaveText(/^Live/);
 
   await go(page, "Events");
@@ -258,6 +258,9 @@ test("no partial sum shows while a long log comes anew after an erasure", async 
   });
   await page.goto(`${server.url}/#/views/orders`);
   await expect(where(page)).toHaveText(/Live\s*30,001 events/, { timeout: 60_000 });
+  // A live view opens at the row that changed last.
+  await page.getByRole("grid").press("Control+Home");
+  await expect(rows(page).first()).toContainText("o-0");
 
   everview("erase", "o-0", "--node", server.url);
 

@@ -49,7 +49,7 @@ test("playing stops at breakpoints, and keys go to markers", async ({ page }) =>
   await press(page, " ");
   await expect(page.locator("#time-said")).toHaveText("Stopped at #5: orders: status = 'paid'.");
   await now(page, 5);
-  await expect(page.getByRole("button", { name: "Play" })).toBeVisible();
+  await expect(page.getByRole("button", { name: "Play", exact: true })).toBeVisible();
   await press(page, " ");
   await expect(page.locator("#time-said")).toHaveText("Stopped at #7: orders: status = 'paid'.");
 
@@ -99,7 +99,7 @@ test("play follows the recorded time, and idle time is short", async ({ page }) 
   await now(page, 1);
   await press(page, "Shift+ArrowRight");
   await now(page, 2);
-  await expect(page.getByRole("button", { name: "Play" })).toBeVisible();
+  await expect(page.getByRole("button", { name: "Play", exact: true })).toBeVisible();
   await press(page, "Shift+ArrowLeft");
   await now(page, 1);
 });

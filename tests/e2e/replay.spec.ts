@@ -28,16 +28,16 @@ test("Play goes through the events of one stream, beside the rows that they chan
         }).observe(pane, { attributeFilter: ["data-position"] });
       }),
   );
-  await page.getByRole("button", { name: "Play" }).click();
+  await page.getByRole("button", { name: "Play", exact: true }).click();
   const seen = await shown;
   expect(seen.map(([position]) => position)).toEqual(["3", "4", "7", "10"]);
   expect((seen[3]?.[1] ?? 0) - (seen[0]?.[1] ?? 0)).toBeGreaterThan(2_000);
-  await expect(page.getByRole("button", { name: "Play" })).toBeVisible();
+  await expect(page.getByRole("button", { name: "Play", exact: true })).toBeVisible();
   await expect(view(page, "revenue_by_region")).toContainText(/from orders.*removed south/);
 
   await timeBar(page).click({ position: { x: ((await timeBar(page).boundingBox())?.width ?? 0) / 3, y: 10 } });
   await expect(page.locator(".moment-flag")).toHaveText("2 of 4");
-  await expect(changes(page).locator("h2")).toHaveText("ItemAdded changed 1 row");
+  await expect(changes(page).locator("h2")).toHaveText("ItemAdded changed 3 rows");
   await expect(view(page, "orders").locator(".replay-changed")).toHaveText(["0 → 1", "€0.00 → €12.00"]);
   await expect(view(page, "orders").locator("pre")).toContainText('on.ItemAdded.add = { items = "data.quantity"');
   await expect(changes(page)).toContainText("Unchanged: revenue_by_region, top_customers");

@@ -30,7 +30,7 @@ test("a cell lists the events that made it, with links to their positions", { ta
   await expect(page).toHaveURL(/sel=row:order-1&cell=status&tab=why/);
 
   await causes.nth(1).getByRole("button").click();
-  await expect(page.locator("#changes h2")).toHaveText("OrderPaid changed 3 rows");
+  await expect(page.locator("#changes h2")).toHaveText("OrderPaid changed 5 rows");
   await expect(timeBar(page)).toHaveAttribute("aria-valuetext", "Event 3 of 4 in the list");
   await expect(page).toHaveURL(/#\/streams.*at=5/);
 

@@ -105,10 +105,10 @@ test("going to the latest event overrides earlier seeks", async ({ page }) => {
 test("playing goes on at its speed until it is paused", async ({ page }) => {
   await page.getByLabel("Speed").selectOption("count:1");
   await press(page, "Home");
-  await page.getByRole("button", { name: "Play" }).click();
+  await page.getByRole("button", { name: "Play", exact: true }).click();
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", /^[1-9]$/);
   await page.getByRole("button", { name: "Pause" }).click();
-  await expect(page.getByRole("button", { name: "Play" })).toBeVisible();
+  await expect(page.getByRole("button", { name: "Play", exact: true })).toBeVisible();
 });
 
 test("steps go to the next event that the filter lets through", async ({ page }) => {
