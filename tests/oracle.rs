@@ -8,6 +8,7 @@ mod dialects;
 mod forms;
 mod generate;
 mod joins;
+mod lineage;
 mod lists;
 mod nested;
 mod overs;

@@ -165,7 +165,7 @@ fn event(rng: &mut Rng) -> (String, &'static str, String) {
 }
 
 /// Returns an engine with the tables and these queries, which are called `q0` and so on.
-fn engine(queries: &[String]) -> Result<Engine, DefineError> {
+pub(super) fn engine(queries: &[String]) -> Result<Engine, DefineError> {
     let table = |name: &str| {
         let set = COLUMNS[1..].iter();
         let set = set.map(|(column, _)| ((*column).to_owned(), format!("data.{column}")));
@@ -191,7 +191,7 @@ pub(super) fn accepts(sql: &str) -> Result<(), String> {
     engine(&[sql.to_owned()]).map(drop).map_err(|error| error.to_string())
 }
 
-fn take(engine: &mut Engine, step: &Step) {
+pub(super) fn take(engine: &mut Engine, step: &Step) {
     let back = |engine: &Engine, part: u64| Position::new(engine.head().get() * part / 1_000);
     match step {
         Step::Append(events) => {

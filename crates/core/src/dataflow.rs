@@ -35,6 +35,7 @@ mod delta_batch;
 mod explain;
 mod group;
 mod join;
+mod lineage;
 mod moves;
 mod outline;
 mod result;
@@ -110,6 +111,8 @@ struct SelectBranch {
     reads: Vec<Vec<usize>>,
     /// For each source, its place in the order in which they are joined.
     places: Vec<usize>,
+    /// The number of sources that the text names. Those that were joined for subqueries follow them.
+    written_sources: usize,
     /// The first join combines the first two sources. Each further one adds the next source.
     joins: Vec<JoinOperator>,
     plan: ResultPlan,

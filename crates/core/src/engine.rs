@@ -243,8 +243,8 @@ pub(crate) struct ViewState {
     failure: Option<OverBudget>,
     /// True if its rows come from a snapshot of a release that may have computed them wrongly.
     is_outdated: bool,
-    /// True if the log lacks events that this table view reads.
-    is_behind: bool,
+    /// What the log lacks of the events that this table view reads.
+    gaps: diagnostics::stale::ViewGaps,
 }
 
 /// A view that is written in Rust.

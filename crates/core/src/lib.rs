@@ -14,6 +14,7 @@ mod encoding;
 mod engine;
 mod input;
 mod limits;
+mod lineage;
 mod log;
 #[cfg(feature = "orders")]
 pub mod orders;
@@ -60,6 +61,8 @@ pub use input::{
     sample, text_of,
 };
 pub use limits::{DUPLICATE_WINDOW, Limits};
+#[doc(hidden)]
+pub use lineage::{FieldUse, Lineage, UseKind};
 pub use log::event::{Event, NewEvent, USER_ATTRIBUTE};
 pub use log::{
     AppendError, AtTime, Disorder, Gap, LineMatcher, Log, OutOfOrder, StoredBlock, StoredError,
@@ -77,6 +80,10 @@ pub use sql::{
     EvaluateError, Rollup, RollupColumn, RollupKind, STATE_INDEX, SqlError, SqlProblem, quote_name,
     sql_enclosed, sql_literal, sql_name,
 };
+#[doc(hidden)]
+pub use sql::{SelectClauses, SelectFacts, SqlPath, ViewSource, sql_paths};
+#[doc(hidden)]
+pub use stale::{SourceGaps, UnknownCells};
 pub use stale::{Stale, StaleRow};
 pub use table::Delta;
 pub use upcast::{UpcastError, UpcastProblem};

@@ -54,6 +54,7 @@ pub(crate) use run::{
     CompiledQuery, FoundRows, ReadSource, ReferenceCache, ScanState, TrackedQuery, find,
 };
 pub use selection::Selection;
+pub(crate) use selection::is_excluded;
 pub use serialize::{Columns, is_safe_integer, write_csv};
 pub use subquery::ConditionOutline;
 pub use subscription::Batch;

@@ -42,6 +42,40 @@ impl fmt::Display for Stale {
     }
 }
 
+/// What the log lacks of the source behind a table view.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SourceGaps {
+    /// True if it lacks changes. All rows are stale, but were right once.
+    pub is_behind: bool,
+    /// True if it lacks a copy. All rows are stale, and may never have been right.
+    pub is_uncopied: bool,
+    /// True if rows were left out, since their keys or their condition could not be computed.
+    pub may_lack_rows: bool,
+    /// The cells whose values no event has.
+    pub unknown: Vec<UnknownCells>,
+}
+
+/// Cells of a column that are NULL in a view, although its source has a value.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnknownCells {
+    /// The name of the column.
+    pub column: String,
+    /// The [digests](UnknownCells::digest_of) of the rows' keys in ascending order, or none for any row.
+    pub keys: Option<Vec<u64>>,
+}
+
+impl UnknownCells {
+    /// Returns a name for a key that can be stored where no erasure reaches.
+    pub fn digest_of(key: &[Value]) -> u64 {
+        let mut text = String::new();
+        for part in key {
+            part.canonical().write_json(false, &mut text);
+            text.push(',');
+        }
+        u64::try_from(crate::Digest::of(text.as_bytes()).to_u128() >> 64).unwrap_or_default()
+    }
+}
+
 /// Values of which some are unknown. An unknown one stands for any value.
 pub(crate) type ValuePattern = Vec<Option<Value>>;
 
@@ -116,9 +150,17 @@ pub(crate) struct StaleSearch<'a> {
     /// Present if stale rows are counted for a reader: those of each table view that was asked, after its
     /// index. Such a search passes over the errors of derived views, which the reader gets as rows left out.
     pub(crate) table_rows: Option<Vec<(usize, Vec<StaleRow>)>>,
+    /// True if it is about the rows that would leave. A missing row then has the whole key of a present one
+    /// only if it is sure to take that one's place. Limits, errors and views that are behind do not count.
+    pub(crate) is_for_leaving: bool,
 }
 
-impl StaleSearch<'_> {
+impl<'a> StaleSearch<'a> {
+    pub(crate) fn new(dictionary: &'a Dictionary) -> Self {
+        let scratch = Dictionary::default();
+        Self { dictionary, scratch, work: 0, table_rows: None, is_for_leaving: false }
+    }
+
     pub(crate) const fn is_exhausted(&self) -> bool {
         MAX_WORK < self.work
     }

@@ -220,6 +220,11 @@ impl Upcasters {
         self.first.contains_key(event_type)
     }
 
+    /// Returns the types of events that may be converted.
+    pub(crate) fn converted_types(&self) -> impl Iterator<Item = &String> {
+        self.first.keys()
+    }
+
     /// Returns the versions that events of this type may get in the end.
     pub(crate) fn ends(&self, event_type: &str) -> Vec<&str> {
         let firsts = self.first.get(event_type).map_or(&[][..], Vec::as_slice);

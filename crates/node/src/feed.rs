@@ -42,7 +42,9 @@ use crate::platform::traces::Spans;
 use blocks::BlockCache;
 pub(crate) use blocks::EncodedBlock;
 pub(crate) use publisher::{CommitPublisher, LogChange, TransactionHold};
-pub(crate) use stale_tables::{BLOCKED_REASON, StaleTables, StaleTablesRecord};
+pub(crate) use stale_tables::{BLOCKED_REASON, LogGaps, StaleTablesRecord, WHOLE_ROW};
+#[cfg(feature = "postgres")]
+pub(crate) use stale_tables::{CopiedForm, StaleTables, UnknownValues};
 pub(crate) use uniform::{for_followers, uniform};
 
 /// The maximum memory of the commits that are kept, in bytes.

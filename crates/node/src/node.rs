@@ -34,6 +34,7 @@ mod log_switch;
 mod membership;
 mod memory_pool;
 mod paging;
+mod release;
 mod setup;
 mod supervisor;
 mod version_skew;
@@ -46,6 +47,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use everview_cluster::{Lineage, Role};
 use everview_core::{Digest, Position};
+use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::wire::digests::{ViewDigests, write_heartbeat};
 use everview_protocol::wire::{MemberRole, NodeHeartbeat, PulseNotes};
 use tokio::sync::watch;
@@ -58,7 +60,7 @@ use crate::reads::SharedLists;
 use crate::reads::paced::PacedQueries;
 use crate::reads::slice::replay::ReplayBudget;
 use crate::reads::slice::snapshot::SnapshotPermits;
-use crate::views::{LogStreams, MemoryBudget, ViewArchive, ViewsHandle};
+use crate::views::{LogStreams, MemoryBudget, SourceMarks, ViewArchive, ViewsHandle};
 use crate::writer::{NodeLog, RecentCommands, Writer, WriterSetup};
 pub(crate) use audit::{AuditAction, AuditLog, RefusedRequest};
 pub use clock_skew::TimeAhead;
@@ -116,6 +118,8 @@ pub(crate) struct Node {
     erasures: ErasureQueue,
     /// Locked while definitions are replaced.
     definitions: tokio::sync::Mutex<DefinitionsText>,
+    /// The definitions of a release that waits for its source.
+    awaiting_copy: watch::Sender<Option<Arc<ParsedDefinitions>>>,
     unreadable_definitions: watch::Sender<bool>,
     heartbeat: Mutex<LastHeartbeat>,
     stopping: watch::Sender<bool>,
@@ -176,7 +180,8 @@ impl Node {
             budget,
         );
         let stale_record = StaleTablesRecord::of(log);
-        archive.stale_tables = stale_record.tables();
+        archive.source =
+            SourceMarks::new(Arc::clone(&definitions.parsed), stale_record.gaps(), guards_tables);
         archive.ahead = Some(log.reader()?);
         if region.is_some() {
             archive.keep_all();
@@ -196,7 +201,7 @@ impl Node {
             metrics: metrics.clone(),
             region,
             views: views.clone(),
-            definitions: definitions.text().into(),
+            definitions: Arc::clone(&definitions.parsed),
             module: setup.module,
             hold: publisher.holds(),
             guards_tables,
@@ -229,6 +234,7 @@ impl Node {
             hooks: OnceLock::new(),
             erasures: ErasureQueue::default(),
             definitions: definitions.into(),
+            awaiting_copy: watch::Sender::default(),
             unreadable_definitions: watch::Sender::new(false),
             heartbeat: Mutex::default(),
             stopping: watch::Sender::new(false),
@@ -361,7 +367,7 @@ fn publisher(
     CommitPublisher::new(hold, move |change| match change {
         LogChange::Appended(commit) => feed.publish(&commit, || views.fold(&commit)),
         LogChange::Released(last) => feed.skip_to(last, || views.fold_log(last)),
-        LogChange::StaleTables(tables) => views.set_stale_tables(tables),
+        LogChange::SourceGaps(gaps) => views.set_source_gaps(gaps),
         LogChange::Term(histories) => {
             views.begin_term(histories.of_log.clone());
             feed.begin(histories);

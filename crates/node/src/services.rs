@@ -25,8 +25,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::definitions::sources::SourceTable;
+use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions};
 
 use crate::log::LogError;
 use crate::node::{Node, NodeHooks, NodeSetup, NodeThreads, ReplaceError};
@@ -61,11 +61,11 @@ impl Services {
         setup: NodeSetup<E>,
         settings: ServiceSettings,
     ) -> Result<(Arc<Self>, NodeThreads), E> {
-        let definitions = setup.definitions.text().to_owned();
+        let definitions = Arc::clone(&setup.definitions.parsed);
         let source = SourceWatch::new(settings.source, &definitions);
         let (node, threads) = Node::start(folder, log, setup, source.owns_tables())?;
-        let reactions = Reactions::new(settings.reactions, &definitions, node.head_at_start);
-        let compaction = CompactionState::new(settings.compaction);
+        let reactions = Reactions::new(settings.reactions, &node, &definitions);
+        let compaction = CompactionState::new(settings.compaction, node.folder.as_deref());
         let services =
             Arc::new(Self { node, reactions, compaction, source, status: StatusState::default() });
         services.node.set_hooks(Arc::<Self>::downgrade(&services));
@@ -76,30 +76,60 @@ impl Services {
 #[async_trait]
 impl NodeHooks for Services {
     #[cfg(feature = "postgres")]
-    async fn check_source_tables(&self, tables: Vec<SourceTable>) -> Result<(), DefinitionsError> {
+    async fn check_source_tables(&self, tables: &[SourceTable]) -> Result<(), DefinitionsError> {
         sources::postgres::check_draft(self, tables).await
     }
 
     #[cfg(not(feature = "postgres"))]
-    async fn check_source_tables(&self, _: Vec<SourceTable>) -> Result<(), DefinitionsError> {
+    async fn check_source_tables(&self, _: &[SourceTable]) -> Result<(), DefinitionsError> {
         Ok(())
     }
 
-    async fn check_definitions(&self, text: &str) -> Result<(), ReplaceError> {
-        Ok(self.check_reactions(text).await??)
+    async fn check_definitions(
+        &self,
+        definitions: &Arc<ParsedDefinitions>,
+    ) -> Result<(), ReplaceError> {
+        Ok(self.check_reactions(definitions).await??)
+    }
+
+    async fn begin_copy(&self, definitions: &Arc<ParsedDefinitions>) -> Result<bool, WriteError> {
+        // Nothing is copied for views that cannot be built.
+        let is_needed = self.needs_copy_for(definitions)
+            && self.node.views.lineage_of(definitions).await.is_some();
+        if is_needed {
+            // The changes that commit during the copy are news for the new reactions too.
+            self.begin_reactions(definitions).await?;
+            self.source.stage(Some(definitions));
+        }
+        Ok(is_needed)
+    }
+
+    async fn copied(&self, definitions: &ParsedDefinitions) {
+        self.wait_for_copy(definitions).await;
+    }
+
+    async fn end_copy(&self, definitions: &Arc<ParsedDefinitions>) {
+        if self.source.stage(None).is_some_and(|staged| !Arc::ptr_eq(&staged, definitions)) {
+            // This ends the reactions that were begun for it.
+            self.declare_reactions(definitions).await;
+        }
+    }
+
+    async fn after_release(&self, definitions: &ParsedDefinitions) {
+        self.wait_for_rows(definitions).await;
     }
 
     async fn before_build(&self) {
         self.let_reactions_catch_up().await;
     }
 
-    async fn before_publish(&self, text: &str) -> Result<(), WriteError> {
-        self.begin_reactions(text).await
+    async fn before_publish(&self, definitions: &Arc<ParsedDefinitions>) -> Result<(), WriteError> {
+        self.begin_reactions(definitions).await
     }
 
-    async fn definitions_published(&self, text: &str) {
-        self.declare_reactions(text).await;
-        self.source.define(text);
+    async fn definitions_published(&self, definitions: &Arc<ParsedDefinitions>) {
+        self.declare_reactions(definitions).await;
+        self.source.define(definitions);
     }
 
     async fn before_erasure(&self) -> Result<(), WriteError> {

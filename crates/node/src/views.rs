@@ -34,6 +34,7 @@ mod bounded_engine;
 mod budget;
 mod cache;
 mod dry_run;
+mod engine_memory;
 mod erasure;
 mod error;
 mod event_index;
@@ -44,12 +45,13 @@ pub(crate) mod notices;
 mod past;
 mod point_in_time;
 mod ranges;
+mod reliance;
 mod replay_engine;
 mod scans;
 pub(crate) mod slice_relations;
 mod snapshot;
+mod source_marks;
 mod spill;
-mod stale_tables;
 mod stepped_scan;
 mod streams;
 mod usage;
@@ -61,11 +63,12 @@ use std::thread;
 use std::time::Duration;
 
 use everview_cluster::History;
-use everview_core::{AtTime, Engine, Found, Position, Progress, ReadError};
+use everview_core::{AtTime, DefineError, Engine, Lineage, Position, Progress};
+use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::release::DryRun;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 
-use crate::feed::{Commit, StaleTables};
+use crate::feed::{Commit, LogGaps};
 use crate::log::LogError;
 use crate::slices::{ClosingCause, Slices};
 pub use admission::FullBudget;
@@ -89,8 +92,12 @@ pub(crate) use notices::notices;
 pub(crate) use past::RewoundViews;
 pub use point_in_time::{InvalidPoint, NotInLog, PointInTime};
 pub(crate) use ranges::RangeScans;
-use scans::LatestQuery;
+pub(crate) use reliance::{Reliant, relied_views};
+#[cfg(feature = "postgres")]
+pub(crate) use reliance::{event_types_of, relying_on};
+use scans::ScanTurns;
 use slice_relations::SliceRelations;
+pub(crate) use source_marks::SourceMarks;
 use spill::SpillSettings;
 pub(crate) use stepped_scan::SteppedScan;
 pub(crate) use streams::LogStreams;
@@ -115,7 +122,6 @@ enum ViewsMessage {
     RunAt(PastQuestion),
     /// A task that needs only the latest rows.
     RunOnLatest(EngineTask),
-    Query(LatestQuery),
     Scan(stepped_scan::ScanTask),
     Ranges(ranges::RangeTask),
     Admission(admission::AdmissionTask),
@@ -138,7 +144,8 @@ enum ViewsMessage {
     NextLog(Box<dyn FnOnce(&mut ViewsThread) + Send>),
     /// A term has begun, and the log has this history now.
     Term(History),
-    StaleTables(StaleTables),
+    SourceGaps(LogGaps),
+    SourceLag(Duration),
     /// The views may be others now, at the same position.
     Defined,
     ReactionMemory(ReactionMemory),
@@ -182,8 +189,11 @@ pub(crate) struct ViewsHandle {
     /// A permit for each byte that further commits may take in the queue.
     queue_bytes: Arc<Semaphore>,
     pub(crate) slices: Arc<Slices>,
-    /// The stale tables of the source, as the next task finds them.
-    pub(crate) stale_tables: watch::Sender<StaleTables>,
+    scan_turns: Arc<ScanTurns>,
+    /// What the log lacks of its source, as the next task finds it.
+    pub(crate) source_gaps: watch::Sender<LogGaps>,
+    /// The lineage of the views with which the node has started.
+    pub(crate) first_lineage: Arc<Lineage>,
     /// The types from and to which each upcaster in Rust converts.
     pub(crate) rust_upcasters: Arc<[(String, String)]>,
 }
@@ -201,7 +211,7 @@ impl ViewsHandle {
         let (report, outcome) = mpsc::channel();
         let slices = Arc::<Slices>::default();
         let shared = Arc::clone(&slices);
-        let stale_tables = watch::Sender::new(archive.stale_tables.clone());
+        let source_gaps = watch::Sender::new(archive.source.log.clone());
         let run = move || {
             let engine = match make() {
                 Ok(engine) => engine,
@@ -210,7 +220,7 @@ impl ViewsHandle {
                     return;
                 }
             };
-            let _ = report.send(Ok(engine.rust_upcasters()));
+            let _ = report.send(Ok((engine.rust_upcasters(), engine.lineage())));
             let views_thread =
                 ViewsThread::start(engine, archive, sender, SliceRelations::new(shared));
             drop(alive);
@@ -218,11 +228,21 @@ impl ViewsHandle {
         };
         let thread = thread::Builder::new().name("views".into()).spawn(run);
         let thread = thread.map_err(|error| LogError::Other(error.into()))?;
-        let rust_upcasters = outcome.recv().ok().transpose()?.unwrap_or_default().into();
+        let (rust_upcasters, lineage) = outcome.recv().ok().transpose()?.unwrap_or_default();
         // Nothing is sent here. The channel closes when the views are current.
         let _ = begun.recv_timeout(START_TIMEOUT);
         let queue_bytes = Arc::new(Semaphore::new(MAX_WAITING_BYTES));
-        Ok((Self { messages, state, queue_bytes, slices, stale_tables, rust_upcasters }, thread))
+        let views = Self {
+            messages,
+            state,
+            queue_bytes,
+            slices,
+            scan_turns: Arc::default(),
+            source_gaps,
+            first_lineage: lineage.into(),
+            rust_upcasters: rust_upcasters.into(),
+        };
+        Ok((views, thread))
     }
 
     /// Runs a closure on an engine with all events, which must end with its playhead at the head.
@@ -289,13 +309,27 @@ impl ViewsHandle {
         receiver.await.map_err(|_| NodeStopped)
     }
 
-    /// Finds some of the latest rows. A long query lets other work go on meanwhile. Returns none if
-    /// `select` does.
-    pub(crate) async fn find(
+    /// Begins to build the views of other definitions. Returns their progress, unless they are built.
+    pub(crate) async fn begin_define(
         &self,
-        select: scans::SelectFn,
-    ) -> Result<Option<Result<Found, ReadError>>, NodeStopped> {
-        self.ask(|reply| ViewsMessage::Query(LatestQuery { select, reply })).await
+        parsed: Arc<ParsedDefinitions>,
+    ) -> Result<Result<Option<Progress>, DefineError>, NodeStopped> {
+        self.run_with_archive(move |engine, archive| {
+            engine.begin_define_or_await(&parsed.views)?;
+            archive.source.coming = Some(parsed);
+            Ok(engine.building())
+        })
+        .await
+    }
+
+    /// Returns the lineage that some definitions have beside the views in Rust, unless they are invalid.
+    pub(crate) async fn lineage_of(&self, parsed: &Arc<ParsedDefinitions>) -> Option<Lineage> {
+        let parsed = Arc::clone(parsed);
+        let found = self.run_on_latest(move |engine| {
+            let mut blank = engine.blank().ok()?;
+            blank.define(&parsed.views).ok().map(|()| blank.lineage())
+        });
+        found.await.ok().flatten()
     }
 
     /// Replays the log with a draft, while other work goes on. Dropping this future ends the dry run.
@@ -378,11 +412,18 @@ impl ViewsHandle {
         let _ = self.messages.send(ViewsMessage::Rewritten { history, head, erased });
     }
 
-    /// Makes the views of these tables stale, after the commits so far.
-    pub(crate) fn set_stale_tables(&self, tables: StaleTables) {
+    /// Makes the rows stale that these gaps concern, after the commits so far.
+    pub(crate) fn set_source_gaps(&self, gaps: LogGaps) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(ViewsMessage::StaleTables(tables.clone()));
-        self.stale_tables.send_replace(tables);
+        let _ = self.messages.send(ViewsMessage::SourceGaps(gaps.clone()));
+        self.source_gaps.send_replace(gaps);
+    }
+
+    /// Makes the tables stale whose `max_lag` is less than this.
+    #[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "only that feature uses it"))]
+    pub(crate) fn set_source_lag(&self, lag: Duration) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(ViewsMessage::SourceLag(lag));
     }
 
     /// Labels later snapshots with this history.

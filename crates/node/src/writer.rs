@@ -55,7 +55,8 @@ use std::time::{Duration, Instant};
 use everview_core::command::{CommandBus, Envelope, Need, Outcome};
 use everview_core::json::Json;
 use everview_core::{EventParser, Limits, NewEvent, Position, RefuseReason, Timestamp};
-use everview_protocol::definitions::sources::{self, SourceTable};
+use everview_protocol::definitions::ParsedDefinitions;
+use everview_protocol::definitions::sources::SourceTable;
 use everview_protocol::wire::EventStamp;
 use opentelemetry::Context;
 use prometheus_client::metrics::counter::Counter;
@@ -278,19 +279,28 @@ struct WriterThread<L> {
 }
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
-    /// Decides the following commands with the definitions of this text.
-    fn define(&mut self, text: &str) {
-        if self.views.define(text) {
+    /// Decides the following commands with the definitions that the log has now.
+    fn define_text(&mut self, text: &str) {
+        match ParsedDefinitions::new(text) {
+            Ok(parsed) => self.define(&parsed),
+            // A newer node has shared them. This one keeps its views, and its tables stay guarded.
+            Err(error) => {
+                tracing::debug!("the writer keeps its views and tables: {error}");
+                self.rules.switch(module_of(text), &mut self.bus);
+                self.advance_rules();
+            }
+        }
+    }
+
+    fn define(&mut self, parsed: &ParsedDefinitions) {
+        if self.views.define(&parsed.views) {
             self.rules.forget(&self.bus);
         }
-        self.critical.define(text);
-        // A newer node may have shared a text that this one cannot read. The known tables stay guarded then.
-        if let Some(tables) = &mut self.tables
-            && let Ok(parsed) = sources::parse(text)
-        {
-            *tables = parsed;
+        self.critical.define(parsed);
+        if let Some(tables) = &mut self.tables {
+            tables.clone_from(&parsed.tables);
         }
-        self.rules.switch(module_of(text), &mut self.bus);
+        self.rules.switch(parsed.module.clone(), &mut self.bus);
         self.advance_rules();
     }
 
@@ -305,8 +315,8 @@ pub(crate) struct WriterSetup {
     pub(crate) metrics: Metrics,
     pub(crate) region: Option<u8>,
     pub(crate) views: ViewsHandle,
-    /// The text of the definitions that the node starts with.
-    pub(crate) definitions: String,
+    /// The definitions that the node starts with.
+    pub(crate) definitions: Arc<ParsedDefinitions>,
     /// The module that they come from, if they come from its file.
     pub(crate) module: Option<Arc<AppModule>>,
     /// True if only the source writes the events of tables.

@@ -9,12 +9,11 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use alloc::{format, vec};
 use core::cmp::Reverse;
-use core::ops::Range;
 
 use everview_core::json::quote;
 use everview_core::{
     Clause, DefineError, DefineProblem, Definitions, Engine, Epoch, Event, Limits, NewEvent,
-    SqlError, SqlProblem, TableDefinition, Value, ViewDefinition,
+    SqlError, SqlProblem, TableDefinition, Value, ViewDefinition, sql_paths,
 };
 
 use crate::proposal::field_name;
@@ -55,13 +54,11 @@ impl EventCondition {
         // The places of errors are those in the text as it was written.
         engine(&definitions(text.to_owned()))?;
         let mut carried = text.to_owned();
-        for name in names(text).into_iter().rev() {
-            let whole = &text[name.clone()];
-            let is_call = text[name.end..].trim_start().starts_with('(');
-            if !is_call && is_among(root(whole), &CARRIED) {
-                let root = name.start..name.start + root(whole).len();
-                let inside = format!("data.\"{}\"", text[root.clone()].to_lowercase());
-                carried.replace_range(root, &inside);
+        for path in sql_paths(text).into_iter().rev() {
+            // A name in quotes is no name of the envelope.
+            let root = path.place.start..path.place.start + path.steps[0].len();
+            if !path.is_call && text.get(root.clone()).is_some_and(|it| is_among(it, &CARRIED)) {
+                carried.replace_range(root, &format!("data.\"{}\"", path.steps[0].to_lowercase()));
             }
         }
         let definitions = definitions(carried);
@@ -110,7 +107,7 @@ pub fn advice(text: &str, types: impl FnOnce() -> Vec<TypeFields>) -> Option<Str
         };
         return Some(format!("{problem} For now, it is searched for as text."));
     }
-    let mut used = names(text).into_iter().map(|name| &text[name]);
+    let mut used = sql_paths(text).into_iter().map(|path| &text[path.place]);
     let unknown = used.find(|name| name.starts_with("data.") && !is_known(name, &paths, &types));
     match unknown.filter(|_| !paths.is_empty()) {
         Some(name) => {
@@ -202,7 +199,7 @@ fn engine(definitions: &Definitions) -> Result<Engine, DefineError> {
 
 /// Returns true if a search text compares something. `a=b` and `<b>` are texts.
 fn is_condition(text: &str) -> bool {
-    let names = names(text);
+    let names: Vec<_> = sql_paths(text).into_iter().map(|path| path.place).collect();
     let words = || names.iter().map(|name| &text[name.clone()]);
     let Some(first) = names.first() else { return false };
     let is_field = |word: &str| word.starts_with("data.") || word.starts_with("data[");
@@ -223,35 +220,4 @@ fn is_condition(text: &str) -> bool {
 
 fn is_among(word: &str, words: &[&str]) -> bool {
     words.iter().any(|known| known.eq_ignore_ascii_case(word))
-}
-
-/// Returns the first name of a path.
-fn root(path: &str) -> &str {
-    path.split(['.', '[']).next().unwrap_or(path)
-}
-
-/// Returns the places of the words and paths outside of quoted texts.
-fn names(text: &str) -> Vec<Range<usize>> {
-    let mut names: Vec<Range<usize>> = Vec::new();
-    let mut open = None;
-    for (at, sign) in text.char_indices() {
-        let is_in_name = match (open, sign) {
-            (Some(mark), _) => {
-                open = Some(mark).filter(|mark| *mark != sign);
-                mark == '"'
-            }
-            (None, '\'' | '"') => {
-                open = Some(sign);
-                sign == '"'
-            }
-            (None, _) => sign.is_alphanumeric() || "_.[]".contains(sign),
-        };
-        let end = at + sign.len_utf8();
-        match names.last_mut() {
-            Some(last) if is_in_name && last.end == at => last.end = end,
-            _ if is_in_name => names.push(at..end),
-            _ => {}
-        }
-    }
-    names
 }

@@ -28,6 +28,7 @@ mod output;
 mod progress;
 mod replay;
 mod report;
+mod retire;
 mod selection;
 mod serve;
 mod settings;
@@ -69,6 +70,8 @@ enum Command {
     Import(Box<import::ImportOptions>),
     /// Write a new log without the old events that nothing needs, or with only some tenants
     Compact(Box<compact::CompactOptions>),
+    /// Delete the events and secrets of a shared log that a compaction has replaced, but keep its fence
+    Retire(Box<retire::RetireOptions>),
     /// Check a log or a backup to its end
     Verify(Box<verify::VerifyOptions>),
     /// Remove what nodes have made in the database of --source
@@ -129,6 +132,7 @@ pub fn main_with(extend: fn(Server) -> Server) -> ExitCode {
             Err(error) => Err((error.to_string(), error.exit_code())),
         },
         Command::Compact(options) => return options.run(extend),
+        Command::Retire(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Source(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Verify(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Replay(options) => match replay::run(&options) {

@@ -41,9 +41,11 @@ use everview_core::Definitions;
 pub mod enum_fallback;
 #[doc(hidden)]
 pub mod module_errors;
+mod parsed;
 #[doc(hidden)]
 pub mod public;
 pub mod reactions;
+mod role;
 mod shape;
 pub mod slices;
 pub mod sources;
@@ -54,6 +56,10 @@ pub(crate) mod tree;
 mod upcaster;
 mod write;
 
+#[doc(hidden)]
+pub use parsed::ParsedDefinitions;
+#[doc(hidden)]
+pub use role::ViewRole;
 pub use write::{clause_to_toml, to_toml};
 
 /// Views that suit any events: a row for each stream, and one for each type of event.

@@ -1,6 +1,7 @@
 //! The drawer of a row: why a cell has its value, with the history of the row.
 
 use everview_protocol::board::Unit;
+use everview_protocol::definitions::text_at;
 use everview_protocol::session::{
     HistoryPage, HistoryQuery, Reply, Request, Version, WhyPage, WhyQuery,
 };
@@ -109,7 +110,9 @@ fn WhyPane(row: Memo<Option<RowName>>) -> impl IntoView {
                 let OpenView { definition, labels } = open_view.get();
                 let is_label = labels.contains(&why.column);
                 let below = move || loaded.end();
-                view! { <Why unit=Unit::of_column(&why.column) why by_size is_label sql=definition history below /> }.into_any()
+                let name = row.get_untracked().map(|(view, _)| view).unwrap_or_default();
+                let sql = text_at(&definition, &format!("views.{name}.sql")).unwrap_or_default();
+                view! { <Why unit=Unit::of_column(&why.column) why by_size is_label sql history below /> }.into_any()
             }
             // A row that is gone still has its history.
             Err(reason) => {

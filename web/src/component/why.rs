@@ -35,7 +35,7 @@ pub(crate) fn Why(
     /// True if the value is a text, a key or an id, even if it looks like a number.
     #[prop(optional)]
     is_label: bool,
-    /// A text with the `SELECT` that computes the value, if there is one.
+    /// The `SELECT` that computes the value, if there is one.
     #[prop(optional)]
     sql: String,
     /// The known history of the cell's row, if it is in one.

@@ -1,5 +1,6 @@
 //! Dry runs and versions in words.
 
+use everview_core::{SqlPath, sql_paths};
 use everview_protocol::board::Unit;
 use everview_protocol::inquiry::rows::is_identifier;
 use everview_protocol::release::{
@@ -240,8 +241,11 @@ fn has_word(text: &str, word: &str) -> bool {
 
 /// Returns true if an expression reads a field of the data.
 pub(crate) fn names_field(expression: &str, field: &str) -> bool {
-    has_word(expression, &format!("data.{field}"))
-        || expression.contains(&format!("data.\"{field}\""))
+    let is_read = |path: &SqlPath| {
+        let is_within = |length: usize| path.steps[1..length].join(".") == field;
+        path.has_root("data") && (2..=path.steps.len()).any(is_within)
+    };
+    sql_paths(expression).iter().any(is_read)
 }
 
 /// Returns the line at which the definition of a view begins, from 1.

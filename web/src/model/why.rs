@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use everview_core::SelectClauses;
 use everview_protocol::session::{CauseRow, RowChange, Version, VersionCell, WhyPage};
 
 use super::column::EMPTY;
@@ -20,7 +21,7 @@ const AGGREGATES: [(&str, &str); 5] = [
     ("max", "Maximum of"),
 ];
 
-/// Says how a value follows from its rows: `Sum of 972 rows.` `sql` is a text with its `SELECT`.
+/// Says how a value follows from its rows: `Sum of 972 rows.` `sql` is its `SELECT`.
 pub(crate) fn computation(why: &WhyPage, sql: &str) -> String {
     let rows = counted(why.contributions.len() as u64 + why.rest, "row");
     format!("{} {rows}.", aggregate(sql, &why.column).unwrap_or("Computed from"))
@@ -28,15 +29,9 @@ pub(crate) fn computation(why: &WhyPage, sql: &str) -> String {
 
 /// Returns the words for a column that is one call of an aggregate function and nothing more.
 fn aggregate(sql: &str, column: &str) -> Option<&'static str> {
-    let sql = sql.to_lowercase().replace(['"', '\\'], "");
-    let sql = sql.split_whitespace().collect::<Vec<_>>().join(" ");
-    let [_, select] = sql.split("select ").collect::<Vec<_>>()[..] else { return None };
-    let alias = format!(") as {}", column.to_lowercase());
-    let mut items = select.split(" from ").next()?.split(',');
-    let (function, argument) =
-        items.find_map(|item| item.trim().strip_suffix(&alias))?.split_once('(')?;
-    let is_plain = !argument.contains(['(', ')']) && !argument.starts_with("distinct ");
-    AGGREGATES.into_iter().find(|(name, _)| is_plain && *name == function).map(|(_, words)| words)
+    let calls = SelectClauses::of(sql)?.calls;
+    let (_, function) = calls.iter().find(|(name, _)| name.eq_ignore_ascii_case(column))?;
+    AGGREGATES.into_iter().find(|(name, _)| name == function).map(|(_, words)| words)
 }
 
 /// Returns true if the events are all that are behind a computed value. Rows that are computed in

@@ -301,6 +301,7 @@ fn bind_select(
     let mut branch = SelectBranch {
         reads: Vec::new(),
         places: Vec::new(),
+        written_sources: select.sources().filter(|source| !source.is_helper).count(),
         joins: Vec::new(),
         plan,
         items,

@@ -144,6 +144,11 @@ impl ResultRows {
         self.order.is_some() || self.qualify.iter().any(Option::is_some)
     }
 
+    /// Returns the orders that the rows of a branch pass: those of QUALIFY, ORDER BY and OFFSET.
+    pub(super) fn orders(&self, branch: usize) -> impl Iterator<Item = &TopK> {
+        [&self.qualify[branch], &self.order, &self.skipped].into_iter().flatten()
+    }
+
     pub(super) const fn window_fns_mut(&mut self) -> Option<&mut WindowOperator> {
         self.window_fns.as_mut()
     }

@@ -31,12 +31,13 @@ impl Dataflow {
         &self,
         wanted: &WantedRows,
         sources: &[&Table],
+        is_for_leaving: bool,
     ) -> Vec<WantedRows> {
         let mut all = Vec::new();
         for branch in &self.branches {
             let sources = &sources[all.len()..][..branch.reads.len()];
             let width = sources.iter().map(|source| source.columns.len()).sum();
-            let joined = branch.request(&self.before_ranks(branch, wanted), width);
+            let joined = branch.request(&self.before_ranks(branch, wanted, is_for_leaving), width);
             let mut key = joined.key.into_iter();
             for (input, source) in sources.iter().enumerate() {
                 let mut own = WantedRows::new(source.key_width(), source.columns.len(), false);
@@ -77,7 +78,7 @@ impl Dataflow {
                 branch.joined(core::mem::replace(&mut source_results, later), &failed, search);
             rows.extend(failed(branch.stage + EACH, search));
             if let ResultPlan::Group(group) = &branch.plan {
-                let is_read = self.before_ranks(branch, wanted).is_read;
+                let is_read = self.before_ranks(branch, wanted, search.is_for_leaving).is_read;
                 let read = branch.items.exprs.iter().zip(is_read).filter(|(_, is_read)| *is_read);
                 let mut read = read.map(|(expr, _)| expr).chain(&group.having);
                 let has_measures = read.any(|expr| group.measure_of(expr).is_some());
@@ -86,7 +87,7 @@ impl Dataflow {
             }
             for row in rows {
                 let Some(mut row) = branch.result_of(row, table, search) else { continue };
-                if self.result.widen(&branch.items, &mut row.cells) {
+                if self.result.widen(&branch.items, &mut row.cells) && !search.is_for_leaving {
                     row.key.fill(None);
                     all.push(row.opposite());
                 }
@@ -105,9 +106,14 @@ impl Dataflow {
 
     /// Returns the request for a branch's rows before limits and window functions, which read other
     /// rows.
-    fn before_ranks(&self, branch: &SelectBranch, wanted: &WantedRows) -> WantedRows {
+    fn before_ranks(
+        &self,
+        branch: &SelectBranch,
+        wanted: &WantedRows,
+        is_for_leaving: bool,
+    ) -> WantedRows {
         let mut cells = wanted.cells.clone();
-        if self.result.widen(&branch.items, &mut cells) {
+        if !is_for_leaving && self.result.widen(&branch.items, &mut cells) {
             return WantedRows { cells, ..WantedRows::new(0, branch.items.exprs.len(), true) };
         }
         let key = wanted.key.get(branch.prefix.len()..).unwrap_or_default().to_vec();
@@ -117,7 +123,7 @@ impl Dataflow {
     /// Returns the rows that could not be computed at a stage. Nobody could mend an erased one.
     fn failed(&self, name: &str, stage: u16, search: &StaleSearch<'_>) -> Vec<StaleRow> {
         let mut rows = Vec::new();
-        if search.table_rows.is_some() {
+        if search.table_rows.is_some() || search.is_for_leaving {
             return rows;
         }
         for ((_, key), failed) in self.errors.iter().filter(|((at, _), _)| *at == stage) {
@@ -212,6 +218,10 @@ impl SelectBranch {
                 search.may_hold(filter.as_slice(), &row.cells).then_some(())?;
                 row.key = [search.pattern(&self.prefix), row.key].concat();
                 row.key.resize(self.key_width, Some(Value::Null));
+                let is_successor = search.is_for_leaving && row.is_missing;
+                if is_successor && search.compute(filter.as_slice(), &row.cells).contains(&None) {
+                    row.key.fill(None);
+                }
                 row.cells = search.compute(exprs, &row.cells);
             }
             ResultPlan::Group(group) => {

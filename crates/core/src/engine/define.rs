@@ -284,7 +284,7 @@ impl ViewSet {
             bytes: 0,
             failure: None,
             is_outdated: false,
-            is_behind: false,
+            gaps: super::diagnostics::stale::ViewGaps::default(),
         });
         Ok(())
     }

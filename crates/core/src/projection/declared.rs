@@ -10,6 +10,7 @@ mod column;
 mod compile;
 mod flat;
 mod item;
+mod lineage;
 mod list;
 mod outline;
 mod pending;

@@ -1,12 +1,14 @@
 //! Splits the condition of a query into parts that an index can answer.
 
 use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use memchr::memchr2_iter;
 
 use super::Selection;
 use super::interval::{IntervalSet, is_open_for_texts};
+use super::selection::is_excluded;
 use crate::collections::sort;
 use crate::dataflow::{Operand, RowScope};
 use crate::sql::{
@@ -14,7 +16,7 @@ use crate::sql::{
 };
 use crate::value::cell::{Cell, Dictionary};
 pub(super) use crate::value::collation::has_only_ascii_cases;
-use crate::{SqlProblem, Value, sql};
+use crate::{Row, SqlProblem, Value, sql};
 
 /// The parts of a condition, which must all hold.
 #[derive(Debug, Clone, Default)]
@@ -34,6 +36,8 @@ enum RowTest {
     Sql(Expr<Operand>),
     /// A column has one of these cells, given by their bits in ascending order.
     Among(usize, Vec<u64>),
+    /// The row is none of these.
+    Except(Arc<[Row]>),
     /// A cell contains this text, which is in lower case.
     Contains(String),
 }
@@ -74,6 +78,10 @@ impl QueryFilter {
                 SqlError { offset: 0, problem: SqlProblem::UnknownColumn { name, known } }
             })?;
             filter.add_among(column, values, dictionary);
+        }
+        if !selection.excluded.is_empty() {
+            let test = RowTest::Except(Arc::clone(&selection.excluded));
+            filter.parts.push(FilterPart { test, on: None });
         }
         if let Some(text) = selection.read.filter.as_ref().filter(|_| !selection.has_subquery()) {
             let labels = |name: &QualifiedName| {
@@ -174,6 +182,7 @@ impl RowTest {
             Self::Among(column, bits) => {
                 bits.binary_search(&scope.dictionary.canonical(scope.row[*column]).bits()).is_ok()
             }
+            Self::Except(rows) => !is_excluded(rows, scope.row, scope.dictionary),
             Self::Contains(lower) => scope.row.iter().any(|cell| match cell.text_code() {
                 Some(code) => contains_in_any_case(scope.dictionary.text_at(code), lower),
                 None => scope.dictionary.value(*cell).contains(lower),

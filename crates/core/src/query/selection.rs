@@ -2,6 +2,7 @@
 
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
 
@@ -10,7 +11,7 @@ use super::subquery::enclose_if_subquery;
 use super::{Read, ReadError};
 use crate::sql::{bind_parameter, sql_literal, sql_name};
 use crate::value::cell::{Cell, Dictionary};
-use crate::{Position, Value};
+use crate::{Position, Row, Value};
 
 /// Some rows of a view or of a `SELECT`, in an order. [`Engine::find`](crate::Engine::find) returns them
 /// once, and [`Engine::open_list`](crate::Engine::open_list) follows them.
@@ -39,6 +40,8 @@ pub struct Selection {
     /// The text that a row must contain, in lower case.
     pub(super) text: Option<String>,
     pub(crate) within: Option<(String, Vec<Value>)>,
+    /// The rows that it leaves out, sorted.
+    pub(crate) excluded: Arc<[Row]>,
     pub(crate) hides_sources: bool,
     pub(super) is_counted: bool,
     /// The values of the row that the cursor refers to, once they were looked up.
@@ -114,6 +117,13 @@ impl Selection {
     /// reads no other view.
     pub fn without_sources(self) -> Self {
         Self { hides_sources: true, ..self }
+    }
+
+    /// Leaves out the rows from [`Engine::leaving_rows`](crate::Engine::leaving_rows), also in the subqueries of
+    /// a limited reader.
+    #[doc(hidden)]
+    pub fn excluding(self, rows: Arc<[Row]>) -> Self {
+        Self { excluded: rows, ..self }
     }
 
     /// Lets the subqueries of a limited reader read the view of another selection, within its groups.
@@ -208,4 +218,10 @@ impl Selection {
     pub(super) fn range(&self) -> Range<usize> {
         self.skip..self.skip.saturating_add(self.read.limit.unwrap_or(usize::MAX))
     }
+}
+
+/// Returns true if a row is among those of [`Selection::excluding`].
+pub(crate) fn is_excluded(excluded: &[Row], row: &[Cell], dictionary: &Dictionary) -> bool {
+    let values = || row.iter().map(|cell| dictionary.value(*cell).canonical());
+    excluded.binary_search_by(|other| other.iter().cloned().cmp(values())).is_ok()
 }

@@ -105,6 +105,9 @@ pub(super) trait SharedLogStore: Send + Sync {
     /// Replaces a block of secrets if it has this revision, which is 0 for a new one.
     async fn set_secrets(&self, block: u32, revision: u64, bytes: Bytes) -> Result<(), LogError>;
 
+    /// Deletes all entries and secrets.
+    async fn clear(&self) -> Result<(), LogError>;
+
     /// Sends bytes to all nodes that are connected now.
     async fn announce(&self, notice: Bytes) -> Result<(), LogError>;
 }

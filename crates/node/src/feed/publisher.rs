@@ -10,7 +10,7 @@ use std::sync::Arc;
 use everview_core::Position;
 use tokio::sync::watch;
 
-use super::{Commit, StaleTables, StaleTablesRecord};
+use super::{Commit, LogGaps, StaleTablesRecord};
 use crate::log::metadata::{PARTS, metadata_key};
 use crate::log::{Draft, EventLog, FollowerHistories, LogError};
 use crate::platform::logging;
@@ -22,8 +22,8 @@ pub(crate) enum LogChange {
     /// Events up to this position count now, and have to be read from the log. They were held back, or
     /// are too large to keep in memory.
     Released(Position),
-    /// The log lacks changes of these tables of its source, and of no others.
-    StaleTables(StaleTables),
+    /// The log lacks this of its source, and nothing else.
+    SourceGaps(LogGaps),
     /// A term has begun, and the log has these histories now.
     Term(FollowerHistories),
     /// A compacted log with these histories and this head has replaced the old one. The views know that already.
@@ -87,8 +87,10 @@ pub(crate) struct CommitPublisher {
     send: Box<dyn FnMut(LogChange) + Send>,
     hold: watch::Sender<TransactionHold>,
     stale_record: StaleTablesRecord,
-    /// The tables that were sent as stale.
-    stale_tables: StaleTables,
+    /// The gaps that were sent last.
+    gaps: LogGaps,
+    /// True while these may still have the gaps of an earlier record.
+    has_new_record: bool,
 }
 
 impl CommitPublisher {
@@ -97,31 +99,37 @@ impl CommitPublisher {
             send: Box::new(send),
             hold: watch::Sender::new(hold),
             stale_record: StaleTablesRecord::default(),
-            stale_tables: StaleTables::new(),
+            gaps: LogGaps::default(),
+            has_new_record: false,
         }
     }
 
     /// Begins with the record that the views have begun with.
     pub(crate) fn after(self, stale_record: StaleTablesRecord) -> Self {
-        Self { stale_tables: stale_record.tables(), stale_record, ..self }
+        Self { gaps: stale_record.gaps(), stale_record, ..self }
     }
 
     /// A table is stale before the events that come with its record.
     fn add_stale_tables(&mut self, record: StaleTablesRecord) {
-        let tables = record.tables();
-        if !tables.is_empty() {
-            self.stale_tables.extend(tables);
-            (self.send)(LogChange::StaleTables(self.stale_tables.clone()));
-        }
+        let LogGaps { stale, coming, .. } = record.gaps();
+        let mut gaps = LogGaps { coming, ..self.gaps.clone() };
+        gaps.stale.extend(stale);
+        self.send_gaps(gaps);
         self.stale_record = record;
+        self.has_new_record = true;
     }
 
     /// A table is repaired only after the views have got the events of its repair.
     fn remove_repaired_tables(&mut self) {
-        let tables = self.stale_record.tables();
-        if self.stale_tables != tables && !self.hold.borrow().is_on() {
-            self.stale_tables = tables;
-            (self.send)(LogChange::StaleTables(self.stale_tables.clone()));
+        if !self.hold.borrow().is_on() && std::mem::take(&mut self.has_new_record) {
+            self.send_gaps(self.stale_record.gaps());
+        }
+    }
+
+    fn send_gaps(&mut self, gaps: LogGaps) {
+        if self.gaps != gaps {
+            self.gaps = gaps.clone();
+            (self.send)(LogChange::SourceGaps(gaps));
         }
     }
 

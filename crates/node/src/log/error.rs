@@ -105,13 +105,19 @@ pub enum LogError {
         /// The file or folder.
         file: String,
     },
-    /// The keys of an encrypted log are missing, or are not its own.
+    /// The keys of an encrypted log are missing, or cannot be used.
     #[error("{file}: {problem}")]
     Keys {
         /// The file of the log or of the keys.
         file: String,
         /// The problem.
         problem: String,
+    },
+    /// The keys are not those of an encrypted log.
+    #[error("{file}: the log has other keys than the file of --log-keys")]
+    OtherKeys {
+        /// The file of the log.
+        file: String,
     },
     /// The stream is erased. It takes no more events, so that no retry brings its data back.
     #[error("the stream is erased, and takes no more events: give a new one another name")]

@@ -124,6 +124,9 @@ pub struct CompactionRecord {
     pub position: u64,
     /// An epoch above all those of the old log.
     pub(crate) epoch: u64,
+    /// The version of the definitions before which a schedule looks for no rows. Earlier releases have not stored it.
+    #[serde(default)]
+    pub(crate) confirmed_version: Option<u64>,
 }
 
 impl CompactionRecord {

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::definitions::{DefinitionsError, module_errors};
 use everview_protocol::release::check_keeps_rules;
 use everview_protocol::wire::digests::projected_views;
 
 use super::{Node, ReplaceError};
-use crate::log::metadata::{head_metadata, module_of};
+use crate::log::metadata::head_metadata;
 use crate::rules::{AppDescription, AppModule, RulesError};
 use crate::views::NodeStopped;
 use crate::writer::WriteError;
@@ -87,10 +88,14 @@ impl Node {
     }
 
     /// Returns an error unless definitions may follow the current ones, as far as modules go.
-    pub(super) async fn check_module(&self, current: &str, next: &str) -> Result<(), ReplaceError> {
-        check_keeps_rules(current, next)?;
-        match module_of(next) {
-            Some(hash) if !self.has_module(&hash).await? => {
+    pub(super) async fn check_module(
+        &self,
+        current: &str,
+        next: &ParsedDefinitions,
+    ) -> Result<(), ReplaceError> {
+        check_keeps_rules(current, &next.text)?;
+        match &next.module {
+            Some(hash) if !self.has_module(hash).await? => {
                 let problem = format!("the log has no module {hash}: send it to PUT /app");
                 Err(DefinitionsError::Meaning { place: "app".into(), problem }.into())
             }

@@ -6,19 +6,17 @@ use std::path::Path;
 use std::sync::Arc;
 use std::{fs, io};
 
-use everview_core::{DefineError, Definitions, Digest, Position, Progress, text_of};
+use everview_core::{DefineError, Definitions, Digest, Position, text_of};
 use everview_protocol::definitions::slices::is_about_rights;
 use everview_protocol::definitions::{
-    self, ANY_STREAM, DefinitionsError, enum_fallback, reactions, sources, to_toml,
+    self, ANY_STREAM, DefinitionsError, ParsedDefinitions, ViewRole, enum_fallback, reactions,
+    sources, to_toml,
 };
 use everview_protocol::proposal::propose;
-use everview_protocol::release::{
-    DefinitionsVersion, HiddenPart, check_keeps_hidden, removed_parts,
-};
+use everview_protocol::release::{DefinitionsVersion, HiddenPart};
 
-use super::{AuditAction, Node, Publication};
+use super::{Node, Publication};
 use crate::cluster::Cluster;
-use crate::log::metadata::module_of;
 use crate::log::{CHOSEN, LogError, LogKeys, PROPOSED};
 use crate::platform::logging;
 use crate::rules::RulesError;
@@ -28,9 +26,9 @@ use crate::writer::{ClusterJob, WriteError};
 /// The text of the definitions, with its comments.
 #[derive(Debug, Default)]
 pub(crate) struct DefinitionsText {
-    text: String,
+    pub(crate) parsed: Arc<ParsedDefinitions>,
     /// True if nobody chose them, or has begun to replace them.
-    are_proposed: bool,
+    pub(super) are_proposed: bool,
     /// True if somebody chose this text.
     is_chosen: bool,
     /// Their version, once it was looked up.
@@ -71,28 +69,29 @@ pub(crate) enum DefinitionsFileError {
 }
 
 impl DefinitionsText {
-    fn new(text: String, are_proposed: bool) -> Self {
-        let mut parsed = definitions::parse(&text).unwrap_or_default();
+    pub(super) fn new(all: Arc<ParsedDefinitions>, are_proposed: bool) -> Self {
+        let text = &all.text;
+        let mut parsed = all.views.clone();
         // The first release refuses the fields for slices, but folds the views that they become.
         let has_slices = parsed.views.iter().any(|(name, _)| is_about_rights(name));
-        let whole = if has_slices || sources::are_in(&text) || is_for_operators(&text) {
-            enum_fallback::for_followers(&text, &parsed, |views| rewritten(&text, views))
+        let whole = if has_slices || sources::are_in(text) || is_for_operators(text) {
+            enum_fallback::for_followers(text, &parsed, |views| rewritten(&all, views))
         } else {
             text.clone()
         };
         parsed.views.retain(|(name, _)| !is_about_rights(name));
-        let limited = enum_fallback::for_followers(&text, &parsed, |views| {
-            let toml = rewritten(&text, views);
+        let limited = enum_fallback::for_followers(text, &parsed, |views| {
+            let toml = rewritten(&all, views);
             if has_slices { [HiddenPart::Rights.placeholder(), &toml].join("\n") } else { toml }
         });
-        for warning in enum_fallback::warnings(&text) {
+        for warning in enum_fallback::warnings(text) {
             logging::warn!("{warning}");
         }
         let follower_texts = [whole, limited].map(|text| {
             let digest = Digest::of(text.as_bytes());
             (text, digest)
         });
-        Self { text, are_proposed, is_chosen: !are_proposed, version: None, follower_texts }
+        Self { parsed: all, are_proposed, is_chosen: !are_proposed, version: None, follower_texts }
     }
 
     /// Returns the definitions for the start of a node: those of a given file, or else the last ones, or
@@ -116,9 +115,10 @@ impl DefinitionsText {
         } else {
             (ANY_STREAM.into(), "the first definitions".into(), true)
         };
-        let definitions = parse_all_parts(&text)
+        let parsed = ParsedDefinitions::new(&text)
             .map_err(|error| DefinitionsFileError::Invalid { file: name.clone(), error })?;
-        Ok((Self::new(text, are_proposed), definitions))
+        let views = parsed.views.clone();
+        Ok((Self::new(parsed.into(), are_proposed), views))
     }
 
     /// Returns the text of a definitions file.
@@ -131,12 +131,12 @@ impl DefinitionsText {
 
     /// Returns the text as it was sent.
     pub(crate) fn text(&self) -> &str {
-        &self.text
+        &self.parsed.text
     }
 
     /// Returns the text, unless the node has proposed it.
     pub(super) fn chosen(&self) -> Option<&str> {
-        self.is_chosen.then_some(&self.text)
+        self.is_chosen.then_some(self.text())
     }
 
     /// Returns the text for followers, and its digest, by which they notice other definitions. A
@@ -151,14 +151,6 @@ impl DefinitionsText {
     }
 }
 
-/// Returns the views of a text, if its reactions and tables can be read too.
-fn parse_all_parts(text: &str) -> Result<Definitions, DefinitionsError> {
-    let views = definitions::parse(text)?;
-    reactions::parse(text)?;
-    sources::parse(text)?;
-    Ok(views)
-}
-
 /// Returns true if only operators may read a text, since it names a module or has reactions. Their
 /// URLs may have secrets.
 fn is_for_operators(text: &str) -> bool {
@@ -170,20 +162,26 @@ pub(crate) fn for_viewers(text: String) -> String {
     if !is_for_operators(&text) {
         return text;
     }
-    rewritten(&text, &definitions::parse(&text).unwrap_or_default())
+    // Nothing is shown of a text that this release cannot take apart.
+    let parsed = ParsedDefinitions::new(&text);
+    parsed.map_or_else(
+        |_| [HiddenPart::Reactions.placeholder(), "\n"].concat(),
+        |parsed| rewritten(&parsed, &parsed.views),
+    )
 }
 
-/// Returns the views and upcasters of a text as TOML, with placeholders for its reactions and tables.
-fn rewritten(text: &str, parsed: &Definitions) -> String {
+/// Returns some views and upcasters as TOML, with placeholders for the reactions and tables of their file.
+fn rewritten(file: &ParsedDefinitions, views: &Definitions) -> String {
     let mut toml = String::new();
-    for (part, is_hidden) in
-        [(HiddenPart::Reactions, has_reactions(text)), (HiddenPart::Tables, sources::are_in(text))]
-    {
+    for (part, is_hidden) in [
+        (HiddenPart::Reactions, !file.reactions.is_empty()),
+        (HiddenPart::Tables, sources::are_in(&file.text)),
+    ] {
         if is_hidden {
             toml.extend([part.placeholder(), "\n"]);
         }
     }
-    toml + &to_toml(parsed) + if module_of(text).is_some() { definitions::OF_MODULE } else { "" }
+    toml + &to_toml(views) + if file.module.is_some() { definitions::OF_MODULE } else { "" }
 }
 
 fn has_reactions(text: &str) -> bool {
@@ -200,7 +198,7 @@ pub(crate) fn hides_parts(text: &str) -> bool {
 pub(crate) fn check_for_regions(definitions: &Definitions) -> Result<(), DefinitionsError> {
     let problem = "two regions cannot have slices: a removal in one would not hold in the other";
     let is_of_slices =
-        |name| is_about_rights(name) && definitions::public::marked_by(name).is_none();
+        |name| matches!(ViewRole::of(name), ViewRole::Permissions | ViewRole::GroupsOf(_));
     match definitions.views.iter().find(|(name, _)| is_of_slices(name)) {
         Some((name, _)) => {
             Err(DefinitionsError::Meaning { place: name.clone(), problem: problem.into() })
@@ -224,7 +222,12 @@ fn read(path: &Path, keys: Option<&LogKeys>) -> Result<String, DefinitionsFileEr
 impl Node {
     /// Returns the definitions as they were sent.
     pub(crate) async fn definitions(&self) -> String {
-        self.definitions.lock().await.text.clone()
+        self.definitions.lock().await.text().into()
+    }
+
+    /// Returns all parts of the definitions.
+    pub(crate) async fn parsed_definitions(&self) -> Arc<ParsedDefinitions> {
+        Arc::clone(&self.definitions.lock().await.parsed)
     }
 
     /// Returns the definitions as followers get them.
@@ -242,132 +245,7 @@ impl Node {
         let mut current = self.definitions.lock().await;
         let version = if is_limited { None } else { self.version_of(&mut current).await };
         let follower_text = &current.for_followers(is_limited).0;
-        (if is_original && !is_limited { &current.text } else { follower_text }.clone(), version)
-    }
-
-    /// Returns an error if the node would refuse definitions for another reason than their views.
-    pub(crate) async fn check_draft(&self, text: &str) -> Result<(), ReplaceError> {
-        self.check_beside_views(&self.definitions().await, text).await
-    }
-
-    async fn check_beside_views(&self, current: &str, text: &str) -> Result<(), ReplaceError> {
-        // A text that cannot be read names no module either, and the first is the better reason.
-        let parsed = definitions::parse(text)?;
-        if self.region.is_some() {
-            check_for_regions(&parsed)?;
-        }
-        let tables = sources::parse(text)?;
-        let hooks = self.hooks()?;
-        hooks.check_source_tables(tables).await?;
-        check_keeps_hidden(current, text)?;
-        self.check_module(current, text).await?;
-        hooks.check_definitions(text).await
-    }
-
-    /// Begins to build the views of other definitions, while the old views serve reads.
-    /// [`Node::finish_define`] must follow.
-    pub(crate) async fn begin_define(
-        &self,
-        text: &str,
-        publication: &Publication,
-    ) -> Result<Option<Progress>, ReplaceError> {
-        let mut current = self.definitions.lock().await;
-        self.check_version(&current, publication).await?;
-        self.check_beside_views(&current.text, text).await?;
-        publication.check_seen(&current.text, text)?;
-        if publication.is_conditional() {
-            // Its author has not seen the definitions whose build it would end.
-            let coming = self.views.run_on_latest(|engine| engine.coming().cloned()).await?;
-            let known = [&*current.text, text].map(|text| definitions::parse(text).ok());
-            if coming.is_some() && !known.contains(&coming) {
-                return Err(ReplaceError::Overtaken);
-            }
-        }
-        let building = self.build(text).await?;
-        // A proposal would take the place of this build.
-        current.are_proposed = false;
-        Ok(building)
-    }
-
-    /// Waits until the views are built, and only then shares their definitions and stores them for
-    /// the next start. Nothing is stored if other definitions took their place meanwhile. Returns
-    /// their version if they are stored.
-    pub(crate) async fn finish_define(
-        &self,
-        text: String,
-        publication: Publication,
-    ) -> Result<Option<u64>, ReplaceError> {
-        let parsed = Arc::new(definitions::parse(&text)?);
-        let mut states = self.views.states();
-        let mut current = loop {
-            let current = self.definitions.lock().await;
-            let parsed = Arc::clone(&parsed);
-            let outcome = self.views.run_on_latest(move |engine| match engine.build_error() {
-                _ if *engine.definitions() == *parsed && engine.building().is_none() => {
-                    Some(Ok(true))
-                }
-                Some(error) => Some(Err(ReplaceError::Define(Box::new(error.clone())))),
-                None => engine.building().is_none().then_some(Ok(false)),
-            });
-            match outcome.await?.transpose()? {
-                Some(true) => break current,
-                Some(false) if publication.is_conditional() => {
-                    self.check_version(&current, &publication).await?;
-                    return Err(ReplaceError::Overtaken);
-                }
-                Some(false) => return Ok(None),
-                None => drop(current),
-            }
-            states.wait_for(|state| state.building.is_none()).await.map_err(|_| NodeStopped)?;
-        };
-        let hooks = self.hooks()?;
-        let shared = async {
-            hooks.before_publish(&text).await?;
-            self.put_to_use(&current, &text, &publication).await
-        };
-        let version = match shared.await {
-            Ok(version) => version,
-            Err(error) => {
-                self.build(&current.text).await?;
-                hooks.definitions_published(&current.text).await;
-                return Err(error);
-            }
-        };
-        let by = publication.by.clone();
-        let definitions = blake3::hash(text.as_bytes()).to_string();
-        let stored = self.store(CHOSEN, &text);
-        if stored.is_ok() {
-            self.record_release(version, &text, publication).await;
-        }
-        let app = module_of(&text);
-        // The names of proposed views come from events, which no line may quote.
-        let removed = removed_parts(current.chosen().unwrap_or_default(), &text);
-        let removed = (!removed.is_empty()).then(|| removed.join(", "));
-        logging::info!(
-            digest = &definitions[..16],
-            removed = removed.as_deref(),
-            "the definitions are replaced"
-        );
-        self.audit.record(&AuditAction::DefinitionsReplaced { by, definitions, app }).await;
-        stored?;
-        hooks.definitions_published(&text).await;
-        *current = DefinitionsText::new(text, false);
-        current.version = Some(version);
-        Ok(Some(version))
-    }
-
-    async fn build(&self, text: &str) -> Result<Option<Progress>, ReplaceError> {
-        let parsed = parse_all_parts(text)?;
-        if self.region.is_some() {
-            check_for_regions(&parsed)?;
-        }
-        self.hooks()?.before_build().await;
-        let building = self.views.run_on_latest(move |engine| {
-            engine.begin_define_or_await(&parsed).map(|()| engine.building())
-        });
-        let building = building.await?;
-        self.views.note_definitions();
-        building.map_err(|error| ReplaceError::Define(Box::new(error)))
+        (if is_original && !is_limited { current.text() } else { follower_text }.into(), version)
     }
 
     /// Puts the node's definitions into the shared log, if they come from a changed file or the log
@@ -380,9 +258,9 @@ impl Node {
     ) -> bool {
         let shared = cluster.definitions.subscribe();
         let own = self.definitions.lock().await;
-        let is_new = |known: &String| is_changed && *known != own.text;
+        let is_new = |known: &String| is_changed && known != own.text();
         while !own.are_proposed && shared.borrow().as_ref().is_none_or(is_new) {
-            match self.put_to_use(&own, &own.text, &publication).await {
+            match self.put_to_use(&own, own.text(), &publication).await {
                 Err(ReplaceError::Share(WriteError::Log(error)))
                     if matches!(*error, LogError::Unavailable(_)) =>
                 {
@@ -392,7 +270,7 @@ impl Node {
                     logging::warn!("the definitions are not shared: {error}");
                     return false;
                 }
-                Ok(version) => self.record_release(version, &own.text, publication).await,
+                Ok(version) => self.record_release(version, own.text(), publication).await,
             }
             break;
         }
@@ -409,20 +287,25 @@ impl Node {
         // The same text may have come back as a later version.
         current.version = None;
         let text = latest()?;
-        if text == current.text {
+        if text == current.text() {
             current.is_chosen = true;
             return None;
         }
-        match self.build(&text).await.and_then(|_| Ok(self.hooks()?)) {
-            Ok(hooks) => {
+        let built = async {
+            let parsed = Arc::new(ParsedDefinitions::new(&text)?);
+            self.build(&parsed).await?;
+            Ok::<_, ReplaceError>((parsed, self.hooks()?))
+        };
+        match built.await {
+            Ok((parsed, hooks)) => {
                 if self.cluster.is_none() {
                     // It fails only if the node is stopping.
                     let _ = self.writer.in_cluster(ClusterJob::Define(text.clone())).await;
                 }
-                hooks.definitions_published(&text).await;
+                hooks.definitions_published(&parsed).await;
                 let digest = blake3::hash(text.as_bytes()).to_hex();
                 logging::info!(digest = &digest[..16], "the node takes the stored definitions");
-                *current = DefinitionsText::new(text, false);
+                *current = DefinitionsText::new(parsed, false);
                 None
             }
             Err(error) => {
@@ -457,24 +340,23 @@ impl Node {
             let proposed = self.views.run_with_archive(|engine, archive| {
                 let sample = archive.sample(engine.log());
                 let text = propose(sample.as_ref().unwrap_or(engine).log(), 1);
-                let is_defined = definitions::parse(&text)
-                    .is_ok_and(|definitions| engine.begin_define_or_await(&definitions).is_ok());
-                (is_defined.then_some(text), engine.head())
+                let parsed = ParsedDefinitions::new(&text).ok();
+                (parsed.filter(|it| engine.begin_define_or_await(&it.views).is_ok()), engine.head())
             });
-            let Ok((text, head)) = proposed.await else { return };
-            if let Some(text) = text {
+            let Ok((parsed, head)) = proposed.await else { return };
+            if let Some(parsed) = parsed {
                 self.views.note_definitions();
                 logging::info!(events = head.get(), "the node has proposed definitions");
                 // If they cannot be stored, the next start proposes them again.
-                let _ = self.store(PROPOSED, &text);
-                *current = DefinitionsText::new(text, true);
+                let _ = self.store(PROPOSED, &parsed.text);
+                *current = DefinitionsText::new(parsed.into(), true);
             }
             next = next_proposal(head);
         }
     }
 
     /// Stores definitions. The old file is replaced as a whole.
-    fn store(&self, name: &str, text: &str) -> io::Result<()> {
+    pub(super) fn store(&self, name: &str, text: &str) -> io::Result<()> {
         // A cluster has them in its log.
         let (Some(folder), None) = (&self.folder, &self.cluster) else { return Ok(()) };
         // Proposed definitions have the names of event types and fields.

@@ -3,8 +3,8 @@
 use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
-use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::definitions::sources::SourceTable;
+use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions};
 
 use super::{Node, ReplaceError};
 use crate::views::NodeStopped;
@@ -16,19 +16,35 @@ use crate::writer::WriteError;
 #[async_trait]
 pub(crate) trait NodeHooks: Send + Sync {
     /// Refuses tables that would stop the source.
-    async fn check_source_tables(&self, tables: Vec<SourceTable>) -> Result<(), DefinitionsError>;
+    async fn check_source_tables(&self, tables: &[SourceTable]) -> Result<(), DefinitionsError>;
 
     /// Refuses definitions with a reaction that this node could not carry out.
-    async fn check_definitions(&self, text: &str) -> Result<(), ReplaceError>;
+    async fn check_definitions(
+        &self,
+        definitions: &Arc<ParsedDefinitions>,
+    ) -> Result<(), ReplaceError>;
+
+    /// Lets the source copy the columns and tables that only these definitions read, in place of those of an
+    /// earlier release. Returns true if there are any.
+    async fn begin_copy(&self, definitions: &Arc<ParsedDefinitions>) -> Result<bool, WriteError>;
+
+    /// Waits until that copy is in the log, or cannot be made.
+    async fn copied(&self, definitions: &ParsedDefinitions);
+
+    /// Ends what is left of such a copy, since no release is under way. These definitions are in use.
+    async fn end_copy(&self, definitions: &Arc<ParsedDefinitions>);
+
+    /// Runs before a release is reported as done.
+    async fn after_release(&self, definitions: &ParsedDefinitions);
 
     /// Runs before the views of other definitions are built.
     async fn before_build(&self);
 
     /// Runs before new definitions are stored or shared.
-    async fn before_publish(&self, text: &str) -> Result<(), WriteError>;
+    async fn before_publish(&self, definitions: &Arc<ParsedDefinitions>) -> Result<(), WriteError>;
 
     /// Receives the definitions that are in use from now on, also the old ones after a failed change.
-    async fn definitions_published(&self, text: &str);
+    async fn definitions_published(&self, definitions: &Arc<ParsedDefinitions>);
 
     /// Runs before an erasure is committed.
     async fn before_erasure(&self) -> Result<(), WriteError>;

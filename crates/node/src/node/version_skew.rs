@@ -7,7 +7,6 @@
 use std::time::Instant;
 
 use everview_core::{DefineProblem, SqlProblem, UpcasterProblem};
-use everview_protocol::definitions;
 use everview_protocol::release::Mistake;
 use everview_protocol::wire::{MemberReport, MemberRole};
 
@@ -82,9 +81,9 @@ impl Node {
         // After this task, the state shows a build that has begun before.
         let _ = self.views.run_on_latest(|_| ()).await;
         let _ = self.views.states().wait_for(|state| state.building.is_none()).await;
-        let Ok(wanted) = definitions::parse(&self.definitions().await) else { return false };
+        let wanted = self.parsed_definitions().await;
         self.views
-            .run_on_latest(move |engine| *engine.definitions() == wanted)
+            .run_on_latest(move |engine| *engine.definitions() == wanted.views)
             .await
             .unwrap_or(false)
     }

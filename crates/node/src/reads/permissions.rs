@@ -22,5 +22,10 @@ pub(super) fn narrow(
 ) -> Result<Selection, RowsError> {
     let Some(groups) = groups else { return Ok(selection.clone()) };
     let column = group_column(engine, selection.view()).ok_or(RowsError::Closed)?;
-    Ok(selection.clone().within(column, values_of(groups)))
+    let opened = selection.clone().within(column, values_of(groups));
+    if !engine.has_unknown_values() {
+        return Ok(opened);
+    }
+    // A row may pass the view's condition only because NULL stands for a value that the log lacks.
+    Ok(opened.excluding(engine.leaving_rows(selection.view())))
 }

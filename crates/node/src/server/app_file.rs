@@ -107,8 +107,7 @@ async fn replace(
     // Another node may have had the same file first.
     if node.definitions().await != text {
         let publication = views_file::publication(path, true, node);
-        node.begin_define(&text, &publication).await.map_err(|error| error.in_module(&text))?;
-        node.finish_define(text.clone(), publication).await?;
+        node.define(&text, publication).await.map_err(|error| error.in_module(&text))?;
     }
     views_file::remember(folder, &text);
     Ok(())

@@ -5,8 +5,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 
 use everview_core::Timestamp;
-#[cfg(feature = "postgres")]
-use everview_protocol::definitions::sources;
+use everview_protocol::definitions::ParsedDefinitions;
 use tokio::runtime::Runtime;
 
 use super::engine::checking_reactions;
@@ -93,12 +92,12 @@ impl Server {
         )]
         let source = report.unless_failed(self.checked_source());
         let definitions = report.unless_failed(self.check_definitions());
-        if let Some(Some((file, _))) = &definitions {
+        if let Some(Some(CheckedDefinitions { file, .. })) = &definitions {
             report.pass(format!("{file} defines views; they were not folded"));
         }
         #[cfg(feature = "postgres")]
         if let Some((source, definitions)) = source.zip(definitions) {
-            check_source(source.as_ref(), &definitions.unwrap_or_default().1, &mut report);
+            check_source(source.as_ref(), &definitions.unwrap_or_default(), &mut report);
         }
         report.0
     }
@@ -190,8 +189,8 @@ impl Server {
         }
     }
 
-    /// Returns the name and the text of the file with definitions, if there is one.
-    fn check_definitions(self) -> Result<Option<(String, String)>, ServeError> {
+    /// Checks the file with definitions, if there is one.
+    fn check_definitions(self) -> Result<Option<CheckedDefinitions>, ServeError> {
         let reactions = self.reactions.clone().checked()?;
         let (path, text) = match (self.open_app()?, self.definitions) {
             (Some(app), _) => (app.path, app.description.definitions),
@@ -205,15 +204,26 @@ impl Server {
             check_for_regions(&parsed).map_err(refused)?;
         }
         let make_engine = new_engine(self.register_views, parsed, false, Some(path.clone()));
-        checking_reactions(make_engine, Some(path), &text, &reactions)()
-            .map(|_| Some((file, text.text().into())))
+        let engine = checking_reactions(make_engine, Some(path), &text, &reactions)()?;
+        Ok(Some(CheckedDefinitions { file, parsed: text.parsed, lineage: engine.lineage() }))
     }
 }
 
+#[derive(Default)]
+#[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "only that feature reads it all"))]
+struct CheckedDefinitions {
+    file: String,
+    parsed: Arc<ParsedDefinitions>,
+    lineage: everview_core::Lineage,
+}
+
 #[cfg(feature = "postgres")]
-fn check_source(source: Option<&Source>, definitions: &str, report: &mut CheckReport) {
-    let Some(tables) = report.unless_failed(sources::parse(definitions)) else { return };
-    let found = postgres::check(source, &tables, definitions);
+fn check_source(
+    source: Option<&Source>,
+    definitions: &CheckedDefinitions,
+    report: &mut CheckReport,
+) {
+    let found = postgres::check(source, &definitions.parsed.tables, &definitions.lineage);
     report.0.extend(found.passed.into_iter().map(CheckResult::Passed));
     report.0.extend(found.notes.into_iter().map(CheckResult::Note));
     report.0.extend(found.failures.iter().map(|error| CheckResult::Failed(error.to_string())));

@@ -1,6 +1,7 @@
 //! Creates the engine of a node, and checks that its definitions fit.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use everview_core::{Definitions, Domain, Engine, Limits};
 use everview_protocol::definitions::module_errors;
@@ -55,12 +56,13 @@ pub(super) fn checking_reactions(
     settings: &ReactionSettings,
 ) -> MakeEngine {
     let Some(file) = file.map(|file| file.display().to_string()) else { return make_engine };
-    let text = definitions.text().to_owned();
+    let parsed = Arc::clone(&definitions.parsed);
     let settings = settings.clone();
     Box::new(move || {
-        let engine = make_engine().map_err(|error| as_written(error, &text))?;
-        let checked = reactions::check(&text, &settings, &engine);
-        checked.map_err(|error| as_written(ServeError::Definitions { file, error }, &text))?;
+        let text = &parsed.text;
+        let engine = make_engine().map_err(|error| as_written(error, text))?;
+        let checked = reactions::check(&parsed, &settings, &engine);
+        checked.map_err(|error| as_written(ServeError::Definitions { file, error }, text))?;
         Ok(engine)
     })
 }

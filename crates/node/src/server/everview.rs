@@ -143,8 +143,7 @@ impl Everview {
             return Ok(());
         }
         let publication = Publication::new(None, "program", "");
-        wait(self.node().begin_define(text, &publication))?;
-        wait(self.node().finish_define(text.into(), publication))?;
+        wait(self.node().define(text, publication))?;
         self.unless_failed(())
     }
 

@@ -201,8 +201,7 @@ async fn replace(
     let replaced = node.definitions().await;
     if !is_known && replaced != text {
         let publication = publication(path, false, node);
-        node.begin_define(&text, &publication).await?;
-        node.finish_define(text.clone(), publication).await?;
+        node.define(&text, publication).await?;
         log_replacement(path, &replaced, &text);
     }
     remember(folder, &text);

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use everview_core::command::Message as _;
 use everview_core::orders::{OrderEvent, OrderStream};
-use everview_protocol::definitions::reactions;
 use everview_protocol::wire::AUDIT_STREAM;
 
 use crate::node::Node;
@@ -80,11 +79,10 @@ pub(crate) async fn run(node: Arc<Node>, rate: f64, past: ExamplePast) {
 /// orders between them, and reactions would call a webhook for each.
 async fn can_begin_with_week(node: &Node) -> bool {
     let is_alone = node.cluster.is_none() && node.region.is_none();
-    let declared = reactions::parse(&node.definitions().await).ok().flatten();
     let head = node.feed.head();
     let audited = node.readers.version(AUDIT_STREAM.into(), head).await;
     let is_empty = audited.is_ok_and(|events| events == head.get());
-    is_alone && is_empty && declared.is_none_or(|reactions| reactions.is_empty())
+    is_alone && is_empty && node.parsed_definitions().await.reactions.is_empty()
 }
 
 /// Returns the number of the shop's events in the log.

@@ -33,12 +33,12 @@ mod chain;
 mod columns;
 mod compaction;
 mod control;
+mod failure_kind;
 mod forecast;
 mod function;
 mod id;
 mod imports;
 mod job_data;
-mod joins;
 mod journal;
 mod ledger;
 mod listing;
@@ -61,16 +61,17 @@ mod worker;
 use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use everview_core::{Definitions, Engine, Position};
-use everview_protocol::definitions::reactions::{self, Reaction};
-use everview_protocol::definitions::{self, DefinitionsError, to_toml};
+use everview_core::{Engine, Lineage, Position};
+use everview_protocol::definitions::reactions::Reaction;
+use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions, to_toml};
 use tokio::sync::{Notify, watch};
 
+use crate::node::Node;
 use crate::services::Services;
 use crate::views::NodeStopped;
 use crate::writer::WriteError;
 use columns::ReactionColumns;
-pub(crate) use compaction::OpenWork;
+pub(crate) use compaction::{JobPlacement, OpenWork, RowNames};
 pub(crate) use control::WorkSelection;
 pub(crate) use function::ReactionFunctions;
 pub use function::{ReactionCall, ReactionError};
@@ -89,10 +90,9 @@ pub(crate) use worker::WorkerHandle;
 /// The reactions of a definitions file, and the views that they are meant for.
 #[derive(Debug, Default)]
 struct DeclaredReactions {
-    text: String,
+    parsed: Arc<ParsedDefinitions>,
     reactions: Vec<Arc<Reaction>>,
-    definitions: Definitions,
-    /// The text of `definitions` without comments and reactions, as a digest.
+    /// The text of the views without comments and reactions, as a digest.
     digest: [u8; 32],
     /// The head of the log when the node got them. New reactions begin there.
     since: Position,
@@ -103,19 +103,16 @@ struct DeclaredReactions {
 }
 
 impl DeclaredReactions {
-    fn new(text: &str, since: Position) -> Self {
-        let reactions = reactions::parse(text).ok().flatten().unwrap_or_default();
-        let definitions = definitions::parse(text).unwrap_or_default();
-        let without_identity = reactions
-            .iter()
-            .filter(|it| it.identity.is_empty() && joins::has_outer_join(&definitions, &it.view));
+    fn new(parsed: &Arc<ParsedDefinitions>, lineage: &Lineage, since: Position) -> Self {
+        let lacks_identity =
+            |it: &&Reaction| it.identity.is_empty() && lineage.has_optional_key(&it.view);
+        let without_identity = parsed.reactions.iter().filter(lacks_identity);
         Self {
             without_identity: without_identity.map(|it| it.name.clone()).collect(),
             commands: watch::Sender::default(),
-            text: text.into(),
-            reactions: reactions.into_iter().map(Arc::new).collect(),
-            digest: blake3::hash(to_toml(&definitions).as_bytes()).into(),
-            definitions,
+            reactions: parsed.reactions.iter().cloned().map(Arc::new).collect(),
+            digest: blake3::hash(to_toml(&parsed.views).as_bytes()).into(),
+            parsed: Arc::clone(parsed),
             since,
         }
     }
@@ -169,10 +166,16 @@ pub(crate) struct Reactions {
 }
 
 impl Reactions {
-    pub(crate) fn new(settings: ReactionSettings, definitions: &str, head: Position) -> Self {
+    pub(crate) fn new(
+        settings: ReactionSettings,
+        node: &Node,
+        parsed: &Arc<ParsedDefinitions>,
+    ) -> Self {
+        let declared =
+            DeclaredReactions::new(parsed, &node.views.first_lineage, node.head_at_start);
         Self {
             settings,
-            declared: watch::Sender::new(Arc::new(DeclaredReactions::new(definitions, head))),
+            declared: watch::Sender::new(Arc::new(declared)),
             journal: tokio::sync::Mutex::default(),
             changed: Notify::new(),
             polled_until: watch::Sender::new(u64::MAX),
@@ -216,15 +219,16 @@ impl Reactions {
 /// Returns an error for a reaction in definitions that a node with these settings and this engine's
 /// views in Rust could not carry out.
 pub(crate) fn check(
-    text: &str,
+    parsed: &ParsedDefinitions,
     settings: &ReactionSettings,
     engine: &Engine,
 ) -> Result<(), DefinitionsError> {
-    let Some(reactions) = reactions::parse(text)? else { return Ok(()) };
-    let definitions = definitions::parse(text)?;
+    if parsed.reactions.is_empty() {
+        return Ok(());
+    }
     // Errors in the views are reported when they are built.
-    let blank = engine.blank().and_then(|mut blank| blank.define(&definitions).map(|()| blank));
-    for reaction in &reactions {
+    let blank = engine.blank().and_then(|mut blank| blank.define(&parsed.views).map(|()| blank));
+    for reaction in &parsed.reactions {
         let fits =
             blank.as_ref().map_or(Ok(()), |blank| ReactionColumns::of(reaction, blank).map(drop));
         fits.and_then(|()| settings.check(reaction)).map_err(
@@ -241,11 +245,11 @@ impl Services {
     /// Returns an error for a reaction in definitions that this node could not carry out.
     pub(crate) async fn check_reactions(
         &self,
-        text: &str,
+        parsed: &Arc<ParsedDefinitions>,
     ) -> Result<Result<(), DefinitionsError>, NodeStopped> {
-        let text = text.to_owned();
+        let parsed = Arc::clone(parsed);
         let settings = self.reactions.settings.clone();
-        self.node.views.run_on_latest(move |engine| check(&text, &settings, engine)).await
+        self.node.views.run_on_latest(move |engine| check(&parsed, &settings, engine)).await
     }
 
     /// Waits until this node's worker has seen the events so far. Under other definitions, they might
@@ -264,8 +268,11 @@ impl Services {
 
     /// Notes where the new reactions of definitions begin. This comes before the definitions are
     /// stored, so that no later event is missed, whichever node works and whenever it does.
-    pub(crate) async fn begin_reactions(&self, text: &str) -> Result<(), WriteError> {
-        let declared = DeclaredReactions::new(text, self.node.feed.head());
+    pub(crate) async fn begin_reactions(
+        &self,
+        parsed: &Arc<ParsedDefinitions>,
+    ) -> Result<(), WriteError> {
+        let declared = DeclaredReactions::new(parsed, &Lineage::default(), self.node.feed.head());
         if declared.reactions.is_empty() {
             return Ok(());
         }
@@ -273,8 +280,16 @@ impl Services {
     }
 
     /// Works with the reactions of definitions that are stored or shared.
-    pub(crate) async fn declare_reactions(&self, text: &str) {
-        let declared = Arc::new(DeclaredReactions::new(text, self.node.feed.head()));
+    pub(crate) async fn declare_reactions(&self, parsed: &Arc<ParsedDefinitions>) {
+        let since = self.node.feed.head();
+        // Only a notice about reactions depends on the lineage.
+        let lineage = if parsed.reactions.is_empty() {
+            None
+        } else {
+            self.node.views.lineage_of(parsed).await
+        };
+        let declared =
+            Arc::new(DeclaredReactions::new(parsed, &lineage.unwrap_or_default(), since));
         let last = self.reactions.declared.send_replace(Arc::clone(&declared));
         if last.reactions.iter().any(|reaction| declared.get(&reaction.name).is_none()) {
             let end = |journal: &mut ReactionJournal| {
@@ -290,7 +305,7 @@ impl Services {
     /// Returns false if the cluster has other definitions.
     fn are_latest(&self, declared: &DeclaredReactions) -> bool {
         let cluster = self.node.cluster.as_ref();
-        cluster.is_none_or(|it| it.definitions.borrow().as_ref() == Some(&declared.text))
+        cluster.is_none_or(|it| it.definitions.borrow().as_ref() == Some(&declared.parsed.text))
     }
 
     /// Changes the latest journal. Any node may do so.

@@ -17,6 +17,9 @@
 //!   and appends the differences. So no cause of missed changes needs a recovery of its own.
 //! - No table holds back the others for long. One that is unfit or slow to repair is *isolated*: the
 //!   log goes on without it, and its views are stale on every node.
+//! - A value that the log lacks never passes for NULL where permissions, visitors or reactions rely on it.
+//!   The state in the log says which columns are copied and which cells are unknown, and the views of every
+//!   node make the rows stale that depend on the others (`views/source_marks.rs`).
 //! - The cursor is a numbered metadata record, committed in the same batch as its events. The log
 //!   accepts each number once, so a deposed node writes nothing.
 //! - A session with the database keeps nothing that the log lacks. After an error or a change of a
@@ -26,12 +29,14 @@
 pub mod postgres;
 #[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "only that feature uses it"))]
 mod settings;
+mod staging;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_protocol::definitions::sources::{self, SourceTable};
+use everview_protocol::definitions::ParsedDefinitions;
+use everview_protocol::definitions::sources::SourceTable;
 use everview_protocol::wire::{SourcePhase, SourceStatus};
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
@@ -63,8 +68,12 @@ pub(crate) enum SyncScope {
 #[derive(Debug)]
 pub(crate) struct SourceWatch {
     settings: Option<Source>,
+    /// The tables that are read: those of the definitions in use, and what a staged release adds.
     tables: watch::Sender<Arc<[SourceTable]>>,
-    definitions_text: watch::Sender<String>,
+    definitions: watch::Sender<Arc<ParsedDefinitions>>,
+    staged: watch::Sender<Option<Arc<ParsedDefinitions>>>,
+    /// The time for which the log may have lacked changes, as the views know it.
+    lag: watch::Sender<Duration>,
     /// The status, while this node is the one that reads.
     own: watch::Sender<Option<SourceStatus>>,
     /// The notices that the log does not store, by their topics.
@@ -93,11 +102,13 @@ struct WalEnd {
 }
 
 impl SourceWatch {
-    pub(crate) fn new(settings: Option<Source>, definitions: &str) -> Self {
+    pub(crate) fn new(settings: Option<Source>, definitions: &Arc<ParsedDefinitions>) -> Self {
         let watch = Self {
             settings,
             tables: watch::Sender::default(),
-            definitions_text: watch::Sender::default(),
+            definitions: watch::Sender::default(),
+            staged: watch::Sender::default(),
+            lag: watch::Sender::new(Duration::MAX),
             own: watch::Sender::default(),
             warnings: watch::Sender::default(),
             wal: watch::Sender::default(),
@@ -110,9 +121,19 @@ impl SourceWatch {
     }
 
     /// Takes the tables of definitions that the node has accepted.
-    pub(crate) fn define(&self, text: &str) {
-        self.definitions_text.send_replace(text.into());
-        let tables: Arc<[_]> = sources::parse(text).unwrap_or_default().into();
+    pub(crate) fn define(&self, definitions: &Arc<ParsedDefinitions>) {
+        self.definitions.send_replace(Arc::clone(definitions));
+        self.staged
+            .send_if_modified(|staged| staged.take_if(|it| Arc::ptr_eq(it, definitions)).is_some());
+        self.choose_tables();
+    }
+
+    fn choose_tables(&self) {
+        let in_use = Arc::clone(&self.definitions.borrow());
+        let tables: Arc<[_]> = match &*self.staged.borrow() {
+            Some(staged) => staging::tables_for_both(&in_use.tables, &staged.tables).into(),
+            None => in_use.tables.clone().into(),
+        };
         if self.owns_tables() && *self.tables.borrow() != tables {
             // The views of the new tables are not current, also before the worker notices them.
             self.report(|status| status.phase = SourcePhase::Connecting);
@@ -132,6 +153,14 @@ impl SourceWatch {
 
     pub(crate) fn has_tables(&self) -> bool {
         !self.tables.borrow().is_empty()
+    }
+
+    /// Returns the places of the tables that are stale by their `max_lag`, each with a reason.
+    fn overdue_tables(&self) -> Vec<(String, String)> {
+        let (tables, lag) = (Arc::clone(&self.tables.borrow()), *self.lag.borrow());
+        let overdue = tables.iter().filter(|table| table.max_lag.is_some_and(|max| max < lag));
+        let reason = "its rows are stale, since the database was not read within its `max_lag`";
+        overdue.map(|table| (table.place(), reason.into())).collect()
     }
 
     fn is_wanted(&self) -> bool {
@@ -178,7 +207,10 @@ impl Services {
         };
         let known = || self.source.own_status().or_else(|| self.source_of_others());
         let mut status = self.source.is_wanted().then(|| known().unwrap_or_else(unread))?;
-        for (place, reason) in &*self.node.views.stale_tables.borrow() {
+        let stale = self.node.views.source_gaps.borrow().stale.clone();
+        let overdue = self.source.overdue_tables().into_iter();
+        status.notices.extend(overdue.map(|(place, reason)| format!("{place}: {reason}")));
+        for (place, reason) in stale {
             let sentence = format!("{place}: {reason}");
             if *status.problem.get_or_insert_with(|| sentence.clone()) != sentence {
                 status.notices.push(sentence);
@@ -194,11 +226,12 @@ impl Services {
 
     pub(super) fn has_unfit_tables(&self) -> bool {
         let needs_operator = |reason: &String| reason != BEING_COMPARED && reason != BLOCKED_REASON;
-        self.node.views.stale_tables.borrow().values().any(needs_operator)
+        self.node.views.source_gaps.borrow().stale.values().any(needs_operator)
     }
 
     pub(super) fn has_stale_tables(&self) -> bool {
-        !self.node.views.stale_tables.borrow().is_empty()
+        !self.node.views.source_gaps.borrow().stale.is_empty()
+            || !self.source.overdue_tables().is_empty()
     }
 
     /// Returns a sentence if writes wait for the rest of a transaction that is not coming now.

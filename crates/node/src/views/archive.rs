@@ -9,10 +9,10 @@ use everview_cluster::History;
 use everview_core::{AtTime, Engine, Log, Position, Rng};
 use everview_protocol::wire::Merger;
 
+use super::SourceMarks;
 use super::cache::CacheFolder;
 use super::event_index::{self, EventIndex, StreamBlock};
 use super::{FoldError, MemoryBudget, PastError, PointInTime, ReactionMemory, SpillSettings};
-use crate::feed::StaleTables;
 use crate::log::{LogError, LogKeys, LogReader};
 
 /// The folders in the data folder, and the one snapshot of earlier releases.
@@ -41,8 +41,7 @@ pub(crate) struct ViewArchive {
     pub(super) event_index: EventIndex,
     pub(super) budget: MemoryBudget,
     pub(super) reaction_memory: ReactionMemory,
-    /// The tables of the source whose changes the log lacks.
-    pub(crate) stale_tables: StaleTables,
+    pub(crate) source: SourceMarks,
     pub(super) spilling: SpillSettings,
     /// True if the engine never forgets, and there are no snapshots.
     pub(super) keeps_all: bool,
@@ -85,7 +84,7 @@ impl ViewArchive {
             event_index,
             budget,
             reaction_memory,
-            stale_tables: StaleTables::new(),
+            source: SourceMarks::default(),
             spilling,
             keeps_all,
         }

@@ -1,10 +1,11 @@
 //! Long queries, which take turns with each other and with all other work of the views.
 
-use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use everview_core::{Engine, Found, ReadError, Scan, ScanStep, Selection};
-use tokio::sync::oneshot;
+use tokio::sync::{Mutex, Semaphore};
+
+use super::{NodeStopped, SteppedScan, ViewsHandle};
 
 /// The maximum number of rows that a query looks at in one go.
 const SHORT_ROWS: usize = 8_192;
@@ -19,63 +20,77 @@ const MAX_SCANS: usize = 8;
 /// Returns the rows that may be read with the present definitions and permissions, if any.
 pub(crate) type SelectFn = Box<dyn Fn(&Engine) -> Option<Selection> + Send>;
 
-/// A query of the latest rows.
-pub(super) struct LatestQuery {
-    pub(super) select: SelectFn,
-    pub(super) reply: oneshot::Sender<Option<Result<Found, ReadError>>>,
+/// The result of a query, or none if its rows are closed.
+type QueryResult = Option<Result<Found, ReadError>>;
+
+/// The limits that all long queries share.
+#[derive(Debug)]
+pub(super) struct ScanTurns {
+    scans: Semaphore,
+    /// Held for each turn. With only one in the queue of the views, a short read waits for one at most.
+    turn: Mutex<()>,
 }
 
-impl LatestQuery {
-    fn send(self, result: Option<Result<Found, ReadError>>) {
-        // The client may have hung up.
-        let _ = self.reply.send(result);
+impl Default for ScanTurns {
+    fn default() -> Self {
+        Self { scans: Semaphore::new(MAX_SCANS), turn: Mutex::default() }
     }
 }
 
-/// The long queries that are not answered yet.
-#[derive(Default)]
-pub(super) struct PendingScans {
-    running: VecDeque<(LatestQuery, Scan)>,
-    waiting: VecDeque<LatestQuery>,
-}
-
-impl PendingScans {
-    pub(super) fn is_empty(&self) -> bool {
-        self.running.is_empty() && self.waiting.is_empty()
-    }
-
-    /// Answers a short query, or begins a long one.
-    pub(super) fn begin(&mut self, engine: &mut Engine, query: LatestQuery) {
-        let Some(selection) = (query.select)(engine) else { return query.send(None) };
-        let result = match engine.begin_find(&selection, SHORT_ROWS) {
-            Ok(Some(_)) if MAX_SCANS <= self.running.len() => {
-                return self.waiting.push_back(query);
-            }
-            Ok(Some(scan)) => return self.running.push_back((query, scan)),
-            Ok(None) => engine.find(&selection, None),
-            Err(error) => Err(error),
-        };
-        query.send(Some(result));
-    }
-
-    /// Goes on with the next scan for a moment.
-    pub(super) fn run_time_slice(&mut self, engine: &mut Engine) {
-        if self.running.len() < MAX_SCANS
-            && let Some(query) = self.waiting.pop_front()
-        {
-            return self.begin(engine, query);
+impl ViewsHandle {
+    /// Finds some of the latest rows. A long query lets other work go on meanwhile. Returns none if
+    /// `select` does.
+    pub(crate) async fn find(&self, select: SelectFn) -> Result<QueryResult, NodeStopped> {
+        let tried = self.run_on_latest(move |engine| (begin(engine, &select, &mut None), select));
+        let (found, mut select) = tried.await?;
+        if let Some(found) = found {
+            return Ok(found);
         }
-        let Some((query, mut scan)) = self.running.pop_front() else { return };
-        let start = Instant::now();
-        while !query.reply.is_closed() {
-            let result = match engine.find_step(&mut scan, STEP_ROWS) {
-                Ok(ScanStep::Partly) if start.elapsed() < TIME_SLICE => continue,
-                Ok(ScanStep::Partly) => return self.running.push_back((query, scan)),
-                Ok(ScanStep::Found(found)) => Ok(*found),
-                Ok(_) => return self.waiting.push_back(query),
-                Err(error) => Err(error),
-            };
-            return query.send(Some(result));
+        let _place = self.scan_turns.scans.acquire().await;
+        let scan = SteppedScan::new(self.clone());
+        loop {
+            let _turn = self.scan_turns.turn.lock().await;
+            let found;
+            (found, select) =
+                scan.step(move |engine, scan| (take_turn(engine, &select, scan), select)).await?;
+            if let Some(found) = found {
+                return Ok(found);
+            }
+        }
+    }
+}
+
+/// Returns the result of a short query, or begins a long one.
+fn begin(engine: &mut Engine, select: &SelectFn, scan: &mut Option<Scan>) -> Option<QueryResult> {
+    let Some(selection) = select(engine) else { return Some(None) };
+    match engine.begin_find(&selection, SHORT_ROWS) {
+        Ok(None) => Some(Some(engine.find(&selection, None))),
+        Ok(begun) => {
+            *scan = begun;
+            None
+        }
+        Err(error) => Some(Some(Err(error))),
+    }
+}
+
+/// Goes on with a query for a moment, and returns its result once there is one.
+fn take_turn(
+    engine: &mut Engine,
+    select: &SelectFn,
+    scan: &mut Option<Scan>,
+) -> Option<QueryResult> {
+    let Some(running) = scan else { return begin(engine, select, scan) };
+    let start = Instant::now();
+    loop {
+        match engine.find_step(running, STEP_ROWS) {
+            Ok(ScanStep::Partly) if start.elapsed() < TIME_SLICE => {}
+            Ok(ScanStep::Partly) => return None,
+            Ok(ScanStep::Found(found)) => return Some(Some(Ok(*found))),
+            Ok(_) => {
+                *scan = None;
+                return None;
+            }
+            Err(error) => return Some(Some(Err(error))),
         }
     }
 }

@@ -14,7 +14,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use everview_core::{Engine, Position};
-use everview_protocol::definitions::public;
+use everview_protocol::definitions::ViewRole;
 use everview_protocol::wire::transaction;
 use tokio::sync::watch;
 
@@ -23,12 +23,10 @@ use super::bounded_engine::BoundedEngine;
 use super::dry_run::DryRuns;
 use super::far_past::FarPast;
 use super::replay_engine::{CATCHING_UP, ReplayEngine};
-use super::scans::PendingScans;
 use super::slice_relations::SliceRelations;
 use super::stepped_scan::SteppedScans;
 use super::{
-    FoldError, RangeScans, RewoundViews, ViewArchive, ViewsMessage, ViewsState, WholeTask,
-    snapshot, stale_tables,
+    FoldError, RangeScans, RewoundViews, ViewArchive, ViewsMessage, ViewsState, WholeTask, snapshot,
 };
 use crate::log::ERASED_STREAM;
 use crate::platform::logging;
@@ -75,15 +73,14 @@ pub(super) struct ViewsThread {
     archive: ViewArchive,
     /// The label of the snapshots of `current`.
     label: String,
-    /// The seconds that the chore of `current` has to work to keep up with the commits.
-    take_suppressed: f64,
+    /// The seconds that the maintenance of `current` has to work to keep up with the commits.
+    maintenance_debt: f64,
     /// The time of the last events, until the pause after them was used.
     last_events: Option<Instant>,
     /// True while new definitions wait until the log is folded again.
     is_defining: bool,
     state: watch::Sender<ViewsState>,
     relations: SliceRelations,
-    scans: PendingScans,
     stepped_scans: SteppedScans,
     ranges: RangeScans,
     admission: WriteAdmission,
@@ -129,12 +126,11 @@ impl ViewsThread {
             next: None,
             archive,
             label,
-            take_suppressed: 0.0,
+            maintenance_debt: 0.0,
             last_events: None,
             is_defining: false,
             state,
             relations,
-            scans: PendingScans::default(),
             stepped_scans: SteppedScans::new(),
             ranges: RangeScans::default(),
             admission: WriteAdmission::default(),
@@ -205,13 +201,13 @@ impl ViewsThread {
         self.limit_patterns();
         self.current.tend(&self.archive);
         self.current.relieve(&self.archive);
-        self.take_suppressed += 2.0 * start.elapsed().as_secs_f64();
-        while 0.0 < self.take_suppressed && self.current.has_maintenance() && self.goes_on() {
+        self.maintenance_debt += 2.0 * start.elapsed().as_secs_f64();
+        while 0.0 < self.maintenance_debt && self.current.has_maintenance() && self.goes_on() {
             let start = Instant::now();
             self.work_on_maintenance();
-            self.take_suppressed -= start.elapsed().as_secs_f64();
+            self.maintenance_debt -= start.elapsed().as_secs_f64();
         }
-        self.take_suppressed = self.take_suppressed.min(0.0);
+        self.maintenance_debt = self.maintenance_debt.min(0.0);
         self.last_events = Some(Instant::now());
         self.pace_erasure();
     }
@@ -227,7 +223,7 @@ impl ViewsThread {
             // The plan may have made a view fail that permissions rest on.
             self.update_slices();
             self.publish_state();
-            let message = if self.has_work() || !self.scans.is_empty() {
+            let message = if self.has_work() {
                 let is_turn = turn.elapsed() < MAX_TASK_TIME;
                 if is_turn { messages.recv_timeout(linger) } else { Err(RecvTimeoutError::Timeout) }
             } else if self.past.has_engine()
@@ -244,7 +240,6 @@ impl ViewsThread {
             match message {
                 Ok(message) => self.handle(message),
                 Err(RecvTimeoutError::Timeout) => {
-                    self.scans.run_time_slice(&mut self.current.folded.engine);
                     self.work();
                     turn = Instant::now();
                 }
@@ -272,10 +267,6 @@ impl ViewsThread {
                 self.cursor = cursor.map(|position| (position, Instant::now()));
                 self.run_in_past(task);
             }
-            ViewsMessage::Query(query) => {
-                self.update_slices();
-                self.scans.begin(&mut self.current.folded.engine, query);
-            }
             ViewsMessage::Scan(task) => {
                 self.update_slices();
                 task(&mut self.current.folded.engine, &mut self.stepped_scans);
@@ -302,7 +293,14 @@ impl ViewsThread {
             ViewsMessage::Commit(..) => {}
             ViewsMessage::MoreInLog(last) => self.read_log(last),
             ViewsMessage::Term(history) => self.archive.set_history(history),
-            ViewsMessage::StaleTables(tables) => self.archive.stale_tables = tables,
+            ViewsMessage::SourceGaps(gaps) => {
+                self.archive.source.log = gaps;
+                self.archive.source.cached = None;
+            }
+            ViewsMessage::SourceLag(lag) => {
+                self.archive.source.lag = lag;
+                self.archive.source.cached = None;
+            }
             ViewsMessage::Defined => self.state.send_modify(|state| state.redefinitions += 1),
             ViewsMessage::ReactionMemory(memory) => {
                 self.archive.reaction_memory = memory;
@@ -376,8 +374,11 @@ impl ViewsThread {
     /// Views that cannot go on do not know the latest permissions, so they open nothing.
     fn update_slices(&mut self) {
         let engine = &mut self.current.folded.engine;
+        if !self.is_defining && engine.building().is_none() {
+            self.archive.source.end_build(engine);
+        }
         // New definitions and a new engine begin without these marks.
-        if stale_tables::mark(engine, &self.archive.stale_tables) {
+        if self.archive.source.mark(engine) {
             self.relations.mark_stale();
             self.state.send_modify(|_| {});
         }
@@ -407,7 +408,8 @@ impl ViewsThread {
         let engine = self.current.engine();
         let quarantined = engine.views().map(|view| engine.quarantined(view.name()) as u64).sum();
         let failed = engine.views().filter(|view| view.failure().is_some()).count() as u64;
-        let public_views = || engine.views().filter_map(|view| public::marked_by(view.name()));
+        let public_views =
+            || engine.views().filter_map(|view| ViewRole::of(view.name()).public_view());
         self.state.send_if_modified(|state| {
             if !public_views().eq(&*state.public_views) {
                 state.public_views = public_views().map(String::from).collect();

@@ -143,7 +143,7 @@ impl WriterThread<OwnLog> {
                 ClusterJob::Define(text) | ClusterJob::Replace { text, .. },
                 reply,
             ) => {
-                self.define(&text);
+                self.define_text(&text);
                 drop(reply.send(Ok(())));
             }
             // A node on its own leads, has every event, and has nobody to notify.

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use everview_core::command::{FoundRow, LookupError, RowAnswer, RowRange};
 use everview_core::{Definitions, Engine, Key, Stale, Value};
-use everview_protocol::definitions;
 
 use super::commit_batch::CommitBatch;
 use super::upcasters::UpcasterProxies;
@@ -70,13 +69,9 @@ impl WriterViews {
     }
 
     /// Takes the upcasters of definitions. Returns true if they are others than before.
-    pub(super) fn define(&mut self, text: &str) -> bool {
-        // The thread of the views reports what is wrong with definitions, and keeps the last ones too.
-        let Ok(Definitions { upcasters, views, .. }) = definitions::parse(text) else {
-            return false;
-        };
-        self.names = views.into_iter().map(|(name, _)| name).collect();
-        let definitions = Definitions { upcasters, ..Definitions::default() };
+    pub(super) fn define(&mut self, Definitions { upcasters, views, .. }: &Definitions) -> bool {
+        self.names = views.iter().map(|(name, _)| name.clone()).collect();
+        let definitions = Definitions { upcasters: upcasters.clone(), ..Definitions::default() };
         *self.upcasters.definitions() != definitions && self.upcasters.define(&definitions).is_ok()
     }
 

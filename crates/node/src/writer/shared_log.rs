@@ -143,7 +143,7 @@ impl WriterThread<Replica> {
             let text = self.log.definitions.borrow_and_update().clone();
             // Until the log has definitions, those of the start hold.
             if let Some(text) = text {
-                self.define(&text);
+                self.define_text(&text);
             }
         }
         self.advance_rules();

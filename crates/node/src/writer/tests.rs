@@ -126,7 +126,7 @@ fn start_with(
         metrics: Metrics::default(),
         region: None,
         views,
-        definitions: String::new(),
+        definitions: Arc::default(),
         module: None,
         hold: feed.holds(),
         guards_tables: true,

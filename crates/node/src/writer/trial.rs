@@ -12,13 +12,12 @@ use std::time::{Duration, Instant};
 
 use everview_core::Definitions;
 use everview_core::command::CommandBus;
-use everview_protocol::definitions::{self, reactions};
+use everview_protocol::definitions::ParsedDefinitions;
 
 use super::commit_batch::{CommitBatch, Savepoint};
 use super::{DispatchRequest, WriteError, WriterJob, WriterThread};
 use crate::log::EventLog;
-use crate::slices::closing::RELATIONS;
-use crate::views::AdmissionTicket;
+use crate::views::{AdmissionTicket, Reliant, relied_views};
 pub use broken::BrokenView;
 use verdict::{TenantSlice, TrialCase, TrialVerdict, TriedCommand};
 
@@ -52,14 +51,15 @@ pub(super) struct UntriedWrite {
 }
 
 impl CriticalViews {
-    pub(super) fn define(&mut self, text: &str) {
-        let Ok(definitions) = definitions::parse(text) else { return };
-        let relations = RELATIONS.into_iter().filter(|name| definitions.view(name).is_some());
-        let reactions = reactions::parse(text).ok().flatten().unwrap_or_default();
-        self.of_reactions = reactions.into_iter().map(|reaction| reaction.view).collect();
-        let watched = self.of_reactions.iter().cloned();
-        self.of_definitions = relations.map(String::from).chain(watched).collect();
-        self.definitions = definitions.into();
+    pub(super) fn define(&mut self, parsed: &ParsedDefinitions) {
+        self.of_reactions = parsed.reactions.iter().map(|it| it.view.clone()).collect();
+        // A bad value in a view that others only read must not refuse commands.
+        let critical = relied_views(parsed).filter(|(reliant, _)| match reliant {
+            Reliant::Permissions | Reliant::Reaction(_) => true,
+            Reliant::Groups | Reliant::Visitors => false,
+        });
+        self.of_definitions = critical.map(|(_, view)| view.into()).collect();
+        self.definitions = parsed.views.clone().into();
         self.unread_types.clear();
     }
 

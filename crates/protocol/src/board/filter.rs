@@ -14,7 +14,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use everview_core::{
-    Engine, Rollup, RollupKind, Value, View, ViewDefinition, sql_literal, sql_name,
+    Engine, Rollup, RollupKind, SelectClauses, Value, View, ViewDefinition, ViewSource,
+    sql_literal, sql_name,
 };
 use serde::{Deserialize, Serialize};
 
@@ -23,7 +24,6 @@ use super::outline::is_added;
 use super::plan::{definition, enclosed, is_exact_time, rollup};
 use super::times::time_columns;
 use crate::inquiry::rows::text;
-use select::OuterSelect;
 
 /// The maximum number of filters of a board.
 pub const MAX_FILTERS: usize = 16;
@@ -132,16 +132,18 @@ impl<'a> FilterPushdown<'a> {
         if pending == 0 || MAX_DEPTH <= depth {
             return None;
         }
-        let mut select = OuterSelect::parse(sql)?;
+        let select = SelectClauses::of(sql)?;
         let mut conditions = Vec::new();
         for source in &select.sources {
             conditions.extend(self.take_for_view(&source.view, Some(&source.alias)));
         }
         // Fewer rows on the optional side of an outer join would not make the result any smaller.
-        for source in select.sources.iter_mut().filter(|it| !it.is_optional) {
-            source.replacement = self.rewrite_view(&source.view, depth + 1);
-        }
-        (self.pending.len() < pending).then(|| select.to_sql(&conditions))
+        let replace = |source: &ViewSource| {
+            (!source.is_optional).then(|| self.rewrite_view(&source.view, depth + 1))?
+        };
+        let replacements: Vec<_> = select.sources.iter().map(replace).collect();
+        (self.pending.len() < pending)
+            .then(|| select::edited(sql, &select, &conditions, &replacements))
     }
 }
 

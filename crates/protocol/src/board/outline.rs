@@ -4,7 +4,9 @@ use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use everview_core::{Engine, RollupKind, Row, STATE_INDEX, Value, View, ViewDefinition};
+use everview_core::{
+    Engine, RollupKind, Row, STATE_INDEX, SelectFacts, Value, View, ViewDefinition,
+};
 use serde::{Deserialize, Serialize};
 
 use super::plan::{definition, rollup};
@@ -127,17 +129,9 @@ fn facts(engine: &Engine, view: View<'_>) -> ViewFacts {
         rows: view.len() as u64,
         has_streams,
         is_ranking: matches!(definition, Some(ViewDefinition::Query(sql))
-            if has_word(&sql.to_lowercase(), "limit")),
+            if SelectFacts::of(sql).has_limit()),
         columns: view.columns().iter().enumerate().map(column).collect(),
     }
-}
-
-/// Returns true if a text has a word, and not only as a part of another.
-fn has_word(text: &str, word: &str) -> bool {
-    let is_letter = |sign: char| sign.is_alphanumeric() || sign == '_';
-    text.match_indices(word).any(|(at, _)| {
-        !text[..at].ends_with(is_letter) && !text[at + word.len()..].starts_with(is_letter)
-    })
 }
 
 /// Returns true if the definition of a view adds up or counts in a column.
@@ -146,18 +140,7 @@ pub(super) fn is_added(definition: Option<&ViewDefinition>, column: &str) -> boo
         Some(ViewDefinition::Table(table)) => {
             table.on.iter().flat_map(|(_, clause)| &clause.add).any(|(name, _)| name == column)
         }
-        Some(ViewDefinition::Query(sql)) => {
-            let sql = sql.to_lowercase();
-            let column = column.to_lowercase();
-            let words: Vec<&str> = sql.split_whitespace().collect();
-            let sql = words.join(" ");
-            let items = sql.split(" from ").next().unwrap_or_default();
-            items.trim_start_matches("select ").split(',').map(str::trim).any(|item| {
-                let (call, name) = item.split_once(" as ").unwrap_or((item, item));
-                let is_sum = call.starts_with("sum(") || call.starts_with("count(");
-                name == column && is_sum && !call.contains("distinct") && !call.contains('/')
-            })
-        }
+        Some(ViewDefinition::Query(sql)) => SelectFacts::of(sql).is_sum(column),
         None => false,
     }
 }

@@ -14,7 +14,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use everview_core::{Engine, Timestamp};
+use everview_core::{Engine, SelectFacts, Timestamp};
 
 use super::calendar::{Calendar, TimeGrain, TimeSpan};
 use super::error::TileError;
@@ -279,10 +279,16 @@ impl<'a> ReadPass<'a> {
         reading
     }
 
+    /// Parses the `SELECT` of a tile, with values for its parameters.
+    fn facts_of(&self, tile: &TileSpec) -> SelectFacts {
+        SelectFacts::of(self.selection(&tile.sql, 0).describe().0.unwrap_or_default())
+    }
+
     /// Notes the events up to the playhead that the views of a tile have in quarantine.
     fn note_refused(&mut self, tile: &TileSpec) {
+        let facts = self.facts_of(tile);
         let views: Vec<&str> = if tile.kind == Kind::Query {
-            tile.sql.split(|sign: char| !sign.is_alphanumeric() && sign != '_').collect()
+            facts.views().collect()
         } else {
             [&*tile.measure.view].into()
         };

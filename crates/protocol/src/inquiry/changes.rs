@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::diff::diff_page;
 use super::list::row;
-use crate::definitions::{clause_to_toml, public};
+use crate::definitions::{ViewRole, clause_to_toml};
 use crate::session::{DiffPage, DiffQuery, EventRow};
 
 #[cfg(test)]
@@ -78,7 +78,8 @@ pub fn changes(engine: &mut Engine, position: u64) -> Option<EventChanges> {
     let event = row(log, position).filter(|_| log.base() < at)?;
     let data = log.get(at)?.data.chars().take(MAX_DATA_CHARS).collect();
     let names = engine.views().map(|view| view.name().to_string());
-    let names: Vec<String> = names.filter(|name| public::marked_by(name).is_none()).collect();
+    let names: Vec<String> =
+        names.filter(|name| ViewRole::of(name).public_view().is_none()).collect();
     let mut views: Vec<ViewChanges> = Vec::new();
     for view in names {
         let (rows, reason) = of_view(engine, &view, &event)

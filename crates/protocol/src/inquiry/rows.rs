@@ -9,7 +9,7 @@ use everview_core::{Definitions, Engine, Key, Row, Value, View};
 use super::grid::{Grid, all_rows};
 use super::key::text_from_key;
 use crate::board::Unit;
-use crate::definitions::{public, to_toml};
+use crate::definitions::{ViewRole, to_toml};
 use crate::session::{
     CellKind, Column, MissingRow, QuarantinedEvent, ViewPage, ViewQuery, ViewSummary,
 };
@@ -104,7 +104,11 @@ pub fn summaries(engine: &Engine) -> Vec<ViewSummary> {
         troubles: (engine.quarantined(view.name()) + view.errors().count()) as u64
             + u64::from(view.failure().is_some()),
     };
-    engine.views().filter(|view| public::marked_by(view.name()).is_none()).map(summary).collect()
+    engine
+        .views()
+        .filter(|view| ViewRole::of(view.name()).public_view().is_none())
+        .map(summary)
+        .collect()
 }
 
 /// Returns the columns of a view, with the kinds of cells that these rows have.

@@ -3,10 +3,10 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use everview_core::{Engine, Row, Value, View, ViewDefinition};
+use everview_core::{Engine, Row, SelectFacts, Value, View, ViewDefinition};
 
 use super::{ChangedCell, ChangedRow, DryRun, Mistake, ViewChange, ViewFate, publishing, refusals};
-use crate::definitions::{public, sources};
+use crate::definitions::{ViewRole, sources};
 use crate::inquiry::key::text_from_key;
 
 /// The maximum number of rows of a view that are listed, the maximum number of cells of a row, and
@@ -63,6 +63,13 @@ impl Comparison {
         true
     }
 
+    /// Compares all remaining rows, and returns the effect on each view.
+    #[doc(hidden)]
+    pub fn views(mut self, before: &Engine, after: &Engine) -> Vec<ViewChange> {
+        while !self.step(before, after, usize::MAX) {}
+        self.views
+    }
+
     /// Returns the result. `text` is the draft, and `event` one that is listed if it is refused.
     pub fn finish(
         mut self,
@@ -97,7 +104,7 @@ impl Comparison {
         let warnings = unmatched.iter().take(MAX_LISTED).map(|it| Mistake::of_unmatched(text, it));
         let position = after.position().get();
         let mut views = self.views;
-        views.retain(|view| public::marked_by(&view.name).is_none());
+        views.retain(|view| ViewRole::of(&view.name).public_view().is_none());
         let warnings =
             publishing::warnings(before, after, text, &views).into_iter().chain(warnings).collect();
         let mut run = DryRun { position, views, warnings, ..DryRun::default() };
@@ -155,11 +162,11 @@ fn mark_readers(views: &mut [ViewChange], engine: &Engine) -> bool {
         let Some(ViewDefinition::Query(sql)) = engine.definitions().view(&view.name) else {
             continue;
         };
-        // An engine names the tables below a view, but not the derived views between them.
+        let facts = SelectFacts::of(sql);
         let basis = engine.basis(&[&view.name]);
-        let is_read = |name: &&String| match engine.view(name) {
-            Some(source) if source.is_derived() => **name != view.name && is_source(sql, name),
-            _ => basis.quarantine().any(|(table, _)| table == *name),
+        let is_read = |name: &&String| {
+            facts.views().any(|source| source == *name)
+                || basis.quarantine().any(|(table, _)| table == *name)
         };
         view.reads = rebuilt.iter().filter(is_read).cloned().collect();
         if view.change == ViewFate::Same && !view.reads.is_empty() {
@@ -168,16 +175,6 @@ fn mark_readers(views: &mut [ViewChange], engine: &Engine) -> bool {
         }
     }
     has_more
-}
-
-/// Returns true if a query has a name where it may name a source.
-fn is_source(sql: &str, name: &str) -> bool {
-    sql.match_indices(name).any(|(at, _)| {
-        let before = sql[..at].trim_end_matches(['"', '`']).trim_end().to_ascii_uppercase();
-        let goes_on = |sign: char| sign.is_alphanumeric() || sign == '_';
-        ["FROM", "JOIN", ","].iter().any(|word| before.ends_with(word))
-            && !sql[at + name.len()..].starts_with(goes_on)
-    })
 }
 
 /// Compares some rows after the first ones. Returns their number.

@@ -126,6 +126,11 @@ impl RestoreOptions {
             "everview: restored the log in {} up to event {head}",
             folder.display()
         ));
+        if self.until.is_some() && head.get() == 0 {
+            eprint_line(
+                "everview: the restored log is empty, since --until is before the first event of the backup",
+            );
+        }
         let mut log = source::open(&folder)?;
         match self.keys()? {
             None => source::print_needed_files(&log),

@@ -7,13 +7,14 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use everview_node::log::{COPY, LogError, SqliteLog};
-use everview_node::platform::logging::eprint_line;
+use everview_node::platform::logging::{eprint_line, printable};
 use everview_node::services::compaction::{
     CompactCommand, CompactOutcome, CompactionCut, CompactionError, CompactionProgress,
-    CompactionReport, CompactionRules, GroupFilter,
+    CompactionReport, CompactionRules, GroupFilter, describe_change,
 };
 use everview_node::{CompactionSchedule, Server};
 use everview_protocol::definitions::span;
+use everview_protocol::release::ViewChange;
 
 use super::budget::BudgetOption;
 use super::import::ImportError;
@@ -155,6 +156,9 @@ impl CompactOptions {
             }
             Err(error) => {
                 eprint_line(&format!("everview: {error}"));
+                if let CompactCommandError::Compaction(error) = &error {
+                    print_changes(error.changes());
+                }
                 ExitCode::from(error.exit_code())
             }
         }
@@ -232,7 +236,10 @@ impl CompactOptions {
             say(format!("it keeps {pending} for the quarantine or for the work of reactions"));
         }
         if !report.changed_views.is_empty() {
-            say(format!("the rows of `{}` change, as allowed", report.changed_views.join("`, `")));
+            let is_move = !self.only_group.is_empty() || !self.without_group.is_empty();
+            let reason = if is_move { "" } else { ", as allowed" };
+            say(format!("the rows of `{}` change{reason}", report.changed_views.join("`, `")));
+            print_changes(&report.changes);
         }
     }
 
@@ -255,6 +262,12 @@ impl CompactOptions {
                 "start the nodes with the new URL as --log: one with --data {new}, the others with empty folders"
             ),
         }
+    }
+}
+
+fn print_changes(views: &[ViewChange]) {
+    for line in views.iter().flat_map(describe_change) {
+        eprint_line(&format!("everview: {}", printable(&line)));
     }
 }
 

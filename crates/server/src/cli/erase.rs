@@ -138,7 +138,14 @@ impl EraseOptions {
                 Some(format!("{count} {rows} {}", if self.dry_run { planned } else { done }))
             });
             let name = printable(view["view"].as_str().unwrap_or_default());
-            format!("in the view `{name}`, {}", parts.collect::<Vec<_>>().join(", "))
+            let reliants = view["relied_on_by"].as_array().into_iter().flatten();
+            let reliants = reliants
+                .filter_map(Value::as_str)
+                .map(|it| format!("which concerns {}", printable(it)));
+            format!(
+                "in the view `{name}`, {}",
+                parts.chain(reliants).collect::<Vec<_>>().join(", ")
+            )
         };
         views.iter().map(line).collect()
     }

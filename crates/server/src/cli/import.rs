@@ -19,6 +19,7 @@ use std::sync::Arc;
 
 use everview_node::log::transaction::may_end_batch;
 use everview_node::log::{ImportOutcome, LogError, LogKeys, MovedEvent, SourceLog};
+use everview_node::platform::logging::eprint_line;
 use everview_node::platform::logging::printable;
 use everview_node::platform::tls::CertificateError;
 use everview_node::services::reactions::{ImportReceipt, ImportStep};
@@ -238,9 +239,8 @@ impl ImportOptions {
     fn unlock(&self, source: &mut SourceLog) -> Result<(), ImportError> {
         match self.from_keys.as_ref().or(self.log_keys.as_ref()) {
             Some(keys) => self.secrets.unlock(source, keys).map_err(|error| match error {
-                LogError::Keys { file, problem } if problem.contains("other keys") => {
-                    let problem = format!("{problem}: name its own with --from-keys");
-                    LogError::Keys { file, problem }.into()
+                LogError::OtherKeys { .. } => {
+                    LogError::Other(format!("{error}: name its own with --from-keys").into()).into()
                 }
                 error => error.into(),
             }),
@@ -253,7 +253,15 @@ impl ImportOptions {
     }
 
     fn open_node(&self, address: &str) -> Result<RunningNode, ImportError> {
-        RunningNode::open(address, self.trust.as_deref(), self.store.tls.as_deref())
+        let node = RunningNode::open(address, self.trust.as_deref(), self.store.tls.as_deref())?;
+        if node.has_owned_streams()? {
+            eprint_line(
+                "everview: warning: this node has owned streams, and takes this import for the sender of all events. \
+                 New streams get that sender as their owner, so their users lose them. To keep the owners, stop \
+                 the node and import with --data or --log",
+            );
+        }
+        Ok(node)
     }
 
     fn open_target(&self) -> Result<LogTarget, ImportError> {

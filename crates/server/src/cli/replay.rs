@@ -363,7 +363,7 @@ fn chosen_views(
     definitions: &Definitions,
 ) -> Result<Vec<String>, ReplayError> {
     let mut known: Vec<&String> = definitions.views.iter().map(|(name, _)| name).collect();
-    known.retain(|name| definitions::public::marked_by(name).is_none());
+    known.retain(|name| definitions::ViewRole::of(name).public_view().is_none());
     let mut names: Vec<String> = known.iter().copied().cloned().collect();
     if !options.names.is_empty() {
         let mut chosen = BTreeSet::new();

@@ -17,7 +17,8 @@ use super::Arguments;
 const PREFIX: &str = "EVERVIEW_";
 
 /// The other commands that work on a node's data, and the options that they take from its settings.
-const COMMANDS: [&str; 6] = ["backup", "restore", "import", "verify", "source", "compact"];
+const COMMANDS: [&str; 7] =
+    ["backup", "restore", "import", "verify", "source", "compact", "retire"];
 const SHARED: [&str; 7] =
     ["data", "log", "log-keys", "log-subjects", "log-trust", "log-certificate", "log-credentials"];
 

@@ -3,7 +3,10 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use everview_core::{Clause, Definitions, Engine, TableDefinition, Upcaster, View, ViewDefinition};
+use everview_core::{
+    Clause, Definitions, Engine, TableDefinition, Upcaster, Value, View, ViewDefinition,
+    sql_literal, sql_paths,
+};
 
 use crate::definitions::slices::expressions;
 
@@ -68,9 +71,14 @@ fn clauses(
 }
 
 fn is_field_or_constant(expression: &str) -> bool {
-    let mut outside_quotes = expression.split('\'').step_by(2).flat_map(str::bytes);
-    outside_quotes
-        .all(|byte| !byte.is_ascii() || byte.is_ascii_alphanumeric() || b"_.".contains(&byte))
+    let expression = expression.trim();
+    let is_text = || {
+        let inner = expression.strip_prefix('\'')?.strip_suffix('\'')?.replace("''", "'");
+        Some(sql_literal(&Value::text(&inner)) == expression)
+    };
+    matches!(&sql_paths(expression)[..], [only] if only.place.len() == expression.len())
+        || expression.parse::<everview_core::Decimal>().is_ok()
+        || is_text() == Some(true)
 }
 
 /// Returns true if the node folds the events of a table view into one that the engine lacks. Otherwise a view that
@@ -89,7 +97,10 @@ fn is_upcast_otherwise(engine: &Engine, theirs: &Definitions, view: View<'_>) ->
     let own = engine.definitions();
     let reads_field = |field: &String| match own.view(view.name()) {
         Some(ViewDefinition::Table(table)) => {
-            expressions(table).chain(&table.each).any(|it| it.contains(field) || it == "data")
+            let written = sql_paths(field);
+            let first = written.first().map_or(field, |path| &path.steps[0]);
+            let mut paths = expressions(table).chain(&table.each).flat_map(|it| sql_paths(it));
+            paths.any(|path| path.reads_data(first) || path.reads_data(field))
         }
         _ => true,
     };

@@ -15,11 +15,6 @@ pub fn marker_of(view: &str) -> String {
     format!("views.{view}.public")
 }
 
-/// Returns the public view, if a name is that of its marker.
-pub fn marked_by(name: &str) -> Option<&str> {
-    name.strip_prefix("views.")?.strip_suffix(".public")
-}
-
 /// Returns the marker of a view, if its fields make it public.
 pub(super) fn read(
     view: &str,

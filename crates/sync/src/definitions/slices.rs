@@ -10,10 +10,13 @@ use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 
-use everview_core::{Definitions, Engine, IndexDefinition, TableDefinition, ViewDefinition};
+use everview_core::{
+    Definitions, Engine, IndexDefinition, TableDefinition, ViewDefinition, sql_paths,
+};
 
+use super::ViewRole;
 use super::tree::{TreeNode, UnplacedError};
-use owned::STREAMS_QUERY;
+pub(super) use owned::STREAMS_QUERY;
 #[doc(hidden)]
 pub use owned::{OWNED, PERSONAL_GROUP_PREFIX};
 
@@ -36,17 +39,9 @@ pub fn groups_of(view: &str) -> String {
     format!("views.{view}.group")
 }
 
-/// Returns true for a name that [`groups_of`] gives.
-#[doc(hidden)]
-pub fn is_of_groups(view: &str) -> bool {
-    view.strip_prefix("views.").and_then(|it| it.strip_suffix(".group")).is_some()
-}
-
 /// Returns true if a view says who sees what.
 pub fn is_about_rights(view: &str) -> bool {
-    [STREAMS, MEMBERS, READERS, EVERYONE, OWNED, STREAMS_QUERY].contains(&view)
-        || is_of_groups(view)
-        || super::public::marked_by(view).is_some()
+    ViewRole::of(view) != ViewRole::Declared
 }
 
 /// Returns a name as SQL quotes it.
@@ -104,12 +99,9 @@ pub(crate) fn expressions(table: &TableDefinition) -> impl Iterator<Item = &Stri
 }
 
 fn names_position(expression: &str) -> bool {
-    let is_in_name = |char: char| char.is_alphanumeric() || matches!(char, '_' | '.' | '(');
-    let mut outside_texts = expression.split('\'').step_by(2);
-    outside_texts.any(|part| {
-        let mut names = part.split(|char| !is_in_name(char));
-        names.any(|name| name.rsplit('(').next() == Some("position"))
-    })
+    sql_paths(expression)
+        .iter()
+        .any(|it| it.has_root("position") && it.steps.len() == 1 && !it.is_call)
 }
 
 /// Adds the index by which the rows of groups are found, and returns the view of these groups.

@@ -6,6 +6,7 @@ use alloc::borrow::ToOwned as _;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use everview_core::{
     Clause, Engine, Mapping, TableDefinition, Unmatched, Value, ViewDefinition, quote_name,
@@ -16,7 +17,7 @@ use super::DefinitionsError;
 use super::tree::{self, KnownFields, TreeNode, UnplacedError};
 use crate::wire::AUDIT_TYPE;
 
-pub(super) const TABLE: [&str; 11] = [
+pub(super) const TABLE: [&str; 12] = [
     "key",
     "columns",
     "table",
@@ -28,8 +29,9 @@ pub(super) const TABLE: [&str; 11] = [
     "enum_fallback",
     "stream",
     "where",
+    "max_lag",
 ];
-const EVENTS: [&str; 6] = ["layout", "map", "columns", "order", "tenant", "table"];
+const EVENTS: [&str; 7] = ["layout", "map", "columns", "order", "tenant", "table", "max_lag"];
 
 /// A table of the database.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,6 +51,8 @@ pub struct SourceTable {
     pub condition: Option<String>,
     /// The columns that are enums, each with its labels in their order.
     pub enums: Vec<(String, Vec<String>)>,
+    /// The time for which the log may lack its changes before its rows are stale.
+    pub max_lag: Option<Duration>,
     /// Whether clients from before `enums` must be able to follow, if the table says so.
     pub(super) enum_fallback: Option<bool>,
 }
@@ -213,7 +217,9 @@ fn read(file: &TreeNode<'_>) -> Result<Vec<SourceTable>, UnplacedError> {
             let condition = fields.text("where")?;
             let table = fields.text("table")?.unwrap_or_else(|| name.into());
             let layout = (part == "events").then(|| layout(node, fields)).transpose()?;
+            let max_lag = fields.text("max_lag")?.map(|it| super::span::parse(&it)).transpose();
             all.push(SourceTable {
+                max_lag: max_lag.map_err(|problem| wrong(&format!("`max_lag`: {problem}")))?,
                 name: name.into(),
                 table,
                 key,

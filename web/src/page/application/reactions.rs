@@ -15,12 +15,6 @@ use crate::reactive::part;
 use crate::store::Store;
 use crate::zone::Zone;
 
-/// The beginnings of the reasons of jobs whose requests cannot be repeated. Journals store these texts, so they stay.
-const UNREPEATABLE: [&str; 2] = ["its request was sent, but", "its stored request was erased"];
-
-/// The beginning of the reason of a job whose idempotency window has passed.
-const EXPIRED: &str = "the outcome of its request is unknown";
-
 /// The parts of `GET /reactions` that the status lacks.
 #[derive(Default, Deserialize)]
 struct ReactionList {
@@ -51,16 +45,18 @@ struct ListedWork {
     next_attempt: Option<String>,
     due: Option<String>,
     request_id: Option<String>,
+    #[serde(default)]
+    actions: Vec<String>,
 }
 
 impl ListedWork {
-    fn has_reason(&self, beginning: &str) -> bool {
-        self.reason.as_ref().is_some_and(|reason| reason.starts_with(beginning))
+    fn offers(&self, action: &str) -> bool {
+        self.actions.iter().any(|offered| offered == action)
     }
 
-    /// Returns true if an operator has to look at the receiver. A retry of all jobs leaves such a one out.
+    /// Returns true if an operator has to look at the receiver or the rules. A retry of all jobs leaves such a one out.
     fn needs_decision(&self) -> bool {
-        self.has_reason(EXPIRED) || UNREPEATABLE.iter().any(|reason| self.has_reason(reason))
+        self.offers("discard")
     }
 }
 
@@ -177,7 +173,11 @@ fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> An
 fn work_buttons(work: &ListedWork, query: &str, store: Store) -> Vec<AnyView> {
     let route = |verb: &str| format!("{verb}?{query}&work={}", work.id);
     let mut buttons = Vec::new();
-    if work.has_reason(EXPIRED) {
+    if work.offers("retry-old-row") {
+        let question = "Repeat this request with its old row? The rules have to accept that row.";
+        buttons.push(confirming_button("Try again", question, route("retry"), store));
+    }
+    if work.offers("resend") {
         let question =
             "Send this request again? If the receiver has acted on it, it may act twice.";
         buttons.push(confirming_button("Send again", question, route("retry"), store));
@@ -185,7 +185,8 @@ fn work_buttons(work: &ListedWork, query: &str, store: Store) -> Vec<AnyView> {
     if work.needs_decision() {
         let question = "Discard this job? Its outcome will not be recorded.";
         buttons.push(confirming_button("Discard", question, route("discard"), store));
-    } else if matches!(&*work.state, "failed" | "retrying") {
+    }
+    if work.offers("retry") {
         buttons.push(button("Try now".into(), route("retry"), store));
     }
     buttons

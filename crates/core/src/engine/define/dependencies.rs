@@ -5,6 +5,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use crate::engine::{Engine, FoldStrategy, Timeline, ViewSet, ViewState};
+use crate::lineage::{Flow, Lineage, Origins, ViewLineage};
 use crate::log::DedupWindow;
 use crate::table::{EventTimeClock, Slot};
 use crate::upcast::UpcastEvent;
@@ -21,6 +22,43 @@ impl Engine {
     /// Returns the views with these names and all that they read. Unknown names are left out.
     pub fn basis(&self, views: &[&str]) -> Dependencies<'_> {
         Dependencies { engine: self, is_in: self.views.dependencies_of(views) }
+    }
+
+    /// Returns the fields of events behind each view, and how the views use them.
+    #[doc(hidden)]
+    pub fn lineage(&self) -> Lineage {
+        let ViewSet { all, derived, paths, dictionary, upcasters, .. } = &self.views;
+        let of_table = |view: &ViewState| match &view.fold {
+            FoldStrategy::Declared(declared) => declared.lineage(paths, dictionary),
+            FoldStrategy::Query { .. } => ViewLineage::default(),
+            FoldStrategy::Projector(_) | FoldStrategy::Batched(_) | FoldStrategy::Copied(_) => {
+                let rows = Origins::of_field("*", None, Flow::Decides);
+                let columns = vec![rows.clone(); view.table.columns.len()];
+                ViewLineage { columns, rows, ..ViewLineage::default() }
+            }
+        };
+        let mut found: Vec<_> = all.iter().map(of_table).collect();
+        for &index in derived {
+            if let FoldStrategy::Query { sources, query, .. } = &all[index].fold {
+                let sources: Vec<_> = sources.iter().map(|source| &found[*source]).collect();
+                found[index] = query.lineage(&sources, all[index].table.columns.len(), dictionary);
+            }
+        }
+        let mut lineage = Lineage::default();
+        for (view, mut own) in all.iter().zip(found) {
+            let whole = lineage.views.entry(view.definition().into()).or_default();
+            // The uses in a nested SELECT are those of the view whose text has it.
+            whole.uses.append(&mut own.uses);
+            if view.outer_view.is_none() {
+                let basis = self.basis(&[&view.name]).names().map(Into::into).collect();
+                *whole = ViewLineage { basis, uses: core::mem::take(&mut whole.uses), ..own };
+            }
+        }
+        for event_type in upcasters.converted_types() {
+            let ends = upcasters.ends(event_type).into_iter().chain([event_type.as_str()]);
+            lineage.upcast_types.insert(event_type.clone(), ends.map(Into::into).collect());
+        }
+        lineage
     }
 
     /// Returns an engine with the same views, also those written in Rust, and no events.

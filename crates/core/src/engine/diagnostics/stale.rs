@@ -5,6 +5,7 @@
 
 mod candidates;
 mod quarantine_effects;
+mod source_gaps;
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -18,27 +19,9 @@ use crate::table::{FROZEN, LOOSE, QuarantineEffect, QuarantinedKey, Slot};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Position, Stale, StaleRow, Value};
 pub use candidates::StreamReader;
-
-/// The maximum number of keys of a view that is behind whose rows are listed one by one. A pattern for
-/// all rows costs nothing, but makes all rows of a `UNION` with other views stale.
-const MAX_LISTED_KEYS: Slot = 10_000;
+pub(in crate::engine) use source_gaps::ViewGaps;
 
 impl Engine {
-    /// Names the table views for which the log lacks events, so that all their rows are stale. Returns
-    /// true if these are other views than before.
-    #[doc(hidden)]
-    pub fn set_behind(&mut self, names: &[alloc::string::String]) -> bool {
-        let mut has_changed = false;
-        for view in &mut self.views.all {
-            let is_behind = !view.is_derived() && names.contains(&view.name);
-            has_changed |= core::mem::replace(&mut view.is_behind, is_behind) != is_behind;
-        }
-        if has_changed {
-            self.views.stale_cache.clear();
-        }
-        has_changed
-    }
-
     /// Returns the reason if the row with a key is stale at the playhead, or may be missing: if it
     /// could differ once all quarantined events are folded and all rows can be computed.
     pub fn stale_row(&self, view: &str, key: &[Value]) -> Option<Stale> {
@@ -80,10 +63,7 @@ impl Engine {
         let table = &self.views.all[index].table;
         let mut wanted = WantedRows::new(table.key_width(), table.columns.len(), true);
         narrow(&mut wanted);
-        let dictionary = &self.views.dictionary;
-        let mut search =
-            StaleSearch { dictionary, scratch: Dictionary::default(), work: 0, table_rows: None };
-        self.stale_in(index, &wanted, &mut search)
+        self.stale_in(index, &wanted, &mut StaleSearch::new(&self.views.dictionary))
     }
 
     pub(crate) fn stale_in(
@@ -113,7 +93,7 @@ impl Engine {
             (&view.fold, self.views.interpreter)
         {
             let tables: Vec<_> = sources.iter().map(|source| &all[*source].table).collect();
-            let source_requests = query.source_requests(wanted, &tables);
+            let source_requests = query.source_requests(wanted, &tables, search.is_for_leaving);
             let source_results = source_requests
                 .iter()
                 .zip(sources)
@@ -121,17 +101,10 @@ impl Engine {
             let source_results = source_results.collect();
             let own = DataflowView { name: view.definition(), table: &view.table };
             rows = (interpreter.stale)(query, own, wanted, source_results, search);
-        } else if view.is_behind {
-            let table = &view.table;
-            rows = view.everything(view.cause(None));
-            if table.slots() <= MAX_LISTED_KEYS && known(&wanted.key).is_none() {
-                let any = rows.swap_remove(0);
-                for (slot, _, cells) in table.rows() {
-                    let cells = search.pattern(cells.unwrap_or_default());
-                    rows.push(any.with(search.pattern(table.key(slot)), cells));
-                }
-            }
+        } else if view.gaps.has_all_rows(search) {
+            rows = view.all_rows(wanted, search);
         } else {
+            view.add_unknown_cells(wanted, search, &mut rows);
             for quarantined in view.quarantined_keys(wanted, search.dictionary) {
                 let Some(effect) = quarantined.effect_at(self.position()) else { continue };
                 let mut found =
@@ -155,8 +128,13 @@ impl ViewState {
     fn has_failure(&self) -> bool {
         match &self.fold {
             FoldStrategy::Query { query, .. } => query.errors().next().is_some(),
-            _ => self.is_behind || !self.table.quarantine_effects.keys.is_empty(),
+            _ => self.lacks_events(),
         }
+    }
+
+    /// Returns true for a table view with quarantined events, or with gaps in its source.
+    pub(in crate::engine) fn lacks_events(&self) -> bool {
+        !self.gaps.is_empty() || !self.table.quarantine_effects.keys.is_empty()
     }
 
     fn cause(&self, event: Option<Position>) -> Arc<Stale> {
@@ -225,7 +203,14 @@ impl QuarantinedRows<'_, '_> {
             self.push(key, before, false);
         }
         if differs {
+            let count = self.rows.len();
             self.push(key, &after, true);
+            if let Some(row) = self.rows.get_mut(count)
+                && self.search.is_for_leaving
+                && self.effect.may_delete
+            {
+                row.key.fill(None);
+            }
         }
     }
 

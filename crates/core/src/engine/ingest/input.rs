@@ -82,7 +82,14 @@ impl Engine {
     /// that was chosen for the stream.
     fn note_streams(&mut self, reader: &Reader) {
         let Some(field) = reader.chosen_subject() else { return };
-        let streams = self.log.sequences().map(|(source, _)| (source, self.log.version(source)));
+        // The log also has the events of earlier inputs, which have their own notices.
+        let unreported = |source: &str| {
+            let earlier = self.notices.iter().filter(|notice| {
+                matches!(&notice.remark, NoticeKind::NoSubject { stream, .. } if stream == source)
+            });
+            self.log.version(source).saturating_sub(earlier.map(|notice| notice.count).sum())
+        };
+        let streams = self.log.sequences().map(|(source, _)| (source, unreported(source)));
         let Some((stream, count)) = { streams }.find(|(_, count)| *count > 0) else { return };
         let input = reader.name().to_string();
         let stream = stream.to_string();

@@ -85,11 +85,11 @@ impl PrivateSelect {
         for select in parse_select(sql).map_err(invalid)? {
             for (reads, offset) in dataflow::sources(&select.statement) {
                 let SourceKind::View(name) = reads else { continue };
-                let mut within = None;
+                let mut readable = None;
                 if let Some(selection) = filtered.filter(|it| it.is_limited()) {
                     let closed = || invalid(SqlError::unsupported(CLOSED_VIEW, offset));
-                    let readable = selection.readable().find(|it| it.view() == name);
-                    within = readable.ok_or_else(closed)?.within.as_ref();
+                    readable =
+                        Some(selection.readable().find(|it| it.view() == name).ok_or_else(closed)?);
                 }
                 let is_selected =
                     filtered.is_some_and(|it| it.select.is_some() && it.filtered_name() == name);
@@ -97,7 +97,7 @@ impl PrivateSelect {
                     self.sources.push(CopiedSource::add(
                         name,
                         offset,
-                        within,
+                        readable,
                         engine,
                         &mut self.views,
                     )?);

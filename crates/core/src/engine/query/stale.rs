@@ -8,16 +8,18 @@
 //! is cached for all readers until the views change.
 
 use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::rc::Rc;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::RefCell;
 
 use super::select::PrivateSelect;
 use crate::collections::sort;
+use crate::engine::ViewState;
 use crate::stale::{StaleSearch, WantedRows};
 use crate::table::Table;
-use crate::value::cell::Dictionary;
-use crate::{Engine, Selection, StaleRow, Value};
+use crate::{Engine, Row, Selection, StaleRow, Value};
 
 /// The maximum number of results that are cached, since readers may send any number of different
 /// `SELECT`s.
@@ -25,11 +27,16 @@ const MAX_CACHED_COUNTS: usize = 256;
 
 /// The results of the searches since the views last changed.
 #[derive(Debug, Clone, Default)]
-pub(in crate::engine) struct StaleCache(RefCell<Vec<(CountedRows, Rc<StaleCount>)>>);
+pub(in crate::engine) struct StaleCache {
+    counts: RefCell<Vec<(CountedRows, Rc<StaleCount>)>>,
+    /// The results of [`Engine::leaving_rows`], each after the index of its view.
+    leaving: RefCell<Vec<(usize, Arc<[Row]>)>>,
+}
 
 impl StaleCache {
     pub(in crate::engine) fn clear(&mut self) {
-        self.0.get_mut().clear();
+        self.counts.get_mut().clear();
+        self.leaving.get_mut().clear();
     }
 }
 
@@ -76,11 +83,41 @@ impl Engine {
         numbers.len()
     }
 
+    /// Returns the rows of a view that quarantined events, or those that wait behind one, would delete or
+    /// hide. A row counts if a condition cannot be computed for it then. The rows are sorted.
+    #[doc(hidden)]
+    pub fn leaving_rows(&self, view: &str) -> Arc<[Row]> {
+        let Some(view) = self.views.index(view).filter(|_| self.has_stale_tables()) else {
+            return Arc::default();
+        };
+        let cache = &self.views.stale_cache.leaving;
+        if let Some((_, rows)) = cache.borrow().iter().find(|(other, _)| *other == view) {
+            return Arc::clone(rows);
+        }
+        let table = &self.views.all[view].table;
+        let mut search =
+            StaleSearch { is_for_leaving: true, ..StaleSearch::new(&self.views.dictionary) };
+        let wanted = WantedRows::new(table.key_width(), table.columns.len(), false);
+        let (successors, present): (Vec<_>, Vec<_>) =
+            self.stale_in(view, &wanted, &mut search).into_iter().partition(|row| row.is_missing);
+        let (mut present, patterns): (Vec<_>, Vec<_>) =
+            present.into_iter().partition(|row| row.whole_key().is_some());
+        // Several events may concern a row, and each has to leave a successor.
+        let mut balance = BTreeMap::<_, isize>::new();
+        for row in present.iter().chain(&successors) {
+            *balance.entry(row.key.clone()).or_default() += if row.is_missing { 1 } else { -1 };
+        }
+        present.retain(|row| balance[&row.key] < 0);
+        present.extend(matching_rows(&patterns, table, &mut search));
+        let values = |row: StaleRow| row.cells.iter().flatten().map(Value::canonical).collect();
+        let rows: BTreeSet<Row> = present.into_iter().map(values).collect();
+        let rows: Arc<[Row]> = rows.into_iter().collect();
+        cache.borrow_mut().push((view, Arc::clone(&rows)));
+        rows
+    }
+
     pub(super) fn has_stale_tables(&self) -> bool {
-        self.views
-            .all
-            .iter()
-            .any(|view| view.is_behind || !view.table.quarantine_effects.keys.is_empty())
+        self.views.all.iter().any(ViewState::lacks_events)
     }
 
     fn counted_rows(&self, selection: &Selection) -> Option<CountedRows> {
@@ -101,7 +138,7 @@ impl Engine {
     }
 
     fn cached_count(&self, counted: CountedRows) -> Rc<StaleCount> {
-        let cache = &self.views.stale_cache.0;
+        let cache = &self.views.stale_cache.counts;
         if let Some((_, count)) = cache.borrow().iter().find(|(other, _)| *other == counted) {
             return Rc::clone(count);
         }
@@ -114,10 +151,8 @@ impl Engine {
 
     fn search_count(&self, counted: &CountedRows) -> StaleCount {
         let mut search = StaleSearch {
-            dictionary: &self.views.dictionary,
-            scratch: Dictionary::default(),
-            work: 0,
             table_rows: Some(Vec::new()),
+            ..StaleSearch::new(&self.views.dictionary)
         };
         let all_rows = |view: usize| {
             let table = &self.views.all[view].table;

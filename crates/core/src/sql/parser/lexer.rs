@@ -6,11 +6,12 @@ use alloc::vec::Vec;
 
 use crate::sql::error::{SqlError, SqlProblem};
 
-/// A token with its offset in the text.
+/// A token with its place in the text.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Token {
     pub(super) kind: TokenKind,
     pub(super) offset: usize,
+    pub(super) end: usize,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -89,9 +90,9 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, SqlError> {
                 symbol.map_or(TokenKind::Sign(c), TokenKind::Symbol)
             }
         };
-        tokens.push(Token { kind, offset });
+        tokens.push(Token { kind, offset, end: at });
     }
-    tokens.push(Token { kind: TokenKind::End, offset: text.len() });
+    tokens.push(Token { kind: TokenKind::End, offset: text.len(), end: text.len() });
     Ok(tokens)
 }
 

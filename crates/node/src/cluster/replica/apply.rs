@@ -139,7 +139,7 @@ impl Replica {
         Ok(())
     }
 
-    fn start_over(&mut self) -> Result<(), LogError> {
+    pub(super) fn start_over(&mut self) -> Result<(), LogError> {
         self.copy.clear()?;
         self.sent.is_copied = false;
         self.mark = ReplicationMark::default();

@@ -62,6 +62,17 @@ impl Replica {
         Ok(self.fence.is_some() || self.send(&self.entry(EntryChange::Fence)?)?)
     }
 
+    /// Deletes all of a fenced log but its fence, also from the copy. Returns false if the log is in use.
+    pub fn retire(&mut self) -> Result<bool, LogError> {
+        // An empty store may be that of an interrupted call, and needs its fence again.
+        if self.fence.is_none() && 0 < self.mark.number {
+            return Ok(false);
+        }
+        self.store.call(async |store| store.clear().await)?;
+        self.start_over()?;
+        self.fence()
+    }
+
     pub(super) fn check_unfenced(&self) -> Result<(), LogError> {
         if self.fence.is_none() {
             return Ok(());

@@ -200,8 +200,9 @@ impl JetStream {
 
     /// Calls the API. Its response may have an `error`.
     async fn ask(&self, path: &str, body: &Value) -> Result<Value, LogError> {
-        self.request(format!("{}.{path}", self.api), HeaderMap::new(), body.to_string().into())
-            .await
+        // Some requests must have no body at all.
+        let body = if body.is_null() { Bytes::new() } else { body.to_string().into() };
+        self.request(format!("{}.{path}", self.api), HeaderMap::new(), body).await
     }
 
     /// Calls the API. Returns none for the errors in `expected`.
@@ -406,6 +407,15 @@ impl SharedLogStore for JetStream {
         self.publish(format!("{}.secrets.{block}", self.address.name), header, revision, bytes)
             .await
             .map(drop)
+    }
+
+    async fn clear(&self) -> Result<(), LogError> {
+        // The stream of the log allows no purge.
+        for suffix in ["_secrets", ""] {
+            self.call(format!("STREAM.DELETE.{}{suffix}", self.address.name), Value::Null, &[])
+                .await?;
+        }
+        self.set_up().await.map(drop)
     }
 
     async fn announce(&self, notice: Bytes) -> Result<(), LogError> {

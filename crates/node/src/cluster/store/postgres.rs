@@ -203,6 +203,11 @@ impl SharedLogStore for PostgresStore {
         set.map(drop).map_err(not_written)
     }
 
+    async fn clear(&self) -> Result<(), LogError> {
+        let clear = "TRUNCATE {schema}.everview_log, {schema}.everview_secrets";
+        self.run(clear, &[], None).await.map(drop).map_err(not_written)
+    }
+
     async fn announce(&self, notice: Bytes) -> Result<(), LogError> {
         let notify = "SELECT pg_notify($1, replace(encode($2, 'base64'), chr(10), ''))";
         let channel = &self.schema.channel;

@@ -59,7 +59,7 @@ pub(crate) async fn compact(
         let detail = "nothing was dropped: for a dry run, use POST /compactions/dry-run";
         return Err(Problem::bad_request("compaction-invalid", detail));
     }
-    let mode = CompactionMode::Switch { by, archives: body.archives };
+    let mode = CompactionMode::Switch { by, archives: body.archives, is_scheduled: false };
     run(services, body, mode).await
 }
 
@@ -103,7 +103,8 @@ fn problem(error: &CompactionError) -> Problem {
         }
         CompactionError::ViewsWouldChange(views) | CompactionError::ViewsWouldGainRows(views) => {
             Problem::new(StatusCode::CONFLICT, "compaction-changes-views", detail)
-                .with("views", views.clone())
+                .with("views", views.iter().map(|view| view.name.clone()).collect::<Vec<_>>())
+                .with("changes", serde_json::json!(views))
         }
         CompactionError::Stopped => NodeStopped.into(),
         CompactionError::Log(error) => error.into(),

@@ -7,6 +7,7 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Progress;
+use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::release::{DefinitionsVersion, Mistake, application_warning, removed_parts};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -232,16 +233,18 @@ async fn replace(
     text: String,
     publication: Publication,
 ) -> Result<Replacement, ReplaceError> {
-    let mut warnings = services.outdated_row_warnings(&text).await.map_err(ReplaceError::Share)?;
+    let parsed = Arc::new(ParsedDefinitions::new(&text)?);
+    let mut warnings =
+        services.outdated_row_warnings(&parsed).await.map_err(ReplaceError::Share)?;
     let node = Arc::clone(&services.node);
     warnings.extend(node.old_node_warnings(node.module_version(&text).await));
-    let begun = node.begin_define(&text, &publication).await?;
+    let release = node.begin_define(parsed, publication).await?;
+    let begun = release.building;
     let removed = removed_parts(&node.definitions().await, &text);
-    let views = node.views.clone();
-    let mut finishing = Box::pin(async move { node.finish_define(text, publication).await });
+    let mut finishing = Box::pin(async move { node.finish_define(release).await });
     let finished = match tokio::time::timeout(BUILD_TIMEOUT, &mut finishing).await {
         Ok(finished) => finished,
-        Err(_) => match views.state().building {
+        Err(_) => match services.node.awaited_copy().or(services.node.views.state().building) {
             // Only storing is left, and the client must learn if that fails.
             None => finishing.await,
             Some(Progress { done, total }) => {

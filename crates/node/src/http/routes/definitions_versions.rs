@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
+use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::definitions::sources::newly_read;
 use everview_protocol::release::{DryRun, Mistake, Releases, application_warning, removed_parts};
 use serde::{Deserialize, Serialize};
@@ -62,7 +63,9 @@ pub(crate) async fn dry_run(
     }
     // Others are told neither the module nor the reactions, so their drafts lack both.
     if !is_no_operator {
-        services.node.check_draft(&text).await.map_err(|error| placed(error, &text))?;
+        let checked =
+            async { services.node.check_draft(&ParsedDefinitions::new(&text)?.into()).await };
+        checked.await.map_err(|error| placed(error, &text))?;
     }
     let in_use = services.node.definitions().await;
     let in_use = if is_no_operator { for_viewers(in_use) } else { in_use };
@@ -86,8 +89,10 @@ async fn replay(
     };
     let removed = removed_parts(in_use, &draft.text);
     let copied = newly_read(in_use, &draft.text);
-    let warnings = services.outdated_row_warnings(&draft.text).await?;
-    let forecast = services.forecast_reactions(&draft.text).await?;
+    // The dry run reports the mistakes of a draft, with their places.
+    let parsed = Arc::new(ParsedDefinitions::new(&draft.text).unwrap_or_default());
+    let warnings = services.outdated_row_warnings(&parsed).await?;
+    let forecast = services.forecast_reactions(&parsed).await?;
     let mut run =
         services.node.views.dry_run(draft, forecast).await?.map_err(|error| match error {
             DryRunError::Mistake(mistake) => problem_of(mistake),
@@ -132,7 +137,10 @@ pub(crate) async fn dry_run_app(
 ) -> Result<Json<AppDryRun>, Problem> {
     let module = Arc::new(AppModule::new("app.js".into(), text));
     let description = services.node.describe_app(&module).await?;
-    let checked = services.check_reactions(&description.definitions).await?;
+    let checked = match ParsedDefinitions::new(&description.definitions) {
+        Ok(parsed) => services.check_reactions(&parsed.into()).await?,
+        Err(error) => Err(error),
+    };
     checked.map_err(|error| ReplaceError::from(error).in_module(&description.definitions))?;
     let changes =
         services.node.writer.commands().await?.into_iter().filter_map(

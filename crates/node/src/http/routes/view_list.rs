@@ -83,6 +83,7 @@ pub(super) async fn list(
     let source = services.source_status().unwrap_or_default();
     let of_source =
         source.problem.into_iter().chain(source.notices).chain(services.compaction_advice());
+    let of_source = of_source.chain(services.compaction.notices());
     let slices = Arc::clone(&services.node.views.slices);
     // Asking for a slice makes the node keep an index, which a key for views alone does not need.
     let with_streams = scope.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());
@@ -90,6 +91,7 @@ pub(super) async fn list(
         with_streams.filter(|_| services.node.region.is_none()).map(|scope| slices.of(scope));
     let of_reactions = services.reactions.summary().notices().into_iter().map(|(_, text)| text);
     let events = services.node.writer.rules.borrow().events.clone();
+    let awaited_copy = services.node.awaited_copy();
     let views = services.node.views.run_on_latest(move |engine| {
         let position = engine.position().get();
         let named = |view: View<'_>| ListedView {
@@ -117,7 +119,7 @@ pub(super) async fn list(
             position,
             digest: Some(engine.digest().to_string()),
             views: engine.views().map(describe).collect(),
-            building: Some(engine.building().map(progress)),
+            building: Some(awaited_copy.or(engine.building()).map(progress)),
             notices: Some(of_source.chain(of_reactions).chain(of_views).collect()),
         }
     });

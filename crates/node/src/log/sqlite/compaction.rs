@@ -18,7 +18,10 @@ mod switch;
 pub(crate) use new_log::{CopyOutcome, NewLog};
 pub(crate) use old_log::OldLog;
 pub(crate) use plan::{CopyPlan, Retention};
-pub(crate) use switch::{lock_folder, remove_old_archives, remove_unfinished};
+pub(crate) use switch::{
+    check_archives, lock_folder, note_successor, remove_old_archives, remove_unfinished,
+    successor_of,
+};
 
 /// The folder of an unfinished compaction, in a data folder.
 pub(crate) const WORK_FOLDER: &str = "compacting";

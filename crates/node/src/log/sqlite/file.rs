@@ -171,7 +171,7 @@ pub(super) fn check_seal(
     let problem = match (known, given) {
         _ if known == given => return Ok(()),
         (Some(_), None) => "the log is encrypted: name the file with its keys with --log-keys",
-        (Some(_), Some(_)) => "the log has other keys than the file of --log-keys",
+        (Some(_), Some(_)) => return Err(LogError::OtherKeys { file: file.display().to_string() }),
         (None, _) => "the log is not encrypted: back it up, and restore it with --log-keys",
     };
     Err(LogError::Keys { file: file.display().to_string(), problem: problem.into() })

@@ -30,8 +30,12 @@ impl ReadPermissions {
             Self::Everything => Ok(selection),
             // The engine would take `changes(view)` for a name, and read the past.
             _ if engine.view(name).is_none() => Err(RowsError::Closed),
-            _ if engine.view(&public::marker_of(name)).is_some() => Ok(selection.without_sources()),
             Self::Limited { views, .. } if matches(views, name) => Ok(selection.without_sources()),
+            // A deletion must not wait for the repair of a view, as other changes of a public row do.
+            _ if engine.view(&public::marker_of(name)).is_some() => {
+                let leaving = engine.leaving_rows(name);
+                Ok(selection.without_sources().excluding(leaving))
+            }
             Self::Limited { slice: Some(slice), .. } => {
                 narrow(engine, &selection, Some(&slice.groups()))
             }

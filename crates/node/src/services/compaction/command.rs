@@ -9,18 +9,19 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use everview_core::{Definitions, Engine, Position, Timestamp};
-use everview_protocol::definitions;
+use everview_protocol::definitions::ParsedDefinitions;
 use serde::{Deserialize, Serialize};
 
 use super::compactor::{Compactor, counting};
-use super::{CompactionError, CompactionProgress, CompactionReport, CompactionRules};
-use crate::feed::cursor_at;
-use crate::log::compaction::{NewLog, OldLog, WORK_FOLDER, lock_folder};
-use crate::log::metadata::{RestoreRecord, metadata_key};
+use super::{CompactionError, CompactionProgress, CompactionReport, CompactionRules, GroupFilter};
+use crate::feed::{StaleTablesRecord, cursor_at};
+use crate::log::compaction::{NewLog, OldLog, WORK_FOLDER, lock_folder, note_successor};
+use crate::log::metadata::{RestoreRecord, SOURCE_STATES, metadata_key};
 use crate::log::{COPY, EventLog as _, LogError, MovedReceipt, SourceLog, SqliteLog};
 use crate::platform::logging;
 use crate::platform::os::FileLock;
-use crate::views::{MemoryBudget, NextViews, ViewArchive, ViewsHandle};
+use crate::services::reactions::RowNames;
+use crate::views::{MemoryBudget, NextViews, SourceMarks, ViewArchive, ViewsHandle};
 
 /// Creates an engine with the views of some definitions, on the thread of the views.
 pub(crate) type EngineFactory =
@@ -68,15 +69,17 @@ impl CompactCommand {
             )
         };
         let definitions = old.definitions()?.ok_or_else(missing)?.text(old.keys.as_deref())?;
+        let definitions = ParsedDefinitions::new(&definitions)
+            .map_err(|error| CompactionError::ViewsUnknown(error.to_string()))?;
         let listener = move |progress| {
             on_progress(progress);
             Ok(())
         };
-        let mut compactor = Compactor::new(old, rules, definitions, Box::new(listener))?;
-        let fresh = FreshRun { head: source.head, make_engine, budget };
+        let mut compactor = Compactor::new(old, rules, definitions.into(), Box::new(listener))?;
+        let checking = CheckedRun { head: source.head, make_engine, budget };
         let Some(target) = target else {
             let folder = tempfile::tempdir()?;
-            fresh.run(&mut compactor, folder.path())?;
+            checking.run(&mut compactor, folder.path(), None)?;
             return Ok((CompactOutcome::DryRun, compactor.report));
         };
         if SqliteLog::is_in(&target) || target.join(COPY).exists() {
@@ -93,8 +96,8 @@ impl CompactCommand {
             return Err(CompactionError::OpenTransaction);
         }
         let mut new = match resume(&mut compactor, &target, source.head)? {
-            Some(new) => new,
-            None => fresh.run(&mut compactor, &target)?,
+            Some((new, checked)) if checked == new.log.head() => new,
+            resumed => checking.run(&mut compactor, &target, resumed)?,
         };
         if is_stopped {
             compactor.finish(&mut new)?;
@@ -102,20 +105,37 @@ impl CompactCommand {
                 note_restore(&mut new)?;
             }
             new.install(&target, &compactor.old)?;
+            // The copy of some groups does not replace the log of all others.
+            if let Some(folder) = data_folder(&source.file)?
+                && !folder.ends_with(COPY)
+                && !matches!(compactor.rules.groups, Some(GroupFilter::Only(_)))
+                && let Err(error) = note_successor(&folder, &target)
+            {
+                logging::warn!("the old folder does not say that it is replaced: {error}");
+            }
             return Ok((CompactOutcome::Complete, compactor.report));
         }
         let inputs = inputs_hash(&compactor, new.copied)?;
         let cut_micros = compactor.cut.map(Timestamp::micros);
-        new.suspend(&FirstRun { inputs, cut_micros, report: compactor.report.clone() })?;
+        let mut report = compactor.report.clone();
+        // The file is not encrypted, and no erasure reaches it.
+        for change in &mut report.changes {
+            change.rows.clear();
+        }
+        new.suspend(&FirstRun { inputs, cut_micros, report })?;
         Ok((CompactOutcome::Unfinished, compactor.report))
     }
 }
 
-/// Keeps nodes from starting on the log in a file. A backup has no lock.
-fn lock_data_folder(file: &Path) -> Result<Option<FileLock>, LogError> {
+/// Returns the data folder of the log in a file. A backup has none.
+fn data_folder(file: &Path) -> io::Result<Option<PathBuf>> {
     let file = file.canonicalize()?;
-    let folder = file.ancestors().nth(2).filter(|_| file.ends_with("log/log.sqlite"));
-    folder.map(lock_folder).transpose()
+    Ok(file.ancestors().nth(2).filter(|_| file.ends_with("log/log.sqlite")).map(Into::into))
+}
+
+/// Keeps nodes from starting on the log in a file.
+fn lock_data_folder(file: &Path) -> Result<Option<FileLock>, LogError> {
+    data_folder(file)?.as_deref().map(lock_folder).transpose()
 }
 
 /// Tells the reactions of a compacted backup that its node may have gone on.
@@ -131,16 +151,21 @@ fn note_restore(new: &mut NewLog) -> Result<(), LogError> {
 fn inputs_hash(compactor: &Compactor, copied: Position) -> Result<[u8; 32], LogError> {
     let Compactor { old, rules, definitions, .. } = compactor;
     let cursor = cursor_at(&old.history()?, copied);
-    let inputs = format!("{} {cursor} {rules:?} {definitions}", env!("CARGO_PKG_VERSION"));
+    let inputs = format!("{} {cursor} {rules:?} {}", env!("CARGO_PKG_VERSION"), definitions.text);
     Ok(blake3::hash(inputs.as_bytes()).into())
 }
 
-/// Returns the log of an earlier run with the events up to `head`, unless the compaction has to start over.
+/// Returns the log of an earlier run with the events up to `head`, and the position up to which that run has
+/// checked it. Returns none if the compaction has to start over.
 fn resume(
     compactor: &mut Compactor,
     target: &Path,
     head: Position,
-) -> Result<Option<NewLog>, CompactionError> {
+) -> Result<Option<(NewLog, Position)>, CompactionError> {
+    // Only the views know which log has the row of a job.
+    if compactor.rows_of_jobs()?.is_some() {
+        return Ok(None);
+    }
     let fits = |first: &FirstRun, copied| {
         // Only the views know the group of a later event.
         let can_add =
@@ -151,6 +176,7 @@ fn resume(
     else {
         return Ok(None);
     };
+    let checked = new.log.head();
     match compactor.copy(&mut new, head) {
         Err(CompactionError::Outdated) => return Ok(None),
         copied => copied?,
@@ -158,26 +184,30 @@ fn resume(
     compactor.cut = first.cut_micros.map(Timestamp::from_micros);
     compactor.report =
         CompactionReport { kept_events: compactor.report.kept_events, ..first.report };
-    Ok(Some(new))
+    Ok(Some((new, checked)))
 }
 
-/// A run from the start, which has to fold the old log itself.
-struct FreshRun {
+/// A run that has to compare the views, and so folds the old log itself.
+struct CheckedRun {
     head: Position,
     make_engine: EngineFactory,
     budget: MemoryBudget,
 }
 
-impl FreshRun {
-    /// Writes and checks the new log. The snapshots of its views stay in `target`, for the first start there.
-    fn run(self, compactor: &mut Compactor, target: &Path) -> Result<NewLog, CompactionError> {
+impl CheckedRun {
+    /// Checks the log of an earlier run, or else writes and checks a new one. The snapshots of its views stay in
+    /// `target`, for a second run and for the first start there.
+    fn run(
+        self,
+        compactor: &mut Compactor,
+        target: &Path,
+        resumed: Option<(NewLog, Position)>,
+    ) -> Result<NewLog, CompactionError> {
         let Self { head, make_engine, budget } = self;
         let work = target.join(WORK_FOLDER);
-        if work.exists() {
+        if resumed.is_none() && work.exists() {
             fs::remove_dir_all(&work)?;
         }
-        let parsed = definitions::parse(&compactor.definitions);
-        let parsed = parsed.map_err(|error| CompactionError::ViewsUnknown(error.to_string()))?;
         let old = &compactor.old;
         let mut archive = ViewArchive::new(
             old.reader(head)?,
@@ -188,12 +218,36 @@ impl FreshRun {
             budget,
         );
         archive.ahead = Some(old.reader(head)?);
+        let state = StaleTablesRecord::read(SOURCE_STATES.last(&mut |name| old.metadata(name)));
+        let mut gaps_of = ParsedDefinitions::clone(&compactor.definitions);
+        // No source runs here, and its lag says nothing about the log.
+        gaps_of.tables.iter_mut().for_each(|table| table.max_lag = None);
+        archive.source = SourceMarks::new(gaps_of.into(), state.unwrap_or_default().gaps(), true);
+        let parsed = compactor.definitions.views.clone();
         let (views, thread) = ViewsHandle::start(archive, move || make_engine(parsed))?;
-        let mut write = || {
+        let write = || {
             wait_for_fold(compactor, &views, head)?;
-            let (plan, survey) = compactor.plan(&views)?;
+            if let Some((new, checked)) = resumed {
+                match check(compactor, &new, &NextViews::begin(&views, &new.log, target, checked)?)
+                {
+                    Err(CompactionError::Outdated) => new.discard()?,
+                    checked => return checked.map(|()| new),
+                }
+            }
+            let jobs = compactor.rows_of_jobs()?;
+            let left = jobs
+                .as_ref()
+                .map(|rows| rows_of_other_groups(compactor, &views, rows, &work))
+                .transpose()?;
+            let (plan, _) = compactor.plan(&views)?;
             let new = compactor.write(plan, head, &work)?;
-            compactor.guard(&new, &NextViews::begin(&views, &new.log, target)?, &survey)?;
+            let next = NextViews::begin(&views, &new.log, target, Position::START)?;
+            check(compactor, &new, &next)?;
+            if let Some((rows, left)) = jobs.zip(left) {
+                compactor.placement = compactor.find_rows(&next, &rows)?;
+                compactor.placement.taken =
+                    std::mem::take(&mut compactor.placement.taken).without(&left);
+            }
             Ok(new)
         };
         let written = write();
@@ -212,6 +266,39 @@ impl FreshRun {
         }
         written
     }
+}
+
+fn check(
+    compactor: &mut Compactor,
+    new: &NewLog,
+    views: &NextViews,
+) -> Result<(), CompactionError> {
+    compactor.fold(views, new.log.head())?;
+    compactor.guard(new, views)?.then_some(()).ok_or(CompactionError::Outdated)
+}
+
+/// Returns those of some rows that stay with the remaining groups, if this run moves some away. Where both logs have
+/// a row, only that one runs its job.
+fn rows_of_other_groups(
+    compactor: &Compactor,
+    views: &ViewsHandle,
+    rows: &RowNames,
+    work: &Path,
+) -> Result<RowNames, CompactionError> {
+    let Some(GroupFilter::Only(moved)) = compactor.rules.groups.clone() else {
+        return Ok(RowNames::default());
+    };
+    let rules =
+        CompactionRules { groups: Some(GroupFilter::Without(moved)), ..compactor.rules.clone() };
+    let definitions = Arc::clone(&compactor.definitions);
+    let mut rest =
+        Compactor::new(compactor.old.reopen()?, rules, definitions, Box::new(|_| Ok(())))?;
+    let folder = work.join("remaining");
+    let (plan, survey) = rest.plan(views)?;
+    let log = rest.write(plan, survey.head, &folder)?;
+    let next = NextViews::begin(views, &log.log, &folder, Position::START)?;
+    rest.fold(&next, log.log.head())?;
+    Ok(rest.find_rows(&next, rows)?.taken)
 }
 
 fn wait_for_fold(

@@ -1,22 +1,26 @@
 //! The steps of a compaction, for the command and for a running node. They block.
 
+use std::collections::HashSet;
 use std::path::Path;
+use std::sync::Arc;
 
 use everview_core::{NewEvent, Position, Timestamp};
-use everview_protocol::definitions::reactions;
-use everview_protocol::definitions::sources::{self, SourceTable};
+use everview_protocol::definitions::ParsedDefinitions;
+use everview_protocol::definitions::sources::SourceTable;
+use everview_protocol::release::ViewChange;
 use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::guard::GuardedViews;
+use super::guard::{AcceptedChanges, ViewGuard};
+use super::keep::{self, KeepQuery};
 use super::survey::ViewSurvey;
 use super::{CompactionError, CompactionRules, GroupFilter, metadata};
 use crate::log::compaction::{CopyOutcome, CopyPlan, NewLog, OldLog, Retention};
 use crate::log::metadata::{CompactionRecord, PARTS};
 use crate::log::{EventLog as _, Record, is_reserved};
 use crate::platform::clock;
-use crate::services::reactions::OpenWork;
+use crate::services::reactions::{JobPlacement, OpenWork, RowNames};
 use crate::slices::matches;
 use crate::views::{NextViews, ViewsHandle};
 
@@ -47,8 +51,12 @@ pub struct CompactionReport {
     pub undated_events: u64,
     /// The number of old events that stay because they are quarantined, or because a reaction needs them.
     pub pending_events: u64,
-    /// The views that have other rows now. All are among those that may change.
+    /// The number of streams that a schedule keeps, since they had rows before a release.
+    pub held_streams: u64,
+    /// The views that have other rows now. Unless groups were chosen, all are among those that may change.
     pub changed_views: Vec<String>,
+    /// For each of these views, the numbers of its rows that differ, and the first of them.
+    pub changes: Vec<ViewChange>,
     /// The folder with the old log. It is null if the log was not replaced, or if no archive is kept.
     pub archive: Option<String>,
 }
@@ -57,23 +65,28 @@ pub struct CompactionReport {
 pub(super) struct Compactor {
     pub(super) old: OldLog,
     pub(super) rules: CompactionRules,
-    pub(super) definitions: String,
+    pub(super) definitions: Arc<ParsedDefinitions>,
     pub(super) cut: Option<Timestamp>,
     pub(super) report: CompactionReport,
     pub(super) listener: ProgressListener,
-    tables: Vec<SourceTable>,
+    /// The streams that stay although the views in use would let them go.
+    pub(super) held: HashSet<String>,
+    /// True if no later schedule has to ask the definitions before those in use.
+    pub(super) confirms_version: bool,
+    keep: Option<Arc<KeepQuery>>,
+    accepted: Option<AcceptedChanges>,
+    pub(super) placement: JobPlacement,
 }
 
 impl Compactor {
     pub(super) fn new(
         old: OldLog,
         rules: CompactionRules,
-        definitions: String,
+        definitions: Arc<ParsedDefinitions>,
         listener: ProgressListener,
     ) -> Result<Self, CompactionError> {
         rules.check()?;
-        let tables = sources::parse(&definitions)
-            .map_err(|it| CompactionError::ViewsUnknown(it.to_string()))?;
+        let tables = &definitions.tables;
         if let Some(table) = tables.iter().find(|table| table.layout.is_some()) {
             return Err(CompactionError::EventTable(table.name.clone()));
         }
@@ -82,19 +95,18 @@ impl Compactor {
         }
         let cut = rules.before.map(|cut| cut.time(clock::now())).transpose()?;
         Ok(Self {
+            confirms_version: !rules.drop.is_empty(),
             old,
             rules,
             definitions,
             cut,
             report: CompactionReport::default(),
             listener,
-            tables,
+            held: HashSet::new(),
+            keep: None,
+            accepted: None,
+            placement: JobPlacement::default(),
         })
-    }
-
-    fn reaction_views(&self) -> Vec<String> {
-        let reactions = reactions::parse(&self.definitions).ok().flatten().unwrap_or_default();
-        reactions.into_iter().map(|reaction| reaction.view).collect()
     }
 
     /// Decides which events are dropped, up to the position that the views of the old log have.
@@ -103,10 +115,9 @@ impl Compactor {
         views: &ViewsHandle,
     ) -> Result<(CopyPlan, ViewSurvey), CompactionError> {
         let rules = self.rules.clone();
-        let reaction_views = self.reaction_views();
-        let survey =
-            views.run_on_latest(move |engine| ViewSurvey::of(engine, &rules, &reaction_views));
-        let survey = futures_executor::block_on(survey)??;
+        let survey = views.run_on_latest(move |engine| ViewSurvey::of(engine, &rules));
+        let mut survey = futures_executor::block_on(survey)??;
+        self.keep = survey.keep.take().map(Arc::new);
         if let Some(failure) = views.state().failure {
             return Err(CompactionError::ViewsUnknown(failure));
         }
@@ -116,12 +127,19 @@ impl Compactor {
         let is_pending = |position| {
             seen < position || needed.contains(&position) || survey.quarantined.contains(&position)
         };
-        let Self { old, rules, cut, report, listener, tables, .. } = self;
+        let Self { old, rules, cut, report, listener, definitions, held, .. } = self;
+        *report =
+            CompactionReport { held_streams: held.len() as u64, ..CompactionReport::default() };
+        let mut names_stream = false;
         let retention = |record: &Record, event: &NewEvent| {
             if EventStamp::of(&record.json).is_some() {
                 return Err(CompactionError::TwoRegions);
             }
-            let retention = retention_once_old(event, rules, tables, &survey);
+            names_stream = names_stream || survey.in_use.contains(&event.subject);
+            let retention = match retention_once_old(event, rules, &definitions.tables, &survey) {
+                Retention::DropWithStream if held.contains(&event.subject) => Retention::Keep,
+                retention => retention,
+            };
             match event.time {
                 _ if matches!(
                     retention,
@@ -143,6 +161,11 @@ impl Compactor {
             retention,
             &mut counting(listener, "events read", survey.head),
         )?;
+        if survey.has_kept_rows && !names_stream {
+            return Err(keep::refused(
+                "none of its rows names a stream of the log: select the column with the streams, such as `subject`",
+            ));
+        }
         report.kept_events = plan.new_position(survey.head.get());
         report.dropped_events = plan.dropped_events();
         report.dropped_streams = plan.dropped_stream_count();
@@ -177,32 +200,85 @@ impl Compactor {
         if outcome == CopyOutcome::Copied { Ok(()) } else { Err(CompactionError::Outdated) }
     }
 
-    /// Folds the events that the new log has so far.
-    pub(super) fn fold(&mut self, new: &NewLog, views: &NextViews) -> Result<(), CompactionError> {
-        let mut on_progress =
-            counting(&mut self.listener, "events of the new log folded", new.log.head());
-        while let Some(position) =
-            views.fold_step(new.log.head()).ok_or(CompactionError::Outdated)??
-        {
+    /// Folds a log up to a position, and lets its views store a snapshot.
+    pub(super) fn fold(
+        &mut self,
+        views: &NextViews,
+        head: Position,
+    ) -> Result<(), CompactionError> {
+        let mut on_progress = counting(&mut self.listener, "events of the new log folded", head);
+        while let Some(position) = views.fold_step(head).ok_or(CompactionError::Outdated)?? {
             on_progress(position)?;
         }
         Ok(())
     }
 
-    /// Folds a new log that ends where the survey was made, and refuses it if a view differs.
+    /// Refuses a new log if a view differs, or if `keep` has selected a dropped stream meanwhile. The views of the
+    /// old log may be a little ahead. Returns false if they are too far ahead to go back.
     pub(super) fn guard(
         &mut self,
         new: &NewLog,
         views: &NextViews,
-        survey: &ViewSurvey,
-    ) -> Result<(), CompactionError> {
-        self.fold(new, views)?;
-        let rules = self.rules.clone();
-        let reaction_views = self.reaction_views();
-        let guarded = views.read(move |engine| GuardedViews::of(engine, &rules, &reaction_views));
-        let guarded = guarded.ok_or(CompactionError::Outdated)?;
-        self.report.changed_views = survey.guarded.compare(&guarded, &self.rules.may_change)?;
-        Ok(())
+    ) -> Result<bool, CompactionError> {
+        let head = new.log.head();
+        while views.fold_step(head).ok_or(CompactionError::Outdated)??.is_some_and(|at| at < head) {
+        }
+        let (rules, definitions, at) =
+            (self.rules.clone(), Arc::clone(&self.definitions), new.copied);
+        let (keep, earlier) = (self.keep.clone(), self.accepted.clone());
+        let judged = views.read(move |old, new| {
+            if !(old.log().base()..=old.head()).contains(&at) {
+                return Ok(None);
+            }
+            let opened = rules
+                .keep
+                .as_ref()
+                .filter(|_| keep.is_none())
+                .map(|query| KeepQuery::open(old, query));
+            let keep = keep.or(opened.transpose()?.map(Arc::new));
+            let selected =
+                keep.as_ref().map(|keep| keep.poll(old)).transpose()?.unwrap_or_default();
+            let guard = ViewGuard { rules: &rules, definitions: &definitions };
+            old.seek(at);
+            let accepted = match earlier {
+                Some(earlier) => guard.compare_again(old, new, earlier),
+                None => guard.compare(old, new),
+            };
+            old.seek(old.head());
+            Ok::<_, CompactionError>(Some((selected.names, accepted)))
+        });
+        let Some((selected, accepted)) = judged.ok_or(CompactionError::Outdated)?? else {
+            return Ok(false);
+        };
+        // The next attempt keeps that stream, after which the views may be equal.
+        if selected.iter().any(|stream| new.drops_stream(stream)) {
+            return Err(CompactionError::Outdated);
+        }
+        let accepted = self.accepted.insert(accepted?);
+        self.report.changed_views = accepted.views.iter().map(|view| view.name.clone()).collect();
+        self.report.changes.clone_from(&accepted.views);
+        Ok(true)
+    }
+
+    /// Returns the rows of the open jobs, if the log is split by groups.
+    pub(super) fn rows_of_jobs(&self) -> Result<Option<RowNames>, CompactionError> {
+        let rows =
+            self.rules.groups.as_ref().map(|_| OpenWork::of(&self.old)?.rows()).transpose()?;
+        Ok(rows.filter(|rows| !rows.is_empty()))
+    }
+
+    /// Returns those of some rows that the old log has, and those that the new one has.
+    pub(super) fn find_rows(
+        &self,
+        views: &NextViews,
+        rows: &RowNames,
+    ) -> Result<JobPlacement, CompactionError> {
+        let (rows, parsed) = (rows.clone(), Arc::clone(&self.definitions));
+        let found = views.read(move |old, new| JobPlacement {
+            found: rows.within(old, &parsed.reactions),
+            taken: rows.within(new, &parsed.reactions),
+        });
+        found.ok_or(CompactionError::Outdated)
     }
 
     /// Returns true if the old log ends within a transaction of its source.
@@ -219,9 +295,14 @@ impl Compactor {
             time: clock::now().millis(),
             complete_since: cut.max(earlier.and_then(|earlier| earlier.complete_since)),
             position: new.log.head().get(),
+            confirmed_version: if self.confirms_version {
+                Some(self.version_in_use()?)
+            } else {
+                earlier.map_or(Some(1), |it| it.confirmed_version)
+            },
             epoch: new.begin_term_after(&self.old)?.get(),
         };
-        metadata::restate(&self.old, new, &self.definitions, record)?;
+        metadata::restate(&self.old, new, &self.definitions.text, &self.placement, record)?;
         Ok(record)
     }
 }

@@ -1,6 +1,7 @@
 //! The reasons why a log is not compacted.
 
 use everview_core::ReadError;
+use everview_protocol::release::ViewChange;
 
 use crate::log::LogError;
 use crate::views::{FoldError, NodeStopped};
@@ -16,15 +17,15 @@ pub enum CompactionError {
     #[error(
         "the log stays as it is, since the rows of `{}` would change. Keep the streams that they need, or allow \
          each view to change (`may-change`)",
-        .0.join("`, `")
+        names(.0)
     )]
-    ViewsWouldChange(Vec<String>),
+    ViewsWouldChange(Vec<ViewChange>),
     #[error(
         "the log stays as it is, since `{}` would have rows that are new or changed. Permissions and the views \
-         of reactions may only lose rows: keep the streams that they need, and use no `position` in them",
-        .0.join("`, `")
+         of reactions may only lose rows, and public views may gain none: keep the streams that they need, and use no `position` in them",
+        names(.0)
     )]
-    ViewsWouldGainRows(Vec<String>),
+    ViewsWouldGainRows(Vec<ViewChange>),
     #[error("the views cannot be compared: {0}")]
     ViewsUnknown(String),
     #[error("the views of the new log cannot be computed: {0}")]
@@ -45,6 +46,8 @@ pub enum CompactionError {
         "only a node with a log of its own on disk compacts itself: for a cluster, run `everview compact`"
     )]
     NoOwnLog,
+    #[error("{0}")]
+    Archives(std::io::Error),
     #[error("another compaction is running: wait for its end")]
     Running,
     #[error("the source is within a large transaction: let the node complete it, and try again")]
@@ -62,7 +65,19 @@ pub enum CompactionError {
     Log(#[from] LogError),
 }
 
+fn names(views: &[ViewChange]) -> String {
+    views.iter().map(|view| &*view.name).collect::<Vec<_>>().join("`, `")
+}
+
 impl CompactionError {
+    /// Returns the views for which the guard has refused the new log. Unlike the message, they have data of rows.
+    pub fn changes(&self) -> &[ViewChange] {
+        match self {
+            Self::ViewsWouldChange(views) | Self::ViewsWouldGainRows(views) => views,
+            _ => &[],
+        }
+    }
+
     /// Returns true if the options are wrong, and not the log or the node.
     pub const fn is_invalid_option(&self) -> bool {
         matches!(self, Self::Options(_) | Self::Keep(_))

@@ -2,68 +2,169 @@
 //!
 //! An operator may let a view change. But a view of permissions may then only lose rows, since a new one would bring
 //! back a right. So may the view of a reaction, whose jobs would otherwise find other rows under their keys.
+//! A public view may not gain rows, unless they move up under its `LIMIT`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use everview_core::{Digest, Engine, Value, View};
+use everview_core::{Digest, Engine, Key, Position, Value, View};
+use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
+use everview_protocol::release::{ChangedRow, Comparison, ViewChange};
 
 use super::{CompactionError, CompactionRules, GroupFilter};
 use crate::reads::group_column;
-use crate::slices::closing::RELATIONS;
 use crate::slices::name_of;
+use crate::views::{Reliant, relied_views};
 
-#[derive(Debug)]
-pub(super) struct GuardedViews {
-    /// For each view that is compared, the digest of its rows and the number of its quarantined events.
-    states: BTreeMap<String, (Digest, usize)>,
-    /// For each view that may only lose rows, the digest of each row.
-    rows: BTreeMap<String, BTreeSet<u128>>,
+/// The number of rows that the lines about a view show.
+const MAX_EXAMPLES: usize = 3;
+
+/// The rules by which two engines with the same events, apart from the dropped ones, may differ.
+pub(super) struct ViewGuard<'a> {
+    pub(super) rules: &'a CompactionRules,
+    pub(super) definitions: &'a ParsedDefinitions,
 }
 
-impl GuardedViews {
-    /// With groups, only what the users of the remaining ones can read has to stay.
-    pub(super) fn of(engine: &Engine, rules: &CompactionRules, reaction_views: &[String]) -> Self {
-        let mut guarded = Self { states: BTreeMap::new(), rows: BTreeMap::new() };
-        for view in engine.views() {
-            let name = view.name().to_owned();
-            let state = match &rules.groups {
-                Some(groups) => digest_of_groups(engine, view, groups).map(|digest| (digest, 0)),
-                None => Some((view.digest(), engine.quarantined(&name))),
-            };
-            guarded.states.extend(state.map(|state| (name.clone(), state)));
-            let may_change = rules.may_change.contains(&name);
-            if reaction_views.contains(&name) && (may_change || rules.groups.is_some()) {
-                let rows =
-                    view.keyed(0, usize::MAX).map(|(key, row)| digest_of(&[key, row].concat()));
-                guarded.rows.insert(name, rows.map(Digest::to_u128).collect());
-            } else if RELATIONS.contains(&view.name()) && may_change {
-                let rows = view.sample(usize::MAX).map(|row| digest_of(&row).to_u128());
-                guarded.rows.insert(name, rows.collect());
-            }
-        }
-        guarded
-    }
+/// The result of a comparison of all rows.
+#[derive(Debug, Clone)]
+pub(super) struct AcceptedChanges {
+    pub(super) views: Vec<ViewChange>,
+    /// The positions of the old log and of the new one at which they were compared.
+    at: [Position; 2],
+}
 
-    /// Returns the names of the views that differ, if all of them may.
+impl ViewGuard<'_> {
+    /// Returns the views that differ, if all of them may.
     pub(super) fn compare(
         &self,
-        new: &Self,
-        may_change: &[String],
-    ) -> Result<Vec<String>, CompactionError> {
-        let changed = self.states.iter().filter(|(name, old)| new.states.get(*name) != Some(old));
-        let (allowed, refused): (Vec<_>, Vec<_>) =
-            changed.map(|(name, _)| name.clone()).partition(|name| may_change.contains(name));
-        if !refused.is_empty() {
-            return Err(CompactionError::ViewsWouldChange(refused));
+        old: &Engine,
+        new: &Engine,
+    ) -> Result<AcceptedChanges, CompactionError> {
+        let mut views = Comparison::new(old, new).views(old, new);
+        views.retain(|view| differs(old, new, &view.name));
+        views.sort_by(|one, other| one.name.cmp(&other.name));
+        let those = |is_refused: &dyn Fn(&ViewChange) -> bool| -> Vec<_> {
+            views.iter().filter(|view| is_refused(view)).cloned().collect()
+        };
+        let changed = those(&|view| !self.may_change(old, new, &view.name));
+        if !changed.is_empty() {
+            return Err(CompactionError::ViewsWouldChange(changed));
         }
-        let grown = new
-            .rows
-            .iter()
-            .filter(|(name, new)| self.rows.get(*name).is_none_or(|old| !new.is_subset(old)));
-        let grown: Vec<_> = grown.map(|(name, _)| name.clone()).collect();
-        if grown.is_empty() { Ok(allowed) } else { Err(CompactionError::ViewsWouldGainRows(grown)) }
+        let grown = those(&|view| self.gains_rows(old, new, view));
+        if !grown.is_empty() {
+            return Err(CompactionError::ViewsWouldGainRows(grown));
+        }
+        Ok(AcceptedChanges { views, at: [old.position(), new.position()] })
     }
+
+    /// Does the same after further events. It compares all rows again only if these give a reason.
+    pub(super) fn compare_again(
+        &self,
+        old: &mut Engine,
+        new: &mut Engine,
+        earlier: AcceptedChanges,
+    ) -> Result<AcceptedChanges, CompactionError> {
+        let was_changed = |name: &str| earlier.views.iter().any(|view| view.name == name);
+        let mut is_settled =
+            old.views().map(View::name).all(|it| differs(old, new, it) == was_changed(it));
+        for (_, view) in relied_views(self.definitions).filter(|(_, view)| was_changed(view)) {
+            is_settled = is_settled && keeps_changed_rows(old, new, view, earlier.at) == Some(true);
+        }
+        if is_settled { Ok(earlier) } else { self.compare(old, new) }
+    }
+
+    /// With groups, only what the users of the remaining ones can read has to stay.
+    fn may_change(&self, old: &Engine, new: &Engine, name: &str) -> bool {
+        self.rules.may_change.iter().any(|it| it == name)
+            || self.rules.groups.as_ref().is_some_and(|groups| {
+                let digest = |engine: &Engine| digest_of_groups(engine, engine.view(name)?, groups);
+                digest(old) == digest(new)
+            })
+    }
+
+    fn gains_rows(&self, old: &Engine, new: &Engine, change: &ViewChange) -> bool {
+        let name = &*change.name;
+        // Keys may be positions, which say nothing about what a row grants.
+        let has_other_values = || {
+            let rows = |engine: &Engine| -> BTreeSet<_> {
+                let rows = engine.view(name).into_iter().flat_map(|view| view.sample(usize::MAX));
+                rows.map(|row| digest_of(&row).to_u128()).collect()
+            };
+            !rows(new).is_subset(&rows(old))
+        };
+        let is_named = self.rules.may_change.contains(&change.name);
+        let mut reliants = relied_views(self.definitions).filter(|(_, view)| *view == name);
+        0 < change.added + change.changed
+            && reliants.any(|(reliant, _)| match reliant {
+                Reliant::Reaction(_) => true,
+                Reliant::Permissions => is_named && has_other_values(),
+                Reliant::Visitors => {
+                    self.rules.groups.is_none()
+                        && 0 < change.added
+                        && !new.lineage().is_cut(name)
+                        && has_other_values()
+                }
+                Reliant::Groups => false,
+            })
+    }
+}
+
+/// Returns true if a view has other rows, or another number of quarantined events.
+fn differs(old: &Engine, new: &Engine, name: &str) -> bool {
+    let state = |engine: &Engine| {
+        let basis = engine.basis(&[name]);
+        let own = basis.quarantine().filter(|(view, _)| *view == name);
+        let quarantined: usize =
+            own.map(|(_, all)| all.partition_point(|at| *at <= engine.position())).sum();
+        (engine.view(name).map(View::digest), quarantined)
+    };
+    state(old) != state(new)
+}
+
+/// Returns true if the old engine also has each row of the new one that either has changed since some positions.
+/// Returns none if they have forgotten these changes.
+fn keeps_changed_rows(
+    old: &mut Engine,
+    new: &mut Engine,
+    view: &str,
+    since: [Position; 2],
+) -> Option<bool> {
+    let mut keys: Vec<Key> = Vec::new();
+    for (engine, since) in [&mut *old, &mut *new].into_iter().zip(since) {
+        (engine.log().base() <= since).then_some(())?;
+        let diff = engine.diff(view, since, engine.position()).ok()?;
+        keys.extend(diff.deltas.into_iter().map(|delta| delta.key));
+    }
+    let (old, new) = old.view(view).zip(new.view(view))?;
+    Some(keys.iter().all(|key| new.get(key).is_none_or(|row| old.get(key) == Some(row))))
+}
+
+/// Returns lines about a view for an operator: the numbers of its rows that differ, and the first of them.
+pub fn describe_change(view: &ViewChange) -> Vec<String> {
+    let ViewChange { name, rows_before, removed, changed, added, rows, .. } = view;
+    let counts = format!(
+        "`{name}`: of {rows_before} rows, {removed} go and {changed} change; {added} are new"
+    );
+    let example = |row: &ChangedRow| {
+        let text = |cell: &Option<String>| cell.clone().unwrap_or_else(|| "NULL".into());
+        let cells = row.cells.iter().map(|cell| match (row.is_added, row.is_removed) {
+            (true, _) => format!("{} {}", cell.column, text(&cell.after)),
+            (_, true) => format!("{} {}", cell.column, text(&cell.before)),
+            _ => format!("{} {} → {}", cell.column, text(&cell.before), text(&cell.after)),
+        });
+        let fate = if row.is_added {
+            "is new"
+        } else if row.is_removed {
+            "goes"
+        } else {
+            "changes"
+        };
+        [format!("  {} {fate}", row.key)].into_iter().chain(cells).collect::<Vec<_>>().join(", ")
+    };
+    // A row that changes or comes is the surprise, since a compaction is meant to remove rows.
+    let mut examples: Vec<_> = rows.iter().collect();
+    examples.sort_by_key(|row| row.is_removed);
+    [counts].into_iter().chain(examples.into_iter().take(MAX_EXAMPLES).map(example)).collect()
 }
 
 fn digest_of(cells: &[Value]) -> Digest {

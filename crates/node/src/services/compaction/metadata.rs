@@ -12,18 +12,19 @@ use crate::log::metadata::{
     read_definitions_version, text_metadata,
 };
 use crate::log::{EventLog as _, LogError, MovedReceipt};
-use crate::services::reactions::OpenWork;
+use crate::services::reactions::{JobPlacement, OpenWork};
 
 /// Writes them to a new log that has all its events. `definitions` is the text in use.
 pub(super) fn restate(
     old: &OldLog,
     new: &mut NewLog,
     definitions: &str,
+    placement: &JobPlacement,
     compaction: CompactionRecord,
 ) -> Result<(), LogError> {
     let mut lasting = lasting_records(old, new, definitions)?;
     lasting.push((CompactionRecord::NAME.into(), json!(compaction).to_string()));
-    lasting.extend(OpenWork::of(old)?.restated(&new.plan, new.log.history())?);
+    lasting.extend(OpenWork::of(old)?.restated(&new.plan, placement, new.log.history())?);
     let mut progress = Vec::new();
     for series in [SOURCE_CURSORS, SOURCE_STATES] {
         let last = series.last(&mut |name| old.metadata(name))?;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_cluster::Lineage;
+use everview_core::Position;
 use tokio::sync::watch;
 use tokio::task::{JoinError, spawn_blocking};
 use tokio::time::{sleep, timeout};
@@ -16,11 +17,14 @@ use super::{
 };
 use crate::feed::CommitPublisher;
 use crate::log::EventLog;
-use crate::log::compaction::{NewLog, OldLog, WORK_FOLDER, remove_old_archives, remove_unfinished};
+use crate::log::compaction::{
+    NewLog, OldLog, WORK_FOLDER, check_archives, remove_old_archives, remove_unfinished,
+    successor_of,
+};
 use crate::node::{AuditAction, Node};
 use crate::platform::logging;
 use crate::services::Services;
-use crate::views::{NextViews, NodeStopped};
+use crate::views::{NextViews, NodeStopped, ViewsHandle};
 
 /// How often a compaction starts over because it is outdated.
 const MAX_STARTS: usize = 3;
@@ -43,6 +47,10 @@ pub(crate) struct CompactionState {
     pub(crate) schedule: Option<CompactionSchedule>,
     /// Why the last compaction has failed, if it has. Dry runs do not count.
     pub(crate) failure: watch::Sender<Option<Arc<CompactionError>>>,
+    /// The number of streams that the schedule keeps, since they had rows before a release.
+    held_streams: watch::Sender<u64>,
+    /// A sentence if a compaction has replaced the node's log.
+    replacement: Option<String>,
     running: tokio::sync::Mutex<()>,
 }
 
@@ -53,6 +61,8 @@ pub(crate) enum CompactionMode {
     Switch {
         by: Option<String>,
         archives: Option<usize>,
+        /// True if no operator has asked for this one.
+        is_scheduled: bool,
     },
 }
 
@@ -73,9 +83,37 @@ enum SwitchOutcome {
 }
 
 impl CompactionState {
-    pub(crate) fn new(schedule: Option<CompactionSchedule>) -> Self {
-        Self { schedule, failure: watch::Sender::new(None), running: tokio::sync::Mutex::default() }
+    pub(crate) fn new(schedule: Option<CompactionSchedule>, folder: Option<&Path>) -> Self {
+        let replacement = folder.and_then(successor_of).map(|successor| {
+            format!(
+                "this log was compacted, and its successor is in {successor}. Events that are written here do not \
+                 reach that one: serve it with --data. To go back to this log for good, delete its file `successor`"
+            )
+        });
+        if let Some(sentence) = &replacement {
+            logging::warn!("{sentence}");
+        }
+        Self {
+            schedule,
+            failure: watch::Sender::new(None),
+            held_streams: watch::Sender::new(0),
+            replacement,
+            running: tokio::sync::Mutex::default(),
+        }
     }
+
+    /// Returns the sentences for operators.
+    pub(crate) fn notices(&self) -> Vec<String> {
+        let held = Some(*self.held_streams.borrow()).filter(|count| 0 < *count).map(held_notice);
+        self.replacement.iter().cloned().chain(held).collect()
+    }
+}
+
+fn held_notice(count: u64) -> String {
+    format!(
+        "the compaction schedule keeps streams that have lost their rows by a release, {count} in all. Roll the \
+         release back, or confirm it by sending the schedule's options to POST /compactions"
+    )
 }
 
 impl Services {
@@ -100,7 +138,12 @@ impl Services {
             }
         }
         let mut result = result.map_err(Arc::new);
-        if let CompactionMode::Switch { by, archives } = mode {
+        if let CompactionMode::Switch { by, archives, .. } = mode {
+            if let Ok(CompactionReport { held_streams, .. }) = result
+                && self.compaction.held_streams.send_replace(held_streams) < held_streams
+            {
+                logging::warn!("{}", held_notice(held_streams));
+            }
             // A typo in a request must neither raise an alert nor end one.
             if !result.as_ref().is_err_and(|error| error.is_invalid_option()) {
                 self.compaction.failure.send_replace(result.clone().err());
@@ -125,30 +168,42 @@ impl Services {
         mode: &CompactionMode,
         folder: &Path,
     ) -> Result<CompactionReport, CompactionError> {
+        check_archives(folder).map_err(CompactionError::Archives)?;
         // This saves the cursors of the reactions, up to which events may be dropped.
         drop(self.reactions.suspend().await);
         let lineage = self.node.feed.history().lineage();
         let old = OldLog::in_folder(folder, self.node.keys.clone())?;
         let listener = progress_listener(Arc::clone(&self.node), lineage);
         let mut compactor =
-            Compactor::new(old, rules.clone(), self.node.definitions().await, listener)?;
+            Compactor::new(old, rules.clone(), self.node.parsed_definitions().await, listener)?;
         let views = self.node.views.clone();
         let folder = folder.to_owned();
+        let is_scheduled = matches!(mode, CompactionMode::Switch { is_scheduled: true, .. });
+        // An operator confirms a release only by dropping what the schedule would drop.
+        let mut scheduled = self.compaction.schedule.iter().flat_map(|it| &it.rules.drop);
+        compactor.confirms_version &= !is_scheduled && scheduled.all(|it| rules.drop.contains(it));
         let (report, prepared) = blocking(move || {
-            let (plan, survey) = compactor.plan(&views)?;
+            let work = folder.join(WORK_FOLDER);
+            remove_unfinished(&folder)?;
+            let (mut plan, mut survey) = compactor.plan(&views)?;
+            if is_scheduled && 0 < plan.dropped_stream_count() {
+                compactor.held = compactor.streams_of_earlier_views(&views, survey.head, &work)?;
+                compactor.held.retain(|stream| !survey.in_use.contains(stream));
+                compactor.confirms_version = compactor.held.is_empty();
+                if !compactor.confirms_version {
+                    (plan, survey) = compactor.plan(&views)?;
+                }
+            }
             // A switch would make all followers load again for nothing.
             if plan.dropped_events() == 0 {
                 return Ok((compactor.report, None));
             }
-            remove_unfinished(&folder)?;
-            let work = folder.join(WORK_FOLDER);
             let new = compactor.write(plan, survey.head, &work)?;
-            let views = NextViews::begin(&views, &new.log, &work)?;
-            compactor.guard(&new, &views, &survey)?;
-            Ok((
-                compactor.report.clone(),
-                Some(PreparedLog { compactor, new, views, folder, lineage }),
-            ))
+            let next = NextViews::begin(&views, &new.log, &work, Position::START)?;
+            let mut prepared = PreparedLog { compactor, new, views: next, folder, lineage };
+            prepared.compactor.fold(&prepared.views, prepared.new.log.head())?;
+            prepared.catch_up_and_guard(&views)?;
+            Ok((prepared.compactor.report.clone(), Some(prepared)))
         })
         .await?;
         match (prepared, mode) {
@@ -194,7 +249,7 @@ impl Services {
         let Ok((definitions, _locks)) = locks.await else {
             return Ok(SwitchOutcome::Postponed(prepared, CompactionError::Busy));
         };
-        if definitions != prepared.compactor.definitions {
+        if definitions != prepared.compactor.definitions.text {
             return Err(CompactionError::Outdated);
         }
         let own = Arc::clone(node);
@@ -209,24 +264,13 @@ impl Services {
         Ok(outcome)
     }
 
-    /// Copies and folds the events that have come meanwhile.
+    /// Adds the events that have come meanwhile.
     async fn catch_up(
         &self,
         mut prepared: Box<PreparedLog>,
     ) -> Result<Box<PreparedLog>, CompactionError> {
-        let feed = Arc::clone(&self.node.feed);
-        blocking(move || {
-            let PreparedLog { compactor, new, views, .. } = &mut *prepared;
-            for _ in 0..MAX_CATCH_UP_ROUNDS {
-                if feed.head().get() <= new.copied.get() + MAX_LAG_EVENTS {
-                    break;
-                }
-                compactor.copy(new, feed.head())?;
-                compactor.fold(new, views)?;
-            }
-            Ok(prepared)
-        })
-        .await
+        let views = self.node.views.clone();
+        blocking(move || prepared.catch_up_and_guard(&views).map(|()| prepared)).await
     }
 
     async fn remove_leftovers(&self, folder: &Path) {
@@ -250,6 +294,27 @@ impl Services {
 }
 
 impl PreparedLog {
+    /// Copies and folds the events that the serving views have got meanwhile, and compares the views after them.
+    fn catch_up_and_guard(&mut self, serving: &ViewsHandle) -> Result<(), CompactionError> {
+        let Self { compactor, new, views, .. } = self;
+        for _ in 0..MAX_CATCH_UP_ROUNDS {
+            let head = serving.state().position;
+            if head.get() <= new.copied.get() + MAX_LAG_EVENTS {
+                break;
+            }
+            compactor.copy(new, head)?;
+            compactor.fold(views, new.log.head())?;
+        }
+        // The serving views keep only their latest events, and have to go back to the end of the copy.
+        for _ in 0..MAX_CATCH_UP_ROUNDS {
+            compactor.copy(new, serving.state().position.max(new.copied))?;
+            if compactor.guard(new, views)? {
+                return Ok(());
+            }
+        }
+        Err(CompactionError::Busy)
+    }
+
     /// Completes the new log, and puts it in place. This runs on the writer's thread.
     fn switch(
         self: Box<Self>,
@@ -267,6 +332,10 @@ impl PreparedLog {
         // After a failure of the disk, this also removes a group from the file that was never acknowledged.
         log.can_append()?;
         let Self { mut compactor, mut new, views, folder, .. } = *self;
+        compactor.copy(&mut new, log.head())?;
+        if !compactor.guard(&new, &views)? {
+            return Err(CompactionError::Outdated);
+        }
         let record = compactor.finish(&mut new)?;
         let Compactor { old, report, .. } = compactor;
         drop(old);

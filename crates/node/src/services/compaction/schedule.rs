@@ -83,7 +83,7 @@ impl Services {
         });
         tokio::time::sleep(interval.saturating_sub(elapsed).max(START_DELAY.min(*interval))).await;
         loop {
-            let mode = CompactionMode::Switch { by: None, archives: *archives };
+            let mode = CompactionMode::Switch { by: None, archives: *archives, is_scheduled: true };
             // Unlike a request, a schedule has nobody who would see that its options are wrong.
             if let Err(error) = self.compact(rules, &mode).await
                 && error.is_invalid_option()

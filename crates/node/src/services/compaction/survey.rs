@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use everview_core::{Engine, Position, Selection, Value, View, ViewDefinition};
+use everview_core::{Engine, Position, View, ViewDefinition};
 use everview_protocol::definitions::slices::{EVERYONE, READERS, STREAMS};
 
-use super::guard::GuardedViews;
+use super::keep::KeepQuery;
 use super::{CompactionError, CompactionRules, GroupFilter};
-use crate::platform::clock;
 use crate::slices::closing::pair_of;
 use crate::slices::{ALL_USERS, matches, name_of};
 use crate::views::is_local;
@@ -16,7 +15,9 @@ use crate::views::is_local;
 #[derive(Debug)]
 pub(super) struct ViewSurvey {
     pub(super) head: Position,
-    pub(super) guarded: GuardedViews,
+    pub(super) keep: Option<KeepQuery>,
+    /// True if `keep` has rows, so that one of them has to name a stream of the log.
+    pub(super) has_kept_rows: bool,
     pub(super) quarantined: BTreeSet<u64>,
     /// The streams that stay although they match `drop`.
     pub(super) in_use: HashSet<String>,
@@ -30,10 +31,11 @@ impl ViewSurvey {
     pub(super) fn of(
         engine: &mut Engine,
         rules: &CompactionRules,
-        reaction_views: &[String],
     ) -> Result<Self, CompactionError> {
-        let selected =
-            rules.keep.as_ref().map(|query| selected_streams(engine, query)).transpose()?;
+        let keep = rules.keep.as_ref().map(|query| KeepQuery::open(engine, query)).transpose()?;
+        let selected = keep.as_ref().map(|keep| keep.poll(engine)).transpose()?;
+        let has_kept_rows = selected.as_ref().is_some_and(|it| it.has_rows);
+        let selected = selected.map(|it| it.names);
         let names: Vec<&str> = engine.views().map(View::name).collect();
         if let Some(unknown) = rules.may_change.iter().find(|name| !names.contains(&name.as_str()))
         {
@@ -60,7 +62,8 @@ impl ViewSurvey {
         };
         Ok(Self {
             head: engine.head(),
-            guarded: GuardedViews::of(engine, rules, reaction_views),
+            keep,
+            has_kept_rows,
             quarantined: basis
                 .quarantine()
                 .flat_map(|(_, events)| events)
@@ -73,26 +76,14 @@ impl ViewSurvey {
     }
 }
 
-/// Returns the streams that a query selects. It is refused if it may have missed one.
-fn selected_streams(engine: &mut Engine, query: &str) -> Result<HashSet<String>, CompactionError> {
-    let found = engine.find(&Selection::select(query), Some(clock::now()))?;
-    let refused = |problem| CompactionError::Options(format!("the query of `keep`: {problem}"));
-    if found.columns.names().len() != 1 {
-        return Err(refused(format!(
-            "expected one column with streams, found {}",
-            found.columns.names().len()
-        )));
+/// Returns the streams that match `drop`, and that some other views would keep.
+pub(super) fn streams_in_use(engine: &mut Engine, rules: &CompactionRules) -> HashSet<String> {
+    let kept = rules.keep.as_ref().map(|query| KeepQuery::open(engine, query)?.poll(engine));
+    match kept {
+        Some(Ok(kept)) => kept.names.into_iter().filter(|it| matches(&rules.drop, it)).collect(),
+        // The query may have been written for later views. Any row then counts.
+        None | Some(Err(_)) => streams_with_rows(engine, &rules.drop),
     }
-    if !found.errors.is_empty() || found.left_out.is_some() {
-        return Err(refused("some of its rows cannot be computed".into()));
-    }
-    let cells =
-        found.rows.iter().flat_map(|row| row.iter()).filter(|cell| !matches!(cell, Value::Null));
-    let stream = |cell| {
-        name_of(cell)
-            .ok_or_else(|| refused(format!("expected the name of a stream, found `{cell}`")))
-    };
-    cells.map(stream).collect()
 }
 
 /// Returns the streams that match a pattern, and have a row in a local view.
@@ -101,10 +92,11 @@ fn streams_with_rows(engine: &Engine, patterns: &[String]) -> HashSet<String> {
     for (name, definition) in &engine.definitions().views {
         if let ViewDefinition::Table(table) = definition
             && is_local(engine, name)
-            && let Some(column) = table.key.iter().position(|part| part.trim() == "subject")
+            && let Some(part) = table.key.iter().position(|part| part.trim() == "subject")
             && let Some(view) = engine.view(name).filter(|_| !patterns.is_empty())
         {
-            let names = view.sample(usize::MAX).filter_map(|row| name_of(row.get(column)?));
+            // A column that is called `subject` may have been set to anything.
+            let names = view.keyed(0, usize::MAX).filter_map(|(key, _)| name_of(key.get(part)?));
             streams.extend(names.filter(|name| matches(patterns, name)));
         }
     }

@@ -3,14 +3,18 @@
 use std::collections::BTreeSet;
 
 use everview_cluster::History;
+use everview_core::Engine;
+use everview_protocol::definitions::reactions::Reaction;
 use serde_json::json;
 
 use super::Reactions;
+use super::id::HashedId;
 use super::imports::ImportRecord;
 use super::job_data::{details_of, erasure_lineage, with_new_lineage};
-use super::journal::ReactionJournal;
+use super::journal::{ReactionJournal, stored_salt};
 use super::ledger::LedgerChange;
 use super::request::request_record;
+use super::view_poll::{all_rows, key_id};
 use crate::log::LogError;
 use crate::log::compaction::{CopyPlan, OldLog};
 use crate::log::metadata::{IMPORTS, JOURNAL, RESTORES, RestoreRecord, parse_metadata};
@@ -21,6 +25,48 @@ pub(crate) struct OpenWork<'a> {
     journal: ReactionJournal,
 }
 
+/// The rows of some open jobs, each named by its reaction and its key.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct RowNames {
+    salt: [u8; 32],
+    names: BTreeSet<(String, HashedId)>,
+}
+
+/// Says which jobs a log takes that has only some groups.
+#[derive(Debug, Default)]
+pub(crate) struct JobPlacement {
+    /// The rows that the old log has. The other jobs go with the events that have caused them.
+    pub(crate) found: RowNames,
+    /// Those of them whose jobs the new log takes.
+    pub(crate) taken: RowNames,
+}
+
+impl RowNames {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.names.is_empty()
+    }
+
+    /// Returns those that the views of an engine have.
+    pub(crate) fn within(&self, engine: &Engine, reactions: &[Reaction]) -> Self {
+        let mut names = BTreeSet::new();
+        for reaction in reactions.iter().filter(|_| !self.is_empty()) {
+            let all = all_rows(engine, &reaction.view);
+            let all = all.map(|(key, _)| (reaction.name.clone(), key_id(&self.salt, &key)));
+            names.extend(all.filter(|name| self.names.contains(name)));
+        }
+        Self { salt: self.salt, names }
+    }
+
+    pub(crate) fn without(mut self, others: &Self) -> Self {
+        self.names.retain(|name| !others.names.contains(name));
+        self
+    }
+
+    fn has(&self, reaction: &str, key: Option<HashedId>) -> bool {
+        key.is_some_and(|key| self.names.contains(&(reaction.into(), key)))
+    }
+}
+
 impl<'a> OpenWork<'a> {
     pub(crate) fn of(log: &'a OldLog) -> Result<Self, LogError> {
         Ok(Self { log, journal: ReactionJournal::of_log(&mut |name| log.metadata(name))? })
@@ -29,6 +75,14 @@ impl<'a> OpenWork<'a> {
     /// Returns the position up to which all reactions have seen the events, if there are reactions.
     pub(crate) fn cursor(&self) -> Option<u64> {
         self.journal.first_cursor()
+    }
+
+    /// Returns the rows of all open jobs.
+    pub(crate) fn rows(&self) -> Result<RowNames, LogError> {
+        let ledgers = self.journal.ledgers.iter();
+        let names = ledgers.flat_map(|(name, it)| it.by_key.keys().map(|key| (name.clone(), *key)));
+        let salt = stored_salt(&mut |name| self.log.metadata(name))?.unwrap_or_default();
+        Ok(RowNames { salt, names: names.collect() })
     }
 
     /// Returns the events that have caused open jobs, and those by which an erasure finds their requests.
@@ -49,10 +103,11 @@ impl<'a> OpenWork<'a> {
     pub(crate) fn restated(
         &self,
         plan: &CopyPlan,
+        placement: &JobPlacement,
         history: &History,
     ) -> Result<Vec<(String, String)>, LogError> {
         let mut changes = self.journal.restated();
-        changes.retain_mut(|(_, change)| renumber(change, plan));
+        changes.retain_mut(|(reaction, change)| renumber(reaction, change, plan, placement));
         let texts = self.journal.first_records(&changes);
         let mut records: Vec<_> = (1..).map(|number| JOURNAL.name(number)).zip(texts).collect();
 
@@ -79,8 +134,23 @@ impl<'a> OpenWork<'a> {
 }
 
 /// Gives a change the positions of the new log. Returns false for a job that belongs to the log of another group.
-fn renumber(change: &mut LedgerChange, plan: &CopyPlan) -> bool {
+fn renumber(
+    reaction: &str,
+    change: &mut LedgerChange,
+    plan: &CopyPlan,
+    placement: &JobPlacement,
+) -> bool {
     let position = match change {
+        LedgerChange::Note(_, job) if placement.found.has(reaction, job.key) => {
+            if !placement.taken.has(reaction, job.key) {
+                return false;
+            }
+            if !plan.keeps(job.position) {
+                // As for an old row, no event of this log has caused it.
+                job.rank.get_or_insert(std::mem::take(&mut job.position));
+            }
+            &mut job.position
+        }
         LedgerChange::Note(_, job) if !plan.takes_jobs_of(job.position) => return false,
         LedgerChange::Note(_, job) => &mut job.position,
         LedgerChange::Begin { cursor, .. } => cursor,

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
+use super::failure_kind::FailureKind;
 use super::imports::{ImportRecord, ImportStage, ImportStep};
 use super::journal::ReactionJournal;
 use super::ledger::{DeliveryState, JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState};
-use super::outdated_rows::OUTDATED;
 use super::receiver_backoff::receiver_of;
-use super::request::{ERASED, EXPIRED, RequestProgress};
+use super::request::{EXPIRED, RequestProgress};
 use super::settings::secret_of;
 use super::skipped_rows::{OperatorDecision, SkippedRows};
 use crate::log::LogError;
@@ -292,12 +292,13 @@ fn lasting_failure(
     if selection.vouches_for(work) || selection.work.is_some() && work.key.is_some() {
         return None;
     }
-    let is_unusable = failure.reason == ERASED || failure.reason.starts_with(OUTDATED);
+    let is_unusable = matches!(failure.kind(), FailureKind::Erased | FailureKind::Outdated);
     if work.key.is_none() || is_unusable && work.progress(0).unconfirmed_since.is_some() {
         return Some(failure);
     }
     // The worker may still have the response to an accepted request, which then needs no repeat.
-    let needs_repeat = work.delivery != Some(DeliveryState::Accepted) || failure.reason == EXPIRED;
+    let needs_repeat =
+        work.delivery != Some(DeliveryState::Accepted) || failure.kind() == FailureKind::Expired;
     (has_expired && needs_repeat).then(|| JobFailure { reason: EXPIRED.into(), ..failure })
 }
 
@@ -307,7 +308,7 @@ fn retried(
     mut progress: RequestProgress,
     selection: &WorkSelection,
 ) -> ReactionJob {
-    let reason = work.trouble.take().map(|failure| failure.reason).unwrap_or_default();
+    let kind = work.trouble.take().map(|failure| failure.kind());
     if progress.unconfirmed_since.is_none() {
         return work;
     }
@@ -318,8 +319,8 @@ fn retried(
         work.delivery = None;
     } else if selection.work.is_some() {
         // Whoever retries all jobs after an outage has not looked for this one at the receiver.
-        progress.is_forced |= reason == EXPIRED;
-        progress.allows_old_row |= reason.starts_with(OUTDATED);
+        progress.is_forced |= kind == Some(FailureKind::Expired);
+        progress.allows_old_row |= kind == Some(FailureKind::Outdated);
     }
     ReactionJob { request: Some(progress.into()), ..work }
 }

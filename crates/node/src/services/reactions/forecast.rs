@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use everview_core::Engine;
-use everview_protocol::definitions::reactions::{self, Reaction};
+use everview_protocol::definitions::ParsedDefinitions;
+use everview_protocol::definitions::reactions::Reaction;
 use everview_protocol::release::ReactionChange;
 
 use super::columns::ReactionColumns;
@@ -30,13 +31,11 @@ struct DraftReaction {
 impl Services {
     pub(crate) async fn forecast_reactions(
         &self,
-        draft: &str,
+        draft: &ParsedDefinitions,
     ) -> Result<ReactionForecast, WriteError> {
-        // The dry run itself reports the mistakes of a draft.
-        let reactions = reactions::parse(draft).ok().flatten().unwrap_or_default();
         let mut drafted = Vec::new();
         let mut salt = [0; 32];
-        for reaction in reactions {
+        for reaction in draft.reactions.iter().cloned() {
             let mut journal = self.reactions.journal.lock().await;
             journal.read(self).await?;
             let ledger =

@@ -16,6 +16,9 @@ const REST_MILLIS: i64 = 120_000;
 /// The number that stands for the copies of a source. That of an import is a hash.
 const COPY: u32 = u32::MAX;
 
+/// The number that stands for the changes by which unknown values of a source become known.
+const MENDING: u32 = u32::MAX - 1;
+
 /// The next step of an import.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ImportStep {
@@ -75,6 +78,12 @@ impl ImportStep {
     #[cfg(feature = "postgres")]
     pub(crate) fn of_copy(stage: ImportStage, is_restored: bool) -> Self {
         Self { is_restored, ..Self::new(COPY, stage, false) }
+    }
+
+    /// Creates a step for changes that replace unknown values. Their rows may have been in a view all along.
+    #[cfg(feature = "postgres")]
+    pub(crate) fn of_mending(stage: ImportStage) -> Self {
+        Self::new(MENDING, stage, false)
     }
 
     pub fn add_event(&mut self, source: &str, id: &str) {
@@ -162,16 +171,20 @@ impl PendingImports {
     /// Returns the time at which an event was imported as history, if it was. A first copy is no history
     /// for a reaction that `takes_old` rows.
     pub(super) fn time_of(&self, position: u64, event: HashedId, takes_old: bool) -> Option<i64> {
-        let has_it = |batch: &&ImportBatch| {
+        let mut batches = self.batches_with(position, event);
+        batches.find(|batch| !(takes_old && batch.is_first_copy)).map(|batch| batch.time)
+    }
+
+    /// Returns true if an event has replaced an unknown value of a source.
+    pub(super) fn is_mending(&self, position: u64, event: HashedId) -> bool {
+        self.batches_with(position, event).any(|batch| batch.import == MENDING)
+    }
+
+    fn batches_with(&self, position: u64, event: HashedId) -> impl Iterator<Item = &ImportBatch> {
+        self.batches.iter().take_while(move |batch| batch.after < position).filter(move |batch| {
             batch.end.is_none_or(|end| position <= end)
-                && !(takes_old && batch.is_first_copy)
                 && batch.events.binary_search(&event.short()).is_ok()
-        };
-        self.batches
-            .iter()
-            .take_while(|batch| batch.after < position)
-            .find(has_it)
-            .map(|it| it.time)
+        })
     }
 }
 

@@ -11,9 +11,10 @@ use utoipa::ToSchema;
 
 use super::action::UNRECORDED;
 use super::columns::ReactionColumns;
+use super::failure_kind::{FailureKind, JobAction};
 use super::id::HashedId;
 use super::journal::{PauseReason, ReactionJournal};
-use super::ledger::{ReactionJob, WorkState};
+use super::ledger::{JobFailure, ReactionJob, WorkState};
 use super::receiver_backoff::{ReceiverBackoff, receiver_of};
 use super::request::{RequestProgress, StoredRequest};
 use super::restores::RestoreGaps;
@@ -86,6 +87,12 @@ struct ListedWork {
     /// The reason why the work is not done.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
+    /// The kind of its failure.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    kind: Option<FailureKind>,
+    /// The steps that suit its failure. With `discard` among them, it needs an operator's decision.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    actions: Vec<JobAction>,
     #[serde(skip_serializing_if = "Option::is_none")]
     attempts: Option<u32>,
     /// A time in RFC 3339.
@@ -188,12 +195,11 @@ impl Services {
         }
         for work in &mut listed.work {
             if let Some(reason) = &mut work.reason {
-                *reason = match reason.strip_prefix(UNRECORDED) {
-                    Some(rejection) => {
-                        format!("{UNRECORDED}{}", self.full_reason(rejection).await?)
-                    }
-                    None => self.full_reason(reason).await?,
-                };
+                // The reason of the decider follows the sentence.
+                let is_unrecorded = work.kind == Some(FailureKind::Unrecorded);
+                let own = if is_unrecorded { UNRECORDED.len() } else { 0 };
+                let (own, quoted) = reason.split_at_checked(own).unwrap_or(("", reason));
+                *reason = format!("{own}{}", self.full_reason(quoted).await?);
             }
             if let Some((id, progress)) = work.request
                 && let Some(request) =
@@ -325,6 +331,8 @@ impl LedgerExcerpt {
             row: None,
             due: None,
             reason: failure.map(|it| it.reason.clone()),
+            kind: failure.map(JobFailure::kind),
+            actions: failure.map(JobFailure::actions).unwrap_or_default(),
             attempts: failure.map(|it| it.attempts),
             next_attempt: next.map(time_text),
             unconfirmed_since: progress.and_then(|it| it.unconfirmed_since).map(time_text),

@@ -57,8 +57,9 @@ impl ViewPoll {
             }
             let changes = &mut self.poll_result.changes;
             let left = || changes.iter().rposition(|it| it.delta.key == row.key);
-            // A row that can no longer be computed has not left, so its work stays as it is.
-            if let Some(left) = row.cause.error.is_some().then(left).flatten() {
+            // A row that can no longer be computed, or has got an unknown value, has not left. So its work stays
+            // as it is.
+            if let Some(left) = row.cause.event.is_none().then(left).flatten() {
                 changes.remove(left);
             } else {
                 let cause = self.cause_of(&row, past)?;

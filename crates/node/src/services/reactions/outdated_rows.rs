@@ -4,11 +4,12 @@
 //! after the request was made. So the release warns of such jobs, and they wait for an operator.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use everview_core::Engine;
 use everview_core::json::Json;
-use everview_protocol::definitions::reactions::{self, Reaction};
-use everview_protocol::definitions::{self, DefinitionsError};
+use everview_core::{Definitions, Engine};
+use everview_protocol::definitions::reactions::Reaction;
+use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions};
 use everview_protocol::release::Mistake;
 
 use super::action::{AttemptResult, DueJob, commands_of, failed};
@@ -60,20 +61,18 @@ impl Services {
     /// Returns a warning for each reaction of a draft whose open requests would lack columns.
     pub(crate) async fn outdated_row_warnings(
         &self,
-        draft: &str,
+        draft: &Arc<ParsedDefinitions>,
     ) -> Result<Vec<Mistake>, WriteError> {
-        // The release or its dry run reports the mistakes of a draft.
-        let reactions = reactions::parse(draft).ok().flatten().unwrap_or_default();
         let mut warnings = Vec::new();
-        for reaction in reactions.into_iter().filter(|it| self.passes_rows_on(it)) {
+        for reaction in draft.reactions.iter().filter(|it| self.passes_rows_on(it)) {
             let requests = self.unconfirmed_requests(&reaction.name).await?;
             if requests.is_empty() {
                 continue;
             }
-            let text = draft.to_owned();
+            let (parsed, view) = (Arc::clone(draft), reaction.view.clone());
             let former = self.reactions.declared().get(&reaction.name).map(|it| it.view.clone());
             let added = self.node.views.run_on_latest(move |engine| {
-                added_columns(engine, former.as_deref(), &text, &reaction.view)
+                added_columns(engine, former.as_deref(), &parsed.views, &view)
             });
             let Some(added) = added.await.map_err(|_| WriteError::Stopped)? else { continue };
             let mut count = 0;
@@ -96,7 +95,7 @@ impl Services {
                     Vec::from_iter(columns).join(", ")
                 );
                 warnings.push(Mistake::of_reading(
-                    draft,
+                    &draft.text,
                     &DefinitionsError::Meaning { place, problem },
                 ));
             }
@@ -124,11 +123,11 @@ impl Services {
 fn added_columns(
     engine: &Engine,
     former: Option<&str>,
-    draft: &str,
+    draft: &Definitions,
     view: &str,
 ) -> Option<Vec<String>> {
     let mut blank = engine.blank().ok()?;
-    blank.define(&definitions::parse(draft).ok()?).ok()?;
+    blank.define(draft).ok()?;
     let mut columns = blank.view(view)?.columns().to_vec();
     if let Some(former) = former.and_then(|name| engine.view(name)) {
         columns.retain(|column| !former.columns().contains(column));

@@ -3,7 +3,7 @@
 //! None of it is stored. It is made anew from the ledger and the view.
 
 mod enqueue;
-mod locating;
+pub(super) mod locating;
 mod retries;
 mod url_queues;
 

@@ -481,7 +481,7 @@ impl ReactionWorker {
         let cursor = polls.iter().map(ViewPoll::first).min();
         let polling = self.services.node.views.run_in_past(cursor, move |past| {
             let start = Instant::now();
-            if *past.engine().definitions() == declared.definitions {
+            if *past.engine().definitions() == declared.parsed.views {
                 subscriptions.run_polls(&mut polls, past, &salt);
             } else if past.engine().build_error().is_some() {
                 let problem = "the views of its definitions could not be built";

@@ -35,8 +35,8 @@ mod slot;
 mod snapshot;
 mod stream;
 mod table;
+mod unknown;
 mod values;
-mod view_texts;
 mod worker;
 
 pub use check::remove;

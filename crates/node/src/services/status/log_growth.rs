@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_core::Position;
-use everview_protocol::definitions::sources;
 use everview_protocol::wire::LogStatus;
 
 use super::{lock, millis};
@@ -88,7 +87,7 @@ impl Services {
             if let CompactionError::ViewsWouldChange(views)
             | CompactionError::ViewsWouldGainRows(views) = failure
             {
-                status.blocking_views.clone_from(views);
+                status.blocking_views = views.iter().map(|view| view.name.clone()).collect();
             }
         }
         Some(status)
@@ -137,7 +136,7 @@ impl Services {
 
     /// Samples evenly spaced events. Returns none if the log cannot be read or compacted.
     async fn replaced_percent(&self, head: u64) -> Option<u64> {
-        let tables = sources::parse(&self.node.definitions().await).ok()?;
+        let tables = self.node.parsed_definitions().await.tables.clone();
         if tables.iter().any(|table| table.layout.is_some()) {
             return None;
         }

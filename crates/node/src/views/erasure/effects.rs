@@ -7,12 +7,13 @@
 use std::collections::BTreeMap;
 
 use everview_core::{Delta, Engine, SwapDiff, Value, View};
-use everview_protocol::definitions::slices;
+use everview_protocol::definitions::{ParsedDefinitions, ViewRole};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::ErasurePlan;
 use crate::log::erased_name;
+use crate::views::relied_views;
 
 /// The rows of a view that an erasure changes. A row of an erased stream counts only if it appears.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
@@ -25,6 +26,22 @@ pub(crate) struct ErasureEffect {
     changed: u64,
     /// The number of rows that it no longer has.
     removed: u64,
+    /// What relies on the view: permissions, visitors, or a reaction.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    relied_on_by: Vec<String>,
+}
+
+/// Adds to each effect what relies on its view. Only permissions can refuse an erasure, so the operator has to
+/// learn of the others.
+pub(in crate::views) fn name_reliants(
+    mut effects: Vec<ErasureEffect>,
+    parsed: &ParsedDefinitions,
+) -> Vec<ErasureEffect> {
+    for effect in effects.iter_mut().filter(|effect| 0 < effect.appeared + effect.changed) {
+        let own = relied_views(parsed).filter(|(_, view)| *view == effect.view);
+        effect.relied_on_by = own.map(|(reliant, _)| reliant.to_string()).collect();
+    }
+    effects
 }
 
 /// Returns the effects on the views of an engine, which the changeover has compared to their ends.
@@ -37,7 +54,7 @@ pub(in crate::views) fn effects(
     slots.extend(plan.slots.values().map(|slot| (erased_name(*slot), *slot)));
     // A view that has failed has no rows to compare.
     let views = engine.views().filter(|view| view.failure().is_none());
-    let views = views.filter(|view| !slices::is_of_groups(view.name()));
+    let views = views.filter(|view| !matches!(ViewRole::of(view.name()), ViewRole::GroupsOf(_)));
     views.filter_map(|view| effect_on(view, swap_diff.deltas(view.name())?, &slots)).collect()
 }
 
@@ -47,8 +64,13 @@ fn effect_on<'a>(
     deltas: impl Iterator<Item = &'a Delta>,
     slots: &BTreeMap<String, u32>,
 ) -> Option<ErasureEffect> {
-    let mut effect =
-        ErasureEffect { view: view.name().into(), appeared: 0, changed: 0, removed: 0 };
+    let mut effect = ErasureEffect {
+        view: view.name().into(),
+        appeared: 0,
+        changed: 0,
+        removed: 0,
+        relied_on_by: Vec::new(),
+    };
     // The later parts of a join's key name the rows that were joined to a row of another stream.
     let owning_parts = if view.is_derived() { 1 } else { usize::MAX };
     // The rows of a stream get a new key, so they are counted instead of matched.

@@ -6,6 +6,7 @@ use everview_core::{DefineError, DefineProblem, Position};
 
 use super::{IDLE_TIME, ViewsThread, give_back_memory};
 use crate::platform::logging;
+use crate::views::engine_memory::{EngineMemory, SecondEngine};
 use crate::views::far_past::KEEP_TIME;
 use crate::views::replay_engine::{ReplayEngine, ReplayPurpose, STEP_EVENTS};
 use crate::views::{FoldError, PastError, snapshot};
@@ -52,7 +53,7 @@ impl ViewsThread {
     pub(super) fn limit_patterns(&mut self) {
         if self.relations.has_patterns() {
             let before = self.relations.pattern_bytes();
-            self.relations.limit_patterns(self.room(0));
+            self.relations.limit_patterns(self.memory().for_patterns());
             if self.relations.pattern_bytes() + self.archive.budget.garbage() < before {
                 give_back_memory();
             }
@@ -80,7 +81,8 @@ impl ViewsThread {
 
     /// Advances each pending background job by one step.
     pub(super) fn work(&mut self) {
-        if self.has_work() && self.past.has_engine() && !self.past.has_work() && self.is_crowded() {
+        let is_idle = self.past.has_engine() && !self.past.has_work();
+        if self.has_work() && is_idle && self.memory().reclaims_idle_readers() {
             self.past.clear().for_each(drop);
             give_back_memory();
         }
@@ -93,29 +95,30 @@ impl ViewsThread {
         if self.relations.is_loading() {
             self.relations.load_patterns(self.current.engine().log(), &mut self.archive);
         }
-        if self.past.has_work() {
-            let bytes = self.room_for_reads(self.past.bytes());
+        if self.past.has_work()
+            && let Some(bytes) = self.memory().grant(SecondEngine::PastRead)
+        {
             self.past.work(&mut self.current.folded.engine, bytes, &mut self.archive);
             if !self.past.has_work() {
                 give_back_memory();
             }
         }
-        // A dry run gets the memory that all other work leaves.
-        let bytes = if self.dry_runs.has_work() { self.room_for_reads(0) } else { 0 };
-        if self.dry_runs.work(self.current.engine(), bytes, &mut self.archive) {
+        if self.dry_runs.has_work()
+            && let Some(bytes) = self.memory().grant(SecondEngine::DryRun)
+            && self.dry_runs.work(self.current.engine(), bytes, &mut self.archive)
+        {
             give_back_memory();
         }
-        // A garbage collection holds both the garbage and a copy. A replay engine waits for its end,
-        // or it could fail for lack of the memory that is about to be freed.
-        let may_replay = !(self.current.is_collecting() && self.current.has_maintenance());
-        if let Some(position) = self.lacking().filter(|_| may_replay) {
-            self.work_on_whole(position);
+        if let Some(position) = self.lacking()
+            && let Some(bytes) = self.memory().grant(SecondEngine::FullReplay)
+        {
+            self.work_on_whole(position, bytes);
         }
         if self.current.engine().building().is_some() {
             if self.current.engine().awaited().is_none() {
                 self.current.folded.engine.build_step(STEP_EVENTS);
-            } else if may_replay {
-                self.work_on_build();
+            } else if let Some(bytes) = self.memory().grant(SecondEngine::Rebuild) {
+                self.work_on_build(bytes);
             }
             if self.current.engine().building().is_none() {
                 self.end_build();
@@ -123,34 +126,27 @@ impl ViewsThread {
         }
     }
 
-    /// Returns the bytes of the serving engine, and of those that are to replace it.
-    fn bytes(&self) -> u64 {
-        let others = [&self.build, &self.whole].into_iter().flatten().map(ReplayEngine::bytes);
-        let erased = self.erased_views().map_or(0, |it| it.bounded.bytes());
-        let next = self.next.as_ref().map_or(0, |(next, _)| next.bytes());
-        self.current.bytes() + erased + next + others.sum::<u64>()
-    }
-
-    fn is_crowded(&self) -> bool {
-        self.room_for_reads(0) < self.archive.budget.bytes / 8
-    }
-
-    /// Returns the bytes that a replay engine may take, which has so many now. The memory that readers
-    /// hold does not count, so no reader can make new views fail: readers give way instead.
-    pub(super) fn room(&self, own: u64) -> u64 {
-        self.archive.budget.beside(self.bytes() - own)
-    }
-
-    /// Returns the same for an engine that only serves a read of the past or a dry run.
-    fn room_for_reads(&self, own: u64) -> u64 {
-        let of_readers = self.past.bytes() + self.relations.pattern_bytes();
-        self.archive.budget.beside(self.bytes() + of_readers - own)
+    pub(super) fn memory(&self) -> EngineMemory {
+        let engines = [
+            (SecondEngine::Rebuild, self.build.as_ref().map_or(0, ReplayEngine::bytes)),
+            (SecondEngine::FullReplay, self.whole.as_ref().map_or(0, ReplayEngine::bytes)),
+            (SecondEngine::Erasure, self.erased_views().map_or(0, |it| it.bounded.bytes())),
+            (SecondEngine::Compaction, self.next.as_ref().map_or(0, |(next, _)| next.bytes())),
+            (SecondEngine::PastRead, self.past.bytes()),
+        ];
+        EngineMemory {
+            budget: self.archive.budget,
+            serving: self.current.bytes(),
+            is_collecting: self.current.is_collecting() && self.current.has_maintenance(),
+            engines,
+            patterns: self.relations.pattern_bytes(),
+        }
     }
 
     pub(super) fn work_on_maintenance(&mut self) {
         self.current.work(&mut self.archive);
         if let Some(retired) = self.current.retired.take() {
-            if self.room_for_reads(0) < retired.views_bytes() {
+            if self.memory().free() < retired.views_bytes() {
                 drop(retired);
             } else {
                 self.past.keep(retired);
@@ -182,9 +178,9 @@ impl ViewsThread {
         &mut self,
         replay: Option<ReplayEngine>,
         purpose: ReplayPurpose,
+        bytes: u64,
     ) -> Result<(ReplayEngine, bool), FoldError> {
         let engine = self.current.engine();
-        let bytes = self.room(0);
         let awaited = engine.awaited().filter(|_| purpose == ReplayPurpose::Build);
         let definitions = awaited.unwrap_or(engine.definitions());
         let first =
@@ -196,9 +192,9 @@ impl ViewsThread {
         Ok((replay, has_arrived))
     }
 
-    fn work_on_whole(&mut self, position: Position) {
+    fn work_on_whole(&mut self, position: Position, bytes: u64) {
         let whole = self.whole.take();
-        match self.advance(whole, ReplayPurpose::Whole(position)) {
+        match self.advance(whole, ReplayPurpose::Whole(position), bytes) {
             Ok((whole, false)) => self.whole = Some(whole),
             Ok((whole, true)) => {
                 self.go_on_as(whole);
@@ -215,9 +211,9 @@ impl ViewsThread {
         }
     }
 
-    fn work_on_build(&mut self) {
+    fn work_on_build(&mut self, bytes: u64) {
         let build = self.build.take();
-        let advanced = self.advance(build, ReplayPurpose::Build);
+        let advanced = self.advance(build, ReplayPurpose::Build, bytes);
         let engine = &mut self.current.folded.engine;
         let (mut build, has_arrived) = match advanced {
             Ok(advanced) => advanced,
@@ -264,6 +260,7 @@ impl ViewsThread {
     }
 
     fn note_definitions(&mut self) {
+        self.archive.source.cached = None;
         let label = snapshot::label(self.current.engine(), self.current.engine().definitions());
         if std::mem::replace(&mut self.label, label) != self.label {
             self.current.lose_snapshots();

@@ -13,6 +13,8 @@ use crate::log::erased_name;
 use crate::platform::logging;
 use crate::slices::closing::{RELATIONS, has_permissions};
 use crate::views::archive::remove_folder;
+use crate::views::engine_memory::SecondEngine;
+use crate::views::erasure::effects::name_reliants;
 use crate::views::erasure::erased_views::{ErasedLog, ErasedViews, PrepareError, STEP_EVENTS};
 use crate::views::erasure::{ErasureObjection, ErasurePlan, ErasureStep};
 use crate::views::{ErasureEffect, MAX_WAITING_EVENTS, ViewsMessage};
@@ -94,11 +96,12 @@ impl ViewsThread {
 
     /// Takes a step, and says whether the erasure is ready. It is also ready if it cannot be prepared.
     pub(super) fn work_on_erasure(&mut self) {
-        let bytes = self.room(self.erased_views().map_or(0, |it| it.bounded.bytes()));
+        let bytes = self.memory().grant(SecondEngine::Erasure);
         let cursor = self.cursor.map(|(position, _)| position);
         let Some(PreparedErasure { views, files, .. }) = &mut self.erasing else { return };
         let stepped = views.as_mut().map_or(Ok(true), |it| {
-            it.step(self.current.engine(), &mut self.archive, bytes, cursor)
+            let step = |bytes| it.step(self.current.engine(), &mut self.archive, bytes, cursor);
+            bytes.map_or(Ok(false), step)
         });
         let is_ready = stepped.unwrap_or_else(|error| {
             logging::warn!("an erasure cannot be prepared beside other work: {error}");
@@ -131,7 +134,7 @@ impl ViewsThread {
         if !*erasing.files.is_ready.borrow() {
             return Err(ErasureObjection::Late);
         }
-        Ok(views.effects(self.current.engine(), plan))
+        Ok(name_reliants(views.effects(self.current.engine(), plan), &self.archive.source.in_use))
     }
 
     fn check_erasure(
@@ -184,7 +187,9 @@ impl ViewsThread {
             return false;
         }
         // Nobody waits for the effects if another node has erased.
-        drop(effects.send(views.effects(engine, &plan)));
+        drop(
+            effects.send(name_reliants(views.effects(engine, &plan), &self.archive.source.in_use)),
+        );
         self.build = None;
         self.whole = None;
         let questions = self.past.clear();

@@ -3,77 +3,124 @@
 //! Projectors in Rust cannot leave the views thread. So the compaction sends it one short step after the other, and
 //! other tasks run in between.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 
 use everview_cluster::History;
-use everview_core::{Engine, Position};
+use everview_core::{Definitions, Engine, Position};
 
+use super::start::restore;
 use super::{ViewsThread, give_back_memory};
-use crate::log::{EventLog, LogError};
+use crate::log::{EventLog, LogError, LogReader};
 use crate::views::bounded_engine::BoundedEngine;
+use crate::views::engine_memory::SecondEngine;
 use crate::views::replay_engine::{CATCHING_UP, STEP_EVENTS, has_more_failures, no_room};
 use crate::views::{FoldError, ViewArchive, ViewsHandle, ViewsMessage};
 
 /// A handle to these views, which end when it is dropped. Its methods block. They return none if the node has
 /// stopped, or has other views by now.
 #[derive(Debug)]
-pub(crate) struct NextViews(ViewsHandle);
+pub(crate) struct NextViews {
+    views: ViewsHandle,
+    /// False if they have other definitions, and are only read.
+    is_successor: bool,
+}
 
 /// The views thread, while it waits for the outcome of a switch. Dropping this lets it go on with the old log.
 #[derive(Debug)]
 pub(crate) struct PausedViews(mpsc::Sender<(History, Position)>);
 
 impl NextViews {
-    /// Begins empty views for a log. They store their snapshots in `folder`.
+    /// Begins views for a log, which store their snapshots in `folder`. They start from one of an earlier run,
+    /// if there is one up to the position `resume_at`.
     pub(crate) fn begin(
         views: &ViewsHandle,
         log: &dyn EventLog,
         folder: &Path,
+        resume_at: Position,
     ) -> Result<Self, LogError> {
-        let reader = log.reader()?;
-        let history = log.history().clone();
-        let folder = folder.to_owned();
-        let next = Self(views.clone());
-        next.send(move |thread| {
+        let next = Self { views: views.clone(), is_successor: true };
+        next.open(log.reader()?, log.history().clone(), folder.into(), resume_at, None);
+        Ok(next)
+    }
+
+    /// Begins empty views that have other definitions. They have no engine if these are invalid.
+    pub(crate) fn with_definitions(
+        views: &ViewsHandle,
+        (reader, history): (Box<dyn LogReader>, History),
+        folder: &Path,
+        definitions: Definitions,
+    ) -> Self {
+        let next = Self { views: views.clone(), is_successor: false };
+        next.open(reader, history, folder.into(), Position::START, Some(definitions));
+        next
+    }
+
+    fn open(
+        &self,
+        reader: Box<dyn LogReader>,
+        history: History,
+        folder: PathBuf,
+        resume_at: Position,
+        definitions: Option<Definitions>,
+    ) {
+        self.send(move |thread| {
             let ViewArchive { snapshots, budget, .. } = &thread.archive;
             let keys = snapshots.keys.as_ref();
-            let archive =
-                ViewArchive::new(reader, &history, Position::START, Some(&folder), keys, *budget);
-            let blank = thread.current.engine().blank().ok();
-            thread.next =
-                blank.map(|blank| (BoundedEngine::new(blank, Some(CATCHING_UP)), archive));
+            let mut archive =
+                ViewArchive::new(reader, &history, resume_at, Some(&folder), keys, *budget);
+            thread.next = thread.current.engine().blank().ok().and_then(|mut engine| {
+                definitions.map_or(Ok(()), |definitions| engine.define(&definitions)).ok()?;
+                if Position::START < resume_at {
+                    restore(&mut engine, &mut archive);
+                    archive.begin_at(engine.head());
+                }
+                Some((BoundedEngine::new(engine, Some(CATCHING_UP)), archive))
+            });
         });
-        Ok(next)
     }
 
     /// Takes a step towards a position. Returns the position so far, or an inner none when all is done.
     pub(crate) fn fold_step(&self, head: Position) -> Option<Result<Option<Position>, FoldError>> {
+        let is_successor = self.is_successor;
         self.ask(move |thread| {
-            let (mut next, mut archive) = thread.take_next()?;
-            next.folded.engine.set_memory_budget(thread.room(0));
-            let progress = fold_step(&mut next, &mut archive, head);
+            let bytes = thread.memory().grant(SecondEngine::Compaction);
+            let (mut next, mut archive) = thread.take_next(is_successor)?;
+            let progress = if let Some(bytes) = bytes {
+                next.folded.engine.set_memory_budget(bytes);
+                fold_step(&mut next, &mut archive, head)
+            } else {
+                thread.work_on_maintenance();
+                Ok(Some(next.engine().head()))
+            };
             if has_more_failures(next.engine(), thread.current.engine()) {
                 return Some(Err(no_room(&archive)));
             }
-            next.folded.engine.warm_up_like(thread.current.engine());
+            if is_successor {
+                next.folded.engine.warm_up_like(thread.current.engine());
+            }
             thread.next = Some((next, archive));
             Some(progress)
         })
     }
 
+    /// Runs a closure on the serving engine and on that of these views. It must leave both at their heads.
     pub(crate) fn read<T: Send + 'static>(
         &self,
-        task: impl FnOnce(&Engine) -> T + Send + 'static,
+        task: impl FnOnce(&mut Engine, &mut Engine) -> T + Send + 'static,
     ) -> Option<T> {
-        self.ask(|thread| thread.next.as_ref().map(|(next, _)| task(next.engine())))
+        self.ask(|thread| {
+            thread.update_slices();
+            let (next, _) = thread.next.as_mut()?;
+            Some(task(&mut thread.current.folded.engine, &mut next.folded.engine))
+        })
     }
 
     /// Waits until the thread has folded all commits, and keeps it from reading the log.
     pub(crate) fn pause(&self) -> Option<PausedViews> {
         let (paused, has_paused) = mpsc::channel();
         self.send(move |thread| {
-            let Some((next, archive)) = thread.take_next() else { return };
+            let Some((next, archive)) = thread.take_next(true) else { return };
             let (resume, resumed) = mpsc::channel();
             drop(paused.send(PausedViews(resume)));
             if let Ok((history, head)) = resumed.recv() {
@@ -86,7 +133,7 @@ impl NextViews {
 
     fn send(&self, step: impl FnOnce(&mut ViewsThread) + Send + 'static) {
         // If the thread has ended, the node is stopping.
-        let _ = self.0.messages.send(ViewsMessage::NextLog(Box::new(step)));
+        let _ = self.views.messages.send(ViewsMessage::NextLog(Box::new(step)));
     }
 
     fn ask<T: Send + 'static>(
@@ -137,11 +184,13 @@ fn fold_step(
 
 impl ViewsThread {
     /// Returns the next views, unless the serving ones have changed or failed since they began.
-    fn take_next(&mut self) -> Option<(BoundedEngine, ViewArchive)> {
+    fn take_next(&mut self, is_successor: bool) -> Option<(BoundedEngine, ViewArchive)> {
         let next = self.next.take();
         let current = self.current.engine();
         next.filter(|(next, _)| {
-            self.goes_on() && current.building().is_none() && current.folds_like(next.engine())
+            self.goes_on()
+                && current.building().is_none()
+                && (!is_successor || current.folds_like(next.engine()))
         })
     }
 

@@ -3,7 +3,8 @@
 use std::fmt;
 
 use everview_core::{
-    Breakage, Definitions, EvaluateError, NewEvent, ProjectError, TableDefinition, ViewDefinition,
+    Breakage, Definitions, EvaluateError, NewEvent, ProjectError, SqlPath, TableDefinition,
+    ViewDefinition, sql_paths,
 };
 use serde_json::{Map, Value};
 
@@ -121,20 +122,27 @@ fn column_at(table: &TableDefinition, place: &str) -> Option<ComputedColumn> {
 /// Returns an object with `data`, and with the `item` at an index of the view's `each`.
 fn scope_of(data: Value, table: &TableDefinition, element: Option<usize>) -> Value {
     let mut scope = Value::from_iter([("data", data)]);
-    if let Some((each, index)) = table.each.as_ref().zip(element) {
-        scope["item"] = at_path(&scope, each)[index].clone();
+    let each = table.each.as_deref().map(sql_paths).and_then(|mut paths| paths.pop());
+    if let Some((each, index)) = each.zip(element) {
+        scope["item"] = at_path(&scope, &each)[index].clone();
     }
     scope
 }
 
-fn at_path<'a>(scope: &'a Value, path: &str) -> &'a Value {
-    path.split('.').filter(|name| !name.is_empty()).fold(scope, |value, name| &value[name])
+fn at_path<'a>(scope: &'a Value, path: &SqlPath) -> &'a Value {
+    let root = &scope[path.steps[0].to_lowercase()];
+    path.steps[1..].iter().fold(root, |value, step| match step.parse::<usize>() {
+        Ok(index) if value.is_array() => &value[index],
+        _ => &value[step],
+    })
 }
 
 /// Returns the field of an event that an expression reads, or an object with several by their paths.
 fn fields_in(expression: &str, scope: &Value) -> Option<Value> {
-    let words = expression.split(|sign: char| !sign.is_alphanumeric() && !"_.".contains(sign));
-    let paths = words.filter(|word| matches!(word.split('.').next(), Some("data" | "item")));
-    let fields: Map<_, _> = paths.map(|path| (path.into(), at_path(scope, path).clone())).collect();
+    let paths =
+        sql_paths(expression).into_iter().filter(|it| it.has_root("data") || it.has_root("item"));
+    let field =
+        |path: SqlPath| (expression[path.place.clone()].into(), at_path(scope, &path).clone());
+    let fields: Map<_, _> = paths.map(field).collect();
     if 1 < fields.len() { Some(fields.into()) } else { fields.into_values().next() }
 }

@@ -152,6 +152,7 @@ impl ReadPass<'_> {
 
     /// Returns the columns with names or ids on which a filter would reach the tile itself.
     pub(super) fn filter_columns(&self, tile: &TileSpec, table: &TileTable) -> Vec<String> {
+        let facts = self.facts_of(tile);
         let is_reached = |name: &str| {
             let filters = [BoardFilter::new(name, "")];
             let mut pushdown = FilterPushdown::new(self.engine, &filters);
@@ -159,9 +160,7 @@ impl ReadPass<'_> {
                 return !pushdown.take_for_view(&tile.measure.view, None).is_empty();
             }
             // The cells of `upper(city) AS city` are not those of the view.
-            let is_computed =
-                tile.sql.to_lowercase().contains(&format!(" as {}", name.to_lowercase()));
-            !is_computed && pushdown.rewrite_select(&tile.sql, 0).is_some()
+            !facts.is_computed(name) && pushdown.rewrite_select(&tile.sql, 0).is_some()
         };
         let has_times = |index: usize| {
             table.rows.iter().any(|row| time_of(&Value::text(&row.cells[index])).is_some())

@@ -75,7 +75,7 @@ impl CompactOptions {
     fn warn_of_old_secrets(&self, folder: &Path) {
         eprint_line(
             "everview: erasures do not reach the secrets in the old store and in the old data folders of all nodes. \
-             Delete these, and their backups of secrets, once the new log is served",
+             Delete these, and their backups of secrets, once the new log is served. `everview retire` empties the store",
         );
         // After a split, neither log has all secrets of the old one.
         if self.only_group.is_empty() && self.without_group.is_empty() {

@@ -10,6 +10,7 @@ use everview_node::log::{ImportOutcome, MovedEvent};
 use everview_node::platform::http_client::{self, ProxyPolicy};
 use everview_node::platform::logging::printable;
 use everview_node::services::reactions::{ImportReceipt, ImportStep};
+use everview_protocol::definitions::slices::OWNED;
 use reqwest::blocking::{Client, Response};
 use reqwest::header::HeaderMap;
 use serde::Deserialize as _;
@@ -63,13 +64,22 @@ impl RunningNode {
         Ok(())
     }
 
-    fn has_reactions(&self) -> Result<bool, ImportError> {
+    fn get(&self, route: &str) -> Result<String, ImportError> {
         let client = client_for(&self.name, &self.tls)?;
-        let request = client.get(format!("{}/status", self.name)).headers(http_client::key());
+        let request = client.get(format!("{}{route}", self.name)).headers(http_client::key());
         let body =
             request.send().and_then(Response::bytes).map_err(|it| unreachable(&self.name, &it))?;
-        let status: Value = serde_json::from_slice(&body).unwrap_or_default();
+        Ok(String::from_utf8_lossy(&body).into())
+    }
+
+    fn has_reactions(&self) -> Result<bool, ImportError> {
+        let status: Value = serde_json::from_str(&self.get("/status")?).unwrap_or_default();
         Ok(status["reactions"].get(0).is_some())
+    }
+
+    pub(super) fn has_owned_streams(&self) -> Result<bool, ImportError> {
+        let list: Value = serde_json::from_str(&self.get("/views")?).unwrap_or_default();
+        Ok(list["views"].as_array().into_iter().flatten().any(|view| view["name"] == OWNED))
     }
 
     fn failed(&self, problem: String) -> ImportError {

@@ -20,7 +20,7 @@ pub const OWNED: &str = "slices.owned";
 pub const PERSONAL_GROUP_PREFIX: &str = "$owner:";
 
 /// The view with the application's own query `streams`, if it has owned streams too.
-pub(super) const STREAMS_QUERY: &str = "slices.streams.query";
+pub(in crate::definitions) const STREAMS_QUERY: &str = "slices.streams.query";
 
 /// `caused_by`, as the clients of every release know it.
 const SENDER: &str = "extension.everviewuser";

@@ -22,6 +22,8 @@ export interface SourceTable {
   stream?: string | undefined;
   /** A condition in SQL on the listed columns. Other rows do not reach the log. */
   where?: string | undefined;
+  /** A span such as "5 minutes". While the server lags behind the database for longer, its rows are stale. */
+  max_lag?: string | undefined;
   indexes?: readonly Names[] | undefined;
   /** The column with the group that may read a row. */
   group?: string | undefined;
@@ -31,6 +33,8 @@ export interface SourceTable {
 
 /** A table whose rows are events. */
 export interface EventTable {
+  /** A span such as "5 minutes". While the server lags behind the database for longer, its views are stale. */
+  max_lag?: string | undefined;
   layout?: "emmett" | "marten" | "message-db" | "outbox" | undefined;
   /** The column for each part of an event, or a path into one. */
   map?: { [Part in "id" | "type" | "subject" | "time" | "data"]?: string } | undefined;

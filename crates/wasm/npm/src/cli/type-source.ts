@@ -54,10 +54,10 @@ export async function readTypeSource(source: string, out: string): Promise<TypeS
     return read;
   } catch (error) {
     // Slices may read views that only a node has, and rarely matter for types.
-    const { message } = error as Error;
-    if (!message.startsWith("slices")) throw error;
-    warn(message);
-    return moduleTypeSource({ ...app, slices: undefined }, path, out);
+    const withoutSlices = moduleTypeSource({ ...app, slices: undefined }, path, out);
+    await outlineOf(withoutSlices.definitions);
+    warn((error as Error).message);
+    return withoutSlices;
   }
 }
 

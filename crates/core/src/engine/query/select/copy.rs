@@ -2,17 +2,18 @@
 
 use alloc::collections::BTreeSet;
 use alloc::rc::Rc;
-use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use super::{invalid, undefined};
 use crate::dataflow::TopKSortKey;
 use crate::engine::{FoldStrategy, ViewSet};
+use crate::query::is_excluded;
 use crate::sql::{EnumLabels, JsonNesting, changed_view};
 use crate::table::{EventCursor, RowCursor, Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
-use crate::{Log, Position, ReadError, SqlError, Value};
+use crate::{Log, Position, ReadError, Row, Selection, SqlError, Value};
 
 /// The columns of `changes(view)` after those of the view.
 const CHANGE_COLUMNS: [&str; 3] = ["change_position", "change_time", "change_sign"];
@@ -41,6 +42,8 @@ pub(super) struct CopiedSource {
     pub(super) keeps_rows: bool,
     /// A column, and the values of it whose rows are copied.
     pub(super) within: Option<(usize, Vec<Value>)>,
+    /// The rows that are not copied.
+    excluded: Arc<[Row]>,
     cursor: SourceCursor,
 }
 
@@ -55,7 +58,7 @@ impl CopiedSource {
     pub(super) fn add(
         name: &str,
         offset: usize,
-        within: Option<&(String, Vec<Value>)>,
+        readable: Option<&Selection>,
         engine: &ViewSet,
         private: &mut ViewSet,
     ) -> Result<Self, ReadError> {
@@ -93,7 +96,7 @@ impl CopiedSource {
             SourceCursor::Rows(RowCursor::new(&original.table))
         };
         // No row has a value in a missing column.
-        let within = within.map(|(name, values)| {
+        let within = readable.and_then(|it| it.within.as_ref()).map(|(name, values)| {
             let column = columns.iter().position(|it| it == name).unwrap_or(usize::MAX);
             (column, values.iter().map(Value::canonical).collect())
         });
@@ -102,7 +105,16 @@ impl CopiedSource {
         private
             .add(name, key_columns, table, FoldStrategy::Copied(Rc::new(copied)))
             .map_err(undefined)?;
-        Ok(Self { view, copy, columns: BTreeSet::new(), keeps_rows: false, within, cursor })
+        let excluded = readable.map(|it| Arc::clone(&it.excluded)).unwrap_or_default();
+        Ok(Self {
+            view,
+            copy,
+            columns: BTreeSet::new(),
+            keeps_rows: false,
+            within,
+            excluded,
+            cursor,
+        })
     }
 
     /// Returns true if another value in a column changes the copy. Any change adds rows to `changes(view)`.
@@ -145,7 +157,7 @@ impl CopiedSource {
             self.within.as_ref().is_none_or(|(column, values)| {
                 row.get(*column)
                     .is_some_and(|cell| values.contains(&engine.dictionary.value(*cell)))
-            })
+            }) && !is_excluded(&self.excluded, row, &engine.dictionary)
         };
         let cursor = match &mut self.cursor {
             SourceCursor::Changes(cursor) => cursor,

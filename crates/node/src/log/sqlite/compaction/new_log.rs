@@ -15,7 +15,7 @@ use crate::log::sqlite::event::StoredEvent;
 use crate::log::sqlite::index::IndexColumn;
 use crate::log::sqlite::reader::PAGE;
 use crate::log::sqlite::rows::EventRow;
-use crate::log::sqlite::{dropped_streams, file, receipts, terms};
+use crate::log::sqlite::{dropped_streams, event, file, receipts, terms};
 use crate::log::{
     BatchRows, EventLog as _, FileLocations, LogError, LogKeys, MovedReceipt, SqliteLog,
     Tombstones, epoch_of_clock, new_term,
@@ -92,6 +92,18 @@ impl NewLog {
         let state = state.filter(|(_, copied, note)| fits(note, Position::new(*copied)));
         let Some((plan, copied, note)) = state else { return Ok(None) };
         Ok(Some((Self::open(folder, old, plan, Position::new(copied))?, note)))
+    }
+
+    /// Removes it, so that another one can be created in its folder.
+    pub(crate) fn discard(self) -> Result<(), LogError> {
+        let files = self.folder.join(file::FOLDER);
+        drop(self);
+        Ok(fs::remove_dir_all(files)?)
+    }
+
+    /// Returns true if it lacks a whole stream that has matched `drop`.
+    pub(crate) fn drops_stream(&self, name: &str) -> bool {
+        self.plan.dropped_streams.contains_key(&self.log.shared.hide(event::stream_of(name)))
     }
 
     /// Begins a term whose epoch is above those of both logs, since clients follow only such a one.

@@ -39,6 +39,11 @@ impl OldLog {
         Ok(Self { file: file.into(), connection, keys })
     }
 
+    /// Opens the same log once more.
+    pub(crate) fn reopen(&self) -> Result<Self, LogError> {
+        Self::open(&self.file, self.keys.clone())
+    }
+
     pub(crate) fn in_folder(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
         Self::open(&folder.join(file::FOLDER).join(file::NAME), keys)
     }

@@ -21,10 +21,45 @@ use crate::platform::logging;
 use crate::platform::os::{FileLock, create_folder_for_owner, naming};
 
 const ARCHIVES: &str = "archives";
+const PROBE: &str = "compacting.probe";
+
+/// The file in the data folder of a replaced log that names the folder of the new one.
+const SUCCESSOR: &str = "successor";
 
 /// Locks a data folder as a node would.
 pub(crate) fn lock_folder(folder: &Path) -> Result<FileLock, LogError> {
     file::lock(folder)
+}
+
+/// Refuses a data folder whose archives are on another file system, since a switch has to rename the log.
+pub(crate) fn check_archives(folder: &Path) -> io::Result<()> {
+    let archives = folder.join(ARCHIVES);
+    if !archives.exists() {
+        return Ok(());
+    }
+    let [here, there] = [folder, &archives].map(|folder| folder.join(PROBE));
+    fs::write(&here, []).map_err(naming(&here))?;
+    let moved = fs::rename(&here, &there);
+    fs::remove_file(if moved.is_ok() { &there } else { &here })?;
+    moved.map_err(|error| {
+        let problem = format!(
+            "the log cannot be moved to {} ({error}). That folder has to be on the log's file system: move each \
+             archive elsewhere after its compaction",
+            archives.display()
+        );
+        io::Error::new(error.kind(), problem)
+    })
+}
+
+/// Notes in the data folder of a log that a compaction has written its successor.
+pub(crate) fn note_successor(folder: &Path, successor: &Path) -> io::Result<()> {
+    fs::write(folder.join(SUCCESSOR), std::path::absolute(successor)?.display().to_string())
+        .map_err(naming(folder))
+}
+
+/// Returns the place of the log that has replaced that of a data folder, if one has.
+pub(crate) fn successor_of(folder: &Path) -> Option<String> {
+    fs::read_to_string(folder.join(SUCCESSOR)).ok()
 }
 
 impl NewLog {
@@ -63,6 +98,7 @@ impl SqliteLog {
         create_folder_for_owner(&archive)?;
         file::sync_folder_of(&archive)?;
         StoredDefinitions::in_folder(folder)?.iter().try_for_each(|it| it.replace_in(&archive))?;
+        note_successor(&archive, folder)?;
         new.move_next_to_log(folder)?;
 
         let readers = self.readers.clone();

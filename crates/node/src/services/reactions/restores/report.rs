@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use everview_core::{DefineError, Engine, Key, Limits, Position, Value};
+use everview_core::{DefineError, Engine, Key, Limits, Lineage, Position, Value};
+use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::definitions::reactions::Reaction;
 
 use crate::log::metadata::MetadataReader;
@@ -79,7 +80,9 @@ impl RestoredLog<'_> {
         ledgers.retain(|_, it| {
             !it.open.is_empty() || it.wants_old || it.cursor < Some(self.head.get())
         });
-        let declared = DeclaredReactions::new(self.definitions, self.head);
+        // A node refuses to start on definitions that it cannot read, and says why.
+        let definitions = ParsedDefinitions::new(self.definitions).unwrap_or_default();
+        let declared = DeclaredReactions::new(&definitions.into(), &Lineage::default(), self.head);
         let mut lines = Vec::new();
         let views = self.replay(&declared, &ledgers).inspect_err(|error| {
             lines.push(format!("note: only a node can compute the rows of reactions: {error}"));
@@ -138,7 +141,7 @@ impl RestoredLog<'_> {
             LogEngine::new(Engine::new(Limits { duplicate_window: 1, ..Limits::default() }));
         let mut seen = BTreeMap::new();
         if !reactions.is_empty() {
-            views.engine.define(&declared.definitions).map_err(Box::new)?;
+            views.engine.define(&declared.parsed.views).map_err(Box::new)?;
             for (reaction, ledger) in reactions {
                 self.fold(&mut views, Position::new(ledger.cursor.unwrap_or_default()))?;
                 let rows = all_rows(&views.engine, &reaction.view).filter(|_| !ledger.wants_old);

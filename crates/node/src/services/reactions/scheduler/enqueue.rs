@@ -79,9 +79,16 @@ impl Scheduler {
     }
 
     fn follow_row(&mut self, ctx: &mut SchedulerContext<'_>, key: HashedId, change: RowChange) {
-        let RowChange { cause, delta, former } = change;
+        let RowChange { cause, delta, former, earlier_cause } = change;
+        // A copy that repeats a new row does not make it old.
+        let cause =
+            earlier_cause.filter(|_| self.imported_at(ctx, cause).is_some()).unwrap_or(cause);
         let is_change = delta.before.is_some() && delta.after.is_some();
-        if !is_change {
+        // Other definitions have hidden this row until a copy filled in its columns. It is not new.
+        let is_back = delta.before.is_none()
+            && ctx.journal.imports.time_of(cause.position, cause.event, false).is_some()
+            && self.knows(ctx, key);
+        if !is_change && !is_back {
             self.leave_key(ctx, key, cause);
         }
         let Some(row) = &delta.after else { return };
@@ -90,8 +97,11 @@ impl Scheduler {
         }
         let imported = self.imported_at(ctx, cause);
         let is_history = imported.is_some_and(|time| self.columns.is_overdue(row, time));
+        // A job that has waited for an unknown value goes on once that is known.
+        let ends_job =
+            is_history && is_change && !ctx.journal.imports.is_mending(cause.position, cause.event);
         match self.open_work(ctx, key) {
-            Some(id) if is_history && is_change && !self.in_flight.contains_key(&id) => {
+            Some(id) if ends_job && !self.in_flight.contains_key(&id) => {
                 self.end_without_row(ctx, id);
             }
             Some(id) => drop(self.plan(ctx, id, delta.key, row)),

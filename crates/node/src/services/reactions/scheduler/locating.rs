@@ -20,7 +20,7 @@ const LOST: &str = "its row cannot be found since the definitions changed: resto
 const LATE: &str =
     "its time has passed while the definitions lacked its row: retry it, or discard it";
 
-const NO_RESPONSE: &str = "its row has left after a request was sent, and the rules have got no response: \
+pub(in crate::services::reactions) const NO_RESPONSE: &str = "its row has left after a request was sent, and the rules have got no response: \
                           look for this id at the receiver, then discard it";
 
 impl Scheduler {

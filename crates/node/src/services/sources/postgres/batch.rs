@@ -10,8 +10,9 @@ use everview_protocol::definitions::sources::SourceTable;
 use super::error::SourceError;
 use super::guard::CatalogGuard;
 use super::progress::{LatestRecord, SourceState, TableState, WalCursor};
-use super::row_filter::RowFilter;
+use super::row_filter::{RowFilter, RowVerdict};
 use super::table::{FollowedTable, SourceCell};
+use super::unknown::MendedCells;
 use crate::log::metadata::{SOURCE_CURSORS, SOURCE_STATES};
 use crate::log::{LogError, LogReader, Record, is_reserved};
 use crate::platform::logging;
@@ -54,8 +55,22 @@ pub(super) struct OpenBatch {
     /// The end of these ids in a compacted log, which numbers its cursors from 1 again.
     id_suffix: String,
     epoch: Epoch,
-    /// The ids of the collected events that are a first copy, and so are no news for reactions.
-    history: Option<ImportStep>,
+    /// The indexes of the collected events that are no news for reactions.
+    history: Vec<(usize, HistoryKind)>,
+    /// True if reactions wait for the end of such events.
+    pub(super) is_importing: bool,
+    pub(super) mended: MendedCells,
+}
+
+/// The kinds of events that are no news for reactions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum HistoryKind {
+    /// Rows or values that the log has never had. A reaction with `old` takes them.
+    FirstCopy,
+    /// Rows that it has had under other keys, for which jobs may have run.
+    Repeated,
+    /// Rows in which a known value replaces an unknown one, which may have hidden them from a reaction.
+    Mended,
 }
 
 impl OpenBatch {
@@ -90,7 +105,9 @@ impl OpenBatch {
             numbered: 0,
             id_suffix,
             epoch,
-            history: None,
+            history: Vec::new(),
+            is_importing: false,
+            mended: MendedCells::new(),
             guard: None,
             filters: HashMap::new(),
         };
@@ -185,13 +202,15 @@ impl OpenBatch {
         Ok(last.filter(|it| it.subject == stream && !is_deletion(it)).map(|event| event.data))
     }
 
-    /// Returns true if a row belongs into the log, or none if that depends on a value that is not known.
+    /// Says whether a row belongs into the log, or none if that depends on a value that was not sent.
     pub(super) fn admits<'a>(
         &mut self,
         table: &FollowedTable,
         cells: impl Iterator<Item = Option<SourceCell<'a>>>,
-    ) -> Option<bool> {
-        let Some(filter) = self.filters.get_mut(table.name()) else { return Some(true) };
+    ) -> Option<RowVerdict> {
+        let Some(filter) = self.filters.get_mut(table.name()) else {
+            return Some(RowVerdict::Admitted);
+        };
         filter.admits(table, cells, &mut self.state.tables.get_mut(table.name())?.notices)
     }
 
@@ -244,15 +263,50 @@ impl OpenBatch {
         Ok(())
     }
 
-    /// Collects an event of a first copy.
-    pub(super) async fn add_history(&mut self, event: SourceEvent) -> Result<(), SourceError> {
+    /// Collects an event of a comparison.
+    pub(super) async fn add_compared(
+        &mut self,
+        event: SourceEvent,
+        kind: Option<HistoryKind>,
+    ) -> Result<(), SourceError> {
         self.add(vec![event]).await?;
-        if let Some(SourceEvent { event, .. }) = self.events.last() {
-            let empty = || ImportStep::of_copy(ImportStage::Batch, self.state.is_restored);
-            let step = self.history.get_or_insert_with(empty);
+        // After a restore, any row may have had its job.
+        let kind =
+            kind.map(|kind| if self.state.is_restored { HistoryKind::Repeated } else { kind });
+        self.history.extend(kind.map(|kind| (self.events.len() - 1, kind)));
+        self.is_importing |= kind.is_some();
+        Ok(())
+    }
+
+    /// Collects the events of a change that replaces an unknown value.
+    pub(super) async fn add_mending(
+        &mut self,
+        events: Vec<SourceEvent>,
+    ) -> Result<(), SourceError> {
+        let count = events.len();
+        self.add(events).await?;
+        let end = self.events.len();
+        self.history.extend((end - count..end).map(|index| (index, HistoryKind::Mended)));
+        Ok(())
+    }
+
+    /// Returns the step of an import that announces the history among the first of the collected events, and
+    /// the step that ends it, unless a comparison will.
+    fn take_history(&mut self, count: usize) -> Option<(ImportStep, Option<ImportStep>)> {
+        let written: Vec<_> = self.history.extract_if(.., |(index, _)| *index < count).collect();
+        self.history.iter_mut().for_each(|(index, _)| *index -= count);
+        let has = |wanted| written.iter().any(|(_, kind)| *kind == wanted);
+        let (mut step, end) = if has(HistoryKind::FirstCopy) || has(HistoryKind::Repeated) {
+            let is_repeated = has(HistoryKind::Repeated) || has(HistoryKind::Mended);
+            (ImportStep::of_copy(ImportStage::Batch, is_repeated), None)
+        } else {
+            let [step, end] = [ImportStage::Batch, ImportStage::End].map(ImportStep::of_mending);
+            (step, Some(end))
+        };
+        for SourceEvent { event, .. } in written.iter().map(|(index, _)| &self.events[*index]) {
             step.add_event(&event.source, &event.id);
         }
-        Ok(())
+        (!written.is_empty()).then_some((step, end))
     }
 
     fn push(&mut self, event: SourceEvent) {
@@ -270,6 +324,7 @@ impl OpenBatch {
             last.is_end |= is_end;
         }
         self.committed = self.events.len();
+        self.forget_mended();
         self.cursor = cursor;
     }
 
@@ -294,6 +349,7 @@ impl OpenBatch {
 
     async fn write_first(&mut self, count: usize, cursor: WalCursor) -> Result<(), SourceError> {
         self.check_catalog().await?;
+        let history = self.take_history(count);
         let rest = self.events.split_off(count);
         let events = std::mem::take(&mut self.events);
         self.bytes = 0;
@@ -307,8 +363,8 @@ impl OpenBatch {
             metadata_records.push(self.stored_state.next(self.state.clone()));
             self.report_notices();
         }
-        if let Some(step) = self.history.take() {
-            self.services.announce_import(&step).await?;
+        if let Some((step, _)) = &history {
+            self.services.announce_import(step).await?;
         }
         // A hold keeps other writes waiting, so none begins without events.
         let has_unseen = 0 < count || self.services.node.writer.hold.borrow().is_on();
@@ -322,6 +378,9 @@ impl OpenBatch {
         let SourceReceipt::Written { differing } = receipt else {
             return Err(SourceError::Overtaken);
         };
+        if let Some((_, Some(end))) = &history {
+            self.services.announce_import(end).await?;
+        }
         for (name, state) in &mut self.state.tables {
             if !differing.is_empty() && differing.contains(&source_of(name)) {
                 state.notices.insert(

@@ -40,6 +40,11 @@ impl ColumnBindings {
         self.columns.get(name).and_then(Option::as_ref).map_or(name, |(_, present)| present)
     }
 
+    /// Returns false if a column was not among those that were read last.
+    pub(super) fn may_have_read(&self, name: &str) -> bool {
+        self.columns.is_empty() || self.columns.contains_key(name)
+    }
+
     pub(super) fn is_dropped(&self, name: &str) -> bool {
         self.columns.get(name) == Some(&None)
     }

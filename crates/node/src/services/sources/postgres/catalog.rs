@@ -1,6 +1,6 @@
 //! Finds the tables of the definitions in the catalogue, and refuses those that cannot be followed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::{EventParser, quote_name};
 use everview_protocol::definitions::sources::SourceTable;
@@ -12,7 +12,7 @@ use super::database::{ServerFacts, SourceDatabase};
 use super::error::SourceError;
 use super::row_filter::RowFilter;
 use super::shape::{PartShape, TableShape};
-use super::table::FollowedTable;
+use super::table::{FollowedTable, FormChange};
 use super::values::CatalogColumn;
 
 /// A table as `catalog.sql` describes it.
@@ -163,6 +163,8 @@ impl SourceDatabase {
             sql_name: entry.name,
             columns,
             bindings,
+            change: FormChange::default(),
+            touched: BTreeMap::new(),
         };
         RowFilter::of(&table)?;
         Ok(table)

@@ -1,5 +1,6 @@
 //! The work on a source outside of a session: `serve --check`, new definitions and `source drop`.
 
+use everview_core::Lineage;
 use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::definitions::sources::SourceTable;
 
@@ -9,7 +10,6 @@ use super::error::SourceError;
 use super::meaning;
 use super::progress::{LatestRecord, SourceState};
 use super::replication::ReplicationConnection;
-use super::view_texts::ViewTexts;
 use crate::cluster::store::block_on;
 use crate::log::metadata::SOURCE_STATES;
 use crate::platform::logging;
@@ -30,11 +30,11 @@ pub(crate) struct SourceCheck {
 pub(crate) fn check(
     source: Option<&Source>,
     definitions: &[SourceTable],
-    text: &str,
+    lineage: &Lineage,
 ) -> SourceCheck {
     let mut found = SourceCheck::default();
     let last_error = match source {
-        Some(source) => block_on(found.examine(source, definitions, text)).err(),
+        Some(source) => block_on(found.examine(source, definitions, lineage)).err(),
         None => (!definitions.is_empty()).then_some(SourceError::NoDatabase),
     };
     found.failures.extend(last_error);
@@ -46,7 +46,7 @@ impl SourceCheck {
         &mut self,
         source: &Source,
         definitions: &[SourceTable],
-        text: &str,
+        lineage: &Lineage,
     ) -> Result<(), SourceError> {
         self.notes.extend(address_of(source)?.refusals);
         let database = SourceDatabase::connect(source).await?;
@@ -92,7 +92,7 @@ impl SourceCheck {
                 Err(error) => self.failures.push(error),
             }
         }
-        self.notes.extend(meaning::notices(&ViewTexts::of(text), &tables));
+        self.notes.extend(meaning::notices(lineage, &tables));
         let sql = database.publishing_sql(&tables).await?;
         if !sql.is_empty() {
             self.notes.push(format!("the node will run: {sql}"));
@@ -105,8 +105,9 @@ impl SourceCheck {
 /// refuses nothing.
 pub(crate) async fn check_draft(
     services: &Services,
-    mut tables: Vec<SourceTable>,
+    tables: &[SourceTable],
 ) -> Result<(), DefinitionsError> {
+    let mut tables = tables.to_vec();
     tables.retain(|table| !services.source.tables.borrow().contains(table));
     let Some(source) = services.source.settings.as_ref().filter(|_| !tables.is_empty()) else {
         return Ok(());

@@ -36,7 +36,7 @@ const SETTINGS: &str = "
     WHERE name IN ('transaction_timeout', 'idle_session_timeout')";
 
 /// Ends the statements of a node that was killed, and so has cancelled nothing.
-const CONNECTION_CHECK: &str = "SET client_connection_check_interval = '500ms'";
+pub(super) const CONNECTION_CHECK: &str = "SET client_connection_check_interval = '500ms'";
 
 const POOLER_HINT: &str = "The node's settings would stay in the sessions of your application: use \
     the direct address of PostgreSQL. On Supabase that is db.PROJECT.supabase.co:5432, and on Neon \

@@ -1,6 +1,7 @@
 //! Sorts the tables into those that can be followed, and those that are isolated until they fit again.
 
 use std::slice;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_protocol::definitions::sources::SourceTable;
@@ -12,10 +13,14 @@ use super::progress::TableState;
 use super::row_filter::RowFilter;
 use super::session::SourceSession;
 use super::table::FollowedTable;
-use super::view_texts::ViewTexts;
+use crate::views::relying_on;
+use crate::writer::WriteError;
 
 /// How often an unfit table is looked at. The guard cannot watch one that does not exist.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The lag up to which no migration is likely to lie between the cursor and a snapshot.
+const MAX_BACKFILL_LAG: Duration = Duration::from_secs(2);
 
 impl SourceSession {
     /// Returns a table as it is now. See [`SourceError::is_unfit_table`] for its errors.
@@ -23,7 +28,7 @@ impl SourceSession {
         let state = &self.batch.state;
         state.tables.get(&definition.name).map(|known| known.check_key(definition)).transpose()?;
         let table = self.database.table(definition, &state.bindings_of(definition)).await?;
-        self.check_permissions(&table)?;
+        self.check_relied_columns(&table)?;
         table.check_grants()?;
         // Before the publications exist, one error has the statements for all tables.
         if !table.is_published && !state.publications.is_empty() {
@@ -32,27 +37,37 @@ impl SourceSession {
         Ok(table)
     }
 
-    /// Refuses a dropped column or a renamed label that permissions read. The new value may grant what
-    /// the old one denied.
-    fn check_permissions(&self, table: &FollowedTable) -> Result<(), SourceError> {
+    /// Takes the definitions that are in use now.
+    pub(super) async fn take_release(&mut self) -> Result<(), SourceError> {
+        let parsed = Arc::clone(&self.releases.borrow_and_update());
+        let lineage = self.batch.services.node.views.lineage_of(&parsed).await;
+        self.in_use = (parsed, lineage.ok_or(WriteError::Stopped)?);
+        Ok(())
+    }
+
+    /// Refuses a dropped column or a renamed label that something relies on. The new value may grant what
+    /// the old one denied, or start a job.
+    fn check_relied_columns(&self, table: &FollowedTable) -> Result<(), SourceError> {
+        let (parsed, lineage) = &self.in_use;
         let state = self.batch.state.tables.get(table.name());
         let was_label = |text: &&str| state.is_some_and(|state| state.labels.contains(*text));
         for column in table.columns.iter().filter(|it| it.is_dropped() || !it.labels.is_empty()) {
-            for view in self.views.permissions_reading(&table.definition, &column.name) {
-                let renamed =
-                    meaning::unknown_labels(&view.tokens, column).into_iter().find(was_label);
+            for (reliant, view) in
+                relying_on(parsed, lineage, &table.definition, Some(&column.name))
+            {
+                let uses = lineage
+                    .basis(view)
+                    .flat_map(|it| meaning::uses_in(lineage, it, &table.definition, &column.name));
+                let uses: Vec<_> = uses.collect();
                 let problem = if column.is_dropped() {
                     format!(
-                        "{} has no column `{}`, which permissions may need in `{}`: restore it, or \
+                        "{} has no column `{}`, which {reliant} may need in `{view}`: restore it, or \
                          remove it from the definitions",
-                        table.sql_name, column.name, view.name
+                        table.sql_name, column.name
                     )
-                } else if let Some(label) = renamed {
-                    format!(
-                        "permissions need `{}`, which {}",
-                        view.name,
-                        meaning::describe_label(label, column)
-                    )
+                } else if let Some(label) = meaning::unknown_labels(&uses, column).find(was_label) {
+                    let problem = meaning::describe_label(label, column);
+                    format!("{reliant} may need `{view}`, which {problem}")
                 } else {
                     continue;
                 };
@@ -60,6 +75,37 @@ impl SourceSession {
             }
         }
         Ok(())
+    }
+
+    /// Returns true if the stream has all changes of a table as it was defined before, and has sent them lately.
+    /// Its new columns then need no snapshot at a known LSN, which would wait for open transactions. Another
+    /// `where` does need one, to tell its old rows from those that are inserted meanwhile.
+    async fn can_backfill(&self, table: &FollowedTable) -> Result<bool, SourceError> {
+        let Some(TableState {
+            shape: Some(known),
+            form: Some(form),
+            bindings,
+            is_copied: true,
+            ..
+        }) = self.batch.state.tables.get(table.name())
+        else {
+            return Ok(false);
+        };
+        let status = self.batch.services.source.own_status().unwrap_or_default();
+        let is_recent = 0 < status.lsn && Duration::from_millis(status.lag_ms) < MAX_BACKFILL_LAG;
+        if !is_recent || 0 < self.batch.cursor.changes || table.shape.continues(known) {
+            return Ok(false);
+        }
+        if form.condition != table.definition.condition {
+            return Ok(false);
+        }
+        let mut earlier = table.definition.clone();
+        earlier.columns.clone_from(&form.columns);
+        match self.database.table(&earlier, bindings).await {
+            Ok(earlier) => Ok(earlier.shape == *known),
+            Err(error) if error.is_unfit_table() => Ok(false),
+            Err(error) => Err(error),
+        }
     }
 
     /// Takes the tables as they are now. Those whose rows may have changed without a message are stale.
@@ -72,6 +118,9 @@ impl SourceSession {
                     self.batch
                         .filters
                         .extend(RowFilter::of(&table)?.map(|it| (table.name().into(), it)));
+                    if self.can_backfill(&table).await? {
+                        self.to_backfill.insert(table.name().into());
+                    }
                     self.adopt(table);
                 }
                 Err(error) if error.is_unfit_table() => {
@@ -97,13 +146,18 @@ impl SourceSession {
     }
 
     fn report_meanings(&self) {
-        self.batch.services.source.warn("meanings", meaning::notices(&self.views, &self.tables));
+        self.batch.services.source.warn("meanings", meaning::notices(&self.in_use.1, &self.tables));
     }
 
     fn adopt(&mut self, mut table: FollowedTable) {
+        let new = || TableState { key: table.definition.key.clone(), ..TableState::default() };
+        let state = self.batch.state.tables.entry(table.name().into()).or_insert_with(new);
+        table.change = state.take_form(&table);
+        let (parsed, lineage) = &self.in_use;
+        state.review_unknown(&table, |it| {
+            relying_on(parsed, lineage, &table.definition, it).next().is_some()
+        });
         let FollowedTable { definition, shape, columns, bindings, .. } = &mut table;
-        let new = || TableState { key: definition.key.clone(), ..TableState::default() };
-        let state = self.batch.state.tables.entry(definition.name.clone()).or_insert_with(new);
         state.shape.take_if(|known| !shape.continues(known));
         state.bindings.clone_from(bindings);
         let types =
@@ -121,13 +175,14 @@ impl SourceSession {
 
     /// Returns [`SourceError::Changed`] if a table has another fault than before, or none.
     pub(super) async fn check_fitness(&mut self) -> Result<(), SourceError> {
-        if self.definitions_text.has_changed().unwrap_or(false) {
-            self.views = ViewTexts::of(&self.definitions_text.borrow_and_update());
+        if self.releases.has_changed().unwrap_or(false) {
+            self.take_release().await?;
             self.report_meanings();
-            if self.tables.iter().any(|table| self.check_permissions(table).is_err()) {
+            if self.tables.iter().any(|table| self.check_relied_columns(table).is_err()) {
                 return Err(SourceError::Changed);
             }
         }
+        self.report_unknown();
         if self.fitness_checked.elapsed() < POLL_INTERVAL {
             return Ok(());
         }

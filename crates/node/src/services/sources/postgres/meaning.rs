@@ -2,18 +2,12 @@
 //!
 //! Views have most values as texts. A type counts as different unless it is known to behave like its text.
 
-use std::collections::BTreeSet;
-
+use everview_core::{FieldUse, Lineage, UseKind, Value};
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::table::FollowedTable;
 use super::values::{CatalogColumn, TextCollation};
-use super::view_texts::{ViewText, ViewTexts};
-
-const CLAUSES: &str = "select from join on using where group having window qualify partition order limit union except intersect";
-const ORDERING: &str = "< > between min max greatest least";
-const COUNTING: &str = "count rank dense_rank row_number";
-const COMPARING: &str = "= in distinct nullif case";
+use crate::views::event_types_of;
 
 /// The way in which a type differs from its values in a view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,71 +17,6 @@ enum TypeDifference {
     Order,
     /// Its order differs too.
     Equality,
-}
-
-/// An item of a clause's list, or one of the conditions that `AND` and `OR` join.
-struct ClauseItem<'a> {
-    clause: &'a str,
-    tokens: Vec<&'a str>,
-    /// The number of parentheses around its clause.
-    depth: usize,
-}
-
-fn is_one_of(words: &str, token: &str) -> bool {
-    words.split(' ').any(|word| word == token)
-}
-
-/// Returns the items of all clauses. An item also has the tokens of the subqueries within it.
-fn items(tokens: &[String]) -> Vec<ClauseItem<'_>> {
-    let mut all = Vec::new();
-    let mut open: Vec<ClauseItem<'_>> = Vec::new();
-    let mut depth = 0_usize;
-    let mut previous = "";
-    for token in tokens.iter().map(String::as_str).filter(|token| *token != "by") {
-        let current = open.last().filter(|item| item.depth == depth).map(|item| item.clause);
-        let next = match token {
-            _ if previous == "." || previous == "distinct" => None,
-            _ if is_one_of(CLAUSES, token) => Some(token),
-            "," => current,
-            "and" | "or" => current.filter(|clause| *clause != "select"),
-            _ => None,
-        };
-        if next.is_some() || token == ")" {
-            all.extend(open.pop_if(|item| item.depth == depth));
-        }
-        for item in &mut open {
-            item.tokens.push(token);
-        }
-        open.extend(next.map(|clause| ClauseItem { clause, tokens: Vec::new(), depth }));
-        depth = (depth + usize::from(token == "(")).saturating_sub(usize::from(token == ")"));
-        previous = token;
-    }
-    all.extend(open);
-    all.retain(|item| !is_one_of("from join", item.clause));
-    all
-}
-
-impl ClauseItem<'_> {
-    /// Returns true if it uses the value behind one of these names, beyond telling labels or NULL apart.
-    fn uses(&self, names: &BTreeSet<String>, difference: TypeDifference) -> bool {
-        self.tokens.iter().enumerate().any(|(at, token)| {
-            let before = &self.tokens[..at];
-            let before = if let [start @ .., _, "."] = before { start } else { before };
-            let is_harmless = match (before, &self.tokens[at + 1..]) {
-                (_, ["is", "null", ..] | ["is", "not", "null", ..] | ["->" | ".", ..])
-                | ([.., "as"] | [.., "count" | "json_array_length", "("], _) => true,
-                ([.., "case"], _) | (_, ["=" | "in" | "!", ..]) => {
-                    difference == TypeDifference::Order
-                }
-                _ => false,
-            };
-            names.contains(*token) && !is_harmless
-        })
-    }
-
-    fn has(&self, words: &str) -> bool {
-        self.tokens.iter().any(|token| is_one_of(words, token))
-    }
 }
 
 impl TypeDifference {
@@ -118,65 +47,12 @@ impl TypeDifference {
         }
     }
 
-    /// Returns true if it may change the result of a query. Names that the query gives to the values are
-    /// added.
-    fn matters_in(self, tokens: &[String], names: &mut BTreeSet<String>) -> bool {
-        let items = items(tokens);
-        let selected: Vec<_> = items.iter().filter(|item| item.clause == "select").collect();
-        let has_star = selected.iter().any(|item| item.tokens.last() == Some(&"*"));
-        for item in &selected {
-            let alias = item.tokens.last().filter(|it| it.starts_with(char::is_alphabetic));
-            if item.uses(names, self) && !is_one_of(COUNTING, item.tokens[0]) {
-                names.extend(alias.map(|alias| (*alias).to_owned()));
-            }
-        }
-        let is_selected = has_star || selected.iter().any(|item| item.uses(names, self));
-        let is_simple = !has_star && tokens.iter().filter(|it| *it == "select").count() == 1;
-        let matters = |item: &ClauseItem<'_>| {
-            let ordinal = item.tokens.first().filter(|_| is_one_of("order group", item.clause));
-            let is_used = match ordinal.and_then(|it| it.parse::<usize>().ok()?.checked_sub(1)) {
-                Some(index) if is_simple => {
-                    selected.get(index).is_some_and(|it| it.uses(names, self))
-                }
-                Some(_) => is_selected,
-                None => item.uses(names, self),
-            };
-            let orders = item.clause == "order" || item.has(ORDERING);
-            is_used
-                && match self {
-                    Self::Spelling => item.tokens.iter().any(|it| is_odd_uuid(it)),
-                    Self::Order => orders,
-                    Self::Equality => {
-                        orders
-                            || item.clause != "select"
-                            || item.has(COMPARING)
-                            || item.has("+ - sum avg")
-                    }
-                }
-        };
-        let merges_rows = tokens.windows(2).any(|pair| {
-            pair == ["select", "distinct"]
-                || is_one_of("except intersect natural", &pair[0])
-                || pair[0] == "union" && pair[1] != "all"
-        });
-        items.iter().any(matters) || self == Self::Equality && is_selected && merges_rows
-    }
-
-    /// Returns the views whose results it may change. A view knows the names that its sources have given.
-    fn views_among<'a>(self, readers: &[&'a ViewText], column: &str) -> Vec<&'a ViewText> {
-        let mut names = vec![BTreeSet::from([column.to_lowercase()]); readers.len()];
-        loop {
-            let before = names.clone();
-            let mut differing = Vec::new();
-            for (view, names) in readers.iter().zip(&mut names) {
-                let sources =
-                    readers.iter().zip(&before).filter(|(it, _)| view.reads_view(&it.name));
-                names.extend(sources.flat_map(|(_, given)| given).cloned());
-                differing.extend(self.matters_in(&view.tokens, names).then_some(*view));
-            }
-            if names == before {
-                return differing;
-            }
+    /// Returns true if it may change the result of an operation.
+    fn matters_in(self, operation: &FieldUse) -> bool {
+        match self {
+            Self::Spelling => texts(operation).any(is_odd_uuid),
+            Self::Order => operation.kind == UseKind::Ordered,
+            Self::Equality => true,
         }
     }
 
@@ -206,41 +82,38 @@ fn declared_labels<'a>(table: &'a SourceTable, column: &CatalogColumn) -> &'a [S
     table.enums.iter().find(|(name, _)| *name == column.name).map_or(&[], |(_, labels)| labels)
 }
 
-fn is_odd_uuid(token: &str) -> bool {
-    token.strip_prefix('\'').is_some_and(|text| {
-        text.chars().filter(char::is_ascii_hexdigit).count() == 32
-            && (text.contains(char::is_uppercase)
-                || text.split('-').map(str::len).ne([8, 4, 4, 4, 12]))
-    })
+fn texts(operation: &FieldUse) -> impl Iterator<Item = &str> {
+    operation
+        .constants
+        .iter()
+        .filter_map(|it| if let Value::Text(text) = it { Some(&**text) } else { None })
 }
 
-/// Returns the constants with which some SQL compares an enum column, although they are not its labels.
-pub(super) fn unknown_labels<'a>(tokens: &'a [String], column: &CatalogColumn) -> Vec<&'a str> {
-    if column.labels.is_empty() || column.is_nested() {
-        return Vec::new();
-    }
-    let name = column.name.to_lowercase();
-    let is_comparing = |token: &str| is_one_of("= ! < > in not is distinct from when", token);
-    let mut constants = Vec::new();
-    for at in (0..tokens.len()).filter(|at| tokens[*at] == name) {
-        let mut is_list = false;
-        for token in &tokens[at + 1..] {
-            is_list |= token == "(";
-            constants.extend(token.strip_prefix('\''));
-            let is_listed = is_list && (is_one_of("( ,", token) || token.starts_with('\''));
-            if !is_listed && !is_comparing(token) {
-                break;
-            }
-        }
-        let before = match &tokens[..at] {
-            [start @ .., _, dot] if dot == "." => start,
-            before => before,
-        };
-        let left = before.iter().rfind(|it| !is_one_of("= ! < >", it));
-        constants.extend(left.and_then(|it| it.strip_prefix('\'')));
-    }
-    constants.retain(|constant| column.labels.iter().all(|label| label != constant));
-    constants
+fn is_odd_uuid(text: &str) -> bool {
+    text.chars().filter(char::is_ascii_hexdigit).count() == 32
+        && (text.contains(char::is_uppercase) || text.split('-').map(str::len).ne([8, 4, 4, 4, 12]))
+}
+
+/// Returns the operations of a view on a column of a table.
+pub(super) fn uses_in(
+    lineage: &Lineage,
+    view: &str,
+    table: &SourceTable,
+    column: &str,
+) -> Vec<FieldUse> {
+    let types = event_types_of(table);
+    types.iter().flat_map(|event_type| lineage.uses(view, event_type, column)).cloned().collect()
+}
+
+/// Returns the constants with which an enum column is compared, although they are not its labels.
+pub(super) fn unknown_labels<'a>(
+    uses: &'a [FieldUse],
+    column: &'a CatalogColumn,
+) -> impl Iterator<Item = &'a str> {
+    let is_enum = !column.labels.is_empty() && !column.is_nested();
+    uses.iter()
+        .flat_map(texts)
+        .filter(move |text| is_enum && column.labels.iter().all(|it| it != text))
 }
 
 /// Returns the end of a sentence about one of the [`unknown_labels`].
@@ -252,22 +125,21 @@ pub(super) fn describe_label(label: &str, column: &CatalogColumn) -> String {
     )
 }
 
-/// Returns how some SQL treats a column otherwise than `PostgreSQL`, if it may.
+/// Returns how some operations treat a column otherwise than `PostgreSQL`, if they may.
 pub(super) fn difference_in(
-    tokens: &[String],
+    uses: &[FieldUse],
     table: &SourceTable,
     column: &CatalogColumn,
 ) -> Option<String> {
-    if let Some(label) = unknown_labels(tokens, column).first() {
+    if let Some(label) = unknown_labels(uses, column).next() {
         return Some(describe_label(label, column));
     }
     let difference = TypeDifference::of(column, declared_labels(table, column))?;
-    let mut names = BTreeSet::from([column.name.to_lowercase()]);
-    difference.matters_in(tokens, &mut names).then(|| difference.describe(column))
+    uses.iter().any(|it| difference.matters_in(it)).then(|| difference.describe(column))
 }
 
 /// Returns a sentence for each view and column with which `PostgreSQL` may give other rows.
-pub(super) fn notices(views: &ViewTexts, tables: &[FollowedTable]) -> Vec<String> {
+pub(super) fn notices(lineage: &Lineage, tables: &[FollowedTable]) -> Vec<String> {
     let mut all = Vec::new();
     for table in tables {
         all.extend(table.closed_flags.iter().map(|flag| {
@@ -277,14 +149,7 @@ pub(super) fn notices(views: &ViewTexts, tables: &[FollowedTable]) -> Vec<String
     }
     for table in tables.iter().filter(|table| !table.has_events()) {
         let place = table.definition.place();
-        let readers = views.readers_of(&table.definition);
-        let event_readers = views.event_readers_of(&table.definition);
         for column in &table.columns {
-            for view in &readers {
-                all.extend(unknown_labels(&view.tokens, column).first().map(|label| {
-                    format!("{place}: the view `{}` {}", view.name, describe_label(label, column))
-                }));
-            }
             let declared = declared_labels(&table.definition, column);
             let differs_in_rows = TypeDifference::of(column, declared).is_some();
             if differs_in_rows && !declared.is_empty() && !column.labels.is_empty() {
@@ -293,13 +158,19 @@ pub(super) fn notices(views: &ViewTexts, tables: &[FollowedTable]) -> Vec<String
                     column.enum_line()
                 ));
             }
-            let Some(difference) = TypeDifference::of(column, &[]) else { continue };
-            // Events have only the labels, so the views that read them do not know the order.
-            let unaware = if declared.is_empty() { &readers } else { &event_readers };
-            let differing = difference.views_among(unaware, &column.name);
-            all.extend(differing.into_iter().map(|view| {
-                format!("{place}: the view `{}` {}", view.name, difference.describe(column))
-            }));
+            for view in lineage.views().filter(|view| *view != table.name()) {
+                let uses = uses_in(lineage, view, &table.definition, &column.name);
+                let label =
+                    unknown_labels(&uses, column).next().map(|it| describe_label(it, column));
+                // Events have only the labels, so the views that read them may not know the order.
+                let matters =
+                    |it: &TypeDifference| uses.iter().any(|by| !by.is_enum && it.matters_in(by));
+                let reads_rows = lineage.basis(view).any(|it| it == table.name());
+                let known = if reads_rows { declared } else { &[] };
+                let difference = TypeDifference::of(column, known).filter(matters);
+                let problems = label.into_iter().chain(difference.map(|it| it.describe(column)));
+                all.extend(problems.map(|problem| format!("{place}: the view `{view}` {problem}")));
+            }
         }
     }
     all

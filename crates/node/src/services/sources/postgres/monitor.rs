@@ -17,6 +17,9 @@ use crate::services::sources::{Source, WalEnd, WalSamples};
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 
+/// How often the lag is worked out while no status arrives.
+const LAG_INTERVAL: Duration = Duration::from_millis(200);
+
 /// The maximum number of ends that are kept. Beyond that, each one replaces the last.
 const MAX_ENDS: usize = 4_096;
 
@@ -45,6 +48,27 @@ pub(super) async fn run(services: &Services, source: &Source) -> Infallible {
             wal.pending_since.get_or_insert_with(Instant::now);
         });
         sleep(SAMPLE_INTERVAL).await;
+    }
+}
+
+/// Tells the views for how long the log may have lacked changes, for the tables with a `max_lag`.
+pub(super) async fn report_lag(services: &Services) -> Infallible {
+    let mut statuses = services.source.own.subscribe();
+    let mut current_at = None;
+    loop {
+        let status = services.source_status().filter(|it| it.phase == SourcePhase::Following);
+        let known =
+            status.and_then(|it| Instant::now().checked_sub(Duration::from_millis(it.lag_ms)));
+        current_at = current_at.max(known);
+        // Whole seconds keep a source that is current from waking the views.
+        let lag =
+            current_at.map_or(Duration::MAX, |time| Duration::from_secs(time.elapsed().as_secs()));
+        if lag != *services.source.lag.borrow() {
+            services.node.views.set_source_lag(lag);
+            services.source.lag.send_replace(lag);
+        }
+        sleep(MIN_SAMPLE_INTERVAL).await;
+        let _ = timeout(LAG_INTERVAL, statuses.changed()).await;
     }
 }
 

@@ -13,8 +13,8 @@ use super::catalog::unfit;
 use super::error::SourceError;
 use super::old_slots::{OldSlot, SlotPlace};
 use super::shape::TableShape;
-use super::table::TableNotices;
-use crate::feed::StaleTables;
+use super::table::{FollowedTable, FormChange, TableNotices};
+use crate::feed::{CopiedForm, StaleTables, UnknownValues};
 use crate::log::LogError;
 use crate::log::metadata::MetadataSeries;
 use crate::writer::Writer;
@@ -90,6 +90,11 @@ pub(super) struct TableState {
     /// All labels that its enum columns have had.
     #[serde(default)]
     pub(super) labels: BTreeSet<String>,
+    /// The columns and rows that the log has of a plain table. Every node reads this field and the next.
+    #[serde(default)]
+    pub(super) form: Option<CopiedForm>,
+    #[serde(default)]
+    pub(super) unknown: UnknownValues,
 }
 
 impl SourceState {
@@ -99,6 +104,30 @@ impl SourceState {
 }
 
 impl TableState {
+    /// Notes that a table is read as it is defined now, and returns how that differs from its copy.
+    pub(super) fn take_form(&mut self, table: &FollowedTable) -> FormChange {
+        let Some(wanted) = table.form().filter(|_| self.is_copied) else {
+            return FormChange::default();
+        };
+        if self.form.is_none() && !self.notices.is_empty() {
+            // An earlier release has not noted which values became NULL.
+            self.shape = None;
+        }
+        let form = self.form.get_or_insert_with(|| {
+            let mut form = wanted.clone();
+            form.columns.retain(|column| self.bindings.may_have_read(column));
+            form
+        });
+        // Rows lose the other columns as they are copied.
+        form.columns.retain(|column| wanted.columns.contains(column));
+        form.has_other_rows |= form.condition != wanted.condition;
+        FormChange {
+            has_new_columns: form.columns.len() < wanted.columns.len(),
+            has_other_rows: form.has_other_rows,
+            has_other_key: form.key_types != wanted.key_types,
+        }
+    }
+
     /// Refuses another key, since the view could not fold the earlier events with it.
     pub(super) fn check_key(&self, definition: &SourceTable) -> Result<(), SourceError> {
         if self.key == definition.key {

@@ -17,6 +17,7 @@ use super::progress::CommitRecord;
 use super::session::SourceSession;
 use super::snapshot::{SnapshotReader, SnapshotStep};
 use super::stream::RowChange;
+use super::table::FormChange;
 use super::worker::{MAX_BACKOFF, MIN_BACKOFF};
 use crate::services::reactions::{ImportStage, ImportStep};
 use crate::services::sources::BEING_COMPARED;
@@ -42,6 +43,8 @@ pub(super) struct TableRepair {
     missed: BTreeMap<usize, u64>,
     /// True if the tables change too fast to be repaired beside the stream.
     is_outrun: bool,
+    /// True if its snapshot only fills in new columns. All changes after the cursor follow it.
+    is_backfill: bool,
 }
 
 impl TableRepair {
@@ -95,12 +98,16 @@ impl SourceSession {
         if due.is_empty() {
             return;
         }
+        // A backfill has to begin at the cursor, so each table gets only this one attempt.
+        let to_backfill = std::mem::take(&mut self.to_backfill);
+        let is_backfill = due.iter().all(|index| to_backfill.contains(self.tables[*index].name()));
+        let cursor = is_backfill.then_some(self.batch.cursor.lsn);
         due.sort_by_key(|index| self.batch.is_isolated(&self.tables[*index].definition));
         let as_hex = self.database.server.has_raw_bytes;
         let queries = due.iter().map(|index| self.tables[*index].select(as_hex)).collect();
         let services = Arc::clone(&self.batch.services);
         self.repair = Some(TableRepair {
-            reader: SnapshotReader::start(Arc::clone(&self.database), services, queries),
+            reader: SnapshotReader::start(Arc::clone(&self.database), services, queries, cursor),
             started,
             lsn: None,
             remaining: due.into(),
@@ -110,6 +117,7 @@ impl SourceSession {
             deferred_bytes: 0,
             missed: BTreeMap::new(),
             is_outrun: false,
+            is_backfill,
         });
     }
 
@@ -140,7 +148,10 @@ impl SourceSession {
                 }
                 step = repair.reader.next() => step,
             };
-            let opened = if let SnapshotStep::Opened(lsn) = step { Some(lsn) } else { None };
+            let opened = match step {
+                SnapshotStep::Opened(lsn) if !repair.is_backfill => Some(lsn),
+                _ => None,
+            };
             self.take_step(step).await?;
             if opened.is_some() {
                 guard = self.batch.guard.take();
@@ -191,7 +202,9 @@ impl SourceSession {
             SnapshotStep::Rows(rows) => {
                 let comparison = match &mut repair.comparison {
                     Some(comparison) => comparison,
-                    none => none.insert(TableComparison::begin(table, batch).await?),
+                    none => {
+                        none.insert(TableComparison::begin(table, batch, repair.is_backfill).await?)
+                    }
                 };
                 comparison.add(table, &rows, batch).await?;
                 if !batch.has_stale() {
@@ -217,10 +230,11 @@ impl SourceSession {
         let Self { repair: Some(repair), tables, batch, .. } = self else { return Ok(()) };
         let is_later = |lsn: u64| repair.lsn.is_none_or(|snapshot| snapshot <= lsn);
         let mut repaired = Vec::new();
-        let mut has_first_copy = false;
+        let mut has_history = std::mem::take(&mut batch.is_importing);
         for index in std::mem::take(&mut repair.compared) {
             let table = &mut tables[index];
-            has_first_copy |= !std::mem::replace(&mut batch.state_of(table).is_copied, true);
+            let state = batch.state_of(table);
+            has_history |= !std::mem::replace(&mut state.is_copied, true) || table.change.is_any();
             let mut is_whole = !repair.missed.get(&index).copied().is_some_and(is_later);
             for (_, commit, change) in repair.deferred.extract_if(.., |(it, ..)| *it == index) {
                 repair.deferred_bytes -= change.bytes();
@@ -236,7 +250,11 @@ impl SourceSession {
             repaired.extend(is_whole.then_some(index));
         }
         // Adding events may write the state, so this comes after the last of them.
-        for table in repaired.into_iter().map(|index| &tables[index]) {
+        for index in repaired {
+            let table = &mut tables[index];
+            table.change = FormChange::default();
+            table.touched.clear();
+            batch.state_of(table).form = table.form();
             batch.state_of(table).shape = Some(table.shape.clone());
             batch.state.isolated.remove(&table.definition.place());
         }
@@ -244,7 +262,7 @@ impl SourceSession {
         let has_all = tables.iter().all(|table| batch.state_of(table).is_copied);
         batch.state.is_restored &= !has_all;
         batch.release().await?;
-        if has_first_copy {
+        if has_history {
             let end = ImportStep::of_copy(ImportStage::End, is_restored);
             batch.services.announce_import(&end).await?;
         }

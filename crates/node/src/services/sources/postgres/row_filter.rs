@@ -2,7 +2,7 @@
 //!
 //! A row filter in the publication would make the application's updates fail, unless it read only the key.
 
-use everview_core::{Engine, Epoch, NewEvent, quote_name, sql_enclosed};
+use everview_core::{Engine, Epoch, NewEvent, Selection, quote_name, sql_enclosed};
 use everview_protocol::definitions;
 use serde_json::{Map, json};
 
@@ -11,7 +11,6 @@ use super::error::SourceError;
 use super::meaning;
 use super::table::{FollowedTable, SourceCell, TableNotices};
 use super::values::CatalogColumn;
-use super::view_texts::tokens;
 
 /// No table has this name, since it has a space.
 const MATCHES: &str = "matching rows";
@@ -20,6 +19,15 @@ const MATCHES: &str = "matching rows";
 const MAX_HISTORY_BYTES: usize = 256 << 10;
 
 const NOT_COMPUTED: &str = "rows were left out, since `where` cannot be computed for them";
+
+/// The result of a `where` for a row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum RowVerdict {
+    Admitted,
+    Refused,
+    /// It cannot be computed, so the row is left out although the database may count it.
+    Uncomputed,
+}
 
 pub(super) struct RowFilter {
     blank: Engine,
@@ -47,25 +55,12 @@ impl RowFilter {
             wrong(format!("has to be a condition on `key` and `columns`: {error}"))
         };
         let condition = sql_enclosed(condition).ok_or_else(|| invalid(&"a `)` has no `(`"))?;
-        let words = tokens(&format!("WHERE {}", &condition[1..condition.len() - 1]));
-        if words.iter().any(|word| word == "select") {
+        if Selection::new(table.name()).filter(&*condition).has_subquery() {
             return Err(invalid(&"found a subquery"));
         }
-        let mut is_read = Vec::new();
-        let mut set = Map::new();
-        for column in &table.columns {
-            let is_named = words.contains(&column.name.to_lowercase());
-            if is_named && column.is_dropped() {
-                return Err(wrong(format!(
-                    "reads the dropped column `{}`: restore it",
-                    column.name
-                )));
-            }
-            meaning::difference_in(&words, &table.definition, column)
-                .map_or(Ok(()), |problem| Err(wrong(problem)))?;
-            set.insert(column.name.clone(), table.definition.column_value(&column.name).into());
-            is_read.push(is_named);
-        }
+        let value =
+            |it: &CatalogColumn| (it.name.clone(), table.definition.column_value(&it.name).into());
+        let set: Map<_, _> = table.columns.iter().map(value).collect();
         let sql = format!("SELECT 1 AS one FROM {} WHERE {condition}", quote_name(table.name()));
         let views = json!({ "views": {
             table.name(): { "key": "1", "on": { "*": { "set": set } } },
@@ -74,16 +69,30 @@ impl RowFilter {
         let mut blank = Engine::default();
         let parsed = definitions::parse(&views.to_string()).map_err(|error| invalid(&error))?;
         blank.define(&parsed).map_err(|error| invalid(&error))?;
+        let lineage = blank.lineage();
+        let mut is_read = Vec::new();
+        for column in &table.columns {
+            is_read.push(lineage.reads(MATCHES, "*", &column.name));
+            if is_read.last() == Some(&true) && column.is_dropped() {
+                return Err(wrong(format!(
+                    "reads the dropped column `{}`: restore it",
+                    column.name
+                )));
+            }
+            let uses: Vec<_> = lineage.uses(MATCHES, "*", &column.name).cloned().collect();
+            meaning::difference_in(&uses, &table.definition, column)
+                .map_or(Ok(()), |problem| Err(wrong(problem)))?;
+        }
         Ok(Some(Self { engine: blank.clone(), blank, history_bytes: 0, is_read }))
     }
 
-    /// Returns true if a row meets the condition, or none if that needs a value that is not known.
+    /// Tests a row. Returns none if that needs a value which the stream has not sent.
     pub(super) fn admits<'a>(
         &mut self,
         table: &FollowedTable,
         cells: impl Iterator<Item = Option<SourceCell<'a>>>,
         notices: &mut TableNotices,
-    ) -> Option<bool> {
+    ) -> Option<RowVerdict> {
         let read = cells
             .zip(&self.is_read)
             .map(|(cell, is_read)| if *is_read { cell } else { Some(SourceCell::Null) });
@@ -92,7 +101,7 @@ impl RowFilter {
         // `banned_until IS NULL` must not hold for 'infinity'.
         if table.columns.iter().zip(&read).any(|(column, cell)| becomes_null(column, cell)) {
             notices.insert(NOT_COMPUTED.into());
-            return Some(false);
+            return Some(RowVerdict::Uncomputed);
         }
         if MAX_HISTORY_BYTES < self.history_bytes {
             self.engine.clone_from(&self.blank);
@@ -108,11 +117,15 @@ impl RowFilter {
             && self.engine.quarantined(table.name()) == 0
             && matches.errors().next().is_none()
         {
-            return Some(!matches.is_empty());
+            return Some(if matches.is_empty() {
+                RowVerdict::Refused
+            } else {
+                RowVerdict::Admitted
+            });
         }
         // Later rows would wait behind a quarantined one.
         self.history_bytes = usize::MAX;
         notices.insert(NOT_COMPUTED.into());
-        Some(false)
+        Some(RowVerdict::Uncomputed)
     }
 }

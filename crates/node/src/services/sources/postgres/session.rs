@@ -2,12 +2,14 @@
 //!
 //! A session keeps nothing that the log does not have, so every change of a table simply ends it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Instant;
 
+use everview_core::Lineage;
+use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::definitions::sources::SourceTable;
 use everview_protocol::wire::SourcePhase;
 use pg_walstream::format_lsn;
@@ -25,7 +27,6 @@ use super::reconcile::{MAX_HOLD, TableRepair};
 use super::skipped_events::{self, SkippedEventSearch};
 use super::slot::ReplicationSlot;
 use super::table::FollowedTable;
-use super::view_texts::ViewTexts;
 use crate::platform::logging;
 use crate::services::sources::Source;
 
@@ -35,8 +36,11 @@ pub(super) struct SourceSession {
     /// The other tables of the definitions, each with the reason why it cannot be followed.
     pub(super) unfit: Vec<(SourceTable, String)>,
     pub(super) fitness_checked: Instant,
-    pub(super) definitions_text: watch::Receiver<String>,
-    pub(super) views: ViewTexts,
+    pub(super) releases: watch::Receiver<Arc<ParsedDefinitions>>,
+    /// The definitions in use, with their lineage.
+    pub(super) in_use: (Arc<ParsedDefinitions>, Lineage),
+    /// The tables that are stale only because their definitions ask for other columns.
+    pub(super) to_backfill: BTreeSet<String>,
     pub(super) repair: Option<TableRepair>,
     /// When the tables whose repair has failed are tried again, by their indexes.
     pub(super) retries: BTreeMap<usize, tokio::time::Instant>,
@@ -59,20 +63,20 @@ pub(super) async fn run(mut batch: OpenBatch) -> Result<Infallible, SourceError>
     database.identify().await?;
     let database = Arc::new(database);
     let (cleared, cleared_slots) = unbounded_channel();
-    let mut definitions_text = services.source.definitions_text.subscribe();
-    let views = ViewTexts::of(&definitions_text.borrow_and_update());
     let mut session = SourceSession {
         database: Arc::clone(&database),
         tables: Vec::new(),
         unfit: Vec::new(),
         fitness_checked: Instant::now(),
-        definitions_text,
-        views,
+        releases: services.source.definitions.subscribe(),
+        in_use: Default::default(),
+        to_backfill: BTreeSet::new(),
         repair: None,
         retries: BTreeMap::new(),
         batch,
         cleared_slots,
     };
+    session.take_release().await?;
     let prepared = session.prepare(&source).await;
     let old = session.batch.state.old_slots.clone();
     // A source that cannot go on drops no old slot, since its operator may want to go back.
@@ -101,7 +105,10 @@ async fn follow(mut session: SourceSession) -> Result<Infallible, SourceError> {
 /// Makes the tables stale that the definitions no longer name, since their changes are not read.
 async fn forget_unnamed(batch: &mut OpenBatch) -> Result<(), SourceError> {
     for (name, state) in &mut batch.state.tables {
-        state.shape.take_if(|_| batch.definitions.iter().all(|it| it.name != *name));
+        if batch.definitions.iter().all(|it| it.name != *name) {
+            state.shape = None;
+            state.form.iter_mut().for_each(|form| form.has_other_rows = true);
+        }
     }
     let is_named = |place: &String| batch.definitions.iter().any(|it| it.place() == *place);
     batch.state.isolated.retain(|place, _| is_named(place));
@@ -268,6 +275,7 @@ impl SourceSession {
     /// Records that the slot is of no use, so that every table is stale.
     pub(super) async fn give_up_slot(&mut self) -> Result<(), SourceError> {
         self.batch.state.publications.clear();
+        self.to_backfill.clear();
         for state in self.batch.state.tables.values_mut() {
             state.shape = None;
         }

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
 use super::cancel::CancelOnDrop;
-use super::database::SourceDatabase;
+use super::database::{CONNECTION_CHECK, SourceDatabase};
 use super::error::SourceError;
 use super::replication::ReplicationConnection;
 use crate::services::sources::SourceWatch;
@@ -106,6 +106,12 @@ impl SourceDatabase {
 
     async fn create(&self, slot: &str, watch: &SourceWatch) -> Result<NewSlot, SourceError> {
         let mut connection = ReplicationConnection::connect(self).await?;
+        // Only SQL starts the timer of this check. Without it, the slot of a node that is killed would stay
+        // busy until the open transactions have ended.
+        match connection.run(&format!("{CONNECTION_CHECK}; SELECT 1")).await {
+            Ok(_) | Err(SourceError::Refused { .. }) => {}
+            Err(error) => return Err(error),
+        }
         let pid = connection.pid.to_string();
         let command = format!("CREATE_REPLICATION_SLOT {slot}");
         let cancel = CancelOnDrop::new(&self.host, connection.cancel_key());

@@ -45,14 +45,18 @@ pub(super) struct SnapshotReader {
 }
 
 impl SnapshotReader {
+    /// With a `cursor`, it takes a snapshot at once that is not tied to an LSN, and reports that one.
     pub(super) fn start(
         database: Arc<SourceDatabase>,
         services: Arc<Services>,
         queries: Vec<String>,
+        cursor: Option<u64>,
     ) -> Self {
         let (sender, steps) = mpsc::channel(1);
         let task = async move {
-            if let Err(error) = Box::pin(read(&database, &services, &queries, &sender)).await {
+            if let Err(error) =
+                Box::pin(read(&database, &services, &queries, cursor, &sender)).await
+            {
                 // The task ends with its receiver.
                 let _ = sender.send(SnapshotStep::Failed(error)).await;
             }
@@ -73,20 +77,22 @@ async fn read(
     database: &SourceDatabase,
     services: &Services,
     queries: &[String],
+    cursor: Option<u64>,
     steps: &mpsc::Sender<SnapshotStep>,
 ) -> Result<(), SourceError> {
     let snapshot = database.another().await?;
     let watcher = database.another().await?;
     let pid = snapshot.ask("SELECT pg_backend_pid()::text", &[]).await?;
-    let slot = watcher.export_snapshot(&services.source).await?;
-    let name = escape_literal(&slot.snapshot);
-    snapshot
-        .run(&format!(
-            "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT {name}"
-        ))
-        .await?;
-    let lsn = slot.lsn;
-    drop(slot);
+    let begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
+    let lsn = if let Some(cursor) = cursor {
+        snapshot.run(begin).await?;
+        cursor
+    } else {
+        let slot = watcher.export_snapshot(&services.source).await?;
+        let name = escape_literal(&slot.snapshot);
+        snapshot.run(&format!("{begin}; SET TRANSACTION SNAPSHOT {name}")).await?;
+        slot.lsn
+    };
     tokio::select! {
         sent = snapshot.cancel.during(send_tables(&snapshot, lsn, queries, steps)) => sent,
         Err(error) = make_way(&watcher, pid) => Err(error),

@@ -126,9 +126,14 @@ impl SourceSession {
             return Ok(false);
         };
         // The copy brings the events of a stale table in their order, but not those of an outbox.
-        let waits_for_copy = is_isolated || table.has_events() && state.shape.is_none();
+        // The row in a change of another form would not show which of its values are news.
+        let waits_for_copy =
+            is_isolated || (table.has_events() || table.change.is_any()) && state.shape.is_none();
         if state.is_copied && (table.is_outbox() || !waits_for_copy) {
             return change.add_events(table, &mut self.batch, events).await;
+        }
+        if table.change.is_any() {
+            change.touch(table);
         }
         if let Some(repair) = &mut self.repair {
             repair.defer(index, commit, change);
@@ -382,17 +387,23 @@ impl SlotReader<'_> {
         }
         let mut events: Vec<NewEvent> = Vec::new();
         let SourceTransaction { commit, xid, .. } = *transaction;
+        let mended = session.batch.mended.clone();
         for index in 0..session.tables.len() {
             let table = &session.tables[index];
             if table.oid != relation || table.has_events() && !change.is_insert {
                 continue;
             }
             let may_vanish = described.is_some_and(|part| !table.shape.keeps_rows_in(part, xid));
+            let key = table.change.has_other_key.then(|| change.of_key(table, columns)).flatten();
             let change = change.of_table(table, columns);
+            if let Some(key) = key {
+                key.touch(&mut session.tables[index]);
+            }
             if !session.route(index, commit, change, &mut events).await? || may_vanish {
                 session.miss(index, commit);
             }
         }
+        let is_mending = session.has_mended_for_reaction(&mended);
         let batch = &mut session.batch;
         let time = commit.timestamp();
         let mut events: Vec<_> =
@@ -403,7 +414,11 @@ impl SlotReader<'_> {
                 event.command_id = Some(format!("command/{key}/{count}"));
             }
         }
-        batch.add(events).await?;
+        if is_mending {
+            batch.add_mending(events).await?;
+        } else {
+            batch.add(events).await?;
+        }
         batch.cursor.changes = transaction.changes;
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! A table that is followed, and the events that its rows become.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use everview_core::json::{Json, quote};
@@ -11,6 +11,7 @@ use super::bindings::ColumnBindings;
 use super::error::SourceError;
 use super::shape::TableShape;
 use super::values::{CatalogColumn, ConversionLoss, json_in};
+use crate::feed::CopiedForm;
 use crate::views::source_of;
 
 /// The maximum number of bytes of the id, the type or the stream of an event.
@@ -36,6 +37,25 @@ pub(super) struct FollowedTable {
     pub(super) closed_flags: Vec<String>,
     /// The reader of its rows, if they are events.
     pub(super) parser: Option<EventParser>,
+    /// How it differs from its copy in the log, until it is compared.
+    pub(super) change: FormChange,
+    /// The rows that the stream has changed meanwhile, by their streams: true for an insert.
+    pub(super) touched: BTreeMap<String, bool>,
+}
+
+/// The differences that a release or a migration makes to all rows of a table. They are no news for reactions.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct FormChange {
+    pub(super) has_new_columns: bool,
+    /// True after another `where`, and after a time in which the table was not read.
+    pub(super) has_other_rows: bool,
+    pub(super) has_other_key: bool,
+}
+
+impl FormChange {
+    pub(super) const fn is_any(self) -> bool {
+        self.has_new_columns || self.has_other_rows || self.has_other_key
+    }
 }
 
 /// The value of a column in a row.
@@ -70,6 +90,17 @@ impl FollowedTable {
 
     pub(super) fn is_outbox(&self) -> bool {
         self.definition.layout.as_ref().is_some_and(|layout| layout.is_outbox)
+    }
+
+    /// Returns the form that a copy of a plain table has.
+    pub(super) fn form(&self) -> Option<CopiedForm> {
+        let key = self.columns[..self.definition.key.len()].iter();
+        (!self.has_events()).then(|| CopiedForm {
+            columns: self.definition.columns.clone(),
+            condition: self.definition.condition.clone(),
+            has_other_rows: false,
+            key_types: key.filter_map(|column| Some(column.view_type()?.name().into())).collect(),
+        })
     }
 
     pub(super) fn check_grants(&self) -> Result<(), SourceError> {
@@ -108,8 +139,20 @@ impl FollowedTable {
         max_bytes: usize,
         notices: &mut TableNotices,
     ) -> String {
+        self.row_with_losses(cells, max_bytes, notices, &mut Vec::new())
+    }
+
+    /// Does the same, and adds the names of the columns whose values became NULL to `lost`.
+    pub(super) fn row_with_losses(
+        &self,
+        cells: &[SourceCell<'_>],
+        max_bytes: usize,
+        notices: &mut TableNotices,
+        lost: &mut Vec<String>,
+    ) -> String {
         let mut note = |column: &CatalogColumn, loss: ConversionLoss| {
             notices.insert(format!("`{}` has had {loss}", column.name));
+            lost.extend((loss != ConversionLoss::Rounded).then(|| column.name.clone()));
         };
         let mut json = String::with_capacity(32 * cells.len());
         let mut largest = None;
@@ -140,7 +183,7 @@ impl FollowedTable {
         note(&self.columns[index], ConversionLoss::TooLarge);
         let mut fewer = cells.to_vec();
         fewer[index] = SourceCell::Null;
-        self.row(&fewer, max_bytes, notices)
+        self.row_with_losses(&fewer, max_bytes, notices, lost)
     }
 
     /// Returns the key of a row as its view has it, unless that would be another value.

@@ -31,8 +31,10 @@ const MAX_ROW_BYTES: usize = 15 << 20;
 /// Reads the source of a node, until the future is dropped.
 pub(crate) async fn run(services: Arc<Services>) {
     let _task_lock = services.source.task_lock.lock().await;
-    let monitoring =
-        async { Some(monitor::run(&services, services.source.settings.as_ref()?).await) };
+    let monitoring = async {
+        let source = services.source.settings.as_ref()?;
+        Some(tokio::join!(monitor::run(&services, source), monitor::report_lag(&services)))
+    };
     let worker = SourceWorker { services: Arc::clone(&services), max_row_bytes: MAX_ROW_BYTES };
     tokio::join!(monitoring, worker.run());
 }

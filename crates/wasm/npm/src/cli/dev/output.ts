@@ -35,8 +35,9 @@ export function parseLine(text: string): LogLine {
 export function printLine({ timestamp: _, level, message, ...fields }: LogLine): void {
   const { command, stream, user, outcome, place, reason, code } = fields;
   const isRoutine = level === "INFO" ? !message.startsWith("rules: ") : EMPTY_VIEW.test(message);
-  const isExplained = message === "the rules have failed" || EXPLAINED.includes(String(code));
-  if (message === "a command was not accepted") {
+  const isFailureOfRules = command !== undefined && "error" in fields;
+  const isExplained = isFailureOfRules || EXPLAINED.includes(String(code));
+  if (command !== undefined && outcome !== undefined) {
     print(`${command} on ${stream}${user ? ` by ${user}` : ""} ${outcome}: ${place ? `${place}: ` : ""}${reason}`);
   } else if (message && !isRoutine && !isExplained) {
     // `everview dev` has no such option.

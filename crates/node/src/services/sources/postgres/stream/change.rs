@@ -6,9 +6,11 @@ use everview_core::NewEvent;
 use everview_core::json::Json;
 use pg_walstream::{ColumnInfo, TupleData};
 
+use crate::feed::WHOLE_ROW;
 use crate::services::sources::postgres::batch::OpenBatch;
 use crate::services::sources::postgres::error::SourceError;
-use crate::services::sources::postgres::table::{FollowedTable, SourceCell};
+use crate::services::sources::postgres::row_filter::RowVerdict;
+use crate::services::sources::postgres::table::{FollowedTable, SourceCell, TableNotices};
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SentChange<'a> {
@@ -62,6 +64,21 @@ impl<'a> SentChange<'a> {
             is_insert: self.is_insert,
         })
     }
+
+    /// Returns only the new key, as it was written before a migration gave it another type.
+    pub(super) fn of_key(
+        self,
+        table: &FollowedTable,
+        sent: &[ColumnInfo],
+    ) -> Option<RowChange<'a>> {
+        let value = |name: &String| {
+            let name = table.bindings.name_of(name);
+            let value = self.new?.get_column(sent.iter().position(|it| *it.name == *name)?)?;
+            Some(SentValue::Text(value.as_bytes().into()))
+        };
+        let key = table.definition.key.iter().map(value).collect::<Option<_>>()?;
+        Some(RowChange { old: None, new: Some(key), is_insert: self.is_insert })
+    }
 }
 
 impl RowChange<'_> {
@@ -82,6 +99,17 @@ impl RowChange<'_> {
         let [old, new] =
             [self.old, self.new].map(|row| Some(row?.into_iter().map(value).collect()));
         RowChange { old, new, is_insert: self.is_insert }
+    }
+
+    /// Notes its row among those that the comparison of a table will find changed by the application.
+    pub(in crate::services::sources::postgres) fn touch(&self, table: &mut FollowedTable) {
+        let key = self
+            .new
+            .as_deref()
+            .and_then(|new| table.key(&or_null(&cells(new)), &mut TableNotices::new()));
+        if let Some(key) = key {
+            *table.touched.entry(table.stream(&key)).or_default() |= self.is_insert;
+        }
     }
 
     /// Adds its events. Returns false if the table has to be compared, since they are not all of it.
@@ -108,7 +136,7 @@ impl RowChange<'_> {
         let notices = &mut batch.state_of(table).notices;
         let key = new.as_ref().and_then(|new| table.key(&or_null(new), notices));
         let old_key = old.map_or_else(|| key.clone(), |old| table.key(&or_null(&old), notices));
-        let stream = key.map(|key| table.stream(&key));
+        let stream = key.as_ref().map(|key| table.stream(key));
         let old_stream = old_key.as_ref().map(|key| table.stream(key));
         let is_filtered = table.definition.condition.is_some();
         let last =
@@ -123,7 +151,16 @@ impl RowChange<'_> {
             .flatten()
             .zip(&table.columns)
             .map(|(cell, it)| cell.or_else(|| kept(&it.name)));
-        let stream = stream.filter(|_| batch.admits(table, filled.clone()) != Some(false));
+        let verdict = stream.as_ref().and_then(|_| batch.admits(table, filled.clone()));
+        if let Some(old_key) = old_key.as_ref().filter(|_| stream != old_stream) {
+            batch.note_unknown(table, old_key, &[], |_| true);
+        }
+        let stream = stream.filter(|_| verdict.is_none_or(|it| it == RowVerdict::Admitted));
+        let key = key.unwrap_or_default();
+        if stream.is_none() && new.is_some() {
+            let unknown = (verdict != Some(RowVerdict::Refused)).then(|| WHOLE_ROW.into());
+            batch.note_unknown(table, &key, unknown.as_slice(), |_| true);
+        }
         let was_in_log = !self.is_insert && (!is_filtered || last.is_some());
         let is_update = was_in_log && stream == old_stream;
         events.extend(old_key.filter(|_| was_in_log && !is_update).map(|key| table.deletion(&key)));
@@ -131,7 +168,18 @@ impl RowChange<'_> {
         let Some(filled) = filled.collect::<Option<Vec<_>>>() else {
             return Ok(batch.services.node.writer.is_erased(stream).await?);
         };
-        let data = table.row(&filled, batch.max_row_bytes, &mut batch.state_of(table).notices);
+        let mut unknown = Vec::new();
+        let data = table.row_with_losses(
+            &filled,
+            batch.max_row_bytes,
+            &mut batch.state_of(table).notices,
+            &mut unknown,
+        );
+        let is_kept = |name: &str| {
+            let mut all = table.columns.iter().zip(&filled);
+            all.any(|(column, cell)| column.name == name && matches!(cell, SourceCell::Kept(_)))
+        };
+        batch.note_unknown(table, &key, &unknown, |name| !is_kept(name));
         if !is_update || last.as_ref() != Some(&data) {
             events.push(table.change(if is_update { "updated" } else { "inserted" }, stream, data));
         }
