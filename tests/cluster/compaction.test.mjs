@@ -53,16 +53,21 @@ async function eventsOf(node) {
 
 const subjectsOf = async (node) => (await eventsOf(node)).map(({ subject }) => subject);
 
+async function release(node, parts) {
+  const body = `export default { ...${JSON.stringify(parts)}, deciders: [${DECIDER}] }`;
+  const { status, text } = await node.ask("/app", { method: "PUT", body });
+  assert.equal(status, 202, text);
+}
+
 /** Starts a node with tickets. It has its folder as `data`, and the option for its keys as `keys`. */
-async function desk(context, { views = VIEWS, isEncrypted = false, ...parts } = {}) {
+async function desk(context, { views = VIEWS, isEncrypted = false, options = [], ...parts } = {}) {
   const cluster = new Cluster();
   context.after(() => cluster.end());
   const keys = isEncrypted ? ["--log-keys", join(cluster.folder, "keys")] : [];
   if (isEncrypted) everview("log-key", keys[1]);
-  await cluster.start(new Disk(), { count: 1, rate: 0, options: keys });
+  await cluster.start(new Disk(), { count: 1, rate: 0, options: [...keys, ...options] });
   const [node] = cluster.nodes;
-  const body = `export default { ...${JSON.stringify({ views, ...parts })}, deciders: [${DECIDER}] }`;
-  assert.equal((await node.ask("/app", { method: "PUT", body })).status, 202);
+  await release(node, { views, ...parts });
   return Object.assign(node, { data: join(cluster.folder, "A"), keys });
 }
 
@@ -85,7 +90,7 @@ test("only streams go that match, have only old events, no row and no quarantine
   const { archive, text, ...report } = await compact(node, { before: "1 day" });
 
   const counts = { kept_events: 9, dropped_events: 2, dropped_streams: 1, undated_events: 2, pending_events: 1 };
-  assert.deepEqual(report, { status: 200, ...counts, changed_views: [] }, text);
+  assert.deepEqual(report, { status: 200, ...counts, held_streams: 0, changed_views: [], changes: [] }, text);
   assert.deepEqual(JSON.parse(tried.text), { ...JSON.parse(text), archive: null });
   // It is the last that remains of its transaction.
   delete before[0].everviewmore;
@@ -366,4 +371,134 @@ test("a log with an event table is refused", async (context) => {
   writeFileSync(join(node.data, "views.toml"), '[events.outbox]\nlayout = "outbox"');
 
   assert.match(run("compact", node.data, "--dry-run", "--before", "1 day").stderr, /event table `outbox`/);
+});
+
+test("a `keep` is refused if its rows name no stream or are stale, but not if it has none", async (context) => {
+  const node = await desk(context);
+  const keeping = (keep) => compact(node, { keep, may_change: ["tickets", "sizes"] });
+  await post(node, event("Opened", "ticket-1"), ...finished("ticket-2"));
+
+  assert.match((await keeping("SELECT size FROM tickets")).detail, /none of its rows names a stream/);
+  assert.equal((await subjectsOf(node)).length, 3);
+  assert.equal((await keeping("SELECT subject FROM tickets WHERE size = 9")).dropped_streams, 2);
+
+  await post(node, event("Opened", "ticket-3"), event("Opened", "ticket-3", OLD, { size: "x" }));
+  assert.match((await keeping("SELECT subject FROM tickets WHERE size = 1")).detail, /reads stale rows/);
+});
+
+test("the key of a row keeps its stream, and a cell that is called `subject` keeps none", async (context) => {
+  const on = { Opened: { set: { subject: "data.subject" } }, Closed: { delete: true } };
+  const node = await desk(context, { views: { tickets: { key: "subject", on } } });
+  await post(node, event("Opened", "ticket-1", OLD, { subject: "ticket-2" }), ...finished("ticket-2"));
+
+  const { changed_views, text } = await compact(node, { may_change: ["tickets"] });
+
+  assert.deepEqual([changed_views, await subjectsOf(node)], [[], ["ticket-1"]], text);
+});
+
+test("a second run asks the guard and `keep` about the events since the first", async (context) => {
+  const views = {
+    orders: { key: "subject", on: { Opened: { set: { size: "data.size" } } } },
+    requests: { key: "subject", on: { Asked: { set: { ticket: "data.ticket" } } } },
+    refunds: { sql: "SELECT o.size FROM requests r JOIN orders o ON o.subject = r.ticket" },
+  };
+  const secondRun = async (keep) => {
+    const node = await desk(context, { views });
+    const words = ["compact", node.data, "--data", `${node.data}.new`, "--before", "1 day", "--drop", "ticket-*"];
+    words.push("--keep", keep, "--may-change", "orders");
+    await post(node, event("Opened", "ticket-1"), event("Opened", "ticket-2"));
+    assert.equal(run(...words).status, 4);
+    await post(node, event("Asked", "refund", OLD, { ticket: "ticket-1" }));
+    await node.kill();
+    return { node, ...run(...words) };
+  };
+
+  const refused = await secondRun("SELECT subject FROM orders WHERE size = 9");
+  assert.equal(refused.status, 3, refused.stderr);
+  assert.match(refused.stderr, /`refunds`: of 1 rows, 1 go and 0 change; 0 are new\n.* goes, size 1/);
+
+  const { node, status, stderr } = await secondRun("SELECT ticket FROM requests");
+  assert.equal(status, 0, stderr);
+  assert.match(stderr, /`orders`: of 2 rows, 1 go.*\n.*ticket-2.* goes/);
+  await serve(node, `${node.data}.new`);
+  assert.deepEqual(await subjectsOf(node), ["ticket-1", "refund"]);
+});
+
+test("a schedule keeps the streams whose rows a release has removed, until an operator confirms", async (context) => {
+  const options = ["--compact-before", "1 day", "--compact-drop", "ticket-*", "--compact-every", "1 second"];
+  const node = await desk(context, { options });
+  const mistyped = { views: { ...VIEWS, tickets: { ...TICKETS, on: { Opend: TICKETS.on.Opened } } } };
+  const isHeld = async () => /lost their rows by a release, 1 in all/.test((await node.ask("/views")).notices);
+  await post(node, event("Opened", "ticket-open"));
+  await release(node, mistyped);
+
+  // The second round shows that the first switch has not confirmed the release.
+  for (const done of ["ticket-1", "ticket-2"]) {
+    await post(node, ...finished(done));
+    await until(`${done} is dropped`, async () => !(await subjectsOf(node)).includes(done));
+    assert.deepEqual(await subjectsOf(node), ["ticket-open"]);
+  }
+  await until("a notice says so", isHeld);
+  await release(node, { views: VIEWS });
+  assert.equal((await node.ask("/views/tickets")).rows.length, 1);
+
+  await release(node, mistyped);
+  await until("it is confirmed", async () => (await compact(node, { before: "1 day" })).status === 200);
+  assert.deepEqual([await subjectsOf(node), await isHeld()], [[], false]);
+});
+
+test("a move names the views that change, and gives a job to the log that has its row", async (context) => {
+  const set = { team: "data.team", due: "data.due" };
+  const node = await desk(context, {
+    views: {
+      tickets: { key: "subject", on: { Opened: { set }, Closed: { delete: true } } },
+      opened: { key: "data.team", on: { Opened: { add: { n: "1" } } } },
+      holds: { key: "data.ticket", on: { Held: {}, Freed: { delete: true } } },
+      ready: { sql: "SELECT subject, due FROM tickets WHERE subject NOT IN (SELECT ticket FROM holds)" },
+    },
+    slices: { streams: "SELECT subject, team FROM tickets" },
+    reactions: { expire: { view: "ready", at: "due", command: "Close", stream: "subject" } },
+  });
+  const open = (name, team) => event("Opened", name, OLD, { team, due: "2999-01-01T00:00:00Z" });
+  const hold = (type) => event(type, "holds", OLD, { ticket: "ticket-a" });
+  const hasJobs = (...expected) =>
+    until(`the jobs are ${expected}`, async () => {
+      const [{ work }] = (await node.ask("/reactions")).reactions;
+      return !assert.deepEqual(work.map(({ row }) => row.subject).sort(), expected);
+    });
+  // A closed ticket has no group any more. Nor has the event that causes the job of `ticket-a`.
+  await post(node, hold("Held"), open("ticket-a", "acme"), open("ticket-b", "bolt"), open("ticket-c", "acme"));
+  await post(node, event("Closed", "ticket-c"));
+  await post(node, hold("Freed"));
+  await hasJobs("ticket-a", "ticket-b");
+  await node.kill("SIGTERM");
+
+  for (const target of [["--dry-run"], ["--data", `${node.data}.acme`]]) {
+    const { status, stderr } = run("compact", node.data, ...target, "--only-group", "acme");
+    assert.equal(status, 0, stderr);
+    assert.match(stderr, /`opened`: of 2 rows, 1 go and 1 change; 0 are new\n.*acme.* changes, n 2 → 1/);
+  }
+  everview("compact", node.data, "--data", `${node.data}.rest`, "--without-group", "acme");
+
+  await serve(node, `${node.data}.acme`);
+  await hasJobs("ticket-a");
+  await serve(node, `${node.data}.rest`);
+  await hasJobs("ticket-b");
+});
+
+test("a node on a replaced folder or on an archive says where the successor is", async (context) => {
+  const node = await desk(context);
+  const successor = `${node.data}.new`;
+  const noticesOn = async (folder) => {
+    await serve(node, folder);
+    return [node.said, `${(await node.ask("/views")).notices}`].map((it) => /successor is in (\S+)\. /.exec(it)?.[1]);
+  };
+  await post(node, ...finished("ticket-1"));
+  const { archive } = await compact(node);
+  await node.kill();
+  everview("compact", node.data, "--data", successor, "--before", "1 day");
+
+  assert.deepEqual(await noticesOn(archive), [node.data, node.data]);
+  assert.deepEqual(await noticesOn(node.data), [successor, successor]);
+  assert.deepEqual(await noticesOn(successor), [undefined, undefined]);
 });

@@ -176,4 +176,28 @@ describe("an import", { concurrency: true }, () => {
     assert.deepEqual(readdirSync(temporary), []);
     assert.ok((await (await cluster.add()).ask("/streams/notes/events")).text === events);
   });
+
+  test("into a running node warns if that has owned streams", async (context) => {
+    const single = await empty(context, new Disk());
+    const node = await single.add();
+    const file = join(single.folder, "notes.ndjson");
+    writeFileSync(file, line("1", "a note"));
+    assert.doesNotMatch(await run(0, "import", file, "--node", node.url), /owner/);
+
+    const body = `${VIEWS}[slices]\nowned = ["notes*"]`;
+    assert.equal((await node.ask("/definitions", { method: "PUT", body })).status, 202);
+
+    assert.match(await run(0, "import", file, "--node", node.url), /^everview: warning: .*owner.*--data or --log/);
+  });
+});
+
+test("a restore says that the log is empty if --until is before its first event", async (context) => {
+  const single = await empty(context, new Disk());
+  const [data, backup] = ["A", "backup"].map((name) => join(single.folder, name));
+  const restore = (moment, name) => run(0, "restore", backup, "--data", join(single.folder, name), "--until", moment);
+  await (await single.add()).append("o-1", "1", {});
+  await run(0, "backup", backup, "--data", data);
+
+  assert.match(await restore("2000-01-01T00:00:00Z", "B"), /the restored log is empty/);
+  assert.doesNotMatch(await restore("1", "C"), /empty/);
 });

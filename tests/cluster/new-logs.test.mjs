@@ -11,7 +11,7 @@ import { pathToFileURL } from "node:url";
 import { listen } from "../../crates/wasm/npm/test/network.mjs";
 import { Cluster, everview } from "./cluster.mjs";
 import { until } from "./machine.mjs";
-import { Disk, JetStream, Postgres } from "./stores.mjs";
+import { Disk, JetStream, Postgres, publish } from "./stores.mjs";
 import { token, writeAccess } from "./users.mjs";
 
 const { connect, init } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);
@@ -157,6 +157,22 @@ function documented(page) {
     .replaceAll("compact data ", "compact B ");
 }
 
+/** Empties the store of a replaced log. It has to keep its fence, and the log in use has to be refused. */
+async function retire(desk) {
+  const { store } = desk;
+  const entries = async () =>
+    store instanceof Postgres
+      ? Number(store.sql(0, "SELECT count(*) FROM everview_log"))
+      : (await publish(store.ports[0], "$JS.API.STREAM.INFO.everview")).state.messages;
+  await desk.expect(1, /found one without a fence/, 'everview retire --log "$NEW"');
+  assert.ok((await entries()) > 1);
+
+  await desk.expect(0, /still refuses all nodes/, 'everview retire --log "$OLD"');
+
+  assert.equal(await entries(), 1);
+  await desk.expect(1, /a compaction has replaced it/, 'everview serve --log "$OLD" --data D --listen 127.0.0.1:0');
+}
+
 async function compactCluster(context, store, isEncrypted) {
   const desk = await new Desk().open(context, store, isEncrypted);
   const [first, second] = desk.nodes;
@@ -186,6 +202,7 @@ async function compactCluster(context, store, isEncrypted) {
       `everview serve --log "$OLD" --data ${folder} --listen 127.0.0.1:0`,
     );
   }
+  await retire(desk);
   await Promise.all([desk.serve(first, "next", "empty"), desk.serve(second, "next", "data.new")]);
 
   for (const node of desk.nodes) {

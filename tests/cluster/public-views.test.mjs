@@ -232,3 +232,18 @@ test("among 1,000 articles, one costs its own bytes, and heavy queries let a use
   ending.abort();
   await flood;
 });
+
+test("visitors get stale posts, but none whose deletion waits behind a quarantined event", async (context) => {
+  const on = { Published: {}, Rated: { add: { stars: "data.stars" } }, Deleted: { delete: true } };
+  const views = { posts: { key: "subject", on, public: true } };
+  const blog = await Blog.start(context, { app: `export default ${JSON.stringify({ views })}` });
+  const live = blog.live(context, { view: "posts" });
+  await shows(live, "subject", ["a-0", "a-1", "a-2"]);
+
+  await blog.append(["Rated", "a-0", { stars: "5" }], ["Rated", "a-1", { stars: "5" }]);
+  await blog.append(["Deleted", "a-0", {}]);
+
+  await shows(live, "subject", ["a-1", "a-2"]);
+  assert.deepEqual((await blog.visit("/views/posts")).text.match(/a-\d/g), ["a-1", "a-2"]);
+  assert.equal((await blog.node.ask("/views/posts")).rows.length, 3);
+});

@@ -83,6 +83,6 @@ test("columns are renamed and dropped, and a key changes its type, without an op
   assert.doesNotMatch(JSON.stringify(await team.events()), /secret/);
 
   await team.sql("ALTER TABLE issues DROP hidden_at");
-  await team.says(/no column `hidden_at`, which permissions may need in `shown`/);
+  await team.says(/no column `hidden_at`, which permissions may need in `slices.streams`/);
   assert.equal((await team.rows("shown")).length, 2);
 });

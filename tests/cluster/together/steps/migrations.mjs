@@ -23,3 +23,30 @@ export const renamedTable = {
     await bank.sql("ALTER TABLE credits RENAME TO loans");
   },
 };
+
+/** A release reads a new column, and no node passes one of its values off as NULL. The next one takes it back. */
+export const newColumn = {
+  async run({ bank }) {
+    const definitionsOf = async (node) => (await bank.demand("/definitions?original=true", { node })).text.trim();
+    const release = (body) => bank.demand("/definitions", { method: "PUT", body });
+    const original = await definitionsOf(bank.nodes[0]);
+    const next = JSON.parse(original);
+    next.tables.loans.columns.push("rate");
+    next.views.free_loans = { sql: "SELECT id FROM loans WHERE rate IS NULL" };
+    await bank.sql("ALTER TABLE loans ADD rate int DEFAULT 3");
+
+    await release(next);
+    for (const node of bank.nodes) {
+      const free = () => bank.demand("/views/free_loans", { node });
+      const { rows, stale } = await eventually("the view is built", free);
+      // Only the node that reads the database can copy before a release. The others mark the rows meanwhile.
+      assert.ok(rows.length === 0 || (bank.nodes.length > 1 && stale > 0), JSON.stringify({ rows, stale }));
+      await eventually("the column is copied", async () => (await free()).rows.length === 0);
+      await eventually("the release is in use", async () => (await definitionsOf(node)) !== original);
+    }
+
+    await release(original);
+    for (const node of bank.nodes) await eventually("it is back", async () => (await definitionsOf(node)) === original);
+    await bank.sql("ALTER TABLE loans DROP rate");
+  },
+};
