@@ -47,7 +47,8 @@ export class Office extends Team {
       response.end();
     });
     const link = await new Link().open(office.database.ports[0]);
-    context.after(() => (link.close(), close()));
+    context.after(() => link.close());
+    context.after(() => close());
     Object.assign(office, { receiver, link }).forms.members.settings = members;
     await office.serve(office.definitions(), {
       store,
@@ -125,7 +126,10 @@ export class Office extends Team {
       return isLast;
     };
     const looking = until("the last read", look, 300_000);
-    await run().finally(() => ((isRunning = false), looking));
+    await run().finally(() => {
+      isRunning = false;
+      return looking;
+    });
     assert.deepEqual(
       [...seen].filter((row) => !READABLE.includes(row)),
       [],

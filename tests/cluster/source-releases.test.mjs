@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { until } from "./machine.mjs";
-import { Office, READABLE } from "./source-office.mjs";
 import { Team } from "./source.mjs";
+import { Office, READABLE } from "./source-office.mjs";
 import { Disk, JetStream } from "./stores.mjs";
 import { Dice } from "./together/dice.mjs";
 
@@ -62,7 +62,7 @@ async function play(office, { change, tables, isReleaseFirst, hasTransaction }, 
     const { status, text } = await office.release();
     assert.ok(status < 300, text);
   };
-  tables.forEach((table, at) => Object.assign(office.forms[table], parts[at].form));
+  for (const [at, table] of tables.entries()) Object.assign(office.forms[table], parts[at].form);
   await run("expansion");
   const commit = hasTransaction ? await office.begin(`CREATE TABLE nightly_${number} ()`) : undefined;
 

@@ -10,7 +10,9 @@ const stream = (page: Page, name: string) => page.getByRole("button", { name: ne
 
 test.beforeEach(async ({ page }) => visit(page));
 
-test("Play goes through the events of one stream, beside the rows that they change", { tag: "@quick" }, async ({ page }) => {
+test("Play goes through the events of one stream, beside the rows that they change", { tag: "@quick" }, async ({
+  page,
+}) => {
   await open(page, "orders.ndjson");
   await go(page, "Events");
   await stream(page, "order-2").click();
@@ -123,6 +125,8 @@ test("in a million events, a stream is listed and a step is shown at once", { ta
     await press(page, "f");
   }
   const median = (times: number[]) => Math.round(times.sort((one, other) => one - other)[times.length >> 1] ?? 0);
-  console.log(`a stream: ${median(choices)} ms; a step: ${median(moves)} ms, at most ${Math.round(Math.max(...moves))} ms`);
+  console.log(
+    `a stream: ${median(choices)} ms; a step: ${median(moves)} ms, at most ${Math.round(Math.max(...moves))} ms`,
+  );
   expect(median(moves)).toBeLessThan(100);
 });

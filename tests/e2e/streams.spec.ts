@@ -31,7 +31,7 @@ test("an empty list says why and offers a way out", async ({ page }) => {
   await page.getByLabel("Text in the event").fill("nowhere");
   await expect(page.locator(".grid-frame .empty")).toContainText("0 of 10 events match the filter.");
   await page.getByRole("button", { name: "Show every event" }).click();
-  await expect(page.locator(".grid-row")).toHaveCount(10);
+  await expect(page.getByRole("grid", { name: "Events" })).toHaveAttribute("aria-rowcount", "11");
   await expect(page.getByLabel("Text in the event")).toHaveValue("");
 });
 
@@ -40,7 +40,7 @@ test("an event is shown as a tree and as raw text, with buttons for its neighbou
   await go(page, "Events");
   await expect(page.locator(".grid-row", { hasText: "#2" })).toBeVisible();
   await page.getByRole("grid", { name: "Events" }).focus();
-  await page.keyboard.press("ArrowDown");
+  await page.keyboard.press("Home");
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "2");
