@@ -209,9 +209,9 @@ impl RowHistory {
         };
         let toggle = move |_| {
             if self.is_looking_back.get_untracked() {
-                self.is_looking_back.set(false)
+                self.is_looking_back.set(false);
             } else {
-                self.look_back()
+                self.look_back();
             }
         };
         view! {

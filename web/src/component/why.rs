@@ -138,7 +138,7 @@ pub(crate) fn Why(
             </div>
             {part(parts)}
             {earlier}
-            {below.run()}
+            {untrack(move || below.run())}
         </div>
         <div class="drawer-foot">
             {latest.map(|at| view! {
