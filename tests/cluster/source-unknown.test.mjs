@@ -80,3 +80,42 @@ test("permissions close while the database is unreachable for longer than `max_l
   office.link.cut(false);
   await office.shows(READABLE);
 });
+
+for (const [name, removal] of [
+  ["dropped", "ADD saved date; UPDATE @ SET saved = mark; ALTER TABLE @ DROP mark"],
+  ["renamed", "RENAME mark TO saved"],
+]) {
+  test(`an empty column in place of a ${name} one starts no job and grants nothing until it is filled`, async (context) => {
+    const office = await Office.start(context);
+
+    await office.watch(async () => {
+      for (const table of ["orders", "documents", "members"]) {
+        await office.sql(`ALTER TABLE ${table} ${removal.replaceAll("@", table)}`);
+        await office.sql(`ALTER TABLE ${table} ADD mark date`);
+        await office.says(new RegExp(`tables.${table}.*\`mark\` is a new column`));
+        await office.sql(`UPDATE ${table} SET mark = saved`);
+        await until("it is current", async () => !(await office.nodes[0].ask(`/views/${table}`)).stale);
+      }
+      await office.synced();
+    });
+
+    await office.shows(READABLE);
+    await office.fired();
+  });
+}
+
+test("permissions open again once a row with an endless key is deleted", async (context) => {
+  const office = await Office.start(context);
+  await office.sql("CREATE TABLE bans (name text, since date, PRIMARY KEY (name, since))");
+  const next = JSON.parse(office.definitions());
+  next.tables.bans = { key: ["name", "since"], columns: [] };
+  next.slices.members += " AND name NOT IN (SELECT name FROM bans)";
+  await office.define(JSON.stringify(next));
+  await office.shows(READABLE);
+
+  await office.sql("INSERT INTO bans VALUES ('nobody', '-infinity')");
+  await office.shows(["visitor: plan in views"]);
+  await office.sql("DELETE FROM bans");
+
+  await office.shows(READABLE);
+});

@@ -35,6 +35,16 @@ impl ColumnBindings {
         Self { origin, columns }
     }
 
+    /// Returns the names that now mean another column of the same table than in earlier bindings.
+    pub(super) fn replaced_since<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = String> {
+        let is_replaced = |(name, column): &(&String, &Option<(i16, String)>)| {
+            let before = earlier.columns.get(*name).and_then(Option::as_ref);
+            self.origin == earlier.origin
+                && column.as_ref().zip(before).is_some_and(|(now, then)| now.0 != then.0)
+        };
+        self.columns.iter().filter(is_replaced).map(|(name, _)| name.clone())
+    }
+
     /// Returns the name that a column of the definitions has in the database.
     pub(super) fn name_of<'a>(&'a self, name: &'a str) -> &'a str {
         self.columns.get(name).and_then(Option::as_ref).map_or(name, |(_, present)| present)

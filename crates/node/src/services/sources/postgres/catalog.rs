@@ -164,6 +164,7 @@ impl SourceDatabase {
             columns,
             bindings,
             change: FormChange::default(),
+            replaced_columns: Vec::new(),
             touched: BTreeMap::new(),
         };
         RowFilter::of(&table)?;

@@ -1,7 +1,7 @@
 //! Compares the rows of one table with the log, and collects the events for what differs.
 //!
 //! A difference is news for reactions, unless a release or a migration has made it for all rows: a new column,
-//! another `where`, or a key of another type. A row that has both gets two events, the history first.
+//! a replaced one, another `where`, or a key of another type. A row that has both gets two events, the history first.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -180,7 +180,9 @@ impl TableComparison {
         if last.as_ref() == Some(&data) && known.len() == 1 {
             return Ok(());
         }
-        let mut earlier = last.as_ref().map(|last| in_form_of(&data, last, &table.definition.key));
+        last.iter().try_for_each(|last| check_filled(table, last, &data))?;
+        let replaced: Vec<_> = table.definition.key.iter().chain(&table.replaced_columns).collect();
+        let mut earlier = last.as_ref().map(|last| in_form_of(&data, last, &replaced));
         if !matches!(&known[..], [only] if only[..].cmp(&key).is_eq()) {
             // Unless the application has changed the row too, all its differences are those of the migration.
             let moved = earlier.take_if(|_| is_inserted.is_some()).unwrap_or_else(|| data.clone());
@@ -198,6 +200,21 @@ impl TableComparison {
     }
 }
 
+/// Refuses a row that has lost its value with a replaced column. A new column is NULL until it is filled, and
+/// would lift a ban or make a paid invoice look unpaid.
+fn check_filled(table: &FollowedTable, last: &str, present: &str) -> Result<(), SourceError> {
+    let has_value = |row: &str, name: &str| {
+        Json::parse(row).ok().and_then(|it| it.get(name)).is_some_and(|it| it.text() != "null")
+    };
+    let is_lost = |name: &&String| has_value(last, name) && !has_value(present, name);
+    let Some(name) = table.replaced_columns.iter().find(is_lost) else { return Ok(()) };
+    let problem = format!(
+        "`{name}` is a new column, and is NULL where the view has a value that permissions, visitors or reactions rely on: \
+         fill it. If NULL is meant, set that once the table is current again"
+    );
+    Err(unfit(&table.definition, problem))
+}
+
 /// Returns the kind of the events for rows that only the log or only the table has.
 const fn history_of_rows(table: &FollowedTable) -> Option<HistoryKind> {
     match table.change {
@@ -209,7 +226,7 @@ const fn history_of_rows(table: &FollowedTable) -> Option<HistoryKind> {
 
 /// Returns a row with the columns of `present`. They have their values in `last`, apart from those that it
 /// lacks and from the `replaced` ones.
-fn in_form_of(present: &str, last: &str, replaced: &[String]) -> String {
+fn in_form_of(present: &str, last: &str, replaced: &[&String]) -> String {
     let (Ok(columns), Ok(last)) = (Json::parse(present), Json::parse(last)) else {
         return present.into();
     };
@@ -218,7 +235,7 @@ fn in_form_of(present: &str, last: &str, replaced: &[String]) -> String {
         row.push(if row.is_empty() { '{' } else { ',' });
         quote(&name, &mut row);
         row.push(':');
-        let earlier = last.get(&name).filter(|_| replaced.iter().all(|it| *it != name));
+        let earlier = last.get(&name).filter(|_| replaced.iter().all(|it| **it != name));
         row.push_str(earlier.unwrap_or(value).text());
     }
     row + "}"

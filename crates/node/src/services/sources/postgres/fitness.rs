@@ -154,9 +154,12 @@ impl SourceSession {
         let state = self.batch.state.tables.entry(table.name().into()).or_insert_with(new);
         table.change = state.take_form(&table);
         let (parsed, lineage) = &self.in_use;
-        state.review_unknown(&table, |it| {
-            relying_on(parsed, lineage, &table.definition, it).next().is_some()
-        });
+        let is_relied =
+            |it: Option<&str>| relying_on(parsed, lineage, &table.definition, it).next().is_some();
+        state.review_unknown(&table, is_relied);
+        state.replaced_columns.extend(table.bindings.replaced_since(&state.bindings));
+        let replaced = state.replaced_columns.iter().filter(|it| is_relied(Some(it)));
+        table.replaced_columns = replaced.cloned().collect();
         let FollowedTable { definition, shape, columns, bindings, .. } = &mut table;
         state.shape.take_if(|known| !shape.continues(known));
         state.bindings.clone_from(bindings);
@@ -178,7 +181,11 @@ impl SourceSession {
         if self.releases.has_changed().unwrap_or(false) {
             self.take_release().await?;
             self.report_meanings();
-            if self.tables.iter().any(|table| self.check_relied_columns(table).is_err()) {
+            // The release may have ended the reliance on a replaced column.
+            let is_affected = |table: &FollowedTable| {
+                self.check_relied_columns(table).is_err() || !table.replaced_columns.is_empty()
+            };
+            if self.tables.iter().any(is_affected) {
                 return Err(SourceError::Changed);
             }
         }

@@ -95,6 +95,9 @@ pub(super) struct TableState {
     pub(super) form: Option<CopiedForm>,
     #[serde(default)]
     pub(super) unknown: UnknownValues,
+    /// The names under which a migration has put another column, until the table is compared.
+    #[serde(default)]
+    pub(super) replaced_columns: BTreeSet<String>,
 }
 
 impl SourceState {

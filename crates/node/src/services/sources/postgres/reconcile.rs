@@ -100,7 +100,14 @@ impl SourceSession {
         }
         // A backfill has to begin at the cursor, so each table gets only this one attempt.
         let to_backfill = std::mem::take(&mut self.to_backfill);
-        let is_backfill = due.iter().all(|index| to_backfill.contains(self.tables[*index].name()));
+        let has_backfill = |index: &usize| to_backfill.contains(self.tables[*index].name());
+        // A new table waits for open transactions, which must not make the tables in use stale.
+        let is_new = |index: &usize| {
+            self.batch.state.tables.get(self.tables[*index].name()).is_none_or(|it| !it.is_copied)
+        };
+        let is_backfill = due.iter().any(has_backfill)
+            && due.iter().all(|index| has_backfill(index) || is_new(index));
+        due.retain(|index| !is_backfill || has_backfill(index));
         let cursor = is_backfill.then_some(self.batch.cursor.lsn);
         due.sort_by_key(|index| self.batch.is_isolated(&self.tables[*index].definition));
         let as_hex = self.database.server.has_raw_bytes;
@@ -234,7 +241,9 @@ impl SourceSession {
         for index in std::mem::take(&mut repair.compared) {
             let table = &mut tables[index];
             let state = batch.state_of(table);
-            has_history |= !std::mem::replace(&mut state.is_copied, true) || table.change.is_any();
+            has_history |= !std::mem::replace(&mut state.is_copied, true)
+                || table.change.is_any()
+                || !table.replaced_columns.is_empty();
             let mut is_whole = !repair.missed.get(&index).copied().is_some_and(is_later);
             for (_, commit, change) in repair.deferred.extract_if(.., |(it, ..)| *it == index) {
                 repair.deferred_bytes -= change.bytes();
@@ -254,6 +263,8 @@ impl SourceSession {
             let table = &mut tables[index];
             table.change = FormChange::default();
             table.touched.clear();
+            table.replaced_columns.clear();
+            batch.state_of(table).replaced_columns.clear();
             batch.state_of(table).form = table.form();
             batch.state_of(table).shape = Some(table.shape.clone());
             batch.state.isolated.remove(&table.definition.place());

@@ -39,6 +39,8 @@ pub(super) struct FollowedTable {
     pub(super) parser: Option<EventParser>,
     /// How it differs from its copy in the log, until it is compared.
     pub(super) change: FormChange,
+    /// The columns that a migration has replaced and that something relies on, until it is compared.
+    pub(super) replaced_columns: Vec<String>,
     /// The rows that the stream has changed meanwhile, by their streams: true for an insert.
     pub(super) touched: BTreeMap<String, bool>,
 }

@@ -136,6 +136,10 @@ impl RowChange<'_> {
         let notices = &mut batch.state_of(table).notices;
         let key = new.as_ref().and_then(|new| table.key(&or_null(new), notices));
         let old_key = old.map_or_else(|| key.clone(), |old| table.key(&or_null(&old), notices));
+        // Rows without a key cannot be told apart, so only a comparison finds out whether one is left.
+        if old_key.is_none() && (new.is_none() || key.is_some()) {
+            return Ok(false);
+        }
         let stream = key.as_ref().map(|key| table.stream(key));
         let old_stream = old_key.as_ref().map(|key| table.stream(key));
         let is_filtered = table.definition.condition.is_some();
