@@ -210,6 +210,7 @@ pub fn restore(
     fs::rename(&new, folder.join(file::RESTORED))?;
     let replaced = log.exists().then(|| set_aside(&log)).transpose()?;
     file::place(folder)?;
+    super::compaction::forget_successor(folder)?;
     Ok(Restored { head: end.position, replaced })
 }
 

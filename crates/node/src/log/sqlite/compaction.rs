@@ -18,6 +18,7 @@ mod switch;
 pub(crate) use new_log::{CopyOutcome, NewLog};
 pub(crate) use old_log::OldLog;
 pub(crate) use plan::{CopyPlan, Retention};
+pub(super) use switch::forget_successor;
 pub(crate) use switch::{
     check_archives, lock_folder, note_successor, remove_old_archives, remove_unfinished,
     successor_of,

@@ -57,6 +57,14 @@ pub(crate) fn note_successor(folder: &Path, successor: &Path) -> io::Result<()> 
         .map_err(naming(folder))
 }
 
+/// Removes that note, since the folder has got another log.
+pub(in crate::log::sqlite) fn forget_successor(folder: &Path) -> io::Result<()> {
+    match fs::remove_file(folder.join(SUCCESSOR)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed.map_err(naming(folder)),
+    }
+}
+
 /// Returns the place of the log that has replaced that of a data folder, if one has.
 pub(crate) fn successor_of(folder: &Path) -> Option<String> {
     fs::read_to_string(folder.join(SUCCESSOR)).ok()
