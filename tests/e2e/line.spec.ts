@@ -212,7 +212,7 @@ test("the events between the marks are listed, shown alone, and repeated", async
 
   await page.getByTitle("Marked moments").click();
   await range.getByRole("button", { name: "List these events" }).click();
-  await expect(page.getByRole("heading", { name: "Events" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Events", exact: true })).toBeVisible();
   await expect(page.getByLabel("Text in the event")).toHaveValue("pos:100..150");
   await expect(page.locator(".search")).toHaveText("51 of 500 match");
   await page.getByLabel("Text in the event").fill("pos:100..150 s120");
