@@ -53,7 +53,7 @@ use alloc::vec::Vec;
 
 use crate::Limits;
 use crate::encoding::json::Json;
-use crate::log::{EnvelopePaths, EnvelopeRole, ParsedRecord, input_with};
+use crate::log::{EnvelopePaths, EnvelopeRole, ParsedRecord, RecordEnd, input_with};
 use csv_table::{CsvLine, CsvTable};
 use detect::InputForm;
 use embedded_json::RECORD_SEPARATOR;
@@ -526,9 +526,9 @@ impl Reader {
 
 /// Receives the records of an input.
 pub(crate) trait InputSink {
-    /// Takes lines at the start of `bytes` that need no parsing, and about which there is nothing to report. The
-    /// first one has this number in its input. Returns the number of the lines and of their bytes.
-    fn known_lines(&mut self, bytes: &[u8], number: u64, max_line: usize) -> (u64, usize);
+    /// Takes records at the start of `bytes` that need no parsing, and about which there is nothing to report. The
+    /// first one has this number in its input. Returns the number of the records and of their bytes.
+    fn known_records(&mut self, bytes: &[u8], number: u64, end: RecordEnd) -> (u64, usize);
 
     /// Takes a record that has been cut out, if it needs no parsing. Returns true if it was taken.
     fn known_record(&mut self, place: InputPlace, record: &[u8], number: u64) -> bool;
@@ -550,12 +550,12 @@ struct ReaderAndSink<'a, S> {
 }
 
 impl<S: InputSink> FrameSink for ReaderAndSink<'_, S> {
-    fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)> {
-        // A line whose time is yet to be joined is not the record that the log stores.
-        let Reader { records, limits, time_columns: None, .. } = self.reader else { return None };
-        let (lines, taken) = self.sink.known_lines(rest, *records + 1, limits.record_bytes);
-        *records += lines;
-        (0 < lines).then_some((lines, taken))
+    fn known_records(&mut self, rest: &[u8], end: RecordEnd) -> Option<(u64, usize)> {
+        // A record whose time is yet to be joined is not the one that the log stores.
+        let Reader { records, time_columns: None, .. } = self.reader else { return None };
+        let (count, taken) = self.sink.known_records(rest, *records + 1, end);
+        *records += count;
+        (0 < count).then_some((count, taken))
     }
 
     fn take_frame(&mut self, place: InputPlace, frame: InputFrame<'_>) {

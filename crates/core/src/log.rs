@@ -75,8 +75,9 @@ use chronology::TimeOrderCheck;
 pub(crate) use dedup_window::{DedupWindow, EventKey};
 pub(crate) use eviction::LogSummary;
 use fields::ExampleRecord;
+pub(crate) use fields::FieldSearch;
 use ingest::StagingBuffer;
-pub(crate) use ingest::{IngestOutcome, RecordOrigin};
+pub(crate) use ingest::{IngestOutcome, RecordEnd, RecordOrigin};
 use kinds::RecordKinds;
 pub(crate) use kinds::{EnvelopePaths, EnvelopeRole, KindCode, input_with};
 pub use line_matcher::LineMatcher;
@@ -414,6 +415,11 @@ impl Log {
     /// appearance.
     pub fn types(&self) -> impl Iterator<Item = (&str, u64)> {
         self.types.iter()
+    }
+
+    /// Returns the index in [`Log::types`] of a type that an event has.
+    pub(crate) fn type_index(&self, name: &str) -> Option<usize> {
+        self.types.code(name).filter(|code| 0 < self.types.count(*code)).map(|code| code as usize)
     }
 
     /// Returns the streams with their numbers of events, in the order of their first appearance.

@@ -1,10 +1,17 @@
 //! Finds the name that was probably meant by a misspelled one.
 
+mod index;
+
 use alloc::string::String;
 use alloc::vec::Vec;
 
+pub(crate) use index::SpellingIndex;
+
 /// The number of letters that are compared. The rest of a longer name is ignored.
 const MAX_LETTERS: usize = 64;
+
+/// The maximum number of letters in which similar names differ.
+const MAX_DISTANCE: usize = 2;
 
 /// Returns the known name that is most similar to `name`, if any is. They may differ in letter
 /// case, in the characters between words and in up to two letters.
@@ -12,8 +19,7 @@ pub(crate) fn closest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> O
     let letters = letters(name);
     let distance = |other: &str| {
         let other = self::letters(other);
-        let max_distance = (letters.len().min(other.len()) / 4).min(2);
-        Some(distance(&letters, &other)).filter(|distance| *distance <= max_distance)
+        Some(distance(&letters, &other)).filter(|it| *it <= max_distance(&letters, &other))
     };
     known
         .filter(|other| *other != name)
@@ -33,19 +39,29 @@ fn letters(name: &str) -> Vec<char> {
     lower.to_lowercase().chars().take(MAX_LETTERS).collect()
 }
 
+/// Short names must be more alike than long ones.
+fn max_distance(a: &[char], b: &[char]) -> usize {
+    (a.len().min(b.len()) / 4).min(MAX_DISTANCE)
+}
+
 /// Returns the edit distance: the number of letters to insert, remove or replace.
 fn distance(a: &[char], b: &[char]) -> usize {
     let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, from) in a.iter().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, to) in b.iter().enumerate() {
-            let changed = diagonal + usize::from(from != to);
-            diagonal = row[j + 1];
-            row[j + 1] = changed.min(row[j] + 1).min(diagonal + 1);
-        }
+    for letter in a {
+        add_letter(&mut row, *letter, b);
     }
     row[b.len()]
+}
+
+/// Turns the distances from a text to each start of `other` into those of the text with one more letter.
+fn add_letter(row: &mut [usize], letter: char, other: &[char]) {
+    let mut diagonal = row[0];
+    row[0] += 1;
+    for (j, to) in other.iter().enumerate() {
+        let changed = diagonal + usize::from(letter != *to);
+        diagonal = row[j + 1];
+        row[j + 1] = changed.min(row[j] + 1).min(diagonal + 1);
+    }
 }
 
 #[cfg(test)]

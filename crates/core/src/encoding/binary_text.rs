@@ -24,12 +24,21 @@ pub(crate) fn decode(text: &[u8]) -> Vec<u8> {
     let mut bytes = vec![0; text.len()];
     let mut len = 0;
     let mut high_bits = 0;
-    // There is no branch, since processors could not predict it. A first byte of two is overwritten by the second.
-    for byte in text {
-        let is_first = byte >> 6 == 0b11;
-        bytes[len] = high_bits | byte & 0x7f;
-        high_bits = (byte << 6) * u8::from(is_first);
-        len += usize::from(!is_first);
+    for word in text.chunks(8) {
+        if let Ok(ascii) = <&[u8; 8]>::try_from(word)
+            && u64::from_le_bytes(*ascii) & 0x8080_8080_8080_8080 | u64::from(high_bits) == 0
+        {
+            bytes[len..len + 8].copy_from_slice(ascii);
+            len += 8;
+            continue;
+        }
+        // There is no branch, since processors could not predict it. A first byte of two is overwritten by the second.
+        for byte in word {
+            let is_first = byte >> 6 == 0b11;
+            bytes[len] = high_bits | byte & 0x7f;
+            high_bits = (byte << 6) * u8::from(is_first);
+            len += usize::from(!is_first);
+        }
     }
     bytes.truncate(len);
     bytes
@@ -41,7 +50,8 @@ mod tests {
 
     #[test]
     fn any_two_bytes_come_back_from_one_line() {
-        let bytes: Vec<u8> = (0..=u16::MAX).flat_map(u16::to_le_bytes).collect();
+        let mut bytes: Vec<u8> = (0..=u16::MAX).flat_map(u16::to_le_bytes).collect();
+        bytes.extend(b"a text of 17 in \xe4".repeat(9));
 
         let text = super::encode(&bytes);
 

@@ -63,8 +63,11 @@ impl ViewSet {
     pub(super) fn reads(&self, event_type: &str) -> bool {
         let mut types = self.upcasters.ends(event_type);
         types.push(event_type);
-        let reads = |view: &ViewState| types.iter().any(|name| view.clauses(name).is_some());
-        self.all.iter().any(reads)
+        let is_read = |name: &&str| {
+            let by_any_view = || self.all.iter().any(|view| view.clauses(name).is_some());
+            self.kinds.find(name).map_or_else(by_any_view, |kind| kind.is_read)
+        };
+        types.iter().any(is_read)
     }
 
     /// Folds the next batch of events, but none after `last`. Returns the last position that is
@@ -132,17 +135,14 @@ impl ViewSet {
         let is_retaining = self.retention_sweep.is_active();
         let upcasters = &*upcasters;
         let mut kind_of = |name: &str| {
-            let classify = || EventKind {
-                clauses: all.iter().map(|view| view.clauses(name)).collect(),
-                may_be_upcast: upcasters.concern(name),
+            let classify = || {
+                let clauses: Vec<_> = all.iter().map(|view| view.clauses(name)).collect();
+                let is_read = clauses.iter().any(Option::is_some);
+                EventKind { clauses, is_read, may_be_upcast: upcasters.concern(name) }
             };
             let number = kinds.named(name, classify);
-            let EventKind { clauses, may_be_upcast } = kinds.get(number);
-            KindOf {
-                number,
-                is_read: clauses.iter().any(Option::is_some),
-                may_be_upcast: *may_be_upcast,
-            }
+            let EventKind { is_read, may_be_upcast, .. } = *kinds.get(number);
+            KindOf { number, is_read, may_be_upcast }
         };
         let kind_of = &mut kind_of;
         let all = is_retaining;

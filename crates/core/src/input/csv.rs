@@ -12,6 +12,8 @@ use crate::encoding::json::quote;
 #[derive(Debug, Clone)]
 pub(super) struct CsvHeader {
     names: Vec<String>,
+    /// The JSON before each value of a row, such as `,"total":`.
+    prefixes: Vec<String>,
     dialect: CsvDialect,
 }
 
@@ -34,8 +36,14 @@ impl CsvHeader {
         let mut later = line.split(char::from(delimiter)).skip(1).peekable();
         let is_spaced = later.peek().is_some() && later.all(|field| field.starts_with(' '));
         let dialect = CsvDialect { delimiter, is_spaced };
-        let names = fields(line, dialect)?.iter().map(|name| name.trim_ascii().into()).collect();
-        Ok(Self { names, dialect })
+        let fields = fields(line, dialect, 0)?;
+        let names: Vec<String> = fields.iter().map(|name| name.trim_ascii().into()).collect();
+        let prefix = |(column, name): (usize, &String)| {
+            let mut prefix = String::from(if column == 0 { "{" } else { "," });
+            quote(name, &mut prefix);
+            prefix + ":"
+        };
+        Ok(Self { prefixes: names.iter().enumerate().map(prefix).collect(), names, dialect })
     }
 
     /// Returns the number of names that are not empty.
@@ -79,7 +87,7 @@ impl CsvHeader {
         line: &str,
         columns: &mut CsvColumns,
     ) -> Result<String, RefuseReason> {
-        let mut fields = fields(line, self.dialect)?;
+        let mut fields = fields(line, self.dialect, self.names.len())?;
         while fields.len() > self.names.len() && fields.last().is_some_and(|last| last.is_empty()) {
             fields.pop();
         }
@@ -88,14 +96,10 @@ impl CsvHeader {
             let found = fields.len();
             return Err(RefuseReason::FieldCount { expected, found });
         }
-        let mut out = String::with_capacity(line.len() * 2);
-        out.push('{');
-        for (column, (name, field)) in self.names.iter().zip(&fields).enumerate() {
-            if out.len() > 1 {
-                out.push(',');
-            }
-            quote(name, &mut out);
-            out.push(':');
+        let prefix_bytes: usize = self.prefixes.iter().map(String::len).sum();
+        let mut out = String::with_capacity(line.len() + prefix_bytes + 4 * fields.len());
+        for (column, (prefix, field)) in self.prefixes.iter().zip(&fields).enumerate() {
+            out.push_str(prefix);
             columns.put(column, field, &mut out);
         }
         out.push('}');
@@ -104,12 +108,16 @@ impl CsvHeader {
 }
 
 /// Returns the fields of a line. In a field that does not begin with a quote, quotes are plain
-/// characters.
-fn fields(line: &str, dialect: CsvDialect) -> Result<Vec<Cow<'_, str>>, RefuseReason> {
+/// characters. `expected` is their probable number.
+fn fields(
+    line: &str,
+    dialect: CsvDialect,
+    expected: usize,
+) -> Result<Vec<Cow<'_, str>>, RefuseReason> {
     let CsvDialect { delimiter, is_spaced } = dialect;
     let line = line.strip_suffix('\r').unwrap_or(line);
     let bytes = line.as_bytes();
-    let mut fields = Vec::new();
+    let mut fields = Vec::with_capacity(expected.min(line.len() + 1));
     let mut at = 0;
     loop {
         let spaces = bytes[at..].iter().take_while(|byte| **byte == b' ').count();
@@ -122,8 +130,8 @@ fn fields(line: &str, dialect: CsvDialect) -> Result<Vec<Cow<'_, str>>, RefuseRe
             }
         } else {
             let rest = &bytes[at..];
-            let end = memchr::memchr(delimiter, rest).unwrap_or(rest.len());
-            if memchr::memchr(b'\n', &rest[..end]).is_some() {
+            let end = memchr::memchr2(delimiter, b'\n', rest).unwrap_or(rest.len());
+            if rest.get(end) == Some(&b'\n') {
                 let offset = memchr::memchr(b'"', bytes).unwrap_or(0);
                 return Err(RefuseReason::Quote { problem: NEVER_CLOSED, offset });
             }

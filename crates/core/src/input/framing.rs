@@ -4,7 +4,8 @@ use alloc::vec::Vec;
 
 use super::embedded_json::RECORD_SEPARATOR;
 use super::{BYTE_ORDER_MARK, Format, InputPlace, RefuseReason};
-use crate::encoding::json::{JsonError, JsonProblem};
+use crate::encoding::json::{JsonError, JsonProblem, plain_bytes};
+use crate::log::RecordEnd;
 
 /// A record or a refused range, as the framer cuts it from the input.
 pub(super) enum InputFrame<'a> {
@@ -17,9 +18,9 @@ pub(super) enum InputFrame<'a> {
 
 /// Receives the frames of an input.
 pub(super) trait FrameSink {
-    /// Takes lines at the start of `rest` that are records of known layouts, without a search for their
+    /// Takes records of known layouts at the start of `rest`, without a search for their
     /// ends. Returns their number and their bytes, or none if the first one was not taken.
-    fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)>;
+    fn known_records(&mut self, rest: &[u8], end: RecordEnd) -> Option<(u64, usize)>;
 
     /// Takes a frame that begins at `place`.
     fn take_frame(&mut self, place: InputPlace, frame: InputFrame<'_>);
@@ -139,7 +140,7 @@ impl Framer {
         self.carry.is_empty() && !self.skipping
     }
 
-    /// Passes over whole lines that were taken without a search for their ends.
+    /// Passes over whole records that were taken without a search for their ends.
     #[inline]
     pub(super) const fn skip_lines(&mut self, lines: u64, bytes: usize) {
         self.next.offset += bytes as u64;
@@ -161,27 +162,17 @@ impl Framer {
         let mut from = 0;
         let mut at = 0;
         while at < chunk.len() {
-            if self.state == FramerState::Line {
-                while from == at
-                    && self.is_between_records()
-                    && let Some((lines, taken)) = sink.known_lines(&chunk[at..])
-                {
-                    at += taken;
-                    from = at;
-                    self.skip_lines(lines, taken);
-                }
-                if at == chunk.len() {
-                    break;
-                }
-                let end = memchr::memchr(b'\n', &chunk[at..]);
-                let taken = end.unwrap_or(chunk.len() - at);
+            if from == at
+                && let Some(taken) = self.offer_known(&chunk[at..], sink)
+            {
                 at += taken;
-                self.next.offset += taken as u64;
-                if end.is_none() {
-                    break;
-                }
+                from = at;
+                continue;
             }
-            let byte = chunk[at];
+            let inert = self.state.inert_bytes(&chunk[at..]);
+            at += inert;
+            self.next.offset += inert as u64;
+            let Some(&byte) = chunk.get(at) else { break };
             let mut step = self.step(byte);
             if self.lines_only && byte == b'\n' {
                 self.state = FramerState::Csv(CsvState::FieldStart);
@@ -210,6 +201,24 @@ impl Framer {
             }
         }
         self.carry_over(&chunk[from..], sink);
+    }
+
+    /// Lets the sink take the next records, if one begins here. Returns their bytes.
+    #[inline]
+    fn offer_known(&mut self, rest: &[u8], sink: &mut impl FrameSink) -> Option<usize> {
+        let end = match (self.state, rest) {
+            _ if !self.is_between_records() => return None,
+            (FramerState::Line, _) => RecordEnd::Line(self.record_bytes),
+            (
+                FramerState::Array(ArrayState::Between) | FramerState::Values(ArrayState::Between),
+                [b'{', ..],
+            ) => RecordEnd::Brace(self.record_bytes),
+            _ => return None,
+        };
+        let (records, taken) = sink.known_records(rest, end)?;
+        let line_feeds = || memchr::memchr_iter(b'\n', &rest[..taken]).count() as u64;
+        self.skip_lines(if self.cuts_lines() { records } else { line_feeds() }, taken);
+        Some(taken)
     }
 
     /// Keeps the beginning of a record for the next chunk, unless it is too long already.
@@ -319,6 +328,28 @@ impl Framer {
             }
             FramerState::Array(array) => array.step(byte),
             FramerState::Values(value) => value.step_between_lines(byte),
+        }
+    }
+}
+
+impl FramerState {
+    /// Returns the number of leading bytes that need no step: they are part of the record, have no line feed, and
+    /// leave no trace in the state after the next byte.
+    #[inline]
+    fn inert_bytes(self, rest: &[u8]) -> usize {
+        let before = |found: Option<usize>| found.unwrap_or(rest.len());
+        match self {
+            Self::Line => before(memchr::memchr(b'\n', rest)),
+            Self::Csv(CsvState::Quoted) => before(memchr::memchr2(b'\n', b'"', rest)),
+            // The last byte before any spaces says whether a quote begins a field.
+            Self::Csv(_) => {
+                let run = &rest[..before(memchr::memchr2(b'\n', b'"', rest))];
+                run.iter().rposition(|byte| *byte != b' ').unwrap_or(run.len().saturating_sub(1))
+            }
+            Self::Array(ArrayState::String(_)) | Self::Values(ArrayState::String(_)) => {
+                plain_bytes(rest)
+            }
+            Self::Array(_) | Self::Values(_) => 0,
         }
     }
 }

@@ -6,7 +6,7 @@
 //! host of a file lengthens its first chunk while [`Reader::needs_longer_start`] says so.
 
 use super::times::SeenTimes;
-use super::{Format, Reader, SampleSink};
+use super::{DetectionStage, Format, InputForm, Reader, SampleSink};
 use crate::TimeFormat;
 use crate::encoding::json::Json;
 use crate::log::EnvelopeRole;
@@ -36,6 +36,15 @@ impl Reader {
     #[must_use]
     pub fn with_time_format(mut self, format: TimeFormat) -> Self {
         self.mapping.times.set_format(format);
+        self
+    }
+
+    /// Skips all detection, for lines of UTF-8 whose times are RFC 3339, as a program writes them itself.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_plain_lines(mut self) -> Self {
+        self.stage = DetectionStage::Reading(InputForm::default());
+        self.mapping.times.decide(&SeenTimes::default(), false);
         self
     }
 

@@ -7,7 +7,7 @@ use super::batch::table_in;
 use super::{Format, InputPlace, InputSink, Mapping, NoticeKind, Reader, RefuseReason};
 use crate::Limits;
 use crate::encoding::json::Json;
-use crate::log::ParsedRecord;
+use crate::log::{ParsedRecord, RecordEnd};
 
 /// Returns the first records of an input as JSON texts, to guess a mapping from and to show.
 ///
@@ -46,8 +46,9 @@ pub(super) struct SampleSink {
 
 impl InputSink for SampleSink {
     /// After the last record that is needed, whole lines are skipped.
-    fn known_lines(&mut self, bytes: &[u8], _: u64, _: usize) -> (u64, usize) {
-        let end = memchr::memchr(b'\n', bytes).filter(|_| self.records.len() == self.count);
+    fn known_records(&mut self, bytes: &[u8], _: u64, end: RecordEnd) -> (u64, usize) {
+        let skips = matches!(end, RecordEnd::Line(_)) && self.records.len() == self.count;
+        let end = skips.then(|| memchr::memchr(b'\n', bytes)).flatten();
         end.map_or((0, 0), |end| (1, end + 1))
     }
 

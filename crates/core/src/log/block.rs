@@ -35,6 +35,7 @@ use core::ops::Range;
 use super::EnvelopeRole;
 use super::automaton::{EdgeId, FieldAutomaton, FormatId};
 use crate::collections::paged::narrow;
+use crate::value::time::MinuteCache;
 use crate::{TimeFormat, Timestamp};
 pub(super) use columns::{put as put_column, take as take_column};
 pub(super) use matcher::RecordInput;
@@ -206,10 +207,19 @@ impl EventBlock {
         }
     }
 
-    /// Returns the moment in a value, if it is written in the usual way and is near the others of the block.
+    /// Returns the moment in a value, if it is written in RFC 3339 or nearly so.
     #[inline]
-    pub(crate) fn usual_time(&self, value: PackedValue) -> Option<Timestamp> {
-        (value.tag() == NEAR_MOMENT).then(|| self.near_moment(value))
+    pub(crate) fn usual_time(
+        &self,
+        value: PackedValue,
+        minutes: &mut MinuteCache,
+    ) -> Option<Timestamp> {
+        match value.tag() {
+            NEAR_MOMENT => Some(self.near_moment(value)),
+            TEXT => minutes.time(self.texts.get(value.index())),
+            FAR_MOMENT => Some(Timestamp::from_micros(self.numbers[value.index()])),
+            _ => None,
+        }
     }
 
     #[inline]
@@ -311,28 +321,21 @@ impl<'a> BlockEvent<'a> {
     }
 
     /// Returns the envelope if the event has all of it in the usual way: an id that is no JSON, plain texts as
-    /// source, type and stream, a near time, and neither a sequence number nor a string to unpack.
+    /// source, type and stream, a usual time, and neither a sequence number nor a string to unpack.
     #[inline]
-    pub(super) fn usual_envelope(self) -> Option<EnvelopeValues> {
+    pub(super) fn usual_envelope(self, minutes: &mut MinuteCache) -> Option<EnvelopeValues> {
         let envelope = &self.layout.envelope;
         let value = |role| self.values.get(envelope.of(role)).copied();
         let id = value(EnvelopeRole::Id)?;
         let source = value(EnvelopeRole::Source)?;
         let subject = value(EnvelopeRole::Subject)?;
-        let time = value(EnvelopeRole::Time)?;
+        let time = Some(self.block.usual_time(value(EnvelopeRole::Time)?, minutes)?);
         let is_usual = id.tag() != JSON
             && source.tag() == TEXT
             && subject.tag() == TEXT
             && self.layout.event_type.tag() == TEXT
-            && time.tag() == NEAR_MOMENT
             && envelope.of_roles[EnvelopeRole::Sequence as usize] & envelope.wrapped == NO_OFFSET;
-        is_usual.then(|| EnvelopeValues {
-            id,
-            source,
-            subject,
-            time: Some(self.block.near_moment(time)),
-            sequence: None,
-        })
+        is_usual.then_some(EnvelopeValues { id, source, subject, time, sequence: None })
     }
 
     /// Returns the value in the field of a role, if the event has that field.

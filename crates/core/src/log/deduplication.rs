@@ -6,12 +6,11 @@
 
 use alloc::vec::Vec;
 
-use twox_hash::XxHash64;
-
 use super::block::{FieldValue, Uuid, parse_integer};
 use super::{DedupWindow, EnvelopeRole, EventKey, Log};
 use crate::Position;
 use crate::collections::hash_index::mix;
+use crate::value::interner::hash_any;
 
 /// Returns the hash of an id from the source with this seed. Equal ids have one hash, however they are stored.
 #[expect(clippy::inline_always, reason = "a caller that has just read the value knows its kind")]
@@ -35,7 +34,7 @@ fn words_of_any(id: FieldValue<'_>) -> [u64; 2] {
 fn words_of(id: &[u8]) -> [u64; 2] {
     let uuid = || Some(Uuid::parse(id.try_into().ok()?)?.0);
     let integer = parse_integer(id).map(|number| [number.cast_unsigned(), 0]);
-    integer.or_else(uuid).unwrap_or_else(|| [XxHash64::oneshot(0, id), 1])
+    integer.or_else(uuid).unwrap_or_else(|| [hash_any(id), 1])
 }
 
 impl Log {

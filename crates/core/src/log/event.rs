@@ -56,6 +56,7 @@ impl NewEvent {
     }
 
     /// Returns the same event with a time.
+    #[must_use]
     pub fn at(self, time: Timestamp) -> Self {
         Self { time: Some(time), ..self }
     }

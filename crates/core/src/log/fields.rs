@@ -1,7 +1,8 @@
 //! Finds the fields that the events of a log have, for warnings about misspelt names.
 //!
 //! The search reads one example of each layout. A log retains such examples of the events that it
-//! has evicted.
+//! has evicted. A [`FieldSearch`] first groups the examples by type, so that a question about a few types
+//! does not pass over the events of all others.
 
 use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString as _};
@@ -11,6 +12,7 @@ use core::ops::Range;
 use super::automaton::FormatId;
 use super::segment_list::SegmentLocation;
 use super::{EnvelopeRole, EventLayout, Log, NameTable, Segment};
+use crate::collections::sort;
 use crate::encoding::json::Json;
 use crate::sql::PathStep;
 
@@ -67,45 +69,56 @@ impl ExampleRecord {
     }
 }
 
-impl Log {
-    /// Returns true if an event of one of these types has a value at a path in its data. Also
-    /// returns true if that is unknown.
-    pub(crate) fn has_field(&self, types: &[&str], path: &[PathStep]) -> bool {
-        let types = self.among(types);
-        let mut lacks_example = types.clone();
-        let examples =
-            self.forgotten.iter().filter(|example| types[example.event_type as usize]).cloned();
-        for (read, example) in examples.chain(self.examples(&types, false, self.len)).enumerate() {
-            if read == MAX_EXAMPLES || example.may_have(path) {
-                return true;
+/// The place of an example in memory: its segment, and its index there.
+type ExamplePlace<'a> = (&'a Segment, usize);
+
+/// Answers many questions about the fields of a log's events. Types are given by their codes, in order.
+pub(crate) struct FieldSearch<'a> {
+    log: &'a Log,
+    /// For each type, one more than [`MAX_EXAMPLES`] at most, each after its number among all examples.
+    by_type: Vec<Vec<(usize, ExamplePlace<'a>)>>,
+}
+
+impl<'a> FieldSearch<'a> {
+    /// Prepares for questions about the types for whose codes `wanted` is true.
+    pub(crate) fn new(log: &'a Log, wanted: &[bool]) -> Self {
+        let mut by_type = alloc::vec![Vec::new(); wanted.len()];
+        for (number, (segment, index)) in log.example_places(wanted, false, log.len).enumerate() {
+            let places = &mut by_type[segment.type_code(index) as usize];
+            if places.len() <= MAX_EXAMPLES {
+                places.push((number, (segment, index)));
             }
-            lacks_example[example.event_type as usize] = false;
         }
-        // Spilled segments are not read back for this.
-        self.storage.is_some()
-            || self.forgot_unknown.iter().zip(&types).any(|(a, b)| *a && *b)
-            || self.is_window && lacks_example.contains(&true)
+        Self { log, by_type }
     }
 
-    /// Returns true if an event of a type passes a test. The test gets the event's source, and a function
-    /// that says whether its data has a field. Evicted events count if there is an example of them.
-    #[doc(hidden)]
-    pub fn has_event_with(
-        &self,
-        event_type: &str,
-        passes: impl Fn(&str, &dyn Fn(&str) -> bool) -> bool,
-    ) -> bool {
-        self.all_examples(&self.among(&[event_type]), true).any(|example| {
-            passes(&example.source, &|field| example.may_have(&[PathStep::Field(field.into())]))
-        })
+    /// Returns true if an event of one of these types has a value at a path in its data. Also
+    /// returns true if that is unknown.
+    pub(crate) fn has_field(&self, types: &[usize], path: &[PathStep]) -> bool {
+        let log = self.log;
+        let mut examples = self.examples(types, self.places(types).map(|(_, place)| *place));
+        let is_unknown = |code: &usize| {
+            let lacks_example = || {
+                self.by_type[*code].is_empty()
+                    && log.forgotten.iter().all(|example| example.event_type as usize != *code)
+            };
+            log.forgot_unknown.get(*code) == Some(&true) || log.is_window && lacks_example()
+        };
+        // Spilled segments are not read back for this.
+        log.storage.is_some()
+            || examples.by_ref().take(MAX_EXAMPLES).any(|example| example.may_have(path))
+            || examples.next().is_some()
+            || types.iter().any(is_unknown)
     }
 
     /// Returns the fields that events of these types have at the first step of a path that they
     /// lack.
-    pub(crate) fn fields_beside(&self, types: &[&str], path: &[PathStep]) -> FieldsBeside {
+    pub(crate) fn fields_beside(&self, types: &[usize], path: &[PathStep]) -> FieldsBeside {
         let mut depth = 0;
         let mut names = NameTable::default();
-        for example in self.all_examples(&self.among(types), false) {
+        let mut places: Vec<_> = self.places(types).collect();
+        sort::sort(&mut places, |a, b| a.0.cmp(&b.0));
+        for example in self.examples(types, places.into_iter().map(|(_, place)| *place)) {
             let Some((reached, object)) = example.follow(path) else { continue };
             if depth < reached {
                 depth = reached;
@@ -118,23 +131,38 @@ impl Log {
         FieldsBeside { depth, names: names.iter().map(|(name, _)| name.to_string()).collect() }
     }
 
-    /// Returns true for the code of each of these types. Every event may have a type of its own.
-    fn among(&self, types: &[&str]) -> Vec<bool> {
-        let mut among = alloc::vec![false; self.types.len()];
-        for code in types.iter().filter_map(|name| self.types.code(name)) {
-            among[code as usize] = true;
-        }
-        among
+    fn places(&self, types: &[usize]) -> impl Iterator<Item = &(usize, ExamplePlace<'a>)> {
+        types.iter().flat_map(|code| &self.by_type[*code])
     }
 
-    /// Returns the examples of evicted events and of those in memory.
-    fn all_examples(
+    /// Returns the examples of evicted events of some types, and then those in some places.
+    fn examples(
         &self,
-        types: &[bool],
-        for_each_source: bool,
+        types: &[usize],
+        places: impl Iterator<Item = ExamplePlace<'a>>,
     ) -> impl Iterator<Item = ExampleRecord> {
-        let forgotten = self.forgotten.iter().filter(|example| types[example.event_type as usize]);
-        forgotten.cloned().chain(self.examples(types, for_each_source, self.len)).take(MAX_EXAMPLES)
+        let is_among = |it: &&ExampleRecord| types.binary_search(&(it.event_type as usize)).is_ok();
+        let forgotten = self.log.forgotten.iter().filter(is_among).cloned();
+        forgotten.chain(places.map(|place| self.log.example(place)))
+    }
+}
+
+impl Log {
+    /// Returns true if an event of a type passes a test. The test gets the event's source, and a function
+    /// that says whether its data has a field. Evicted events count if there is an example of them.
+    #[doc(hidden)]
+    pub fn has_event_with(
+        &self,
+        event_type: &str,
+        passes: impl Fn(&str, &dyn Fn(&str) -> bool) -> bool,
+    ) -> bool {
+        let code = self.types.code(event_type);
+        let types: Vec<bool> = (0..).take(self.types.len()).map(|it| Some(it) == code).collect();
+        let forgotten = self.forgotten.iter().filter(|example| Some(example.event_type) == code);
+        let examples = forgotten.cloned().chain(self.examples(&types, true, self.len));
+        examples.take(MAX_EXAMPLES).any(|example| {
+            passes(&example.source, &|field| example.may_have(&[PathStep::Field(field.into())]))
+        })
     }
 
     /// Returns an example of each layout of these types, and each whole record. It reads the segments in memory
@@ -145,6 +173,15 @@ impl Log {
         for_each_source: bool,
         end: usize,
     ) -> impl Iterator<Item = ExampleRecord> {
+        self.example_places(types, for_each_source, end).map(|place| self.example(place))
+    }
+
+    fn example_places<'a>(
+        &'a self,
+        types: &[bool],
+        for_each_source: bool,
+        end: usize,
+    ) -> impl Iterator<Item = ExamplePlace<'a>> {
         let parts = self.parts.iter().take_while(move |part| part.first < end);
         let segments = parts.filter_map(|part| match &part.place {
             SegmentLocation::InMemory(segment) => Some(&**segment),
@@ -154,18 +191,23 @@ impl Log {
             distinct_events(segment, for_each_source).into_iter().map(move |index| (segment, index))
         });
         let mut known = BTreeSet::new();
-        events.filter_map(move |(segment, index)| {
-            let event_type = Some(segment.type_code(index)).filter(|code| types[*code as usize])?;
-            let event = segment.block.event(index);
-            let source = event.name(EnvelopeRole::Source).name();
-            let form = (event_type, event.edges(), for_each_source.then(|| source.clone()));
-            let format = (!event.layout.is_whole()).then_some(event.layout.envelope.format);
-            (format.is_none() || known.insert(form)).then(|| {
-                let mut record = String::new();
-                let data = event.write_example(&self.automaton, &mut record);
-                ExampleRecord { event_type, source: source.into(), format, record, data }
-            })
+        events.filter(move |(segment, index)| {
+            let event_type = segment.type_code(*index);
+            types[event_type as usize] && {
+                let event = segment.block.event(*index);
+                let source = for_each_source.then(|| event.name(EnvelopeRole::Source).name());
+                event.layout.is_whole() || known.insert((event_type, event.edges(), source))
+            }
         })
+    }
+
+    fn example(&self, (segment, index): ExamplePlace<'_>) -> ExampleRecord {
+        let event = segment.block.event(index);
+        let source = event.name(EnvelopeRole::Source).name().into();
+        let format = (!event.layout.is_whole()).then_some(event.layout.envelope.format);
+        let mut record = String::new();
+        let data = event.write_example(&self.automaton, &mut record);
+        ExampleRecord { event_type: segment.type_code(index), source, format, record, data }
     }
 
     /// Returns the examples that a log retains once it has evicted the events before an index. Also

@@ -26,15 +26,25 @@ pub(crate) struct RecordOrigin<'a> {
     pub(crate) epoch: Epoch,
     /// The id of the first record, if its mapping has none. The next records have the next numbers.
     pub(crate) id: GeneratedId<'a>,
-    /// The maximum number of bytes in a line. None if the bytes are exactly one record.
-    pub(crate) max_line: Option<usize>,
+    pub(crate) end: RecordEnd,
+}
+
+/// How a record ends. Each kind but the first has the maximum number of bytes in a record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RecordEnd {
+    /// The bytes are exactly one record.
+    Input,
+    /// It ends with its line.
+    Line(usize),
+    /// It ends with its closing brace, as in an array. Commas and white space may follow.
+    Brace(usize),
 }
 
 /// The outcome of [`Log::ingest`].
 #[derive(Debug, Default)]
 pub(crate) struct IngestOutcome {
     pub(crate) records: u64,
-    /// The bytes of these records, with the ends of their lines.
+    /// The bytes of these records, with the separators after them.
     pub(crate) bytes: usize,
     pub(crate) gaps: Vec<Gap>,
     /// The source and the id of the next record, if the log probably has an event with these.
@@ -53,7 +63,7 @@ pub(super) struct StagingBuffer {
 /// A record that the matcher has written into a block.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct MatchedRecord {
-    /// Its bytes, with the end of its line.
+    /// Its bytes, with the separators after it.
     pub(super) len: usize,
     envelope: EnvelopeValues,
 }
@@ -77,7 +87,7 @@ impl Log {
         if self.check_next(origin.epoch).is_err() {
             return ingested;
         }
-        let is_line = origin.max_line.is_some();
+        let is_line = matches!(origin.end, RecordEnd::Line(_));
         let input =
             RecordInput { format, id: origin.id, source, event_type: DEFAULT_TYPE, is_line };
         self.with_last_segment(&mut |log, segment| {
@@ -114,14 +124,9 @@ impl Log {
         let parsed_roles = self.kinds.get(origin.kind).parsed_roles;
         while self.staging.records.len() < count && !bytes.is_empty() && 0 < block.room() {
             let automaton = &self.automaton;
-            let Some(matched) = self.writer.match_record(
-                block,
-                automaton,
-                &input,
-                parsed_roles,
-                origin.max_line,
-                bytes,
-            ) else {
+            let Some(matched) =
+                self.writer.match_record(block, automaton, &input, parsed_roles, origin.end, bytes)
+            else {
                 return false;
             };
             let staged = self.staged(block, matched);
@@ -178,7 +183,7 @@ impl Log {
 
 impl BlockWriter {
     /// Adds the record at the start of `bytes`, if the parser would neither refuse nor note it. Otherwise the caller has
-    /// to roll the block back. `parsed_roles` and `max_line` are as in a kind of records and a [`RecordOrigin`].
+    /// to roll the block back. `parsed_roles` is as in a kind of records.
     #[expect(clippy::inline_always, reason = "it is part of the hot loop")]
     #[inline(always)]
     pub(super) fn match_record(
@@ -187,32 +192,35 @@ impl BlockWriter {
         automaton: &FieldAutomaton,
         input: &RecordInput<'_>,
         parsed_roles: u128,
-        max_line: Option<usize>,
+        end: RecordEnd,
         bytes: &[u8],
     ) -> Option<MatchedRecord> {
         let len = self.push_record(block, automaton, input, bytes)?;
         let event = block.event(block.len() - 1);
-        let len = with_line_end(event, &bytes[len..], len, max_line)?;
-        let envelope = event.usual_envelope().or_else(|| checked_envelope(event, automaton))?;
+        let len = len + end.separator_len(event, len, &bytes[len..])?;
+        let envelope = event.usual_envelope(&mut self.minutes);
+        let envelope = envelope.or_else(|| checked_envelope(event, automaton))?;
         (parsed_roles >> event.layout.envelope.roles & 1 == 1)
             .then_some(MatchedRecord { len, envelope })
     }
 }
 
-/// Returns the length of a record with the end of its line, if the record ends where it has to.
-#[inline]
-fn with_line_end(
-    event: BlockEvent<'_>,
-    rest: &[u8],
-    len: usize,
-    max_line: Option<usize>,
-) -> Option<usize> {
-    match (max_line, rest) {
-        (None, []) => Some(len),
-        (Some(max_line), _) if max_line < len || !event.layout.envelope.is_line => None,
-        (Some(_), [b'\n', ..]) => Some(len + 1),
-        (Some(_), [b'\r', b'\n', ..]) => Some(len + 2),
-        _ => None,
+impl RecordEnd {
+    /// Returns the bytes between a record of this length and the next one, if it ends where it has to.
+    #[inline]
+    fn separator_len(self, event: BlockEvent<'_>, len: usize, rest: &[u8]) -> Option<usize> {
+        match (self, rest) {
+            (Self::Input, []) => Some(0),
+            (Self::Line(max_bytes) | Self::Brace(max_bytes), _) if max_bytes < len => None,
+            (Self::Line(_), _) if !event.layout.envelope.is_line => None,
+            (Self::Line(_), [b'\n', ..]) => Some(1),
+            (Self::Line(_), [b'\r', b'\n', ..]) => Some(2),
+            (Self::Brace(_), _) => {
+                let is_separator = |byte: &&u8| **byte == b',' || byte.is_ascii_whitespace();
+                Some(rest.iter().take_while(is_separator).count())
+            }
+            _ => None,
+        }
     }
 }
 

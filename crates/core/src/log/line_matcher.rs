@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use super::automaton::FormatId;
 use super::block::{BlockMark, BlockWriter, EventBlock, RecordInput};
 use super::event::DEFAULT_TYPE;
-use super::ingest::{IngestOutcome, MatchedRecord};
+use super::ingest::{IngestOutcome, MatchedRecord, RecordEnd};
 use super::segment::{OwnedSegment, Segment};
 use super::segment_list::SegmentLocation;
 use super::{EnvelopeRole, FieldAutomaton, GeneratedId, KindCode, Log};
@@ -95,14 +95,14 @@ impl LineMatcher {
         bytes: &mut &[u8],
     ) -> (EventBlock, Vec<MatchedRecord>) {
         let Self { automaton, parsed_roles, .. } = self;
-        let max_line = Some(self.made_at.max_bytes);
+        let end = RecordEnd::Line(self.made_at.max_bytes);
         let mut writer = BlockWriter::default();
         let mut block = EventBlock::default();
         let mut records = Vec::new();
         while 0 < block.room() && !bytes.is_empty() {
             let mark = block.mark();
             let Some(record) =
-                writer.match_record(&mut block, automaton, input, *parsed_roles, max_line, bytes)
+                writer.match_record(&mut block, automaton, input, *parsed_roles, end, bytes)
             else {
                 writer.roll_back(&mut block, mark);
                 break;

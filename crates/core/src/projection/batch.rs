@@ -16,6 +16,7 @@ use crate::encoding::json::Json;
 use crate::log::{EdgeId, EventBlock, EventText, FieldValue, PackedValue, TextLookupCache, json};
 use crate::upcast::{UpcastEvent, Upcasters};
 use crate::value::cell::{Cell, Dictionary};
+use crate::value::time::MinuteCache;
 use crate::{Log, Position, Timestamp, UpcastError, Value};
 
 /// The maximum number of events in a batch.
@@ -38,6 +39,7 @@ pub(crate) struct EventBatch {
     types: Vec<Option<(KindOf, Cell)>>,
     edges: Vec<Option<EdgeUse>>,
     text: EventText,
+    minutes: MinuteCache,
 }
 
 /// An event of a batch.
@@ -175,7 +177,8 @@ impl EventBatch {
             let event = BatchEvent {
                 position: Position::new(before + index as u64 + 1),
                 time: plan.time_offset.and_then(|offset| {
-                    let usual = block.usual_time(block.values()[first_value + offset]);
+                    let value = block.values()[first_value + offset];
+                    let usual = block.usual_time(value, &mut self.minutes);
                     usual.or_else(|| block.event(index).time(log.automaton()))
                 }),
                 names: EventNames { event_type: plan.event_type, subject },

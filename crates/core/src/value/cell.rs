@@ -571,21 +571,10 @@ fn moment_of(cell: Cell) -> Timestamp {
     Timestamp::from_micros(cell.content())
 }
 
-#[inline]
-fn looks_like_moment(text: &[u8]) -> bool {
-    matches!(text, [_, _, _, _, b'-', _, _, b'-', _, _, b'T', .., b'Z'])
-}
-
 /// Returns the cell of a text that is a moment in the format of [`Timestamp`].
+#[inline]
 fn moment(text: &str) -> Option<Cell> {
-    if !looks_like_moment(text.as_bytes()) {
-        return None;
-    }
-    let time = Timestamp::from_plain(text.as_bytes())?;
-    if time.write(&mut [0; TEXT_BYTES]) != text {
-        return None;
-    }
-    Some(Dictionary::moment(time))
+    Timestamp::from_printed(text.as_bytes()).map(Dictionary::moment)
 }
 
 #[cfg(test)]

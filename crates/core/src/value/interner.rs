@@ -265,9 +265,16 @@ fn store(chunks: &mut Vec<String>, text: &str) -> TextSpan {
     TextSpan { chunk: u32::try_from(index).unwrap_or(u32::MAX), start, len }
 }
 
+/// Returns a hash of a text of any length, which is not stored anywhere.
 #[inline(never)]
-fn hash_any(text: &[u8]) -> u64 {
-    XxHash64::oneshot(0, text)
+pub(crate) fn hash_any(text: &[u8]) -> u64 {
+    // Up to the length of a long id, one multiplication for each word is quickest.
+    let Some(last) = text.last_chunk().filter(|_| text.len() <= 64) else {
+        return XxHash64::oneshot(0, text);
+    };
+    let start = mix(u64::from_le_bytes(*last)).wrapping_add(text.len() as u64);
+    let add = |hash: u64, word: &[u8; 8]| mix(hash.wrapping_add(u64::from_le_bytes(*word)));
+    mix(mix(text.as_chunks().0.iter().fold(start, add))).rotate_left(32)
 }
 
 #[inline]

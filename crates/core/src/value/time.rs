@@ -4,6 +4,7 @@
 mod date;
 mod format;
 pub(crate) mod loose;
+mod minute_cache;
 pub(crate) mod moment;
 pub(crate) mod parse;
 pub(crate) mod zone;
@@ -14,6 +15,7 @@ use core::fmt;
 pub use date::{Date, DateError};
 pub(crate) use format::{DateOrder, TimeUnit, digits, number_in, whole};
 pub use format::{TimeFormat, TimeFormatError, TimeProblem};
+pub(crate) use minute_cache::MinuteCache;
 pub(crate) use parse::{DateNumbers, WrittenTime};
 
 /// A moment in microseconds since 1970-01-01T00:00:00Z, within the years 0000 to 9999.
@@ -31,6 +33,7 @@ pub(crate) use parse::{DateNumbers, WrittenTime};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Timestamp(i64);
 
+const MICROS_PER_MINUTE: i64 = 60_000_000;
 const MICROS_PER_DAY: i64 = 86_400_000_000;
 
 impl Timestamp {
@@ -121,6 +124,15 @@ impl Timestamp {
             Err(_) => parse(text),
         }
     }
+
+    /// Reads a text only if the moment is printed exactly so.
+    #[inline]
+    pub(crate) fn from_printed(text: &[u8]) -> Option<Self> {
+        let [b'.', _, _, _, micros @ .., b'Z'] = text.get(19..)? else { return None };
+        let has_fraction = micros.is_empty() || micros.len() == 3 && micros != b"000";
+        // A leap second is read as the one before it.
+        (has_fraction && text[10] == b'T' && text[17] != b'6').then(|| Self::from_plain(text))?
+    }
 }
 
 /// Reads a text such as `2026-11-22T10:00:00.000Z`, as most are. Returns none for any other, which
@@ -181,30 +193,38 @@ fn time_of_day(text: &[u8]) -> Option<i64> {
     if text[2] != b':' || hour > 23 || minute > 59 {
         return None;
     }
-    let mut at = 5;
-    let mut second = 0;
-    let mut micros = 0;
-    if text.get(at) == Some(&b':') {
-        second = number(text, 6, 2)?;
-        at = 8;
-        if text.get(at) == Some(&b'.') {
-            let digits = text[9..].iter().take_while(|byte| byte.is_ascii_digit()).count();
-            if digits == 0 {
-                return None;
-            }
-            let kept = digits.min(6);
-            micros = number(text, 9, kept)? * 10_i64.pow(6 - u32::try_from(kept).ok()?);
-            at = 9 + digits;
-        }
-    }
-    // Timestamps have no leap seconds, so one is read as the second before it.
-    if second > 60 {
-        return None;
-    }
-    let offset = offset_minutes(&text[at..])?;
-    Some(((hour * 60 + minute - offset) * 60 + second.min(59)) * 1_000_000 + micros)
+    Some((hour * 60 + minute) * MICROS_PER_MINUTE + after_minute(&text[5..])?)
 }
 
+/// Returns the microseconds that the end of a text adds to its minute, such as `:40.276+02:00`.
+#[inline]
+fn after_minute(text: &[u8]) -> Option<i64> {
+    let [b':', _, _, rest @ ..] = text else {
+        return Some(-offset_minutes(text)? * MICROS_PER_MINUTE);
+    };
+    // Timestamps have no leap seconds, so one is read as the second before it.
+    let second = number(text, 1, 2).filter(|second| *second <= 60)?.min(59);
+    let (micros, zone) = match rest {
+        [b'.', digits @ ..] => fraction(digits)?,
+        _ => (0, rest),
+    };
+    Some(second * 1_000_000 + micros - offset_minutes(zone)? * MICROS_PER_MINUTE)
+}
+
+/// Returns the microseconds of the digits after a point, and the text after these digits.
+#[inline]
+fn fraction(text: &[u8]) -> Option<(i64, &[u8])> {
+    const WEIGHTS: [i64; 6] = [100_000, 10_000, 1_000, 100, 10, 1];
+    let mut micros = 0;
+    let mut len = 0;
+    while let Some(digit @ b'0'..=b'9') = text.get(len) {
+        micros += i64::from(digit - b'0') * WEIGHTS.get(len).unwrap_or(&0);
+        len += 1;
+    }
+    (0 < len).then(|| (micros, &text[len..]))
+}
+
+#[inline]
 fn offset_minutes(text: &[u8]) -> Option<i64> {
     match text {
         [] | [b'Z' | b'z'] => Some(0),
@@ -366,6 +386,19 @@ impl fmt::Display for Timestamp {
 mod tests {
     use super::Timestamp;
     use alloc::string::ToString as _;
+
+    #[test]
+    fn a_text_counts_as_printed_only_if_it_comes_back() {
+        for text in [&b"2026-11-22T10:00:50.100Z"[..], b"2026-11-22T10:00:50.100200Z"] {
+            for (at, byte) in (0..text.len()).flat_map(|at| (0..128).map(move |byte| (at, byte))) {
+                let mut text = text.to_vec();
+                text[at] = byte;
+                let read = Timestamp::from_plain(&text);
+                let expected = read.filter(|time| time.to_string().as_bytes() == text);
+                assert_eq!(Timestamp::from_printed(&text), expected, "{text:?}");
+            }
+        }
+    }
 
     #[test]
     fn a_time_is_printed_as_it_was_read() {

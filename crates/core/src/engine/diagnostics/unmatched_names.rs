@@ -1,14 +1,20 @@
 //! Finds names in the definitions that no event has. They may be misspelt.
+//!
+//! A log may have thousands of types, and an application hundreds of views. So the types are indexed once, and
+//! each view looks up only those that it names.
 
+use alloc::borrow::Cow;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt;
 
+use crate::collections::sort;
 use crate::engine::Engine;
+use crate::log::FieldSearch;
 use crate::sql::{Leaf, PathStep, QualifiedName, parse_expr};
-use crate::suggest::{closest, is_alike};
-use crate::{Clause, Position, TableDefinition, ViewDefinition};
+use crate::suggest::{SpellingIndex, closest, is_alike};
+use crate::{Clause, Log, Position, TableDefinition, ViewDefinition};
 
 /// An event type or a field that a view and the events spell differently.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,15 +79,17 @@ impl Engine {
     /// assert!(Engine::default().unmatched().is_empty(), "without events, nothing is missed");
     /// ```
     pub fn unmatched(&self) -> Vec<Unmatched> {
-        let mut unmatched = Vec::new();
         if self.log.types().all(|(_, count)| count == 0) {
-            return unmatched;
+            return Vec::new();
         }
-        for (view, definition) in &self.definitions.views {
-            if let ViewDefinition::Table(table) = definition {
-                self.check_table(view, table, &mut unmatched);
-            }
-        }
+        let tables = self.definitions.views.iter().filter_map(|(view, definition)| {
+            let ViewDefinition::Table(table) = definition else { return None };
+            Some((view, table))
+        });
+        let mentioned = tables.clone().flat_map(|(_, table)| type_names(table));
+        let check = NameCheck::new(&self.log, mentioned, self.upcast_types().collect());
+        let mut unmatched: Vec<_> =
+            tables.flat_map(|(view, table)| check.table(view, table)).collect();
         // A window still knows the types and shapes of the events that it has forgotten.
         let has_snapshot = Position::START < self.log.base() && !self.log.is_window();
         if has_snapshot || self.rust_code.is_partial {
@@ -95,78 +103,130 @@ impl Engine {
         self.rust_code.is_partial = is_partial;
     }
 
-    fn check_table(&self, view: &str, table: &TableDefinition, unmatched: &mut Vec<Unmatched>) {
-        let types: Vec<&str> =
-            self.log.types().filter(|(_, count)| *count > 0).map(|(name, _)| name).collect();
-        // Upcasters produce other types and fields.
-        let upcast_types: Vec<&str> = self.upcast_types().collect();
-        let mentioned: Vec<&str> =
-            table.on.iter().flat_map(|(names, _)| names.split(',').map(str::trim)).collect();
-        let others = || types.iter().copied().filter(|name| !mentioned.contains(name));
-        let mut missing = Vec::new();
-        let mut read: Vec<&str> = Vec::new();
-        for (names, clause) in &table.on {
-            let names: Vec<&str> = names.split(',').map(str::trim).collect();
-            let place = format!("on.{}", names.join(", "));
-            for name in names.iter().filter(|name| **name != "*") {
-                if !types.contains(name) && !upcast_types.contains(name) {
-                    let closest = closest(name, others()).map(String::from);
-                    let view = view.to_string();
-                    let name = (*name).to_string();
-                    let place = place.clone();
-                    missing.push(Unmatched { view, place, name, events: 0, closest });
-                }
-            }
-            let found: Vec<&str> = types
-                .iter()
-                .copied()
-                .filter(|name| names.contains(&"*") || names.contains(name))
-                .collect();
-            if !names.iter().any(|name| upcast_types.contains(name)) {
-                for (part, text) in expressions(clause) {
-                    let place = format!("{place}.{part}");
-                    self.check_fields(view, &place, text, &found, unmatched);
-                }
-            }
-            read.extend(found);
-        }
-        let is_read = !read.is_empty() || mentioned.iter().any(|name| upcast_types.contains(name));
-        missing.retain(|missing| missing.closest.is_some() || !is_read);
-        // Without a similar type, the existing types are listed.
-        for missing in &mut missing {
-            if missing.closest.is_none() {
-                missing.closest =
-                    Some(types.iter().take(5).copied().collect::<Vec<_>>().join("`, `"));
-            }
-        }
-        unmatched.extend(missing);
-        // Without `*`, only as many types are read as the definition names.
-        let reads_all = mentioned.contains(&"*");
-        let is_left_out = |(name, events): &(&str, u64)| {
-            *events > 0 && !reads_all && !read.contains(name) && !upcast_types.contains(name)
-        };
-        for (name, events) in self.log.types().filter(is_left_out) {
-            if let Some(closest) = read.iter().find(|read| is_alike(read, name)) {
-                let view = view.to_string();
-                let place = "on".into();
-                let name = name.to_string();
-                let closest = Some((*closest).to_string());
-                unmatched.push(Unmatched { view, place, name, events, closest });
-            }
-        }
-        if upcast_types.is_empty() {
-            for text in table.key.iter().chain(&table.each) {
-                self.check_fields(view, "key", text, &read, unmatched);
-            }
-        }
-    }
-
     /// Returns the event types from which or to which upcasters convert.
     fn upcast_types(&self) -> impl Iterator<Item = &str> {
         let declared = self.definitions.upcasters.iter();
         let declared = declared.flat_map(|(from, upcaster)| [from.as_str(), &upcaster.to]);
         let coded = self.rust_code.upcasters.iter();
         declared.chain(coded.flat_map(|coded| [coded.from.as_str(), &coded.to]))
+    }
+}
+
+/// Compares table views with the events of a log. It refers to a type by its index in [`Log::types`].
+struct NameCheck<'a> {
+    log: &'a Log,
+    /// All types with their numbers of events.
+    types: Vec<(&'a str, u64)>,
+    /// Those that have events.
+    present: Vec<usize>,
+    /// Upcasters produce other types and fields.
+    upcast_types: Vec<&'a str>,
+    spellings: SpellingIndex,
+    fields: FieldSearch<'a>,
+}
+
+impl<'a> NameCheck<'a> {
+    /// Prepares for views that mention these types.
+    fn new(
+        log: &'a Log,
+        mentioned: impl Iterator<Item = &'a str>,
+        upcast_types: Vec<&'a str>,
+    ) -> Self {
+        let types: Vec<_> = log.types().collect();
+        let mut is_read = alloc::vec![false; types.len()];
+        let mut reads_all = false;
+        for name in mentioned {
+            reads_all |= name == "*";
+            if let Some(index) = log.type_index(name) {
+                is_read[index] = true;
+            }
+        }
+        if reads_all {
+            is_read.fill(true);
+        }
+        Self {
+            log,
+            present: (0..types.len()).filter(|index| 0 < types[*index].1).collect(),
+            upcast_types,
+            spellings: SpellingIndex::new(types.iter().map(|(name, _)| *name)),
+            fields: FieldSearch::new(log, &is_read),
+            types,
+        }
+    }
+
+    fn table(&self, view: &str, table: &TableDefinition) -> Vec<Unmatched> {
+        let mentioned: Vec<&str> = type_names(table).collect();
+        let is_upcast = |name: &&str| self.upcast_types.contains(name);
+        let mut unmatched = Vec::new();
+        let mut missing = Vec::new();
+        for (names, clause) in &table.on {
+            let names: Vec<&str> = names.split(',').map(str::trim).collect();
+            let place = format!("on.{}", names.join(", "));
+            for name in names.iter().filter(|name| **name != "*" && !is_upcast(name)) {
+                if self.log.type_index(name).is_none() {
+                    let closest = self.spellings.closest(name, &|index| {
+                        let (other, events) = self.types[index];
+                        0 < events && !mentioned.contains(&other)
+                    });
+                    let closest = closest.map(|index| self.types[index].0.into());
+                    let [view, place, name] = [view, &place, name].map(String::from);
+                    missing.push(Unmatched { view, place, name, events: 0, closest });
+                }
+            }
+            if !names.iter().any(is_upcast) {
+                let found = self.types_of(&names);
+                for (part, text) in expressions(clause) {
+                    let place = format!("{place}.{part}");
+                    self.check_fields(view, &place, text, &found, &mut unmatched);
+                }
+            }
+        }
+        let read = self.types_of(&mentioned);
+        let is_read = !read.is_empty() || mentioned.iter().any(is_upcast);
+        missing.retain(|missing| missing.closest.is_some() || !is_read);
+        // Without a similar type, the existing types are listed.
+        for missing in &mut missing {
+            let first = self.present.iter().take(5).map(|index| self.types[*index].0);
+            missing.closest.get_or_insert_with(|| first.collect::<Vec<_>>().join("`, `"));
+        }
+        unmatched.extend(missing);
+        if !mentioned.contains(&"*") {
+            unmatched.extend(self.left_out(view, &mentioned));
+        }
+        if self.upcast_types.is_empty() {
+            for text in table.key.iter().chain(&table.each) {
+                self.check_fields(view, "key", text, &read, &mut unmatched);
+            }
+        }
+        unmatched
+    }
+
+    /// Returns the types with events that some names stand for, in order.
+    fn types_of(&self, names: &[&str]) -> Cow<'_, [usize]> {
+        if names.contains(&"*") {
+            return Cow::Borrowed(&self.present);
+        }
+        let mut found: Vec<_> = names.iter().filter_map(|name| self.log.type_index(name)).collect();
+        sort::sort(&mut found, Ord::cmp);
+        found.dedup();
+        found.into()
+    }
+
+    /// Returns the types that a view does not read, although it reads one that is spelt alike.
+    fn left_out(&self, view: &str, mentioned: &[&str]) -> impl Iterator<Item = Unmatched> {
+        let read = mentioned.iter().filter(|name| self.log.type_index(name).is_some());
+        let mut alike: Vec<(usize, &str)> =
+            read.flat_map(|name| self.spellings.alike(name).map(|index| (index, *name))).collect();
+        sort::sort(&mut alike, |a, b| a.0.cmp(&b.0));
+        alike.dedup_by_key(|(index, _)| *index);
+        alike.into_iter().filter_map(move |(index, closest)| {
+            let (name, events) = self.types[index];
+            let is_known = mentioned.contains(&name) || self.upcast_types.contains(&name);
+            (0 < events && !is_known).then(|| {
+                let [view, place, name] = [view, "on", name].map(String::from);
+                Unmatched { view, place, name, events, closest: Some(closest.into()) }
+            })
+        })
     }
 
     /// Checks the fields of an expression against the events of these types.
@@ -175,7 +235,7 @@ impl Engine {
         view: &str,
         place: &str,
         text: &str,
-        types: &[&str],
+        types: &[usize],
         unmatched: &mut Vec<Unmatched>,
     ) {
         let Ok(expr) = parse_expr(text) else { return };
@@ -188,7 +248,7 @@ impl Engine {
             let view = view.to_string();
             let place = place.to_string();
             let name = name.to_string();
-            let is_new = |known: &Unmatched| known.view != view || known.name != name;
+            let is_new = |known: &Unmatched| known.name != name;
             if unmatched.iter().all(is_new) {
                 unmatched.push(Unmatched { view, place, name, events: 0, closest });
             }
@@ -196,7 +256,7 @@ impl Engine {
     }
 
     /// Returns the missing field with the most similar one, or `None` if an event has the field.
-    fn missing_field(&self, name: &QualifiedName, types: &[&str]) -> Option<UnmatchedField> {
+    fn missing_field(&self, name: &QualifiedName, types: &[usize]) -> Option<UnmatchedField> {
         let (PathStep::Field(root), path) = name.steps.split_first()? else { return None };
         let is = |name: &str| root.eq_ignore_ascii_case(name);
         let [first, ..] = path else {
@@ -207,10 +267,10 @@ impl Engine {
         if is("extension") && path.len() == 1 {
             return (!self.log.has_attribute(first)).then_some(UnmatchedField::default());
         }
-        if !root.eq_ignore_ascii_case("data") || self.log.has_field(types, path) {
+        if !root.eq_ignore_ascii_case("data") || self.fields.has_field(types, path) {
             return None;
         }
-        let known = self.log.fields_beside(types, path);
+        let known = self.fields.fields_beside(types, path);
         let Some((depth, PathStep::Field(last))) =
             path.iter().enumerate().nth(known.depth).filter(|_| !known.names.is_empty())
         else {
@@ -223,6 +283,11 @@ impl Engine {
         });
         Some(UnmatchedField { closest })
     }
+}
+
+/// Returns the event types that a view names, and `*` if it has that.
+fn type_names(table: &TableDefinition) -> impl Iterator<Item = &str> {
+    table.on.iter().flat_map(|(names, _)| names.split(',').map(str::trim))
 }
 
 /// Returns the expressions of a clause, each with its place in the clause.

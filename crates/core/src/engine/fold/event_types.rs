@@ -16,6 +16,8 @@ pub(crate) struct EventTypes {
 pub(crate) struct EventKind {
     /// For each view, the number of its clauses for such events, if it reads them.
     pub(crate) clauses: Vec<Option<usize>>,
+    /// True if any view reads them.
+    pub(super) is_read: bool,
     /// True if an upcaster may start from this type.
     pub(super) may_be_upcast: bool,
 }
@@ -34,6 +36,11 @@ impl EventTypes {
     #[inline]
     pub(crate) fn clauses(&self, kind: u32, view: usize) -> Option<usize> {
         self.all.get(kind as usize)?.clauses[view]
+    }
+
+    /// Returns the kind of a type that has a number.
+    pub(super) fn find(&self, name: &str) -> Option<&EventKind> {
+        self.names.code(name).map(|kind| self.get(kind))
     }
 
     pub(crate) fn get(&self, kind: u32) -> &EventKind {

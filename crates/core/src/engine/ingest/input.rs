@@ -13,7 +13,7 @@ use crate::engine::{Engine, Intake};
 use crate::input::{InputPlace, InputSink, Reader, Refused, excerpt, note};
 use crate::log::{
     EnvelopeRole, Gap, GeneratedId, IngestOutcome, KindCode, LineMatcher, MatchedLines,
-    ParsedRecord, RecordOrigin,
+    ParsedRecord, RecordEnd, RecordOrigin,
 };
 use crate::{AppendError, Epoch, Event, Log, Notice, NoticeKind, Position, RefuseReason};
 
@@ -186,11 +186,10 @@ impl RecordSink<'_> {
     }
 
     /// Appends known records without the parser. The first one has this number in its input.
-    fn ingest(&mut self, bytes: &[u8], number: u64, max_line: Option<usize>) -> IngestOutcome {
+    fn ingest(&mut self, bytes: &[u8], number: u64, end: RecordEnd) -> IngestOutcome {
         let id = GeneratedId { prefix: &self.prefix, number: Some(number) };
-        let mut ingested = self
-            .log
-            .ingest(&RecordOrigin { kind: self.kind, epoch: self.epoch, id, max_line }, bytes);
+        let mut ingested =
+            self.log.ingest(&RecordOrigin { kind: self.kind, epoch: self.epoch, id, end }, bytes);
         self.count(&mut ingested);
         ingested
     }
@@ -215,13 +214,13 @@ fn is_same(event: &Event<'_>, record: &ParsedRecord<'_>) -> bool {
 }
 
 impl InputSink for RecordSink<'_> {
-    fn known_lines(&mut self, bytes: &[u8], number: u64, max_line: usize) -> (u64, usize) {
-        let ingested = self.ingest(bytes, number, Some(max_line));
+    fn known_records(&mut self, bytes: &[u8], number: u64, end: RecordEnd) -> (u64, usize) {
+        let ingested = self.ingest(bytes, number, end);
         (ingested.records, ingested.bytes)
     }
 
     fn known_record(&mut self, place: InputPlace, record: &[u8], number: u64) -> bool {
-        let IngestOutcome { records, repeated, .. } = self.ingest(record, number, None);
+        let IngestOutcome { records, repeated, .. } = self.ingest(record, number, RecordEnd::Input);
         let Some([source, id]) = repeated else { return records == 1 };
         // A record that differs in any byte is compared by its content.
         let known = self.log.find_event(&source, &id).and_then(|position| self.log.get(position));

@@ -1,7 +1,7 @@
 //! Walks the automaton over a record, and writes the values into a block as it passes them.
 //!
 //! This is the hot loop of reading. [`BlockWriter::take_usual_steps`] compares the text of an edge 16 bytes at a time,
-//! and reads a short text, a small integer, a UUID or a time behind it. It stops at anything else, so it keeps few
+//! and reads a plain text of up to 47 bytes or a small integer behind it. It stops at anything else, so it keeps few
 //! variables and these stay in registers. [`BlockWriter::take_any_step`] then passes one edge and value of any kind.
 
 use alloc::vec::Vec;
@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 use super::uuid::UUID_BYTES;
 use super::value::{SMALL_INTEGER, TEXT};
 use super::{BlockWriter, EventBlock, FieldValue, PackedValue, Uuid, parse_integer};
-use crate::Timestamp;
 use crate::encoding::json::{plain_ascii, string_len, value_len};
 use crate::encoding::simd::{self, LANES};
 use crate::log::automaton::{
@@ -151,8 +150,10 @@ impl BlockWriter {
             let found = match edge.hole {
                 ValueHole::Text => self.short_text(block, value),
                 ValueHole::Other => small_integer(value),
-                ValueHole::IdText => uuid(block, value),
-                ValueHole::TimeText => self.moment(block, value),
+                ValueHole::IdText => uuid(block, value).or_else(|| unique_text(block, value)),
+                ValueHole::TimeText => {
+                    self.moment(block, value).or_else(|| unique_text(block, value))
+                }
                 ValueHole::Opaque => break,
                 ValueHole::End => {
                     walk.has_ended = true;
@@ -245,10 +246,21 @@ impl BlockWriter {
         let lanes = &window.as_chunks().0[0];
         let len = simd::plain(lanes, true).min(LANES);
         if window[len] != b'"' {
-            return None;
+            return self.longer_text(block, window);
         }
         let code = self.texts.intern_short(&mut block.texts, lanes, len);
         Some((PackedValue::of_index(TEXT, code), len))
+    }
+
+    /// Reads a longer one that may recur, such as the name of a stream with a UUID.
+    #[inline(never)]
+    fn longer_text(
+        &mut self,
+        block: &mut EventBlock,
+        window: &ValueWindow,
+    ) -> Option<MatchedValue> {
+        let text = plain_text(window)?;
+        Some((self.pack(block, FieldValue::Text(text)), text.len()))
     }
 
     /// Reads any string. `inside` is the end of `edge`, and begins after the quote.
@@ -310,7 +322,7 @@ impl BlockWriter {
         self.moment(block, &window)
     }
 
-    /// Reads a time that is written as [`Timestamp`] prints milliseconds. Most have the minute of the one before.
+    /// Reads a time that is written as [`Timestamp`](crate::Timestamp) prints milliseconds.
     #[expect(clippy::inline_always, reason = "it is part of the hot loop")]
     #[inline(always)]
     fn moment(&mut self, block: &mut EventBlock, window: &ValueWindow) -> Option<MatchedValue> {
@@ -318,15 +330,10 @@ impl BlockWriter {
         // Without setting a byte's highest bit, 9 may be added to 0x76, 5 to 0x7a, and nothing to 0x7f.
         let is_usual =
             (digits.wrapping_add(0x7f76_7676_7f76_7a7f) | digits) & 0x8080_8080_8080_8080 == 0;
-        if !is_usual || window[MOMENT_BYTES] != b'"' {
+        if !is_usual || window[10] != b'T' || window[MOMENT_BYTES] != b'"' {
             return None;
         }
-        let minute = match &self.minute {
-            Some((known, millis)) if simd::equal(&window.as_chunks().0[0], known) == 0xffff => {
-                *millis
-            }
-            _ => self.read_minute(window)?,
-        };
+        let minute = self.minutes.minute(&window.as_chunks().0[0])?.millis();
         // Each byte is now its digit times ten, plus the next digit.
         let [_, seconds, _, _, hundredths, _, last_times_ten, _] =
             (digits * 10 + (digits >> 8)).to_le_bytes();
@@ -334,21 +341,6 @@ impl BlockWriter {
             + i64::from(hundredths) * 10
             + i64::from(last_times_ten / 10);
         Some((block.moment(minute + millis), MOMENT_BYTES))
-    }
-
-    #[inline(never)]
-    fn read_minute(&mut self, window: &ValueWindow) -> Option<i64> {
-        let lanes = window.as_chunks().0[0];
-        let mut text = *b"0000-00-00T00:00:00.000Z";
-        let is_as_printed =
-            |(found, usual): (&u8, &u8)| found == usual || *usual == b'0' && found.is_ascii_digit();
-        if !lanes.iter().zip(&text).all(is_as_printed) {
-            return None;
-        }
-        text[..LANES].copy_from_slice(&lanes);
-        let millis = Timestamp::from_plain(&text)?.millis();
-        self.minute = Some((lanes, millis));
-        Some(millis)
     }
 }
 
@@ -388,4 +380,18 @@ fn uuid(block: &mut EventBlock, window: &ValueWindow) -> Option<MatchedValue> {
         return None;
     }
     Some((block.uuid(Uuid::parse(window.first_chunk()?)?), UUID_BYTES))
+}
+
+/// Reads an id that is no UUID, or a time in another spelling.
+#[inline(never)]
+fn unique_text(block: &mut EventBlock, window: &ValueWindow) -> Option<MatchedValue> {
+    let text = plain_text(window)?;
+    Some((block.unique_text(text), text.len()))
+}
+
+/// Returns a string of plain ASCII characters that ends within the window.
+#[inline]
+fn plain_text(window: &ValueWindow) -> Option<&[u8]> {
+    let len = plain_ascii(window);
+    (window.get(len) == Some(&b'"')).then(|| &window[..len])
 }

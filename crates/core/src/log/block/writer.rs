@@ -13,9 +13,9 @@ use super::{
 };
 use crate::collections::hash_index::mix;
 use crate::encoding::json::{plain_bytes, quote};
-use crate::encoding::simd::SimdLanes;
 use crate::log::automaton::{EdgeId, MemberSet};
 use crate::log::{EnvelopeRole, ParsedRecord};
+use crate::value::time::MinuteCache;
 
 /// The caches for adding events to one block. Empty caches are right for any block.
 #[derive(Debug, Default)]
@@ -27,8 +27,7 @@ pub(in crate::log) struct BlockWriter {
     /// The codes that the log has for the block's texts as sources, and as streams.
     pub(in crate::log) sources: TextLookupCache<u32>,
     pub(in crate::log) streams: TextLookupCache<u32>,
-    /// The latest time up to its minute, and that minute in milliseconds.
-    pub(super) minute: Option<(SimdLanes, i64)>,
+    pub(in crate::log) minutes: MinuteCache,
     members: MemberSet,
     pub(super) steps: StepBuffer,
     /// True if the caches may have entries.

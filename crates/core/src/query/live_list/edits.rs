@@ -23,6 +23,9 @@ pub(crate) enum SlotEdit {
 /// Stands for a row of the reader that the table does not have.
 const GONE: Slot = Slot::MAX;
 
+/// For so many rows, passing over a whole list for each is quicker than a lookup for each row of the list.
+const FEW_ROWS: usize = 8;
+
 /// The rows that the reader of a list has.
 #[derive(Debug, Clone, Default)]
 pub(super) struct DeliveredRows {
@@ -81,7 +84,13 @@ impl DeliveredRows {
                 same_row(&key, &row, table, dictionary)
             };
             before = carried.into_iter().map(|row| slot(row).unwrap_or(GONE)).collect();
-        } else if !outdated.is_empty() {
+        } else if outdated.len() <= FEW_ROWS {
+            for gone in &outdated {
+                for slot in &mut before {
+                    *slot = if slot == gone { GONE } else { *slot };
+                }
+            }
+        } else {
             before.iter_mut().filter(|slot| outdated.contains(slot)).for_each(|slot| *slot = GONE);
         }
         let edits = (before != slots).then(|| edits(&before, &slots, &outdated));
@@ -103,7 +112,8 @@ fn edits(before: &[Slot], after: &[Slot], outdated: &BTreeSet<Slot>) -> Vec<Slot
     let mut indexes: Option<HashMap<Slot, usize, FixedState>> = None;
     let mut edits = Vec::new();
     let mut next = 0;
-    for &slot in after {
+    let mut rest = after;
+    while let Some(&slot) = rest.first() {
         while before.get(next) == Some(&GONE) {
             next += 1;
         }
@@ -111,16 +121,17 @@ fn edits(before: &[Slot], after: &[Slot], outdated: &BTreeSet<Slot>) -> Vec<Slot
             Some(next)
         } else if outdated.contains(&slot) {
             None
+        } else if edits.len() < FEW_ROWS {
+            before.iter().position(|known| *known == slot)
         } else {
             let all = || before.iter().copied().zip(0..).collect();
             indexes.get_or_insert_with(all).get(&slot).copied()
         };
-        match (index, edits.last_mut()) {
-            (Some(index), Some(SlotEdit::Keep(kept))) if kept.end == index => kept.end += 1,
-            (Some(index), _) => edits.push(SlotEdit::Keep(index..index + 1)),
-            (None, _) => edits.push(SlotEdit::Insert(slot)),
-        }
-        next = index.map_or(next, |index| index + 1);
+        let same = |index: usize| before[index..].iter().zip(rest).take_while(|(a, b)| a == b);
+        let kept = index.map(|index| index..index + same(index).count());
+        rest = &rest[kept.as_ref().map_or(1, Range::len)..];
+        next = kept.as_ref().map_or(next, |kept| kept.end);
+        edits.push(kept.map_or(SlotEdit::Insert(slot), SlotEdit::Keep));
     }
     edits
 }
