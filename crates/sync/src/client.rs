@@ -264,7 +264,13 @@ impl Client {
     pub fn only_appends(&self) -> bool {
         self.mirror.as_ref().is_some_and(Mirror::has_only_blocks)
             && !self.snapshot.has_arrived()
-            && !self.has_pulled_events()
+            && (!self.has_pulled_events() || self.is_pulling_log())
+    }
+
+    /// Returns true while more events are known to be on their way, so that the views need not be settled yet.
+    #[doc(hidden)]
+    pub fn is_loading(&self) -> bool {
+        self.progress().is_some() || self.is_pulling_log()
     }
 
     /// Applies them, as [`Mirror::apply`] does.

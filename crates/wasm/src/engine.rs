@@ -20,9 +20,6 @@ use crate::reader::Reader;
 use crate::reading::refused;
 use crate::values::{out, out_cell, out_rows};
 
-/// The bytes of an input that are copied at once.
-const CHUNK_BYTES: u32 = 1 << 20;
-
 /// A log of events with views over it, which can be shown at any position.
 #[wasm_bindgen]
 #[derive(Debug)]
@@ -106,30 +103,17 @@ impl Engine {
         options: Option<Ts<ReadOptions>>,
     ) -> Result<(), JsValue> {
         let mut reader = Reader::new(options)?;
-        let length = bytes.length();
-        let mut chunk = Vec::new();
-        for start in (0..length).step_by(CHUNK_BYTES as usize) {
-            if bytes.length() < length {
-                // A handler can do that.
-                return Err(
-                    Code::ArgumentInvalid.error("the bytes went elsewhere while they were read")
-                );
-            }
-            let end = length.min(start + CHUNK_BYTES);
-            chunk.resize((end - start) as usize, 0);
-            bytes.subarray(start, end).copy_to(&mut chunk);
-            self.read_chunk(&mut reader, &chunk)?;
-        }
+        reader.in_slices(bytes, &mut |reader, slice| self.read_slice(reader, slice))?;
         self.finish(&mut reader)
     }
 
     /// Reads a chunk of an input. The views include all complete records.
     #[wasm_bindgen(js_name = readChunk)]
     pub fn read_chunk(&mut self, reader: &mut Reader, bytes: &[u8]) -> Result<(), JsValue> {
-        if let Some(reader) = reader.begin(bytes)? {
-            self.load(bytes.len(), |engine| engine.receive(reader, bytes))?;
+        match reader.begin(bytes)? {
+            Some(reader) => self.read_slice(reader, bytes),
+            None => self.check(),
         }
-        self.check()
     }
 
     /// Ends an input. Its remaining bytes are the last record, or are refused.
@@ -408,6 +392,15 @@ impl Engine {
     /// Returns the engine as reading left it, and its commands.
     pub(crate) const fn parts(&mut self) -> (&mut core::Engine, &mut PendingCommands) {
         (&mut self.inner, &mut self.commands)
+    }
+
+    pub(crate) fn read_slice(
+        &mut self,
+        reader: &mut core::Reader,
+        bytes: &[u8],
+    ) -> Result<(), JsValue> {
+        self.load(bytes.len(), |engine| engine.receive(reader, bytes))?;
+        self.check()
     }
 
     /// Calls `append`, which only adds events of this many bytes to the log. In a long load, only the tables take

@@ -289,7 +289,7 @@ impl Follower {
         }
         while self.client.has_news() {
             let bytes = take(&mut self.unread);
-            // Blocks are folded as a long load, whose past is built afterwards.
+            // Blocks and the first pages of a backend are folded as a long load, whose past is built afterwards.
             let is_load = self.client.only_appends();
             let apply: &mut dyn FnMut(&mut everview_core::Engine) -> _ =
                 &mut |engine| self.client.apply(engine);
@@ -298,7 +298,7 @@ impl Follower {
             let mirrored = mirrored.map_err(with_code(Code::FollowFailed))?;
             self.rewinds += u32::from(mirrored.rewound.is_some());
         }
-        if self.client.progress().is_none() {
+        if !self.client.is_loading() {
             engine.end_load();
         }
         if self.is_building {
@@ -398,6 +398,7 @@ impl Follower {
             client.lacks_snapshot().into(),
             (client.is_source_current() == Some(false) || client.is_behind_since_resume()).into(),
             client.lacks_past().into(),
+            client.is_loading().into(),
         ])
     }
 }

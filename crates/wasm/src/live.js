@@ -217,6 +217,11 @@ class Connection {
     return this.#follower !== undefined && this.#parts[14];
   }
 
+  /** True while more events are known to be on their way. */
+  get isLoading() {
+    return this.#follower !== undefined && this.#parts[15];
+  }
+
   /** Folds so many blocks of these events, or all. */
   loadPast(blocks) {
     if (this.lacksPast) this.#step("past", 0, undefined, blocks);

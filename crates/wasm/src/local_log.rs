@@ -8,7 +8,7 @@ use everview_core::{self as core, DispatchError, Position};
 use everview_sync::client::Predictions;
 use everview_sync::event_line;
 use everview_sync::javascript::{Command, Outcome, moment};
-use js_sys::{Array, Reflect, Uint8Array};
+use js_sys::{Array, Reflect};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast as _, JsValue};
 
@@ -16,7 +16,7 @@ use crate::argument;
 use crate::commands::undecided;
 use crate::engine::{Engine, exact, place};
 use crate::error::{Code, with_code};
-use crate::reader::Reader;
+use crate::reader::{IntakeMark, Reader};
 use crate::values::out;
 
 /// Returns the events after a position up to another one as NDJSON, with all their attributes.
@@ -62,7 +62,7 @@ pub fn draft_command(
     Ok(draft)
 }
 
-/// Reads the chunks of a whole input. Returns the lines of its new events, and their number.
+/// Reads the chunks of a whole input. Returns the lines of its new events, their number, and what it has added.
 #[wasm_bindgen(js_name = draftInput, skip_typescript)]
 pub fn draft_input(
     engine: &mut Engine,
@@ -72,18 +72,21 @@ pub fn draft_input(
     engine.follow();
     engine.take(|engine| {
         let after = engine.head();
+        let before = IntakeMark::of(engine);
         for chunk in chunks.iter() {
-            let bytes = Uint8Array::to_vec(chunk.unchecked_ref());
-            if let Some(reader) = reader.begin(&bytes)? {
-                engine.receive(reader, &bytes);
-            }
+            reader.in_slices(chunk.unchecked_ref(), &mut |reader, slice| {
+                engine.receive(reader, slice);
+                Ok(())
+            })?;
         }
         if let Some(reader) = reader.begin(&[])? {
             engine.finish(reader);
         }
         let draft = draft_after(engine, after);
         engine.rewind(after);
-        draft
+        let draft = draft?;
+        draft.push(&before.added_since(engine)?);
+        Ok(draft)
     })?
 }
 

@@ -1,13 +1,23 @@
 //! Inputs that arrive in chunks.
+//!
+//! The module never gives memory back, so a long part of an input is copied into it in slices. `readPart`,
+//! `endInput` and `plainReader` are for `host/input-reader.ts`, through which an `Everview` reads all inputs.
 
 use everview_core as core;
-use everview_sync::javascript::{InputForm, ReadOptions};
+use everview_sync::javascript::{InputForm, ReadOptions, Refusal};
+use js_sys::Uint8Array;
+use serde::Serialize;
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::argument;
+use crate::engine::Engine;
 use crate::error::{Code, with_code};
+use crate::values::out_untyped;
+
+/// The bytes of an input that are copied at once.
+const SLICE_BYTES: u32 = 1 << 18;
 
 #[wasm_bindgen(typescript_custom_section)]
 const TYPES: &str = r#"
@@ -25,12 +35,32 @@ export interface ReadOptions {
 /// Reads an input that arrives in chunks. Pass each chunk to `Engine.readChunk` with this reader,
 /// and at the end the reader to `Engine.finish`.
 #[wasm_bindgen]
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Reader {
     options: ReadOptions,
     form: InputForm,
     /// The core's reader, once the first bytes have decided the format.
     begun: Option<core::Reader>,
+    /// What its engine had read before this input.
+    before: Option<IntakeMark>,
+}
+
+/// The counts of an engine's intake at some time.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct IntakeMark {
+    accepted: u64,
+    duplicates: u64,
+    refused: u64,
+    listed: usize,
+}
+
+/// `Added` of `npm/src/host.ts`.
+#[derive(Serialize)]
+struct Added {
+    accepted: u64,
+    duplicates: u64,
+    refused: u64,
+    refusals: Vec<Refusal>,
 }
 
 #[wasm_bindgen]
@@ -43,26 +73,110 @@ impl Reader {
             Some(options) => argument::read(&options.js_value(), both)?,
             None => <(ReadOptions, InputForm)>::default(),
         };
-        Ok(Self { options, form, begun: None })
+        Ok(Self { options, form, ..Self::default() })
     }
 }
+
+/// Returns a reader for lines that the package has written itself, in which there is nothing to detect.
+#[wasm_bindgen(js_name = plainReader, skip_typescript)]
+pub fn plain_reader() -> Reader {
+    thread_local! {
+        static PLAIN: Option<core::Reader> =
+            Reader::default().core_reader(b"{").ok().map(core::Reader::for_plain_lines);
+    }
+    Reader { begun: PLAIN.with(Clone::clone), ..Reader::default() }
+}
+
+/// Reads a part of an input, of any length.
+#[wasm_bindgen(js_name = readPart, skip_typescript)]
+pub fn read_part(
+    engine: &mut Engine,
+    reader: &mut Reader,
+    bytes: &Uint8Array,
+) -> Result<(), JsValue> {
+    reader.before.get_or_insert_with(|| IntakeMark::of(&engine.inner));
+    reader.in_slices(bytes, &mut |reader, slice| engine.read_slice(reader, slice))
+}
+
+/// Ends an input, and returns what it has added.
+#[wasm_bindgen(js_name = endInput, skip_typescript)]
+pub fn end_input(engine: &mut Engine, reader: &mut Reader) -> Result<JsValue, JsValue> {
+    let before = reader.before.unwrap_or_else(|| IntakeMark::of(&engine.inner));
+    engine.finish(reader)?;
+    before.added_since(&engine.inner)
+}
+
+/// Takes the next bytes of an input.
+type SliceSink<'a> = dyn FnMut(&mut core::Reader, &[u8]) -> Result<(), JsValue> + 'a;
 
 impl Reader {
     /// Returns the core's reader for the next chunk, or none if no byte has arrived yet.
     pub(crate) fn begin(&mut self, chunk: &[u8]) -> Result<Option<&mut core::Reader>, JsValue> {
         if self.begun.is_none() && !chunk.is_empty() {
-            let format =
-                self.options.format.map_or_else(|| core::Format::detect(chunk), Into::into);
-            let mapping = self.options.mapping.clone();
-            let mapping = mapping.map_or_else(core::Mapping::cloud_events, Into::into);
-            let name = self.options.name.as_deref().unwrap_or("/input");
-            let reader = core::Reader::new(format, &mapping, name, core::Limits::default())
-                .map_err(with_code(Code::MappingInvalid))?;
-            self.begun = Some(match self.form.time_format {
-                Some(format) => reader.with_time_format(format),
-                None => reader,
-            });
+            self.begun = Some(self.core_reader(chunk)?);
         }
         Ok(self.begun.as_mut())
+    }
+
+    /// Passes bytes on in slices. One is longer only if that may decide how the input's dates are written.
+    pub(crate) fn in_slices(
+        &mut self,
+        bytes: &Uint8Array,
+        take: &mut SliceSink<'_>,
+    ) -> Result<(), JsValue> {
+        let length = bytes.length();
+        let mut slice = Vec::new();
+        let mut start = 0;
+        let mut slice_bytes = SLICE_BYTES;
+        while start < length {
+            if bytes.length() < length {
+                // A handler can do that.
+                return Err(
+                    Code::ArgumentInvalid.error("the bytes went elsewhere while they were read")
+                );
+            }
+            let end = length.min(start.saturating_add(slice_bytes));
+            slice.resize((end - start) as usize, 0);
+            bytes.subarray(start, end).copy_to(&mut slice);
+            let Some(reader) = self.begin(&slice)? else { break };
+            if start == 0 && end < length && reader.needs_longer_start(&slice) {
+                slice_bytes = slice_bytes.saturating_mul(4);
+            } else {
+                take(reader, &slice)?;
+                (start, slice_bytes) = (end, SLICE_BYTES);
+            }
+        }
+        Ok(())
+    }
+
+    fn core_reader(&self, start: &[u8]) -> Result<core::Reader, JsValue> {
+        let format = self.options.format.map_or_else(|| core::Format::detect(start), Into::into);
+        let mapping = self.options.mapping.clone();
+        let mapping = mapping.map_or_else(core::Mapping::cloud_events, Into::into);
+        let name = self.options.name.as_deref().unwrap_or("/input");
+        let reader = core::Reader::new(format, &mapping, name, core::Limits::default())
+            .map_err(with_code(Code::MappingInvalid))?;
+        Ok(match self.form.time_format {
+            Some(format) => reader.with_time_format(format),
+            None => reader,
+        })
+    }
+}
+
+impl IntakeMark {
+    pub(crate) fn of(engine: &core::Engine) -> Self {
+        let &core::Intake { accepted, duplicates, refused, ref refusals, .. } = engine.intake();
+        Self { accepted, duplicates, refused, listed: refusals.len() }
+    }
+
+    pub(crate) fn added_since(self, engine: &core::Engine) -> Result<JsValue, JsValue> {
+        let now = engine.intake();
+        let added = Added {
+            accepted: now.accepted.saturating_sub(self.accepted),
+            duplicates: now.duplicates.saturating_sub(self.duplicates),
+            refused: now.refused.saturating_sub(self.refused),
+            refusals: now.refusals.iter().skip(self.listed).map(Refusal::from).collect(),
+        };
+        out_untyped(&added, Vec::new())
     }
 }

@@ -18,6 +18,8 @@ export interface EventInput<EventType extends string = string> {
   [attribute: string]: unknown;
 }
 
+const RFC_3339 = /^\d{4}-(?:0\d|1[0-2])-\d\d[T ]\d\d:\d\d/;
+
 // Cloudflare Workers refuse random numbers while modules load.
 let session: string | undefined;
 let last = 0;
@@ -31,6 +33,12 @@ export function newId(): string {
 /** Returns events as lines of JSON. */
 export function linesOf(events: readonly EventInput[], json: JsonCodec): string {
   return events.map((event) => lineOf(event, json)).join("\n");
+}
+
+/** Returns true unless the way in which an event's time is written has to be detected. */
+export function hasPlainTime(event: { time?: unknown; toJSON?: unknown }): boolean {
+  const { time, toJSON } = event ?? {};
+  return !toJSON && (typeof time === "string" ? RFC_3339.test(time) : time == null || time instanceof Date);
 }
 
 function lineOf(event: EventInput, json: JsonCodec): string {

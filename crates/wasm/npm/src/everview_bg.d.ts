@@ -20,4 +20,7 @@ export function spellingAdvice(engine: object, query: object): string[];
 export function definitionsText(engine: object): string;
 export function eventLines(engine: object, after: number, last: number): Uint8Array<ArrayBuffer>;
 export function draftCommand<Outcome>(engine: object, command: object, expected: string | undefined, now: number, criticalViews: readonly string[]): [lines: string, count: number, outcome: Outcome];
-export function draftInput(engine: object, reader: object, chunks: Uint8Array[]): [lines: string, count: number];
+export function draftInput<Added>(engine: object, reader: object, chunks: Uint8Array[]): [lines: string, count: number, added: Added];
+export function plainReader(): object;
+export function readPart(engine: object, reader: object, bytes: Uint8Array): void;
+export function endInput<Added>(engine: object, reader: object): Added;

@@ -8,13 +8,13 @@ import { ConnectionLimit } from "./host/connection-limit.js";
 import { DataParsers } from "./host/data-parsers.js";
 import type { Definitions } from "./definitions.js";
 import { appNotices, definitionsText, eventLines, findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted, viewExceptions } from "./everview_bg.js";
-import { Engine, Reader } from "./exports.js";
-import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome, ReadOptions } from "./exports.js";
+import { Engine } from "./exports.js";
+import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome } from "./exports.js";
 import type { FollowingEngine } from "./host/following-engine.js";
 import { HeadStart, NEED_PAST } from "./host/head-start.js";
 import type { HostedEngine } from "./host/hosted-engine.js";
 import { type Inquiries, type InquirySource, inquiries } from "./host/inquiries.js";
-import { addedSince } from "./host/intake.js";
+import { type InputForm, type InputPart, InputReader } from "./host/input-reader.js";
 import { LocalLog, requireLocal } from "./keep/local-log.js";
 import { OfflineSync } from "./keep/offline-sync.js";
 import type { Keep } from "./keep/option.js";
@@ -23,6 +23,8 @@ import { loginOf } from "./host/login.js";
 import { SseReader } from "./host/sse-reader.js";
 import { ProjectionStates } from "./host/projection.js";
 import { QueryNotices } from "./host/query-notices.js";
+import { QueryPacer } from "./host/query-pacer.js";
+import { type TokenAnswer, TokenRequests } from "./host/token-requests.js";
 import type { Outdated } from "./app/outdated.js";
 import type { PageChange } from "./host/page.js";
 import { withImported } from "./host/engine-plan.js";
@@ -86,8 +88,11 @@ const [ACCEPTED, ANSWERED, OVERDUE, DONE] = [0, 1, 2, 3];
 /** The time after its answer within which the events of such a command should come from another server, in milliseconds. */
 const DUE_MS = 3_000;
 
-/** While the engine catches up, the least pause after each news in milliseconds, and as a multiple of its time. */
-const [REST_MS, REST_TIMES] = [50, 8];
+/** A part of an input with so many bytes comes from a load, and a smaller one is live. */
+const LOAD_PART_BYTES = 8_192;
+
+/** The calls whose answers the page can take without the latest rows. */
+const LOAD_CALLS = ["read", "giveBackendResponse"];
 
 /** The events in one step of building the past. With tables and sums, they take a few milliseconds. */
 const PAST_STEP_EVENTS = 8_192;
@@ -102,7 +107,10 @@ const PAST_DELAY_MS = 1_000;
 export class Host {
   /** The application that the worker's own file has imported. */
   app: App | undefined;
+  /** Both have news sent soon. Only after the second, its queries are answered in the middle of a load. */
+  #tell: () => void;
   #changed: () => void;
+  #pacer: QueryPacer;
   #engine: HostedEngine = new Engine();
   #definitions: Definitions = { text: undefined, projectors: [] };
   #deciders: readonly ContextDecider[] = [];
@@ -110,7 +118,9 @@ export class Host {
   #states = new ProjectionStates();
   #parsers = new DataParsers();
   #notices = new QueryNotices();
-  #inputs = new Map<number, { reader: Reader; before: Intake }>();
+  #inputs = new Map<number, InputReader>();
+  /** True if the latest part of an input was long, and more may follow. */
+  #isReading = false;
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
   #following: FollowingEngine | undefined;
   #headStart: HeadStart | undefined;
@@ -121,19 +131,13 @@ export class Host {
   #logins = new Map<number, (login: string | undefined) => void>();
   /** What aborts the waits, by their numbers. */
   #waits = new Map<number, AbortController>();
-  /** The requests that wait for a token, by their numbers. */
-  #tokens = new Map<number, { resolve(token: string): void; reject(error: Error): void }>();
-  #untoldTokens: number[] = [];
-  #lastToken = 0;
+  #tokens = new TokenRequests(() => this.#changed());
   #isClosed = false;
-  /** The problem, once a panic has made the engine unusable, and the positions that were told before. */
+  /** The problem, once a panic has made the engine unusable, and the state that was told last. */
   #panic: string | undefined;
-  #positions: Pick<News, "position" | "head" | "confirmed" | "serverPosition" | "reloads"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0 };
+  #told: Omit<News, "queries" | "tokens" | "keeping"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0, connection: undefined };
   #keeper: OfflineSync;
   #local: LocalLog | undefined;
-  /** The time before which progress alone is no news, and the timer that tells it then. */
-  #restsUntil = 0;
-  #rest: ReturnType<typeof setTimeout> | undefined;
   #pastTimer: ReturnType<typeof setTimeout> | undefined;
 
   get #node(): FollowingEngine | undefined {
@@ -145,9 +149,11 @@ export class Host {
     return this.#headStart?.shown;
   }
 
-  constructor(changed: () => void) {
-    this.#changed = changed;
-    this.#keeper = new OfflineSync(changed);
+  constructor(tell: () => void) {
+    this.#tell = tell;
+    this.#pacer = new QueryPacer(tell, () => this.#isReading || this.#following?.__connection?.isLoading === true);
+    this.#changed = this.#pacer.changed;
+    this.#keeper = new OfflineSync(this.#changed);
   }
 
   /** Runs a call of the page. */
@@ -178,14 +184,20 @@ export class Host {
     return (this.#panic ??= (this.#early ?? this.#node)?.__connection.findPanic());
   }
 
-  news(): News {
+  /** Returns the news that goes with the answers to some calls. */
+  news(calls: readonly string[]): News {
     try {
-      return this.#readNews();
+      const rests = calls.every((name) => LOAD_CALLS.includes(name)) && this.#pacer.rests();
+      return rests ? this.#newsWithoutRows(this.#told.connection, undefined) : this.#readNews();
     } catch (error) {
       const problem = this.#findPanic();
       if (!problem) throw error;
-      return { ...this.#positions, connection: { status: "closed", problem }, queries: [], tokens: [], backendRequests: this.#backend?.takeRequests(), keeping: this.#keeper.news("[]") };
+      return this.#newsWithoutRows({ status: "closed", problem }, this.#keeper.news("[]"));
     }
+  }
+
+  #newsWithoutRows(connection: Connection | undefined, keeping: OfflineState | undefined): News {
+    return { ...this.#told, connection, queries: [], tokens: [], backendRequests: this.#backend?.takeRequests(), keeping };
   }
 
   #readNews(): News {
@@ -193,22 +205,27 @@ export class Host {
     const engine = ofNode ?? this.#engine;
     const { position, head, confirmed } = engine;
     const serverPosition = ofNode && (ofNode.serverPosition(confirmed) ?? 0);
-    const begun = performance.now();
-    const queries = [...this.#queries].flatMap(([number, watched]) => {
+    const queries = this.#pacer.answer(() => this.#answerQueries(engine));
+    const keeping = this.#local ? this.#local.news() : this.#keeper.news(predictedRejections(engine));
+    const tokens = this.#tokens.takeNew();
+    const reloads = this.#following?.state?.reloads ?? 0;
+    const { hasOldViews, lacksLatest, outdatedViews } = ofNode?.__connection ?? {};
+    const connection = this.#connection();
+    this.#told = { position, head, confirmed, serverPosition, reloads, hasOldViews, lacksLatest, outdatedViews, connection };
+    // Spreading `#told` would cost a single event more than folding it does.
+    return { position, head, confirmed, serverPosition, reloads, hasOldViews, lacksLatest, outdatedViews, connection, queries, tokens, backendRequests: this.#backend?.takeRequests(), keeping };
+  }
+
+  #answerQueries(engine: HostedEngine): News["queries"] {
+    const changes: News["queries"] = [];
+    for (const [number, watched] of this.#queries) {
       let change = watched.changed(engine);
       if (change && "message" in change && this.#loadPast()) change = watched.changed(engine) ?? change;
       if (change && "rows" in change) this.#notices.note(watched.query, change);
       if (change && "rows" in change) this.#states.attachTo(change);
-      return change ? [[number, change] as const] : [];
-    });
-    const ended = performance.now();
-    this.#restsUntil = ended + Math.max(REST_MS, REST_TIMES * (ended - begun));
-    const keeping = this.#local ? this.#local.news() : this.#keeper.news(predictedRejections(engine));
-    const tokens = this.#untoldTokens.splice(0);
-    const reloads = this.#following?.state?.reloads ?? 0;
-    const { hasOldViews, lacksLatest, outdatedViews } = ofNode?.__connection ?? {};
-    this.#positions = { position, head, confirmed, serverPosition, reloads };
-    return { ...this.#positions, hasOldViews, lacksLatest, outdatedViews, connection: this.#connection(), queries, tokens, backendRequests: this.#backend?.takeRequests(), keeping };
+      if (change) changes.push([number, change]);
+    }
+    return changes;
   }
 
   #connection(): Connection | undefined {
@@ -326,23 +343,31 @@ export class Host {
     return this.#engine.atTime(time);
   }
 
-  /** Reads a part of an input. Returns the result for the input so far. */
-  read(input: number, part: Uint8Array | string, isLast: boolean, options?: ReadOptions): Added | Promise<Added> {
+  /** Reads a part of an input that goes on. */
+  read(input: number, part: InputPart, form: InputForm): void {
+    this.#beginAdding();
+    if (this.#local) return this.#local.collect(input, part);
+    const reader = this.#inputs.get(input) ?? new InputReader(this.#engine, form);
+    this.#inputs.set(input, reader);
+    this.#isReading = part.length >= LOAD_PART_BYTES;
+    reader.read(part);
+  }
+
+  /** Reads the last part of an input. Returns the result for all of it. */
+  readLast(input: number, part: InputPart, form: InputForm): Added | Promise<Added> {
+    this.#beginAdding();
+    if (this.#local) return this.#local.add(input, part, form).finally(() => this.#schedulePast());
+    const reader = this.#inputs.get(input) ?? new InputReader(this.#engine, form);
+    this.#inputs.delete(input);
+    this.#isReading = false;
+    const added = reader.end([part]);
+    this.#buildPast(0);
+    return added;
+  }
+
+  #beginAdding(): void {
     if (this.#early ?? this.#node) throw coded("add-refused", "the events are those of the followed server: send it a command");
-    const bytes = typeof part === "string" ? new TextEncoder().encode(part) : part;
-    if (this.#local) return this.#local.add(input, bytes, isLast, options).finally(() => this.#schedulePast());
-    this.#keeper.noteAdded();
-    const begun = this.#inputs.get(input) ?? { reader: new Reader(options), before: this.#engine.intake() };
-    const { reader, before } = begun;
-    this.#inputs.set(input, begun);
-    this.#engine.readChunk(reader, bytes);
-    if (isLast) {
-      this.#engine.finish(reader);
-      this.#inputs.delete(input);
-      reader.free();
-      this.#buildPast(0);
-    }
-    return addedSince(this.#engine, before);
+    if (!this.#local) this.#keeper.noteAdded();
   }
 
   /** Builds the past of a long load for so many events now, and for the others in steps between other tasks. */
@@ -376,17 +401,18 @@ export class Host {
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */
   async follow(wait: number, url: string | string[], given: string | true | undefined, start?: "first" | "snapshot", settings?: BackendSettings): Promise<void> {
     this.#unfollow();
-    const backend = settings && new BackendProxy(settings, this.#keeper.pushLock(settings.name), this.#changed);
+    const backend = settings && new BackendProxy(settings, this.#keeper.pushLock(settings.name), this.#tell);
     this.#backend = backend;
     forgetUser(this.#engine);
-    const token = given === true ? () => this.#askForToken() : given;
+    const token = given === true ? () => this.#tokens.ask() : given;
     const engine = this.#newEngine();
     let messages: SseReader;
     const read = (bytes: Uint8Array, isFirst: boolean) => {
       if (isFirst) messages = new SseReader();
-      const [lines, ...resume] = messages.read(bytes);
-      if (lines) this.read(0, lines, true, { format: "ndjson" });
-      this.#changed();
+      const [lines, form, ...resume] = messages.read(bytes);
+      if (lines) this.readLast(0, lines, form);
+      this.#isReading = lines.length >= LOAD_PART_BYTES;
+      this.#pacer.progressed();
       return resume;
     };
     const found = () => {
@@ -400,12 +426,8 @@ export class Host {
       this.#headStart?.check();
       backend?.noteReloads(engine.state.reloads);
       this.#keeper.changed();
-      if (engine.state.progress) this.#schedulePast(PAST_DELAY_MS);
-      clearTimeout(this.#rest);
-      // Answering large queries after each piece would take longer than the events do.
-      const pause = engine.state.progress ? this.#restsUntil - performance.now() : 0;
-      if (pause > 0) this.#rest = setTimeout(this.#changed, pause);
-      else this.#changed();
+      if (engine.__connection.isLoading) this.#schedulePast(PAST_DELAY_MS);
+      this.#pacer.progressed();
     };
     const hasViews = this.#definitions.text !== undefined;
     const options = { addresses: [url].flat(), hasViews, app: this.#definitions.ofNode, token, watch, found, start, loginOf, crowd: new ConnectionLimit() };
@@ -453,12 +475,8 @@ export class Host {
     return this.#keeper.save().finally(() => this.#schedulePast(PAST_DELAY_MS));
   }
 
-  /** Answers a request for a token, with one or with the reason why there is none. */
-  giveToken(number: number, answer: string | { code: string; message: string }): void {
-    const waiting = this.#tokens.get(number);
-    this.#tokens.delete(number);
-    if (typeof answer === "string") waiting?.resolve(answer);
-    else waiting?.reject(coded(answer.code, answer.message));
+  giveToken(number: number, answer: TokenAnswer): void {
+    this.#tokens.answer(number, answer);
   }
 
   giveBackendResponse(response: BackendResponse): void {
@@ -548,15 +566,6 @@ export class Host {
     return following.__connection?.isPartial || (isBehind && this.#deciders.some((decider) => "~check" in decider));
   }
 
-  #askForToken(): Promise<string> {
-    return new Promise((resolve, reject) => {
-      this.#lastToken += 1;
-      this.#tokens.set(this.#lastToken, { resolve, reject });
-      this.#untoldTokens.push(this.#lastToken);
-      this.#changed();
-    });
-  }
-
   #note(key: string, stage: number): boolean {
     this.#changed();
     return !this.#isClosed && notePosted(this.#engine, key, stage);
@@ -570,9 +579,9 @@ export class Host {
   }
 
   #unfollow(): void {
-    // Late answers may have tokens for the next server.
-    this.#tokens.clear();
-    clearTimeout(this.#rest);
+    this.#isReading = false;
+    this.#tokens.forget();
+    this.#pacer.cancel();
     this.#keeper.unfollow();
     this.#headStart?.end();
     this.#headStart = undefined;

@@ -1,6 +1,7 @@
 import type { JsonCodec } from "./app/exact-json.js";
-import { type EventInput, linesOf } from "./events.js";
-import type { Format } from "./exports.js";
+import { type EventInput, hasPlainTime, linesOf } from "./events.js";
+import type { ReadOptions } from "./exports.js";
+import type { InputForm } from "./host/input-reader.js";
 
 /** The bytes of a file, whole or as they come. */
 export type Bytes = Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>;
@@ -12,19 +13,20 @@ const AT_ONCE = 2_000;
 export interface Parts {
   first: string | Uint8Array;
   rest?: AsyncIterable<string | Uint8Array>;
-  format?: { format: Format };
+  form: InputForm;
 }
 
 /** Returns an input in parts that take little time each. */
-export function partsOf(input: EventInput | readonly EventInput[] | Bytes, json: JsonCodec): Parts {
-  if (isBuffer(input)) return { first: new Uint8Array(input) };
-  if (ArrayBuffer.isView(input)) return { first: input as Uint8Array };
-  if (input instanceof ReadableStream) return { first: "", rest: chunksOf(input) };
-  if (input instanceof Blob) return partsOf(input.stream(), json);
+export function partsOf(input: EventInput | readonly EventInput[] | Bytes, json: JsonCodec, options?: ReadOptions): Parts {
+  const form = options && { ...options };
+  if (isBuffer(input)) return { first: new Uint8Array(input), form };
+  if (ArrayBuffer.isView(input)) return { first: input as Uint8Array, form };
+  if (input instanceof ReadableStream) return { first: "", rest: chunksOf(input), form };
+  if (input instanceof Blob) return partsOf(input.stream(), json, options);
   const events = isList(input) ? input : [input];
-  const format = { format: "ndjson" } as const;
-  if (events.length <= AT_ONCE) return { first: linesOf(events, json), format };
-  return { first: "", rest: slicesOf(events, json), format };
+  const ofLines = !options && events.every(hasPlainTime) ? "plain" : ({ format: "ndjson", ...options } as const);
+  if (events.length <= AT_ONCE) return { first: linesOf(events, json), form: ofLines };
+  return { first: "", rest: slicesOf(events, json), form: ofLines };
 }
 
 /** In jsdom, a buffer from `fetch` or a file is no instance of the global class. */

@@ -47,15 +47,16 @@ const TAKEN = "taken";
  */
 export function serve<News>(
   port: Port,
-  make: (changed: () => void) => { news(): News; close(): void; inTurn(name: string, run: () => unknown): unknown },
+  make: (changed: () => void) => { news(calls: readonly string[]): News; close(): void; inTurn(name: string, run: () => unknown): unknown },
   soon: (run: () => void) => void,
 ): () => void {
   let answers: Answer[] = [];
+  let answeredNames: string[] = [];
   let [isDue, isTaken, isEnded] = [false, true, false];
   const tell = () => {
     if (isEnded) return;
-    const message: Message<News> = { news: target.news(), answers };
-    [answers, isDue, isTaken] = [[], false, false];
+    const message: Message<News> = { news: target.news(answeredNames), answers };
+    [answers, answeredNames, isDue, isTaken] = [[], [], false, false];
     port.postMessage(message);
   };
   const changed = () => {
@@ -79,6 +80,7 @@ export function serve<News>(
       const details = Object.fromEntries(Object.entries(error as Error).filter(([name]) => DETAILS.includes(name)));
       answers.push({ call, code, message, details });
     }
+    answeredNames.push(name);
     changed();
   };
   return () => {

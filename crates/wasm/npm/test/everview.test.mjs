@@ -468,12 +468,13 @@ test("the past of a long load is built by itself, in steps between other tasks",
   const { setTimeout: schedule } = globalThis;
   const steps = [];
   context.mock.method(globalThis, "setTimeout", (run, ms) => (ms === undefined ? steps.push(run) : schedule(run, ms)));
-  await shop.add(new TextEncoder().encode(priced(30_000).map((one) => JSON.stringify(one)).join("\n")));
+  await shop.add(new TextEncoder().encode(priced(35_000).map((one) => JSON.stringify(one)).join("\n")));
 
   // Each step adds the next one to the list.
   for (const step of steps) step();
 
-  assert.equal(steps.length, Math.ceil((30_000 - 4_096) / 8_192));
+  // The last 4,096 to 8,192 events have their past already, depending on where the slices of the input end.
+  assert.equal(steps.length, Math.ceil((35_000 - 4_096) / 8_192));
   await shop.seek(5_000);
   assert.deepEqual(await shop.query({ view: "total" }), [{ cents: totalAt(5_000) }]);
 });

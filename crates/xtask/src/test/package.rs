@@ -52,6 +52,7 @@ const QUICK_FILES: &[&str] = &[
     "options",
     "owned",
     "forms",
+    "loads",
     "devtools/link",
 ];
 

@@ -109,6 +109,11 @@ impl Client {
         self.backend.catch_up.as_ref().is_some_and(|it| it.stage != CatchUpStage::Pulling)
     }
 
+    /// Returns true while a backend's whole log is pulled, page by page.
+    pub(in crate::client) fn is_pulling_log(&self) -> bool {
+        self.phase != Phase::Following && self.backend.catch_up.is_some()
+    }
+
     /// Gives the engine the events that wait for it, all or none. Returns true if it has new ones.
     pub(in crate::client) fn apply_pulled(
         &mut self,

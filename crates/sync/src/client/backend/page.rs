@@ -105,15 +105,16 @@ impl EventPage {
     pub fn from_json(text: &str) -> Result<Self, PageError> {
         let page =
             Json::parse(text).map_err(|error| PageProblem::Json { error, found: excerpt(text) })?;
-        let list = page.get("events").filter(|list| list.text().starts_with('['));
+        let [list, has_more, generation] = members(page, ["events", "hasMore", "generation"]);
+        let list = list.filter(|list| list.text().starts_with('['));
         let list = list.ok_or_else(|| unexpected("a page with the list `events`", page))?;
-        let has_more = page.get("hasMore").and_then(Json::as_bool);
+        let has_more = has_more.and_then(Json::as_bool);
         let has_more = has_more.ok_or_else(|| unexpected("true or false as `hasMore`", page))?;
         let mut events = Vec::new();
         for event in list.elements() {
             events.push(PulledEvent::read(event)?);
         }
-        let generation = page.get("generation").filter(|it| !it.is_null());
+        let generation = generation.filter(|it| !it.is_null());
         let generation = generation.map(|it| it.as_str().unwrap_or(it.text().into()).into());
         Ok(Self { events, has_more, generation })
     }
@@ -142,15 +143,26 @@ impl PulledEvent {
     }
 
     fn read(event: Json<'_>) -> Result<Self, PageProblem> {
-        let cursor = event
-            .get("cursor")
+        let [cursor, source] = members(event, ["cursor", "source"]);
+        let cursor = cursor
             .map(Json::text)
             .filter(|it| matches!(it.as_bytes(), [b'"' | b'0'..=b'9' | b'-', ..]))
             .ok_or_else(|| unexpected("an event with an `id` and a `cursor`", event))?;
         let pulled = Self { json: event.text().into(), cursor: cursor.into() };
-        let lacks_source = event.get("source").is_none_or(Json::is_null);
+        let lacks_source = source.is_none_or(Json::is_null);
         Ok(if lacks_source { pulled.with_attribute("source", "/") } else { pulled })
     }
+}
+
+/// Does [`Json::get`] for several names in one pass.
+fn members<'a, const N: usize>(object: Json<'a>, names: [&str; N]) -> [Option<Json<'a>>; N] {
+    let mut found = [None; N];
+    for (name, value) in object.members() {
+        if let Some(index) = names.iter().position(|wanted| *wanted == name) {
+            found[index] = Some(value);
+        }
+    }
+    found
 }
 
 fn unexpected(expected: &'static str, found: Json<'_>) -> PageProblem {

@@ -6,6 +6,7 @@ import type { PageChange } from "./page.js";
 /** An engine with the connection of `live.js`. */
 export interface FollowingEngine extends HostedEngine, Pick<Live, "close" | "serverPosition" | "state"> {
   __connection: SyncConnection & {
+    isLoading: boolean | undefined;
     isPartial: boolean | undefined;
     hasOldViews: boolean | undefined;
     lacksLatest: boolean | undefined;

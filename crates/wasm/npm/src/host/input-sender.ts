@@ -19,13 +19,18 @@ export class InputSender {
   ): Promise<Added> {
     while (this.#reading) await this.#reading;
     const number = ++this.#lastNumber;
-    const { first, rest, format } = partsOf(input, json);
-    const read = (chunk: string | Uint8Array, isLast: boolean) =>
-      call("read", number, chunk, isLast, { ...format, ...options });
-    if (!rest) return read(first, true);
+    const { first, rest, form } = partsOf(input, json, options);
+    if (!rest) return call("readLast", number, first, form);
     const reading = (async () => {
-      for await (const chunk of rest) await read(chunk, false);
-      return read("", true);
+      // The page prepares the next part while the worker reads the last one.
+      let last: Promise<void> | undefined;
+      for await (const part of rest) {
+        await last;
+        last = call("read", number, part, form);
+        last.catch(() => undefined);
+      }
+      await last;
+      return call("readLast", number, "", form);
     })();
     const end = () => (this.#reading = undefined);
     this.#reading = reading.then(end, end);

@@ -2,7 +2,8 @@
 
 import { createParser, type EventSourceMessage } from "eventsource-parser";
 
-import { newId } from "../events.js";
+import { hasPlainTime, newId } from "../events.js";
+import type { InputForm } from "./input-reader.js";
 
 /** A record of a log has at most 16 MiB. */
 const MAX_MESSAGE_CHARS = 17 << 20;
@@ -13,6 +14,8 @@ export class SseReader {
   /** The last character that was read. */
   #last = "\n";
   #lines: string[] = [];
+  /** True if nothing has to be detected in these lines. */
+  #isPlain = true;
   /** The last id, and the reconnection delay that the server asks for. */
   #id: string | undefined;
   #retry: number | undefined;
@@ -27,15 +30,16 @@ export class SseReader {
     },
   });
 
-  /** Returns the events that these bytes complete, the value for `Last-Event-ID`, and the reconnection delay. */
-  read(bytes: Uint8Array): [lines: string, id: string | undefined, retry: number | undefined] {
+  /** Returns the events that these bytes complete and their form, the value for `Last-Event-ID`, and the reconnection delay. */
+  read(bytes: Uint8Array): [lines: string, form: InputForm, id: string | undefined, retry: number | undefined] {
     const text = this.#last + this.#decoder.decode(bytes, { stream: true });
     this.#last = text.slice(-1);
     // The parser holds back a last CR, and passes over a message that has only an id. So each gets a line of data more.
     const whole = text.replace(/\r\n?/g, "\n").replace(/\n(?=\n)/g, "\ndata\n");
+    this.#isPlain = true;
     this.#parser.feed(whole.slice(1));
     const id = this.#id && Array.from(new TextEncoder().encode(this.#id), (byte) => String.fromCharCode(byte)).join("");
-    return [this.#lines.splice(0).join("\n"), id, this.#retry];
+    return [this.#lines.splice(0).join("\n"), this.#isPlain ? "plain" : { format: "ndjson" }, id, this.#retry];
   }
 
   /** Takes the data of a message if that is an event or a list of them. Else the name of the message is the type. */
@@ -45,6 +49,7 @@ export class SseReader {
     this.#id = id ?? this.#id;
     if (data === "" || (data === "\n" && event === "message")) return;
     const [value, json] = parsed(data.slice(0, -1));
+    this.#isPlain &&= [value].flat().every((each) => isEvent(each) && hasPlainTime(each));
     if (Array.isArray(value) && (value.length === 0 || value.some(isEvent))) {
       for (const [at, element] of elements(json, value.length).entries())
         this.#lines.push(withDefaults(value[at], element));
@@ -56,7 +61,7 @@ export class SseReader {
   }
 }
 
-function isEvent(value: unknown): value is { type: string } {
+function isEvent(value: unknown): value is { type: string; time?: unknown } {
   return typeof (value as { type?: unknown } | null)?.type === "string";
 }
 

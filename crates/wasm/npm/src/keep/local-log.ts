@@ -10,10 +10,10 @@
 // retry commands, and reload a log that differs. Here a failed write must throw, and no other copy exists.
 
 import { coded } from "../border.js";
-import { draftCommand, draftInput, eventLines, notePosted, showPosted } from "../everview_bg.js";
-import { type Outcome, Reader, type ReadOptions } from "../exports.js";
+import { draftCommand, eventLines, notePosted, showPosted } from "../everview_bg.js";
+import type { Outcome } from "../exports.js";
 import type { HostedEngine } from "../host/hosted-engine.js";
-import { addedSince } from "../host/intake.js";
+import { bytesOf, type InputForm, type InputPart, InputReader } from "../host/input-reader.js";
 import type { Added } from "../host.js";
 import type { EventLines, LogRecord } from "./local-log/record.js";
 import { LogReplica } from "./local-log/replica.js";
@@ -60,8 +60,8 @@ export class LocalLog {
   #replica: LogReplica;
   #lastTask: Promise<unknown> = Promise.resolve();
   #waiting = new Set<WaitingCommand>();
-  /** The chunks of the inputs that are not complete yet, by their numbers. */
-  #inputs = new Map<number, Uint8Array[]>();
+  /** The parts of the inputs that are not complete yet, by their numbers. */
+  #inputs = new Map<number, InputPart[]>();
   /** The reason for which the store is gone. */
   #ended: Error | undefined;
   /** The reason for which the last write has failed. */
@@ -143,15 +143,24 @@ export class LocalLog {
     return found.length > 0;
   }
 
-  /** Takes a chunk of an input. With the last one, the whole input becomes one step. */
-  async add(input: number, chunk: Uint8Array, isLast: boolean, options?: ReadOptions): Promise<Added> {
-    const chunks = this.#inputs.get(input) ?? [];
+  /** Holds a part of an input that goes on. */
+  collect(input: number, part: InputPart): void {
+    const parts = this.#inputs.get(input) ?? [];
     // The program may reuse its buffer.
-    chunks.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength).slice());
-    this.#inputs.set(input, chunks);
-    if (!isLast) return { accepted: 0, duplicates: 0, refused: 0, refusals: [] };
+    parts.push(typeof part === "string" ? part : new Uint8Array(bytesOf(part)));
+    this.#inputs.set(input, parts);
+  }
+
+  /** Makes one step of an input, with its last part. */
+  async add(input: number, part: InputPart, form: InputForm): Promise<Added> {
+    this.collect(input, part);
+    const parts = this.#inputs.get(input) ?? [];
     this.#inputs.delete(input);
-    return this.#enqueue(() => this.#commit(() => this.#draftInput(chunks, options)));
+    const draft = () => {
+      const [lines, count, result] = new InputReader(this.#engine, form).draft(parts);
+      return { record: stepOf({ lines, count }), result };
+    };
+    return this.#enqueue(() => this.#commit(draft));
   }
 
   undo(): Promise<boolean> {
@@ -241,17 +250,6 @@ export class LocalLog {
     const problem = this.#problem;
     await this.#replica.pull().catch((error) => (this.#problem = error.message));
     if (last !== this.#replica.history.last || problem !== this.#problem) this.#changed();
-  }
-
-  #draftInput(chunks: Uint8Array[], options: ReadOptions | undefined): RecordDraft<Added> {
-    const before = this.#engine.intake();
-    const reader = new Reader(options);
-    try {
-      const [lines, count] = draftInput(this.#engine, reader, chunks);
-      return { record: stepOf({ lines, count }), result: addedSince(this.#engine, before) };
-    } finally {
-      reader.free();
-    }
   }
 
   #remove(entry: WaitingCommand): void {

@@ -50,10 +50,14 @@ export function edited<Row>(
   parts: readonly RowEdit[],
   make: (row: RowCells) => Row,
 ): readonly Row[] {
-  const rows: Row[] = [];
+  let length = 0;
+  for (const part of parts) length += Array.isArray(part) ? 1 : part.to - part.from;
+  // A long list that grows row by row is copied many times.
+  const rows = new Array<Row>(length);
+  let at = 0;
   for (const part of parts) {
-    if (Array.isArray(part)) rows.push(make(part));
-    else for (let index = part.from; index < part.to; index += 1) rows.push(before[index]);
+    if (Array.isArray(part)) rows[at++] = make(part);
+    else for (let index = part.from; index < part.to; index += 1) rows[at++] = before[index];
   }
   return rows.length === before.length && rows.every((row, index) => row === before[index]) ? before : rows;
 }
@@ -64,13 +68,15 @@ export function applied<Row>(
   { columns, rows }: Change,
   dates: ReadonlySet<string>,
 ): readonly Row[] {
+  let blank: Record<string, unknown> | undefined;
   return edited(before, rows, (row) => {
     if (row.state && dates.size === 0) return row.state as Row;
-    const entries = row.state
-      ? Object.entries(row.state)
-      : row.map((cell, at) => [columns[at], cell] as [string, unknown]);
-    for (const entry of entries) if (dates.has(entry[0]) && typeof entry[1] === "string") entry[1] = new Date(entry[1]);
-    return Object.fromEntries(entries) as Row;
+    // A copy has the columns as its own properties, also one named `__proto__`.
+    blank ??= Object.fromEntries(columns.map((column) => [column, null]));
+    const made: Record<string, unknown> = { ...(row.state ?? blank) };
+    if (!row.state) for (let at = 0; at < row.length; at += 1) made[columns[at]] = row[at];
+    for (const name of dates) if (typeof made[name] === "string") made[name] = new Date(made[name]);
+    return made as Row;
   });
 }
 

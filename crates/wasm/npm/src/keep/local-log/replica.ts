@@ -1,11 +1,10 @@
 // One tab's copy of a local log: the events in its engine, and the steps that can be undone and redone.
 
 import { eventLines } from "../../everview_bg.js";
-import { Reader } from "../../exports.js";
 import type { HostedEngine } from "../../host/hosted-engine.js";
+import { type InputPart, InputReader } from "../../host/input-reader.js";
 import { EventCache } from "../event-cache.js";
 import type { Keep } from "../option.js";
-import type { Bytes } from "../record-store.js";
 import { StorageQueue } from "../storage-queue.js";
 import { type FoundRecord, LOG_FORMAT, type LogRecord } from "./record.js";
 import type { LogStore } from "./store.js";
@@ -78,7 +77,7 @@ export class LogReplica {
     else if (record.kind === "undo") this.#undo(record.undoes);
     else {
       const after = this.#engine.confirmed;
-      this.#append([new TextEncoder().encode(record.lines)]);
+      this.#append([record.lines]);
       if (this.#engine.confirmed !== after + record.count) this.noteDamage(number, "has events that cannot be read");
       done.push([number, after]);
       if (record.kind === "redo") undone.pop();
@@ -145,11 +144,8 @@ export class LogReplica {
     }
   }
 
-  #append(chunks: Bytes[]): void {
-    const reader = new Reader({ format: "ndjson" });
-    for (const chunk of chunks) this.#engine.readChunk(reader, chunk);
-    this.#engine.finish(reader);
-    reader.free();
+  #append(lines: InputPart[]): void {
+    new InputReader(this.#engine, "plain").end(lines);
   }
 
   #takeCacheHead(): [head: string, count: number, unchanged: number | undefined] | undefined {

@@ -1,0 +1,102 @@
+// Every way of adding events gives the rows that a plain reduction of them gives, however the bytes are cut.
+
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+
+import { until } from "./network.mjs";
+
+const { Everview } = await import(pathToFileURL(join(process.env.CONSUMER, "node_modules/everview/everview.js")));
+
+const onSold = { add: { cents: "data.cents" }, set: { note: "data.note" }, max: { last: "time" } };
+const views = { shops: { key: "subject", on: { Sold: onSold } } };
+const query = { view: "shops", dates: ["last"] };
+
+/** Texts that look like the ends of records. */
+const NOTES = ["plain", 'a "quote"},{', "}\n{", "back\\", "Zoë 🛒", "],["];
+
+/** One instant, as JavaScript, Python, Go and a server in another zone print it. */
+const TIME_FORMS = [
+  (date) => date.toISOString(),
+  (date) => date.toISOString().replace("Z", "000+00:00"),
+  (date) => date.toISOString().replace(".000", ""),
+  (date) => new Date(+date + 7_200_000).toISOString().replace("Z", "+02:00"),
+];
+
+/** These are several of the slices in which the module takes an input. */
+const events = Array.from({ length: 9_000 }, (_, at) => ({
+  specversion: "1.0",
+  id: `${at}`,
+  source: "/shop",
+  type: "Sold",
+  subject: `shop-0f8fad5b-d9cb-469f-a165-70867728950${at % 7}`,
+  time: TIME_FORMS[(at >> 5) % TIME_FORMS.length](new Date(Date.UTC(2026, 2, 1, 23) + at * 1_000)),
+  data: { cents: at, note: NOTES[at % NOTES.length] },
+}));
+
+function rowsOf(events) {
+  const rows = new Map();
+  for (const { subject, time, data } of events) {
+    const cents = (rows.get(subject)?.cents ?? 0) + data.cents;
+    rows.set(subject, { subject, cents, note: data.note, last: new Date(time) });
+  }
+  return [...rows.values()];
+}
+
+const linesOf = (events) => Buffer.from(events.map((event) => `${JSON.stringify(event)}\n`).join(""));
+
+function streamOf(bytes, size) {
+  const count = Math.ceil(bytes.length / size);
+  return ReadableStream.from(Array.from({ length: count }, (_, at) => bytes.subarray(at * size, (at + 1) * size)));
+}
+
+async function open(context) {
+  const db = await Everview.open({ views });
+  context.after(() => db.close());
+  return db;
+}
+
+const files = {
+  lines: linesOf(events),
+  "an array": Buffer.from(JSON.stringify(events)),
+  "an indented array": Buffer.from(JSON.stringify(events, null, 2).replaceAll("\n", "\r\n")),
+};
+const inputs = { objects: () => events };
+for (const [name, bytes] of Object.entries(files)) {
+  inputs[name] = () => bytes;
+  for (const size of [1_021, 65_536]) inputs[`${name} in parts of ${size} bytes`] = () => streamOf(bytes, size);
+}
+
+for (const [name, input] of Object.entries(inputs)) {
+  test(`a live query has the rows of ${name} when \`add\` resolves`, async (context) => {
+    const db = await open(context);
+    const live = db.live(query);
+    live.subscribe(() => {});
+
+    assert.deepEqual(await db.add(input()), { accepted: events.length, duplicates: 0, refused: 0, refusals: [] });
+    assert.deepEqual(live.rows, rowsOf(events));
+  });
+}
+
+test("a live query gets the rows of a stream that has stalled", async (context) => {
+  const db = await open(context);
+  const live = db.live(query);
+  live.subscribe(() => {});
+  const { readable, writable } = new TransformStream();
+  const [writer, adding] = [writable.getWriter(), db.add(readable)];
+  for (let at = 0; at < events.length; at += 500) await writer.write(linesOf(events.slice(at, at + 500)));
+
+  await until(() => live.rows[0]?.cents === rowsOf(events)[0].cents);
+  await writer.close();
+  assert.equal((await adding).accepted, events.length);
+});
+
+test("a date that can be read in two ways is decided by a later one in the same input", async (context) => {
+  const db = await open(context);
+  const dated = events.map((event, at) => ({ ...event, time: at < 10 ? "02/03/2026" : "13/03/2026" }));
+  assert.equal((await db.add(linesOf(dated))).accepted, events.length);
+
+  await db.seek(1);
+  assert.deepEqual((await db.query(query))[0].last, new Date("2026-03-02"));
+});
