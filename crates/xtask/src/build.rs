@@ -12,6 +12,14 @@ const TARGET: &str = "wasm32-unknown-unknown";
 /// The option of cargo for the shortest build, without the assertions that tests want.
 pub(crate) const DEMO_PROFILES: &str = "--config crates/xtask/demo-profiles.toml";
 
+/// The compiler's flags that keep one copy of each loop. The hot loops take many bytes at a time by themselves.
+const SHORT_LOOPS: [&str; 4] = [
+    "-Cno-vectorize-loops",
+    "-Cllvm-args=-unroll-runtime=false",
+    "-Cllvm-args=-unroll-allow-partial=false",
+    "-Cllvm-args=-unroll-allow-peeling=false",
+];
+
 /// The purpose of a build.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Build {
@@ -34,9 +42,12 @@ impl Build {
     pub(crate) fn compile(self, selection: &str) -> Result<()> {
         tool::require(if self == Self::Published { &[Tool::WasmOpt] } else { &[] })?;
         let profile = self.profile();
-        shell::run(&mut shell::cargo(&format!(
-            "build {selection} --target {TARGET} --profile {profile}"
-        )))
+        let mut cargo =
+            shell::cargo(&format!("build {selection} --target {TARGET} --profile {profile}"));
+        if self == Self::Published {
+            cargo.args(["--config", &format!("target.{TARGET}.rustflags={SHORT_LOOPS:?}")]);
+        }
+        shell::run(&mut cargo)
     }
 
     /// Returns the path of a compiled module.
