@@ -246,7 +246,7 @@ test("with `enum_fallback`, early clients lack only the views that need the orde
   }
   const withoutViews = await follow(earlyPackage);
   await assertRows(withoutViews, unordered);
-  for (const view of ordered) await assert.rejects(withoutViews.query({ view }), /only the server has/, view);
+  for (const view of ordered) await assert.rejects(withoutViews.query({ view }), /needs Rust code/, view);
 
   const withApp = await follow(earlyPackage, { app: { tables: { films: plain }, views } });
   await assertRows(withApp, unordered);

@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 
 use crate::handle::Handle;
 use crate::state::ClientState;
-use crate::{Error, NamedView, Result};
+use crate::{Error, NamedView, Result, notices};
 
 /// A log in memory has one writer for good.
 pub(crate) const EPOCH: Epoch = Epoch::new(1);
@@ -65,7 +65,7 @@ impl Everview {
     /// Replaces the declared views by those of a definitions file, and folds the log into them.
     pub fn define_toml(&mut self, text: &str) -> Result<()> {
         let definitions = definitions::parse(text)?;
-        self.with(move |state| Ok(state.engine.define(&definitions).map_err(Box::new)?))
+        self.change(move |state| Ok(state.engine.define(&definitions).map_err(Box::new)?))
     }
 
     /// Adds a view that is written in Rust, such as a [`Projection`](everview_core::typed::Projection).
@@ -75,7 +75,7 @@ impl Everview {
         projector: impl BatchProjector + Send + 'static,
     ) -> Result<()> {
         let name = String::from(name);
-        self.with(move |state| {
+        self.change(move |state| {
             Ok(state.engine.register_batched(&name, projector).map_err(Box::new)?)
         })
     }
@@ -89,13 +89,13 @@ impl Everview {
         self.add_domain(Domain::new().table(view))
     }
 
-    /// Adds the deciders and the views of a domain.
+    /// Adds the deciders, views and upcasters of a domain. If it has definitions, they replace the declared views.
     ///
     /// # Errors
     ///
     /// When one of them is refused. Those before it stay.
     pub fn add_domain(&mut self, mut domain: Domain) -> Result<()> {
-        self.with(move |state| {
+        self.change(move |state| {
             let add_deciders = domain.take_deciders();
             domain.add_views(&mut state.engine).map_err(Box::new)?;
             Ok(add_deciders(&mut state.bus)?)
@@ -125,8 +125,8 @@ impl Everview {
         positions(self.decide(command.into())?)
     }
 
-    fn decide(&self, envelope: Envelope) -> Result<Outcome> {
-        self.with(move |state| {
+    pub(crate) fn decide(&self, envelope: Envelope) -> Result<Outcome> {
+        self.change(move |state| {
             let now = state.now()?;
             Ok(state.bus.dispatch_checked(&mut state.engine, EPOCH, now, &envelope)?)
         })
@@ -145,10 +145,11 @@ impl Everview {
     }
 
     /// Appends events that need no decision, all or none. Returns their positions. An event that
-    /// the log has is not appended again.
+    /// the log has is not appended again. Nor is a different one with its source and id, which the
+    /// [notices](Everview::notices) report.
     pub fn append(&self, events: impl IntoIterator<Item = NewEvent>) -> Result<Vec<Position>> {
         let events = Vec::from_iter(events);
-        self.with(move |state| Ok(state.engine.append_missing(EPOCH, &events)?))
+        self.change(move |state| Ok(state.engine.append_missing(EPOCH, &events)?))
     }
 
     /// Returns the row with a key, if its view has one.
@@ -191,6 +192,26 @@ impl Everview {
         Ok(RowPage::try_from(found)?)
     }
 
+    /// Returns the rows of a selection, each as a `T`, and keeps them current until the result is dropped.
+    ///
+    /// A later [seek](Everview::seek) does not move them. If it is called in the past, it returns the rows of that
+    /// position, which do not change.
+    #[cfg(feature = "follow")]
+    pub fn live<T: DeserializeOwned + Send + Sync + 'static>(
+        &self,
+        selection: impl Into<Selection>,
+    ) -> crate::follow::Live<crate::follow::LiveRows<T>> {
+        crate::follow::own_log::live_rows(self, self.playhead, selection.into())
+    }
+
+    /// Returns a sentence for each thing that is wrong with the deciders, the views or the events, or may be.
+    pub fn notices(&self) -> Result<Vec<String>> {
+        self.with(|ClientState { engine, bus, .. }| {
+            engine.seek(engine.head());
+            Ok(notices::of_domain(engine, bus).chain(notices::of_quarantine(engine)).collect())
+        })
+    }
+
     /// Returns the position of the last event.
     pub fn head(&self) -> Position {
         self.with(|state| Ok(state.engine.head())).unwrap_or_default()
@@ -227,17 +248,34 @@ impl Everview {
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T> {
         let playhead = self.playhead;
-        self.with(move |ClientState { engine, unready, .. }| {
+        self.with(move |state| {
+            // A follower's engine shows its live rows. Any other stays where it is, for the next read.
+            let shown = state.is_follower().then(|| state.engine.position());
+            let ClientState { engine, unready, .. } = state;
             unready.clone().map_or(Ok(()), Err)?;
-            let before = engine.position();
-            engine.seek(playhead.unwrap_or(before));
+            engine.seek(playhead.or(shown).unwrap_or(engine.head()));
             let result = task(engine);
-            engine.seek(before);
+            if let Some(shown) = shown {
+                engine.seek(shown);
+            }
             Ok(result)
         })
     }
 
-    fn with<T: Send + 'static>(
+    /// Runs a task that may change rows, and then updates the live ones.
+    fn change<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut ClientState) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        self.with(|state| {
+            let result = task(state);
+            #[cfg(feature = "follow")]
+            state.refresh_lists();
+            result
+        })
+    }
+
+    pub(crate) fn with<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut ClientState) -> Result<T> + Send + 'static,
     ) -> Result<T> {

@@ -17,12 +17,16 @@
 //! # Invariants
 //!
 //! - The caller of a command gets its outcome only once the live rows show it.
+//! - A failure reaches either the caller or the list of rejected commands.
 //! - Tabs share the stored commands without a lock or a leader. Every tab sends every command of
 //!   its user, in order; idempotency keys make that harmless.
 //! - A panic closes the follower, and its engine is never used again.
 
+mod delivery;
 mod list;
 mod live;
+#[doc(hidden)]
+pub mod own_log;
 mod owner;
 mod panic;
 mod queue;
@@ -34,7 +38,7 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use everview_core::typed::{AsKey, Rejection, RowPage, ViewRow};
-use everview_core::{AtTime, Command, Domain, Engine, Outcome, Position, Selection, Timestamp};
+use everview_core::{AtTime, Command, Domain, Engine, Position, Selection, Timestamp};
 use everview_driver::{AnyBackend, Token};
 pub use everview_driver::{Backend, BackendError};
 pub use everview_sync::client::{
@@ -46,6 +50,7 @@ use tokio::sync::watch;
 use crate::state::SharedState;
 pub use crate::{Error, NamedView, Result};
 use crate::{Everview, positions, typed_outcome};
+pub(crate) use delivery::Delivery;
 use list::TypedList;
 pub use list::{LiveRow, LiveRows};
 pub use live::{Connection, Live, Outdated};
@@ -55,6 +60,7 @@ use storage::RecordStorage;
 
 /// The settings of a [`Follower`] that has not started yet, from `Everview::follow` or `Everview::follow_backend`.
 #[derive(Debug)]
+#[must_use = "nothing is followed before `start`"]
 pub struct Follow {
     /// The URLs of nodes, or the name of the backend.
     urls: Vec<String>,
@@ -110,7 +116,8 @@ impl Follow {
         Self { token, ..self }
     }
 
-    /// Sets the deciders that predict commands, and the views in Rust.
+    /// Sets the deciders that predict commands, and the views in Rust. The domain's definitions count for a
+    /// backend, whereas a node sends its own.
     pub fn domain(self, domain: Domain) -> Self {
         Self { domain, ..self }
     }
@@ -126,7 +133,7 @@ impl Follow {
     }
 
     /// Sets whether unsent commands outlive the program. By default a page stores them in
-    /// `localStorage`, unencrypted. A native program also has to name a folder.
+    /// IndexedDB, unencrypted. A native program also has to name a folder.
     pub fn keep_commands(self, keeps_commands: bool) -> Self {
         Self { keeps_commands, ..self }
     }
@@ -137,14 +144,16 @@ impl Follow {
         Self { folder: Some(folder.into()), ..self }
     }
 
+    /// A page's storage calls `on_change` when it has finished reading or writing.
     #[allow(clippy::unnecessary_wraps, reason = "only a folder can fail")]
-    fn open_storage(&self) -> Result<Option<RecordStorage>> {
+    fn open_storage(&self, on_change: impl Fn() + 'static) -> Result<Option<RecordStorage>> {
         if !self.keeps_commands {
             return Ok(None);
         }
         core::cfg_select! {
-            target_family = "wasm" => { Ok(RecordStorage::open()) }
+            target_family = "wasm" => { Ok(RecordStorage::open(Box::new(on_change))) }
             _ => {
+                drop(on_change);
                 let Some(folder) = &self.folder else { return Ok(None) };
                 let failed = |error| Error::Storage(format!("{}: {error}", folder.display()));
                 RecordStorage::open(folder).map(Some).map_err(failed)
@@ -205,8 +214,8 @@ impl Follower {
     }
 
     /// Queues a command, and shows the events that its decider predicts. It is sent after the earlier ones,
-    /// until a node decides it, also if the future is dropped. The future gives the positions of its events
-    /// in the node's log, once the views have them.
+    /// until a node decides it. The future gives the positions of its events in the node's log, once the views
+    /// have them. If it is dropped, the command is still sent, and a failure is [listed](Follower::rejected).
     ///
     /// # Errors
     ///
@@ -218,7 +227,7 @@ impl Follower {
         command: Command,
     ) -> impl Future<Output = Result<Vec<Position>>> + Send + use<> {
         let outcome = self.send(command);
-        async { positions(outcome.await?) }
+        async { positions(outcome.await?.open()?) }
     }
 
     /// Queues a command like [`Follower::dispatch`]. The future gives a rejection of the type `E` as that type.
@@ -231,15 +240,15 @@ impl Follower {
         command: Command,
     ) -> impl Future<Output = Result<Result<Vec<Position>, E>>> + Send + use<E> {
         let outcome = self.send(command);
-        async { typed_outcome(outcome.await?) }
+        async { typed_outcome(outcome.await?.open()?) }
     }
 
     pub(crate) fn send(
         &self,
         command: Command,
-    ) -> impl Future<Output = Result<Outcome>> + Send + use<> {
-        let outcome = self.update(|session, _| session.dispatch(command));
-        async { outcome?.await.map_err(|_| Error::stopped())? }
+    ) -> impl Future<Output = Result<Delivery>> + Send + use<> {
+        let delivery = self.update(|session, _| session.dispatch(command));
+        async { delivery?.await.map_err(|_| Error::stopped()) }
     }
 
     /// Returns the user's commands that no node has decided, in their order. Those of earlier visits
@@ -259,8 +268,8 @@ impl Follower {
         self.update(move |session, _| session.withdraw(&key))
     }
 
-    /// Returns the user's stored commands that have failed with no caller to receive the error.
-    /// They stay for 30 days, or until they are [dismissed](Self::dismiss).
+    /// Returns the user's commands that have failed with no caller to receive the error. They stay for 30 days,
+    /// or until they are [dismissed](Self::dismiss). Without a storage, the last 1,000 stay while the follower runs.
     pub fn rejected(&self) -> Live<Vec<RejectedCommand>> {
         self.subscribe(|session| &session.rejected)
     }

@@ -2,7 +2,7 @@
 //!
 //! An `Everview` is a handle to an engine and its deciders, which its clones share. Its log is in
 //! memory, and it needs no std. The feature `follow` adds `Follower`, whose log is a copy of a
-//! node's, and `leptos` wraps a follower in signals. [`testkit`] tests rules and views.
+//! node's, and `leptos` wraps either in signals. [`testkit`] tests rules and views.
 //!
 //! There are two types `Everview` with the same calls: this one, and that of the server. They are
 //! separate because the server's is a node, whose errors need std. `tests/lending/src/portable.rs`
@@ -20,6 +20,7 @@ pub mod follow;
 mod handle;
 #[cfg(feature = "leptos")]
 pub mod leptos;
+mod notices;
 mod state;
 pub mod testkit;
 mod view;

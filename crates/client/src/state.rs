@@ -19,9 +19,29 @@ pub(crate) struct ClientState {
     pub(crate) unready: Option<Error>,
     #[cfg(feature = "follow")]
     pub(crate) session: Option<crate::follow::FollowerSession>,
+    /// The live lists of an `Everview` in memory.
+    #[cfg(feature = "follow")]
+    pub(crate) lists: Vec<Box<dyn crate::follow::own_log::AnyList + Send>>,
 }
 
 impl ClientState {
+    #[allow(clippy::unused_self, reason = "only a feature has followers")]
+    pub(crate) const fn is_follower(&self) -> bool {
+        core::cfg_select! {
+            feature = "follow" => { self.session.is_some() }
+            _ => { false }
+        }
+    }
+
+    #[cfg(feature = "follow")]
+    pub(crate) fn refresh_lists(&mut self) {
+        self.lists.retain(|list| list.has_reader());
+        for list in &mut self.lists {
+            self.engine.seek(self.engine.head());
+            list.refresh(Ok(&mut self.engine));
+        }
+    }
+
     pub(crate) fn now(&self) -> Result<Timestamp> {
         if let Some(clock) = &self.clock {
             return Ok(clock());

@@ -1,9 +1,11 @@
 //! Tests rules and views without a server: given these events, when this command, then those events and rows.
 //!
 //! A [`Scenario`] has a real command bus and a real engine, so upcasters, critical views and stale rows work as on
-//! a node. Every call panics if it does not get what it expects. No reactions run, and no permissions are checked.
+//! a node. Every call panics if it does not get what it expects. No reactions run.
 
 #![expect(clippy::missing_panics_doc, reason = "a panic is how each call fails a test")]
+
+mod permissions;
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -21,6 +23,8 @@ use everview_sync::definitions;
 use serde::Serialize;
 
 use crate::everview::EPOCH;
+use crate::notices;
+use permissions::UserPermissions;
 
 /// The clock before [`Scenario::at`]: 2026-01-01T00:00:00Z.
 const START: Timestamp = Timestamp::from_millis(1_767_225_600_000);
@@ -33,6 +37,7 @@ pub struct Scenario {
     stream: String,
     now: Timestamp,
     metadata: BTreeMap<&'static str, String>,
+    checks_permissions: bool,
 }
 
 /// A command that a [`Scenario`] has dispatched.
@@ -42,7 +47,15 @@ pub struct Dispatched {
     scenario: Scenario,
     /// The last event before the command.
     before: Position,
-    outcome: Result<Outcome, DispatchError>,
+    outcome: Result<Outcome, CommandError>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum CommandError {
+    #[error(transparent)]
+    Dispatch(#[from] DispatchError),
+    #[error("the user may not write to the stream `{0}`")]
+    Forbidden(String),
 }
 
 #[track_caller]
@@ -56,6 +69,7 @@ fn or_fail<T>(result: Result<T, impl Display>) -> T {
 impl Scenario {
     /// Begins with the rules and views of a domain. The stream is `test`, and nobody is signed in.
     #[track_caller]
+    #[must_use]
     pub fn new(mut domain: Domain) -> Self {
         let bus = or_fail(domain.take_bus())();
         let mut engine = Engine::default();
@@ -63,48 +77,70 @@ impl Scenario {
         let mut notices = bus.notices();
         notices.extend(engine.warnings().iter().map(ToString::to_string));
         assert!(notices.is_empty(), "{}", notices.join("\n"));
-        Self { engine, bus, stream: "test".into(), now: START, metadata: BTreeMap::new() }
+        Self {
+            engine,
+            bus,
+            stream: "test".into(),
+            now: START,
+            metadata: BTreeMap::new(),
+            checks_permissions: false,
+        }
     }
 
     /// Begins with one aggregate, and without views.
     #[track_caller]
+    #[must_use]
     pub fn of<A: Aggregate + 'static>() -> Self {
         Self::new(Domain::new().register(A::decider()))
     }
 
     /// Sets the declared views and the upcasters.
     #[track_caller]
+    #[must_use]
     pub fn define_toml(mut self, text: &str) -> Self {
         or_fail(self.engine.define(&or_fail(definitions::parse(text))));
         self
     }
 
+    /// Checks the following commands of [users](Self::user) against the `[slices]` of the definitions, as a node
+    /// does. Deciders then also get the groups of `slices.members`.
+    #[must_use]
+    pub fn with_permissions(self) -> Self {
+        Self { checks_permissions: true, ..self }
+    }
+
     /// Sets the stream of the following events and commands.
+    #[must_use]
     pub fn stream(self, name: &str) -> Self {
         Self { stream: name.into(), ..self }
     }
 
     /// Signs a user in, with the role `user` and without groups or claims.
+    #[must_use]
     pub fn user(self, name: &str) -> Self {
         Self { metadata: [("identity", name.into())].into(), ..self }.role("user")
     }
 
     /// Sets the role of the sender.
+    #[must_use]
     pub fn role(self, role: &str) -> Self {
         self.metadata("role", role)
     }
 
     /// Sets the groups of the sender.
+    #[must_use]
     pub fn groups(self, groups: &[&str]) -> Self {
         self.metadata("groups", &message::write(&groups))
     }
 
     /// Sets the claims of the sender's token, from a struct or a map.
+    #[must_use]
     pub fn claims(self, claims: &impl Serialize) -> Self {
         self.metadata("claims", &message::write(claims))
     }
 
     /// Sets other metadata of the sender's commands, such as `reaction`.
+    #[must_use]
     pub fn metadata(mut self, name: &'static str, value: &str) -> Self {
         self.metadata.insert(name, value.into());
         self
@@ -112,12 +148,14 @@ impl Scenario {
 
     /// Sets the clock to a time such as `2026-03-01T09:00:00Z`. It begins at the start of 2026, and stands still.
     #[track_caller]
+    #[must_use]
     pub fn at(self, time: &str) -> Self {
         Self { now: or_fail(time.parse()), ..self }
     }
 
     /// Moves the clock on.
     #[track_caller]
+    #[must_use]
     pub fn after(self, duration: Duration) -> Self {
         let micros = self.now.micros() + or_fail(i64::try_from(duration.as_micros()));
         Self { now: Timestamp::from_micros(micros), ..self }
@@ -144,13 +182,48 @@ impl Scenario {
     }
 
     /// Dispatches any command, such as one with an idempotency key.
+    #[track_caller]
     pub fn when_command(mut self, command: Command) -> Dispatched {
         let add =
             |envelope: Envelope, (name, value): (&&str, &String)| envelope.metadata(*name, value);
         let envelope = self.metadata.iter().fold(command.into(), add);
         let before = self.engine.head();
-        let outcome = self.bus.dispatch_checked(&mut self.engine, EPOCH, self.now, &envelope);
+        let is_user = self.metadata.get("role").is_some_and(|role| role == "user");
+        let outcome = if self.checks_permissions && is_user {
+            self.dispatch_as_user(envelope)
+        } else {
+            self.bus
+                .dispatch_checked(&mut self.engine, EPOCH, self.now, &envelope)
+                .map_err(Into::into)
+        };
         Dispatched { scenario: self, before, outcome }
+    }
+
+    /// Expects that the user's pages would get the events of exactly these streams, by the `[slices]` of the
+    /// definitions.
+    #[track_caller]
+    pub fn then_reads<'a>(self, streams: impl IntoIterator<Item = &'a str>) -> Self {
+        let expected = streams.into_iter().map(String::from).collect();
+        assert_eq!(
+            UserPermissions::of(&self).readable_streams(),
+            expected,
+            "the user reads other streams"
+        );
+        self
+    }
+
+    /// Returns a sentence for each thing that a node would report about the domain and the events so far, such
+    /// as two aggregates with an event of one name.
+    pub fn notices(&self) -> Vec<String> {
+        notices::of_domain(&self.engine, &self.bus).collect()
+    }
+
+    /// Expects that there are no [notices](Self::notices).
+    #[track_caller]
+    pub fn then_no_notices(self) -> Self {
+        let notices = self.notices();
+        assert!(notices.is_empty(), "{}", notices.join("\n"));
+        self
     }
 
     /// Expects a view to have exactly these rows, in the order of the view.
@@ -233,6 +306,16 @@ impl Dispatched {
         self.expect(
             matches!(&self.outcome, Ok(Outcome::Rejected(found)) if is_it(found)),
             &rejection(&reason),
+        );
+        self.scenario
+    }
+
+    /// Expects that the [permissions](Scenario::with_permissions) refuse the command.
+    #[track_caller]
+    pub fn then_forbidden(self) -> Scenario {
+        self.expect(
+            matches!(self.outcome, Err(CommandError::Forbidden(_))),
+            &"the command to be forbidden",
         );
         self.scenario
     }

@@ -30,6 +30,7 @@ mod cached;
 mod context;
 mod decider;
 mod dispatcher;
+mod event_usage;
 mod fingerprint;
 mod local;
 mod middleware;
@@ -63,6 +64,8 @@ pub use crate::log::receipt::{Outcome, Receipt};
 pub use aggregate::{Aggregate, Decided};
 pub use context::{Context, Envelope};
 pub use decider::{AnyDecider, Decider, Decision, DecisionAcross, Draft, StreamDraft};
+#[doc(hidden)]
+pub use event_usage::{DeciderEvents, EventUsage};
 pub use middleware::{Middleware, Next};
 pub use outbox::{Outbox, Pending};
 pub use past::Past;
@@ -75,6 +78,7 @@ const MAX_KEY: usize = 255;
 
 /// A request to change a stream. Its decider may write to others too.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[must_use = "a command does nothing until it is dispatched"]
 pub struct Command {
     /// The type, such as `PayOrder`.
     pub command_type: String,
@@ -271,12 +275,15 @@ impl CommandBus {
 
     /// Returns a sentence for each command and event of its deciders that has values which JSON cannot hold.
     pub fn notices(&self) -> Vec<String> {
+        let notices = |decider: &dyn AnyDecider| catch_panic(|| decider.type_notices());
+        self.distinct_deciders().flat_map(|decider| notices(decider).unwrap_or_default()).collect()
+    }
+
+    fn distinct_deciders(&self) -> impl Iterator<Item = &dyn AnyDecider> {
         // A decider is listed once for each of its types.
-        let distinct =
+        let first =
             self.deciders.iter().filter(|(name, it)| it.command_types().first() == Some(name));
-        distinct
-            .flat_map(|(_, decider)| catch_panic(|| decider.type_notices()).unwrap_or_default())
-            .collect()
+        first.map(|(_, decider)| &**decider)
     }
 
     /// Removes the decider of a command type. Returns false if it has none.

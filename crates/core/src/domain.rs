@@ -12,13 +12,33 @@ use crate::{BatchProjector, CommandBus, DefineError, Engine};
 type AddDecider = Box<dyn FnOnce(&mut CommandBus) -> Result<(), RegisterError> + Send>;
 type AddView = Box<dyn FnOnce(&mut Engine) -> Result<(), DefineError> + Send>;
 
-/// The deciders and projectors of an application. A server, its followers and the module for a
+/// The text of a definitions file, with the code that reads it. `everview::Toml` is one.
+///
+/// The text brings its parser, so that a program without definitions links neither that nor SQL.
+pub trait DefinitionsFile: Send {
+    /// Returns the text.
+    fn text(&self) -> &str;
+
+    /// Replaces the declared views of an engine by those of the text.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the text is invalid, or does not fit the engine's views in Rust.
+    fn define(&self, engine: &mut Engine) -> Result<(), DefineError>;
+}
+
+/// The deciders, views and upcasters of an application. A server, its followers and the module for a
 /// JavaScript page each take one, so they are listed once.
 #[derive(Default)]
+#[must_use]
 pub struct Domain {
     command_types: Vec<Cow<'static, str>>,
     deciders: Vec<AddDecider>,
+    /// The upcasters come first, so that no view folds the log without them.
     views: Vec<AddView>,
+    #[cfg(feature = "serde")]
+    upcasters: usize,
+    definitions: Option<Box<dyn DefinitionsFile>>,
 }
 
 impl Domain {
@@ -38,6 +58,28 @@ impl Domain {
     pub fn project(self, name: &str, projector: impl BatchProjector + Send + 'static) -> Self {
         let name = String::from(name);
         self.with_view(move |engine| engine.register_batched(&name, projector))
+    }
+
+    /// Sets the SQL views, permissions and reactions, as in `.definitions(Toml(TEXT))`, in place of earlier ones.
+    ///
+    /// A server takes them as its first definitions. The follower of a server gets that server's instead.
+    pub fn definitions(self, file: impl DefinitionsFile + 'static) -> Self {
+        Self { definitions: Some(Box::new(file)), ..self }
+    }
+
+    /// Moves its definitions out.
+    #[doc(hidden)]
+    pub fn take_definitions(&mut self) -> Option<Box<dyn DefinitionsFile>> {
+        self.definitions.take()
+    }
+
+    #[cfg(feature = "serde")]
+    pub(crate) fn with_upcaster(
+        mut self,
+        add: impl FnOnce(&mut Engine) -> Result<(), DefineError> + Send + 'static,
+    ) -> Self {
+        self.views.insert(self.upcasters, Box::new(add));
+        Self { upcasters: self.upcasters + 1, ..self }
     }
 
     pub(crate) fn with_view(
@@ -79,13 +121,14 @@ impl Domain {
         })
     }
 
-    /// Adds its views to an engine.
+    /// Adds its upcasters, views and definitions to an engine.
     ///
     /// # Errors
     ///
-    /// Returns an error if two views have the same name.
+    /// Returns an error if two views have the same name, or if an upcaster or the definitions are invalid.
     pub fn add_views(self, engine: &mut Engine) -> Result<(), DefineError> {
-        self.views.into_iter().try_for_each(|add| add(engine))
+        self.views.into_iter().try_for_each(|add| add(engine))?;
+        self.definitions.map_or(Ok(()), |file| file.define(engine))
     }
 }
 

@@ -150,6 +150,8 @@ pub struct Engine {
     limits: Limits,
     intake: Intake,
     notices: Vec<Notice>,
+    /// The events whose source and id a different event has had too.
+    other_events: Vec<Position>,
     definitions: Definitions,
     rust_code: RustCode,
     views: ViewSet,
@@ -177,6 +179,10 @@ struct RustCode {
     streams: Option<Rc<dyn StreamReader>>,
     /// The views that a server's definitions read without declaring them.
     server_views: Vec<String>,
+    /// The names and the SQL of views that have waited for one of those, and do not fit the one that has come.
+    misfits: Vec<(String, String)>,
+    /// Stand-ins for the upcasters of another program. They refuse every event.
+    server_upcasters: Vec<RustUpcaster>,
     /// True if the log is a slice or a filtered part of another one.
     is_partial: bool,
     /// None until the engine is given definitions.
@@ -290,6 +296,7 @@ impl Engine {
             limits,
             intake: Intake::default(),
             notices: Vec::new(),
+            other_events: Vec::new(),
             definitions: Definitions::default(),
             rust_code: RustCode::default(),
             views: ViewSet::new(limits),
@@ -497,6 +504,11 @@ impl ViewState {
     /// outer view.
     fn definition(&self) -> &str {
         self.outer_view.as_ref().unwrap_or(&self.name)
+    }
+
+    /// Returns true if a projector in Rust writes its rows.
+    const fn has_typed_rows(&self) -> bool {
+        matches!(self.fold, FoldStrategy::Projector(_))
     }
 }
 

@@ -41,7 +41,7 @@ pub use definition::{
     Append, Clause, ColumnDefinition, ColumnType, DefineError, DefineProblem, Definitions,
     IndexDefinition, Retain, Split, TableDefinition, Upcaster, UpcasterProblem, ViewDefinition,
 };
-pub use domain::Domain;
+pub use domain::{DefinitionsFile, Domain};
 pub use encoding::digest::Digest;
 pub use encoding::json;
 #[expect(deprecated, reason = "a release offered it")]
@@ -69,6 +69,8 @@ pub use log::{
     Stretch,
 };
 pub use position::{Epoch, Position};
+#[doc(hidden)]
+pub use projection::DirectProjector;
 pub use projection::{BatchProjector, ClauseOutcome, ProjectError, Projector, RowChange, Rows};
 pub use query::{
     Access, Answer, AsOf, Batch, Columns, ConditionOutline, CursorError, Explain, Found, LeftOut,

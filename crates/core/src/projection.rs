@@ -33,6 +33,7 @@ mod field;
 mod input;
 mod projector;
 mod scope;
+mod streams;
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -50,9 +51,12 @@ pub(crate) use declared::{
 };
 pub(crate) use field::PathTree;
 pub(crate) use input::ProjectorInput;
-pub(crate) use projector::{AnyProjector, DirectProjector};
-pub use projector::{Projector, Rows};
+pub(crate) use projector::AnyProjector;
+#[cfg(feature = "serde")]
+pub(crate) use projector::aliases_of;
+pub use projector::{DirectProjector, Projector, Rows};
 pub(crate) use scope::{EventScope, StreamCells};
+pub(crate) use streams::StreamPatterns;
 
 /// The reason why an event was not folded into a view. The view is as it was before the event.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -75,6 +75,7 @@ pub(crate) use subscription::Subscription;
 /// # let _ = read;
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+#[must_use]
 pub struct Read {
     /// The name of the view.
     pub view: String,
@@ -96,7 +97,8 @@ impl Read {
         Self { view: view.into(), ..Self::default() }
     }
 
-    /// Returns the read with a condition, in SQL over the view's columns.
+    /// Returns the read with a condition, in SQL over the view's columns. It replaces an earlier one, whereas
+    /// [`Selection::filter`] adds to it.
     pub fn filter(self, condition: impl Into<String>) -> Self {
         Self { filter: Some(condition.into()), ..self }
     }
@@ -186,7 +188,9 @@ pub enum ReadError {
         bytes: u64,
     },
     /// The view is among the [`Engine::absent_views`](crate::Engine::absent_views).
-    #[error("the view `{view}` needs Rust code that only the server has: read its rows from there")]
+    #[error(
+        "the view `{view}` needs Rust code that this program lacks: add its projector, or ask a server that has it"
+    )]
     Absent {
         /// The name of the view.
         view: String,

@@ -125,6 +125,25 @@ pub(crate) struct Table {
     pub(crate) quarantine_effects: QuarantineEffects,
     /// The rule by which old rows are removed, if there is one.
     pub(crate) retention: Option<RetentionQueue>,
+    pub(crate) sorted_columns: SortedColumns,
+}
+
+/// The columns by which queries have sorted a table, among its first 128. Only warnings depend on them.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct SortedColumns(core::cell::Cell<u128>);
+
+impl SortedColumns {
+    fn bit(column: usize) -> u128 {
+        if column < u128::BITS as usize { 1 << column } else { 0 }
+    }
+
+    pub(crate) fn add(&self, column: usize) {
+        self.0.set(self.0.get() | Self::bit(column));
+    }
+
+    pub(crate) fn has(&self, column: usize) -> bool {
+        self.0.get() & Self::bit(column) != 0
+    }
 }
 
 /// A table as it was at a settling.
@@ -220,6 +239,7 @@ impl Table {
             blocked: BlockedKeys::default(),
             quarantine_effects: QuarantineEffects::default(),
             retention: None,
+            sorted_columns: SortedColumns::default(),
         }
     }
 

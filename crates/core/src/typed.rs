@@ -16,11 +16,13 @@
 //! a row, whatever the struct leaves out when it is serialized.
 
 mod cells;
+mod declared_type;
 mod event;
 mod field_buffer;
 mod handler;
 mod key;
 mod layout;
+mod order_check;
 mod page;
 mod projection;
 mod rejection;
@@ -29,6 +31,7 @@ mod row;
 mod scalar;
 mod schema;
 mod table;
+mod upcaster;
 mod view_row;
 
 #[doc(hidden)]

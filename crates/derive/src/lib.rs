@@ -26,6 +26,10 @@ pub fn message(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
 
 /// Makes a struct the row of a view. `#[view(name = "loans")]` names the view, and `#[key]` marks each field
 /// of its key.
+///
+/// serde writes the decimals of some crates as texts, which would be sorted as texts. `#[view(type = "decimal")]`
+/// before such a field makes its column one of numbers. The other types are `integer` and `time`. A field of the
+/// key cannot declare a type, so use `everview::Decimal` there.
 #[proc_macro_derive(ViewRow, attributes(view, key))]
 pub fn view_row(input: TokenStream) -> TokenStream {
     expand(input, view_row::derive)

@@ -16,6 +16,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     let columns = key.iter().map(|field| column_name(input, field));
     let types = key.iter().map(|field| &field.ty);
     let fields: Vec<_> = key.iter().map(|field| &field.ident).collect();
+    let column_types = column_types(input)?;
     let ident = &input.ident;
     let (parameters, arguments, bounds) = input.generics.split_for_impl();
     Ok(quote! {
@@ -23,6 +24,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         impl #parameters ::everview::typed::ViewRow for #ident #arguments #bounds {
             const VIEW: &'static str = #view;
             const KEY: &'static [&'static str] = &[#(#columns),*];
+            const COLUMN_TYPES: &'static [(&'static str, ::everview::ColumnType)] = &[#(#column_types),*];
 
             type Key = (#(#types,)*);
 
@@ -51,12 +53,45 @@ fn view_name(input: &DeriveInput) -> Result<LitStr> {
     name.ok_or_else(|| Error::new_spanned(&input.ident, "name its view: `#[view(name = \"…\")]`"))
 }
 
-fn key_fields(input: &DeriveInput) -> Result<Vec<&Field>> {
+fn named_fields(input: &DeriveInput) -> Result<impl Iterator<Item = &Field>> {
     let Data::Struct(DataStruct { fields: Fields::Named(fields), .. }) = &input.data else {
         return Err(Error::new_spanned(&input.ident, "expected a struct with named fields"));
     };
-    let is_key = |field: &&Field| field.attrs.iter().any(|it| it.path().is_ident("key"));
-    let key: Vec<_> = fields.named.iter().filter(is_key).collect();
+    Ok(fields.named.iter())
+}
+
+fn is_key(field: &Field) -> bool {
+    field.attrs.iter().any(|it| it.path().is_ident("key"))
+}
+
+/// Returns a pair of a column and its type for each field with `#[view(type = "…")]`.
+fn column_types(input: &DeriveInput) -> Result<Vec<TokenStream>> {
+    let mut pairs = Vec::new();
+    for field in named_fields(input)? {
+        let column = column_name(input, field);
+        for attribute in field.attrs.iter().filter(|it| it.path().is_ident("view")) {
+            attribute.parse_nested_meta(|option| {
+                if !option.path.is_ident("type") {
+                    return Err(option.error("expected `type = \"…\"`"));
+                }
+                let name: LitStr = option.value()?.parse()?;
+                let variant = match &*name.value() {
+                    _ if is_key(field) => return Err(option.error("a key cannot declare a type: use an integer, `everview::Decimal` or `everview::Timestamp`")),
+                    "decimal" => quote!(Decimal),
+                    "integer" => quote!(Integer),
+                    "time" => quote!(Time),
+                    _ => return Err(Error::new_spanned(name, "expected decimal, integer or time")),
+                };
+                pairs.push(quote!((#column, ::everview::ColumnType::#variant)));
+                Ok(())
+            })?;
+        }
+    }
+    Ok(pairs)
+}
+
+fn key_fields(input: &DeriveInput) -> Result<Vec<&Field>> {
+    let key: Vec<_> = named_fields(input)?.filter(|field| is_key(field)).collect();
     if key.is_empty() || MAX_KEY_FIELDS < key.len() {
         let problem =
             format!("expected `#[key]` before 1 to {MAX_KEY_FIELDS} fields, found {}", key.len());
@@ -100,6 +135,14 @@ mod tests {
         for (source, problem) in [
             ("struct R { #[key] a: u8 }", "name its view"),
             (r#"#[view(name = "v")] struct R { a: u8 }"#, "expected `#[key]`"),
+            (
+                r#"#[view(name = "v")] struct R { #[key] a: u8, #[view(type = "money")] b: B }"#,
+                "expected decimal",
+            ),
+            (
+                r#"#[view(name = "v")] struct R { #[key] #[view(type = "time")] a: A }"#,
+                "a key cannot",
+            ),
             (r#"#[view(name = "v")] enum R { A }"#, "expected a struct"),
             (
                 r#"#[view(name = "v")] struct R { #[key] #[serde(flatten)] a: A }"#,

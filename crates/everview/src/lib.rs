@@ -5,25 +5,157 @@
 #[cfg(all(feature = "server", not(target_family = "wasm")))]
 use everview_server as _;
 
+// The names that the documentation shows in the root. Their pages are in `docs`, and `tests/lending` runs them.
+
+#[cfg(any(not(feature = "node"), target_family = "wasm"))]
+#[doc = include_str!("../docs/error.md")]
+#[doc(inline)]
+pub use everview_client::Error;
+#[cfg(any(not(feature = "node"), target_family = "wasm"))]
+#[doc = include_str!("../docs/everview.md")]
+#[doc(inline)]
+pub use everview_client::Everview;
+#[cfg(any(not(feature = "node"), target_family = "wasm"))]
+#[doc = include_str!("../docs/result.md")]
+#[doc(inline)]
+pub use everview_client::Result;
 #[cfg(feature = "follow")]
+#[doc = include_str!("../docs/backend.md")]
+#[doc(inline)]
+pub use everview_client::follow::Backend;
+#[cfg(feature = "follow")]
+#[doc = include_str!("../docs/follower.md")]
+#[doc(inline)]
+pub use everview_client::follow::Follower;
+#[doc = include_str!("../docs/command.md")]
+#[doc(inline)]
+pub use everview_core::Command;
+#[doc = include_str!("../docs/decimal.md")]
+#[doc(inline)]
+pub use everview_core::Decimal;
+#[doc = include_str!("../docs/domain.md")]
+#[doc(inline)]
+pub use everview_core::Domain;
+#[doc = include_str!("../docs/new-event.md")]
+#[doc(inline)]
+pub use everview_core::NewEvent;
+#[doc = include_str!("../docs/position.md")]
+#[doc(inline)]
+pub use everview_core::Position;
+#[doc = include_str!("../docs/selection.md")]
+#[doc(inline)]
+pub use everview_core::Selection;
+#[doc = include_str!("../docs/aggregate.md")]
+#[doc(inline)]
+pub use everview_core::command::Aggregate;
+#[doc = include_str!("../docs/context.md")]
+#[doc(inline)]
+pub use everview_core::command::Context;
+#[doc = include_str!("../docs/table-rows.md")]
+#[doc(inline)]
+pub use everview_core::typed::TableRows;
+#[doc = include_str!("../docs/table-view.md")]
+#[doc(inline)]
+pub use everview_core::typed::TableView;
+#[doc = include_str!("../docs/message.md")]
+#[doc(inline)]
+pub use everview_derive::Message;
+#[doc = include_str!("../docs/rejection.md")]
+#[doc(inline)]
+pub use everview_derive::Rejection;
+#[doc = include_str!("../docs/view-row.md")]
+#[doc(inline)]
+pub use everview_derive::ViewRow;
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+#[doc = include_str!("../docs/error.md")]
+#[doc(inline)]
+pub use everview_node::Error;
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+#[doc = include_str!("../docs/everview.md")]
+#[doc(inline)]
+pub use everview_node::Everview;
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+#[doc = include_str!("../docs/result.md")]
+#[doc(inline)]
+pub use everview_node::Result;
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+#[doc = include_str!("../docs/server.md")]
+#[doc(inline)]
+pub use everview_node::Server;
+#[doc = include_str!("../docs/toml.md")]
+#[doc(inline)]
+pub use everview_sync::definitions::Toml;
+
+// The modules.
+
+#[cfg(feature = "follow")]
+#[doc(inline)]
 pub use everview_client::follow;
 #[cfg(feature = "leptos")]
+#[doc(inline)]
 pub use everview_client::leptos;
-#[cfg(any(not(feature = "node"), target_family = "wasm"))]
-pub use everview_client::{Error, Everview, NamedView, Result};
-pub use everview_core::*;
-pub use everview_derive::{Message, Rejection, ViewRow};
+#[doc(inline)]
+pub use everview_core::command;
 #[cfg(all(feature = "node", not(target_family = "wasm")))]
-pub use everview_node::{
-    Error, Everview, Mode, NamedView, NodeService, ReactionCall, ReactionError, Result, Running,
-    ServeError, Server, SharedLog, Source, log,
-};
+#[doc(inline)]
+pub use everview_node::log;
+#[doc(inline)]
 pub use everview_sync::definitions;
+
+/// Views in Rust, and reading rows: keys, pages, and rows without a struct.
+pub mod views {
+    #[cfg(any(not(feature = "node"), target_family = "wasm"))]
+    #[doc(inline)]
+    pub use everview_client::NamedView;
+    #[doc(inline)]
+    pub use everview_core::typed::{
+        AsKey, AsKeyPart, EventContext, IntoKey, NamedRow, Projected, Projection, RowError, RowKey,
+        RowPage, ViewRow,
+    };
+    #[doc(inline)]
+    pub use everview_core::{
+        AtTime, BatchProjector, ColumnType, DefineError, DefineProblem, DefinitionsFile, LeftOut,
+        ProjectError, Read, ReadError, RowChange, Stale, Why, WhyError,
+    };
+    #[cfg(all(feature = "node", not(target_family = "wasm")))]
+    #[doc(inline)]
+    pub use everview_node::NamedView;
+}
+
+/// Dates, times, and the values of cells.
+pub mod values {
+    #[doc(inline)]
+    pub use everview_core::{
+        Date, DateError, DecimalError, Key, Row, TimeZone, Timestamp, TimestampError, Value, json,
+    };
+}
+
+/// The engine behind an [`Everview`], for diffs, histories, forks and the quarantine. [`Everview::ask`] lends it.
+pub mod engine {
+    #[doc(inline)]
+    pub use everview_core::{
+        AppendError, Capsule, Definitions, Delta, Diff, Digest, Edit, Engine, Epoch, Event, Fork,
+        Found, Limits, Log, Quarantined, RowHistory, View, Warning, WarningKind,
+    };
+}
+
+/// The settings and errors of a [`Server`], and the node that it starts.
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+pub mod server {
+    #[doc(inline)]
+    pub use everview_node::{
+        AccessError, BrokenView, CertificateError, CompactionSchedule, FullBudget, Mode,
+        NodeService, ReactionCall, ReactionError, Region, Running, ServeError, SharedLog, Source,
+        TimeAhead, WriteError,
+    };
+}
 
 /// Tests of rules and views: given these events, when this command, then those events and rows.
 pub mod testkit {
+    #[doc(inline)]
     pub use everview_client::testkit::{Dispatched, Scenario};
     #[cfg(feature = "testkit")]
+    #[doc(hidden)]
     pub use everview_core::testkit::{Decided, Given, given};
 }
 
@@ -46,3 +178,54 @@ pub mod prelude {
 
     pub use crate::{Error, Everview, Result};
 }
+
+// The paths of earlier releases, and every other type of a public signature. The traits `Message`, `Rejection` and
+// `ViewRow` are not among them, since a program that imports both a derive and its trait would stop compiling.
+
+#[cfg(any(not(feature = "node"), target_family = "wasm"))]
+#[doc(hidden)]
+pub use everview_client::NamedView;
+#[cfg(feature = "follow")]
+#[doc(hidden)]
+pub use everview_client::follow::{
+    BackendError, ClientError, Connection, Error as FollowError, EventPage, Follow, Live, LiveRow,
+    LiveRows, Outdated, PageError, PendingCommand, Progress as FollowProgress, PulledEvent,
+    PushOutcome, RejectedCommand, Status,
+};
+#[doc(hidden)]
+pub use everview_client::testkit::{Dispatched, Scenario};
+#[doc(hidden)]
+pub use everview_core::command::{
+    AnyDecider, Decided, Decision, DecisionAcross, Draft, Envelope, Fields, FoundRow, LookupError,
+    MessageError, Middleware, Need, Next, ObjectWriter, Outbox, Past, Pending, Receipt,
+    RegisterError, RejectionReason, RowAnswer, RowRange, StoreError, StreamDraft,
+};
+#[doc(hidden)]
+pub use everview_core::json::{Elements, Json, JsonError, JsonProblem, Members};
+#[doc(hidden)]
+pub use everview_core::typed::message::{DatumReader, SerdeError};
+#[doc(hidden)]
+pub use everview_core::typed::{
+    AsKey, AsKeyPart, EventContext, IntoKey, NamedRow, Projected, Projection, RowError, RowKey,
+    RowPage,
+};
+#[doc(hidden)]
+pub use everview_core::*;
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+#[doc(hidden)]
+pub use everview_node::log::metadata::TimeBeforeCut;
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+#[doc(hidden)]
+pub use everview_node::log::{
+    Draft as LogDraft, Erasure, EventLog, History, IdempotencyRecord, LogError, LogKeys, LogReader,
+    Record, RestoreOptions, Restored, SqliteLog, Term,
+};
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+#[doc(hidden)]
+pub use everview_node::{
+    AccessError, BrokenView, CertificateError, CompactionSchedule, FullBudget, Mode, NamedView,
+    NodeService, ReactionCall, ReactionError, Region, Running, ServeError, SharedLog, Source,
+    TimeAhead, WriteError,
+};
+#[doc(hidden)]
+pub use everview_sync::definitions::DefinitionsError;

@@ -29,6 +29,8 @@ mod folder_permissions;
 mod memory;
 #[doc(hidden)]
 pub mod metadata;
+#[doc(hidden)]
+pub mod program;
 mod readers;
 mod sqlite;
 #[doc(hidden)]
@@ -38,12 +40,15 @@ use std::fmt;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use everview_cluster::{History, Lineage, Term};
+use everview_cluster::Lineage;
 use everview_core::{Epoch, NewEvent, Position, RefuseReason, Timestamp};
 use everview_protocol::wire::AUDIT_STREAM;
 
 pub use error::LogError;
+// For the implementations of `EventLog`.
 use error::UNDECRYPTABLE;
+#[doc(hidden)]
+pub use everview_cluster::{History, Term};
 pub(crate) use folder_permissions::close_to_others;
 pub(crate) use memory::MemoryLog;
 pub(crate) use readers::{BlockingReader, ReaderPool};

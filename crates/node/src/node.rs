@@ -34,6 +34,7 @@ mod log_switch;
 mod membership;
 mod memory_pool;
 mod paging;
+mod program;
 mod release;
 mod setup;
 mod supervisor;
@@ -182,7 +183,7 @@ impl Node {
         let stale_record = StaleTablesRecord::of(log);
         archive.source =
             SourceMarks::new(Arc::clone(&definitions.parsed), stale_record.gaps(), guards_tables);
-        archive.ahead = Some(log.reader()?);
+        archive.ahead = vec![log.reader()?, log.reader()?];
         if region.is_some() {
             archive.keep_all();
         }

@@ -62,25 +62,22 @@ pub(crate) async fn find(
 ) -> Result<(Found, Option<AtTime>), RowsError> {
     let has_slice = slice.is_some();
     let selection = resolve_cursor(views, selection, slice.clone()).await?;
-    let view = at.map(|_| selection.view().to_owned());
+    let view = selection.view().to_owned();
     // The permissions are those of the head, also for the past.
     let narrowed = move |engine: &Engine| {
         narrow(engine, &selection, slice.as_ref().map(Slice::groups).as_ref())
     };
-    let (mut found, at_time) = if let Some(at) = at {
-        if has_slice {
-            // Nobody learns the head, or makes the node fold its past, for rows that are closed.
-            let narrowed = narrowed.clone();
-            views.run_on_latest(move |engine| narrowed(engine)).await??;
-        }
-        let ask = move |engine: &mut Engine, at_time| {
-            Ok::<_, RowsError>((engine.find(&narrowed(engine)?, None)?, at_time))
-        };
-        views.run_at_in(past_engine, at, view, ask).await??
-    } else {
-        let found = views.find(Box::new(move |engine| narrowed(engine).ok())).await?;
-        (found.ok_or(RowsError::Closed)??, None)
+    if has_slice && at.is_some() {
+        // Nobody learns the head, or makes the node fold its past, for rows that are closed.
+        let narrowed = narrowed.clone();
+        views.run_on_latest(move |engine| narrowed(engine).map(drop)).await??;
+    }
+    let select = Box::new(move |engine: &Engine| narrowed(engine).ok());
+    let (found, at_time) = match at {
+        Some(at) => views.find_at(past_engine, at, view, select).await?,
+        None => (views.find(select).await?, None),
     };
+    let mut found = found.ok_or(RowsError::Closed)??;
     if has_slice {
         found.conceal_digest();
     }

@@ -234,6 +234,15 @@ impl Rules {
         });
         let is_awaited = matches!(self.stage, RulesStage::Loading(..));
         self.status.send_modify(|status| status.is_awaited = is_awaited);
+        self.note_deciders(bus);
+    }
+
+    /// Tells other threads which events the deciders of a bus write and read.
+    pub(crate) fn note_deciders(&self, bus: &CommandBus) {
+        let usage = bus.event_usage();
+        self.status.send_if_modified(|it| {
+            std::mem::replace(&mut it.events.usage, usage) != it.events.usage
+        });
     }
 
     fn begin_load(

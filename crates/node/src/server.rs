@@ -57,7 +57,6 @@ use engine::{RegisterViews, add_views};
 pub use error::ServeError;
 pub use running::Running;
 pub(crate) use runtime::{in_blocking_pool, outside_runtime};
-pub(crate) use startup::open_log;
 
 /// The settings of a node that has not started yet.
 ///
@@ -71,6 +70,7 @@ pub(crate) use startup::open_log;
 /// running.stop();
 /// # Ok::<(), everview_node::ServeError>(())
 /// ```
+#[must_use = "no node runs before `start`"]
 pub struct Server {
     folder: PathBuf,
     /// None for a node without a port.
@@ -78,6 +78,7 @@ pub struct Server {
     definitions: Option<PathBuf>,
     app: Option<PathBuf>,
     first_definitions: Option<String>,
+    domain_definitions: Option<String>,
     register_commands: Box<dyn FnOnce(&mut CommandBus) + Send>,
     register_views: RegisterViews,
     tables: Domain,
@@ -126,6 +127,7 @@ impl Server {
             site: None,
             settings_files: Vec::new(),
             first_definitions: None,
+            domain_definitions: None,
             register_commands: Box::new(|_| {}),
             register_views: Box::new(|_| Ok(())),
             has_rust_views: false,
@@ -163,8 +165,10 @@ impl Server {
         self
     }
 
-    /// Sets the definitions for a log that has none yet. Without this the node proposes them from
-    /// its events.
+    /// Sets the definitions, in place of those of the [domain](Server::domain). A node on its own takes them at
+    /// each start, until others are published. A cluster takes them only while its log has none.
+    ///
+    /// Without any, the node proposes definitions from its events.
     pub fn first_definitions(mut self, text: impl Into<String>) -> Self {
         self.first_definitions = Some(text.into());
         self
@@ -384,8 +388,10 @@ impl Server {
         Self { has_rust_views: true, ..self }
     }
 
-    /// Sets the deciders and the views in Rust, in place of [`Server::commands`] and [`Server::views`].
+    /// Sets the deciders and the views in Rust, in place of [`Server::commands`] and [`Server::views`]. The
+    /// domain's definitions are the [first ones](Server::first_definitions).
     pub fn domain(mut self, mut domain: Domain) -> Self {
+        self.domain_definitions = domain.take_definitions().map(|file| file.text().into());
         let taken = domain
             .take_bus()
             .map(|new_bus| self.register_commands = Box::new(|bus| *bus = new_bus()));

@@ -70,6 +70,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 
 use crate::feed::{Commit, LogGaps};
 use crate::log::LogError;
+use crate::log::program::CodeOutline;
 use crate::slices::{ClosingCause, Slices};
 pub use admission::FullBudget;
 pub(crate) use admission::{AdmissionRequest, AdmissionTicket, LimitedWrite};
@@ -82,8 +83,8 @@ use erasure::ErasureStep;
 pub(crate) use erasure::effects::ErasureEffect;
 pub(crate) use erasure::{ErasureObjection, ErasurePlan, ErasurePreparation};
 pub use error::FoldError;
-use far_past::PastQuestion;
 pub(crate) use far_past::{PastEngine, PastError};
+use far_past::{PastQuestion, PastViews};
 pub(crate) use locality::is_local;
 #[cfg(any(test, feature = "postgres"))]
 pub(crate) use locality::source_of;
@@ -194,8 +195,8 @@ pub(crate) struct ViewsHandle {
     pub(crate) source_gaps: watch::Sender<LogGaps>,
     /// The lineage of the views with which the node has started.
     pub(crate) first_lineage: Arc<Lineage>,
-    /// The types from and to which each upcaster in Rust converts.
-    pub(crate) rust_upcasters: Arc<[(String, String)]>,
+    /// The views and upcasters in Rust. Whoever adds some updates this.
+    pub(crate) rust_code: watch::Sender<CodeOutline>,
 }
 
 impl ViewsHandle {
@@ -220,7 +221,7 @@ impl ViewsHandle {
                     return;
                 }
             };
-            let _ = report.send(Ok((engine.rust_upcasters(), engine.lineage())));
+            let _ = report.send(Ok((CodeOutline::of(&engine), engine.lineage())));
             let views_thread =
                 ViewsThread::start(engine, archive, sender, SliceRelations::new(shared));
             drop(alive);
@@ -228,7 +229,7 @@ impl ViewsHandle {
         };
         let thread = thread::Builder::new().name("views".into()).spawn(run);
         let thread = thread.map_err(|error| LogError::Other(error.into()))?;
-        let (rust_upcasters, lineage) = outcome.recv().ok().transpose()?.unwrap_or_default();
+        let (rust_code, lineage) = outcome.recv().ok().transpose()?.unwrap_or_default();
         // Nothing is sent here. The channel closes when the views are current.
         let _ = begun.recv_timeout(START_TIMEOUT);
         let queue_bytes = Arc::new(Semaphore::new(MAX_WAITING_BYTES));
@@ -240,7 +241,7 @@ impl ViewsHandle {
             scan_turns: Arc::default(),
             source_gaps,
             first_lineage: lineage.into(),
-            rust_upcasters: rust_upcasters.into(),
+            rust_code: watch::Sender::new(rust_code),
         };
         Ok((views, thread))
     }
@@ -273,11 +274,28 @@ impl ViewsHandle {
         view: Option<String>,
         task: impl FnOnce(&mut Engine, Option<AtTime>) -> T + Send + 'static,
     ) -> Result<T, PastError> {
+        let mut task = Some(task);
+        let once = move |past: PastViews<'_>| task.take().map(|task| task(past.engine, past.at));
+        self.take_turns_at(engine, point, view, once).await
+    }
+
+    /// Gives a closure turns on the views at a point, until it returns a result.
+    async fn take_turns_at<T: Send + 'static>(
+        &self,
+        engine: PastEngine,
+        point: PointInTime,
+        view: Option<String>,
+        mut turn: impl FnMut(PastViews<'_>) -> Option<T> + Send + 'static,
+    ) -> Result<T, PastError> {
         let waiting = Arc::new(());
         let asker = Arc::downgrade(&waiting);
         let found = self.ask(|reply| {
-            let task: far_past::PastTask =
-                Box::new(|found| drop(reply.send(found.map(|(engine, at)| task(engine, at)))));
+            let mut reply = Some(reply);
+            let task: far_past::PastTask = Box::new(move |past| {
+                let Some(result) = past.map(&mut turn).transpose() else { return false };
+                drop(reply.take().map(|reply| reply.send(result)));
+                true
+            });
             ViewsMessage::RunAt(PastQuestion { point, engine, view, task, asker })
         });
         found.await?

@@ -72,6 +72,7 @@ use crate::slices::Slice;
 use crate::views::{AdmissionTicket, ViewsHandle};
 use admission::LimitedAppend;
 use commit_batch::CommitBatch;
+use dispatch::CommandClock;
 use erasure::{EraseOutcome, EraseRequest};
 pub use error::WriteError;
 use local_log::OwnLog;
@@ -133,7 +134,7 @@ pub(crate) struct DispatchRequest {
     pub(crate) ticket: Option<Arc<AdmissionTicket>>,
     /// A row without which the command is refused with [`WriteError::Precondition`].
     pub(crate) row: Option<NeededRow>,
-    /// The time of the command, once it waits for a long range. The range may depend on that time.
+    /// The time of the command by a program's clock, or once it waits for a long range, which may depend on it.
     pub(crate) time: OnceLock<Timestamp>,
     /// Receives all issues if a schema refuses the data. The public error has room for only one.
     pub(crate) issues: Arc<OnceLock<Vec<crate::rules::FieldIssue>>>,
@@ -302,11 +303,17 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         }
         self.rules.switch(parsed.module.clone(), &mut self.bus);
         self.advance_rules();
+        self.rules.note_deciders(&self.bus);
     }
 
     fn run_read_only(&mut self, task: ReadOnlyTask) {
         self.advance_rules();
         task(&mut self.bus, self.log.as_mut());
+        // A program adds its deciders by such a task, after its upcasters.
+        self.rules.note_deciders(&self.bus);
+        if self.views.add_rust_upcasters() {
+            self.rules.forget(&self.bus);
+        }
     }
 }
 
@@ -335,6 +342,7 @@ pub(crate) struct Writer {
     write_latency: Arc<WriteLatency>,
     unadmitted: Counter,
     scan_permits: Arc<Semaphore>,
+    pub(crate) clock: Arc<CommandClock>,
     pub(crate) recent: Arc<RecentCommands>,
     pub(crate) rules: watch::Receiver<RulesStatus>,
     pub(crate) hold: watch::Receiver<TransactionHold>,
@@ -384,6 +392,7 @@ impl Writer {
             write_latency,
             unadmitted: metrics.unadmitted.clone(),
             scan_permits: Semaphore::new(dispatch::MAX_SCANNING_COMMANDS).into(),
+            clock: Arc::default(),
             recent,
             rules,
             hold: hold.clone(),

@@ -35,7 +35,7 @@
 
 use alloc::string::String;
 
-use everview_core::Definitions;
+use everview_core::{DefineError, DefineProblem, Definitions, DefinitionsFile, Engine};
 
 #[doc(hidden)]
 pub mod enum_fallback;
@@ -93,6 +93,25 @@ pub enum DefinitionsError {
         /// The problem.
         problem: String,
     },
+}
+
+/// The text of a definitions file, for [`Domain::definitions`](everview_core::Domain::definitions).
+#[derive(Debug, Clone, Copy)]
+pub struct Toml<T>(pub T);
+
+impl<T: AsRef<str> + Send> DefinitionsFile for Toml<T> {
+    fn text(&self) -> &str {
+        self.0.as_ref()
+    }
+
+    fn define(&self, engine: &mut Engine) -> Result<(), DefineError> {
+        let unreadable = |error: DefinitionsError| DefineError {
+            view: String::new(),
+            place: "definitions".into(),
+            problem: DefineProblem::File { problem: alloc::format!("{error}") },
+        };
+        engine.define(&parse(self.text()).map_err(unreadable)?)
+    }
 }
 
 /// Reads a definitions file. If the first character that is not blank is `{`, it is JSON, otherwise

@@ -120,3 +120,45 @@ test("the tabs get through a lost response, an outage with a reload, and a lost 
   office.book("A4", { guest: "bob" }, "of bob again");
   await expectAll("Live 0", "A1 1;A2 1;A4 1;");
 });
+
+test("a rejection is listed if its component has gone, or if another has displaced it", async () => {
+  const [first] = tabs;
+  office.book("A1", { guest: "bob" }, "of bob");
+  office.book("A2", { guest: "bob" }, "of bob again");
+  await expectAll("Live 0", "A1 1;A2 1;");
+  await click(first, "A2");
+  await expect(first.locator("#result")).toContainText("A2 is taken");
+
+  office.gate = once(office.server, "decide");
+  for (const name of ["dialog", "close", "A2", "A1"]) await click(first, name);
+  await expectAll("Live 3", "A1 1;A2 1;");
+  office.server.emit("decide");
+
+  await expect(first.locator("#result")).toContainText("A1 is taken");
+  await expect(first.locator("#rejected")).toHaveText("A1 is takenA2 is taken");
+  await first.reload();
+  await expect(first.locator("#rejected")).toHaveText("A1 is takenA2 is taken");
+});
+
+test("commands move from localStorage to IndexedDB, and outlive the loss of the first", async () => {
+  const [first, second] = tabs;
+  await second.close();
+  tabs = [first, first];
+  office.isDown = true;
+  // With the database out of reach, a record stays as earlier releases have stored it.
+  await first.evaluate("IDBFactory.prototype.open = () => { throw new Error('blocked') }");
+  await click(first, "A1");
+  const staged = () => first.evaluate("Object.keys(localStorage).filter((it) => it.endsWith('.command')).length");
+  await expect.poll(staged).toBe(1);
+  await expect(first.locator("#kept")).toHaveText("0");
+
+  await first.reload();
+  await click(first, "A2");
+  await expect(first.locator("#kept")).toHaveText("2");
+  expect(await staged()).toBe(0);
+  await first.evaluate("localStorage.clear()");
+  await first.reload();
+  office.isDown = false;
+  await expectAll("Live 0", "A1 1;A2 1;");
+  expect(office.pushed).toEqual(["A1", "A2"]);
+});

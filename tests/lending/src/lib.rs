@@ -2,6 +2,27 @@
 //! other crates beside it, and the examples of both READMEs run here.
 #![cfg_attr(doctest, doc = include_str!("../../../README.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../crates/everview/README.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/aggregate.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/backend.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/command.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/context.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/decimal.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/domain.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/error.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/everview.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/follower.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/message.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/new-event.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/position.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/rejection.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/result.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/selection.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/server.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/table-rows.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/table-view.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/toml.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../crates/everview/docs/view-row.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/start/rust-in-a-page.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/start/tutorial-rust.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/commands.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/projectors.md"))]
@@ -16,15 +37,21 @@ mod comparison;
 #[cfg(test)]
 mod courses;
 #[cfg(test)]
+mod domains;
+#[cfg(test)]
 mod embedding;
 #[cfg(test)]
 mod faults;
 #[cfg(test)]
 mod following;
 #[cfg(test)]
+mod guides;
+#[cfg(test)]
 mod library;
 #[cfg(test)]
 mod messages;
+#[cfg(test)]
+mod permissions;
 #[cfg(test)]
 mod portable;
 #[cfg(test)]

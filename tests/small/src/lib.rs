@@ -1,4 +1,4 @@
-//! The README's program as a WebAssembly module without imports.
+//! A command and a projector as a WebAssembly module without imports.
 
 use everview::prelude::*;
 

@@ -1,11 +1,11 @@
 //! Live lists of typed rows.
 
-use std::ops::Deref;
+use std::ops::{Deref, Range};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use everview_core::typed::RowError;
-use everview_core::{Engine, LeftOut, ListEdit, ListUpdate, LiveList, Selection};
+use everview_core::{Engine, Key, LeftOut, ListEdit, ListUpdate, LiveList, ReadError, Selection};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
@@ -32,19 +32,24 @@ pub struct LiveRows<T> {
 /// A row of a live query. It derefs to `T`.
 #[derive(Debug)]
 pub struct LiveRow<T> {
+    key: Key,
     version: u64,
     row: Arc<T>,
 }
 
 impl<T> LiveRow<T> {
-    fn new(row: T) -> Self {
+    fn new(key: Key, row: T) -> Self {
         // One count for all lists, since a keyed list on a page outlives a change of its query.
         static NEXT: AtomicU64 = AtomicU64::new(0);
-        Self { version: NEXT.fetch_add(1, Ordering::Relaxed), row: Arc::new(row) }
+        Self { key, version: NEXT.fetch_add(1, Ordering::Relaxed), row: Arc::new(row) }
     }
 
-    /// Returns a number that no other row has, and that stays until the row changes. With it as its key, a
-    /// keyed list such as Leptos's `<For>` draws only the rows that have changed.
+    /// Returns the key of a row in its view, which stays while the row changes. Call it as `LiveRow::key(&row)`.
+    pub fn key(row: &Self) -> Key {
+        Key::clone(&row.key)
+    }
+
+    /// Returns a number that no other row has, and that stays until the row changes.
     pub const fn version(&self) -> u64 {
         self.version
     }
@@ -60,7 +65,7 @@ impl<T> Deref for LiveRow<T> {
 
 impl<T> Clone for LiveRow<T> {
     fn clone(&self) -> Self {
-        Self { version: self.version, row: Arc::clone(&self.row) }
+        Self { key: Self::key(self), version: self.version, row: Arc::clone(&self.row) }
     }
 }
 
@@ -96,14 +101,18 @@ impl<T> Clone for LiveRows<T> {
 }
 
 /// A list, whatever the type of its rows.
-pub(crate) trait AnyList {
+pub trait AnyList {
     /// Sends its reader the changed rows, or the reason why the engine cannot be read.
     fn refresh(&mut self, engine: Result<&mut Engine>);
 
+    /// Returns false once its value was dropped.
     fn has_reader(&self) -> bool;
 
+    /// Returns its query, for the dashboard.
     #[cfg(all(feature = "devtools", target_family = "wasm"))]
-    fn describe(&self) -> everview_sync::devtools::PageQuery;
+    fn describe(&self) -> Option<everview_sync::devtools::PageQuery> {
+        None
+    }
 }
 
 pub(super) struct TypedList<T> {
@@ -122,20 +131,50 @@ impl<T: DeserializeOwned> TypedList<T> {
 
     fn poll(&mut self, engine: &mut Engine) -> Result<Option<LiveRows<T>>> {
         let list = self.list.take().map_or_else(|| engine.open_list(&self.selection), Ok)?;
-        let update = engine.poll_list(self.list.insert(list))?;
+        let list = self.list.insert(list);
+        let update = match engine.poll_list(list) {
+            // A node replaces its engine, as for new definitions.
+            Err(ReadError::UnknownSubscription { .. }) => {
+                *list = engine.open_list(&self.selection)?;
+                engine.poll_list(list)?
+            }
+            update => update?,
+        };
         let Some(ListUpdate { columns, edits, matching, left_out, stale, .. }) = update else {
             return Ok(None);
         };
+        let mut keys = engine.list_keys(list, &inserted_places(&edits))?.into_iter();
         let before = std::mem::take(&mut self.rows);
         for edit in edits {
             match edit {
                 ListEdit::Keep(range) => self.rows.extend_from_slice(&before[range]),
-                ListEdit::Insert(row) => self.rows.push(columns.deserialize(row).map(LiveRow::new)),
+                ListEdit::Insert(row) => {
+                    let key = keys.next().unwrap_or_default();
+                    self.rows.push(columns.deserialize(row).map(|row| LiveRow::new(key, row)));
+                }
             }
         }
         let rows = self.rows.iter().cloned().collect::<Result<_, _>>()?;
         Ok(Some(LiveRows { rows, is_loading: false, error: None, matching, left_out, stale }))
     }
+}
+
+/// Returns the indexes that the inserted rows have after some edits.
+fn inserted_places(edits: &[ListEdit]) -> Vec<Range<usize>> {
+    let mut places: Vec<Range<usize>> = Vec::new();
+    let mut length = 0;
+    for edit in edits {
+        match (edit, places.last_mut()) {
+            (ListEdit::Keep(range), _) => {
+                length += range.len();
+                continue;
+            }
+            (ListEdit::Insert(_), Some(last)) if last.end == length => last.end += 1,
+            (ListEdit::Insert(_), _) => places.push(Range { start: length, end: length + 1 }),
+        }
+        length += 1;
+    }
+    places
 }
 
 impl<T: DeserializeOwned> AnyList for TypedList<T> {
@@ -162,7 +201,7 @@ impl<T: DeserializeOwned> AnyList for TypedList<T> {
     }
 
     #[cfg(all(feature = "devtools", target_family = "wasm"))]
-    fn describe(&self) -> everview_sync::devtools::PageQuery {
+    fn describe(&self) -> Option<everview_sync::devtools::PageQuery> {
         let (sql, skipped, read) = self.selection.describe();
         let now = self.reader.borrow();
         let mut query = everview_sync::devtools::PageQuery::default();
@@ -174,6 +213,6 @@ impl<T: DeserializeOwned> AnyList for TypedList<T> {
         query.limit = read.limit.map(|limit| limit as u64);
         query.error = now.error.as_ref().map(Error::to_string);
         query.rows = (!now.is_loading && now.error.is_none()).then(|| now.rows.len() as u64);
-        query
+        Some(query)
     }
 }

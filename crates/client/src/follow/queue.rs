@@ -4,7 +4,7 @@
 //! and no command depends on the tab that dispatched it. The store is read at every step of the
 //! client, so also just before a request leaves.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 
 use everview_core::command::RejectionReason;
@@ -12,13 +12,18 @@ use everview_core::typed::Rejection;
 use everview_core::{Command, Outcome, Timestamp};
 use everview_driver::date;
 use everview_sync::client::{Client, ClientError, Status};
+use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
 
+use super::delivery::{Delivery, FailedCommand};
 use super::owner::CommandOwner;
 use super::store::{
     CommandFailure, CommandId, CommandRecord, CommandStore, UNPREDICTED, WITHDRAWN,
 };
 use crate::{Error, Result};
+
+/// The maximum number of rejected commands that are listed without a storage. Earlier ones give way.
+const MAX_UNSTORED_FAILURES: usize = 1_000;
 
 /// A command that no node has decided yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,11 +35,11 @@ pub struct PendingCommand {
     pub command: Command,
     /// The time of its dispatch.
     pub time: Timestamp,
-    /// True if it is stored, and so survives a reload.
+    /// True if it is on disk, and so survives a reload and a crash.
     pub is_kept: bool,
 }
 
-/// A stored command that has failed while its sender was not there to receive the error.
+/// A command that has failed while its sender was not there to receive the error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RejectedCommand {
@@ -65,11 +70,27 @@ pub(super) type CommandResult = Result<Outcome>;
 pub(super) struct QueuedCommand {
     pub(super) record: CommandRecord,
     /// The channel to the caller of `dispatch`. A command from the store has none.
-    pub(super) caller: Option<oneshot::Sender<CommandResult>>,
+    pub(super) caller: Option<oneshot::Sender<Delivery>>,
     /// True once the client has it. Its ticket there is the random part of its id.
     pub(super) is_submitted: bool,
     /// True while the store lacks its present record.
     is_unwritten: bool,
+    /// Its failure, which is listed unless the caller reads it.
+    failure: Option<(CommandId, CommandFailure)>,
+}
+
+impl QueuedCommand {
+    fn new(record: CommandRecord, caller: Option<oneshot::Sender<Delivery>>) -> Self {
+        Self { record, is_unwritten: caller.is_some(), caller, is_submitted: false, failure: None }
+    }
+
+    /// Sends the caller its result. A failure that it does not read goes to `unread`.
+    pub(super) fn deliver(self, result: CommandResult, unread: &UnboundedSender<FailedCommand>) {
+        let Self { record, caller: Some(caller), failure, .. } = self else { return };
+        let unread =
+            failure.map(|(id, failure)| (FailedCommand { id, record, failure }, unread.clone()));
+        drop(caller.send(Delivery { result, unread }));
+    }
 }
 
 #[derive(Default)]
@@ -80,6 +101,8 @@ pub(super) struct CommandQueue {
     owner: CommandOwner,
     has_node: bool,
     storage_error: Option<io::Error>,
+    /// The rejected commands that no store has.
+    unstored: VecDeque<FailedCommand>,
 }
 
 impl CommandQueue {
@@ -91,20 +114,23 @@ impl CommandQueue {
         self.store.is_some()
     }
 
+    /// Returns false while the commands of earlier visits are still being read.
+    pub(super) fn is_loaded(&self) -> bool {
+        self.store.as_ref().is_none_or(|store| store.storage.is_loaded())
+    }
+
     pub(super) fn push(
         &mut self,
         command: Command,
         random: u64,
-        caller: oneshot::Sender<CommandResult>,
+        caller: oneshot::Sender<Delivery>,
     ) {
         let time = date();
         let stored = self.store.as_ref().and_then(|store| store.commands.keys().next_back());
         let last = self.waiting.keys().next_back().max(stored).map_or(0, |id| id.order);
         let id = CommandId { order: time.millis().max(last.saturating_add(1)), random };
         let record = CommandRecord { command, time, owner: self.owner.clone() };
-        let queued =
-            QueuedCommand { record, caller: Some(caller), is_submitted: false, is_unwritten: true };
-        self.waiting.insert(id, queued);
+        self.waiting.insert(id, QueuedCommand::new(record, Some(caller)));
     }
 
     /// Writes new commands to the store, and adopts those of other tabs and earlier visits. Returns
@@ -114,9 +140,9 @@ impl CommandQueue {
         client: &Client,
         login: Option<String>,
     ) -> Vec<(CommandId, Error)> {
-        let Some(store) = &mut self.store else { return Vec::new() };
         self.owner = CommandOwner { user: client.identity().name.clone(), login };
         self.has_node = self.owner.user.is_some() || client.link().is_some();
+        let Some(store) = &mut self.store else { return Vec::new() };
         self.storage_error = store.refresh().err();
         let mut ended = Vec::new();
         for (&id, queued) in &mut self.waiting {
@@ -142,12 +168,7 @@ impl CommandQueue {
         for (&id, record) in &store.commands {
             let is_over = store.has(id, WITHDRAWN) || store.failures.contains_key(&id);
             if !is_over && record.owner.is(&self.owner, self.has_node) {
-                self.waiting.entry(id).or_insert_with(|| QueuedCommand {
-                    record: record.clone(),
-                    caller: None,
-                    is_submitted: false,
-                    is_unwritten: false,
-                });
+                self.waiting.entry(id).or_insert_with(|| QueuedCommand::new(record.clone(), None));
             }
         }
         ended
@@ -155,22 +176,39 @@ impl CommandQueue {
 
     /// Records the final result of a command in the store.
     pub(super) fn settle(&mut self, id: CommandId, result: &CommandResult) {
-        let (Some(store), Some(queued)) = (&mut self.store, self.waiting.get(&id)) else { return };
-        let failure = |code: &str, reason| CommandFailure { code: code.into(), reason };
-        let written = match result {
-            // A page that has panicked is reloaded, and its user may not have seen the error.
-            Err(error @ Error::Panicked(_)) => {
-                store.fail(id, failure("dispatch-failed", error.to_string()))
-            }
-            _ if queued.caller.is_some() => store.remove(id),
-            Ok(Outcome::Accepted { .. }) => store.remove(id),
-            Ok(Outcome::Rejected(reason)) => {
-                store.fail(id, failure("command-rejected", reason.clone()))
-            }
-            Err(Error::Node(error)) => store.fail(id, failure(&error.code, error.to_string())),
-            Err(error) => store.fail(id, failure("dispatch-failed", error.to_string())),
+        let Some(queued) = self.waiting.get_mut(&id) else { return };
+        let failure = |code: &str, reason| Some(CommandFailure { code: code.into(), reason });
+        let mut failure = match result {
+            Ok(Outcome::Accepted { .. }) => None,
+            Ok(Outcome::Rejected(reason)) => failure("command-rejected", reason.clone()),
+            Err(Error::Node(error)) => failure(&error.code, error.to_string()),
+            Err(error) => failure("dispatch-failed", error.to_string()),
         };
-        self.storage_error = written.err();
+        // A page that has panicked is reloaded, and its user may not have seen the error.
+        let has_panicked = matches!(result, Err(Error::Panicked(_))) && self.store.is_some();
+        if queued.caller.is_some() && !has_panicked {
+            queued.failure = failure.take().map(|failure| (id, failure));
+        }
+        let Some(store) = &mut self.store else { return };
+        self.storage_error = match failure {
+            Some(failure) => store.fail(id, failure).err(),
+            None => store.remove(id).err(),
+        };
+    }
+
+    /// Lists a command whose caller has not read its failure.
+    pub(super) fn list(&mut self, failed: FailedCommand) {
+        let FailedCommand { id, record, failure } = &failed;
+        if let Some(store) = self.store.as_mut().filter(|_| record.owner.login.is_some())
+            && store.put(*id, record).is_ok()
+        {
+            self.storage_error = store.fail(*id, failure.clone()).err();
+            return;
+        }
+        if self.unstored.len() == MAX_UNSTORED_FAILURES {
+            self.unstored.pop_front();
+        }
+        self.unstored.push_back(failed);
     }
 
     /// Removes the commands with a key from the store, for all tabs. Returns those that wait here.
@@ -191,6 +229,7 @@ impl CommandQueue {
     }
 
     pub(super) fn dismiss(&mut self, key: &str) -> Result<()> {
+        self.unstored.retain(|failed| failed.record.key() != key);
         let found = self.failed().filter(|(_, record, _)| record.key() == key);
         let ids: Vec<CommandId> = found.map(|(id, ..)| id).collect();
         let Some(store) = &mut self.store else { return Ok(()) };
@@ -217,7 +256,7 @@ impl CommandQueue {
                 key: record.key().into(),
                 command: record.command.clone(),
                 time: record.time,
-                is_kept: self.store.as_ref().is_some_and(|store| store.commands.contains_key(id)),
+                is_kept: self.store.as_ref().is_some_and(|store| store.is_kept(*id)),
             });
         pending.collect()
     }
@@ -238,7 +277,8 @@ impl CommandQueue {
         let all = self.store.iter().flat_map(|store| {
             store.failures.iter().filter_map(|(id, it)| Some((*id, store.commands.get(id)?, it)))
         });
-        all.filter(|(id, record, _)| {
+        let unstored = self.unstored.iter().map(|it| (it.id, &it.record, &it.failure));
+        all.chain(unstored).filter(|(id, record, _)| {
             !self.waiting.contains_key(id) && record.owner.is(&self.owner, self.has_node)
         })
     }
@@ -247,7 +287,10 @@ impl CommandQueue {
         let damaged = self.store.as_ref().map(|store| store.damaged).filter(|count| 0 < *count);
         let damaged =
             damaged.map(|count| format!("stored commands were damaged, and are lost: {count}"));
-        self.storage_error.iter().map(|error| storage_error(error).to_string()).chain(damaged)
+        let late =
+            self.store.as_ref().and_then(|store| store.storage.failure()).map(Error::Storage);
+        let errors = self.storage_error.iter().map(storage_error).chain(late);
+        errors.map(|error| error.to_string()).chain(damaged)
     }
 }
 

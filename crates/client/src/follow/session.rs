@@ -15,15 +15,21 @@ use everview_core::{Digest, Engine, Timestamp};
 use everview_driver::{Driver, Listener, now};
 use everview_sync::client::{Ahead, Client, ClientInput, ClientOutput, Phase, Predictions, Target};
 use everview_sync::definitions;
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch;
+#[cfg(not(target_family = "wasm"))]
+use tokio::task::spawn_local;
+#[cfg(target_family = "wasm")]
+use wasm_bindgen_futures::spawn_local;
 
+use super::delivery::FailedCommand;
 use super::list::AnyList;
 use super::panic::{catch_panic, last_panic};
 use super::queue::{CommandQueue, CommandResult, QueuedCommand};
 use super::store::CommandStore;
 use super::{Connection, Follow, Live, Outdated, PendingCommand, RejectedCommand};
 use crate::state::{ClientState, SharedState};
-use crate::{Error, Result};
+use crate::{Error, Result, notices};
 
 /// The time for which `ready` waits while there is a problem, in milliseconds.
 const READY_MS: i64 = 15_000;
@@ -38,6 +44,8 @@ pub(crate) struct FollowerSession {
     cancelled: Vec<u64>,
     /// The commands whose callers get the result after this step, when the live rows show it.
     finished: Vec<(QueuedCommand, CommandResult)>,
+    /// Takes the failures that their callers have not read.
+    unread: UnboundedSender<FailedCommand>,
     /// The outdated parts, apart from the views that the client finds.
     outdated: Outdated,
     has_loaded: bool,
@@ -59,8 +67,11 @@ pub(crate) struct FollowerSession {
 
 impl FollowerSession {
     pub(super) fn start(shared: &SharedState, settings: Follow) -> Result<Live<Connection>> {
-        let storage = settings.open_storage()?;
+        let weak = Rc::downgrade(shared);
+        let storage = settings.open_storage(move || update_if_running(&weak, |_| {}))?;
         let Follow { mut urls, backend, poll_ms, views, token, mut domain, .. } = settings;
+        let own = domain.take_definitions().filter(|_| backend.is_some());
+        let views = views.or_else(|| Some(own?.text().into()));
         let mut client = if backend.is_some() {
             let name = urls.concat();
             // Stored commands list URLs, while a name may have any characters.
@@ -99,6 +110,7 @@ impl FollowerSession {
             queue,
             cancelled: Vec::new(),
             finished: Vec::new(),
+            unread: list_unread_failures(Rc::downgrade(shared)),
             outdated: Outdated::default(),
             has_loaded: false,
             has_views: views.is_some(),
@@ -234,8 +246,7 @@ impl FollowerSession {
         #[cfg(all(feature = "devtools", target_family = "wasm"))]
         self.inspection.note_step(client, &self.finished);
         for (command, result) in self.finished.drain(..) {
-            // The caller need not wait for it.
-            let _ = command.caller.map(|caller| caller.send(result));
+            command.deliver(result, &self.unread);
         }
     }
 
@@ -275,7 +286,7 @@ impl FollowerSession {
         let mut outdated = self.outdated.clone();
         outdated.views.retain(|view| !client.outdated_views().contains(view));
         outdated.views.extend_from_slice(client.outdated_views());
-        let notices = client.notices(engine).into_iter().chain(quarantine_notices(engine));
+        let notices = client.notices(engine).into_iter().chain(notices::of_rows(engine));
         Connection {
             is_overdue: READY_MS < now().millis_since(self.last_well),
             status: client.status(),
@@ -301,11 +312,29 @@ fn send_changed<T: PartialEq>(sender: &watch::Sender<T>, value: impl FnOnce() ->
     }
 }
 
-fn quarantine_notices(engine: &Engine) -> impl Iterator<Item = String> {
-    let counts = engine.views().map(|view| (view.name(), engine.quarantined(view.name())));
-    counts.filter(|(_, count)| 0 < *count).map(|(view, count)| {
-        format!("the view `{view}` has stale rows; events in its quarantine: {count}. `Engine::quarantine` has the reasons")
-    })
+/// Starts the task that lists failures, and returns its channel.
+fn list_unread_failures(state: Weak<RefCell<ClientState>>) -> UnboundedSender<FailedCommand> {
+    let (sender, mut unread) = unbounded_channel();
+    spawn_local(async move {
+        while let Some(failed) = unread.recv().await {
+            update_if_running(&state, |session| session.queue.list(failed));
+        }
+    });
+    sender
+}
+
+/// Makes a change from a task that may outlive the follower.
+fn update_if_running(
+    state: &Weak<RefCell<ClientState>>,
+    change: impl FnOnce(&mut FollowerSession),
+) {
+    if let Some(shared) = state.upgrade() {
+        // The connection reports a panic.
+        let _ = FollowerSession::update(&shared, |session, _| {
+            change(session);
+            Ok(())
+        });
+    }
 }
 
 fn random() -> Result<u64> {

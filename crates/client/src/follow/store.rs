@@ -99,7 +99,7 @@ pub(super) struct CommandFailure {
 
 /// A storage, with a cache of its records.
 pub(super) struct CommandStore {
-    storage: RecordStorage,
+    pub(super) storage: RecordStorage,
     /// The URLs that the follower was given. Commands for other nodes are left alone.
     nodes: Vec<String>,
     /// The records that have been read.
@@ -128,7 +128,9 @@ impl CommandStore {
         let names = self.storage.names()?;
         let present: BTreeSet<_> = names.iter().filter_map(|it| CommandId::parse(it)).collect();
         self.commands.retain(|id, _| present.contains(&(*id, COMMAND)));
-        self.failures.retain(|id, _| present.contains(&(*id, COMMAND)));
+        // A page that is loading may have a failure before it has its command.
+        self.failures
+            .retain(|id, _| [COMMAND, FAILURE].iter().any(|it| present.contains(&(*id, it))));
         self.known.retain(|record| present.contains(record));
         for (id, kind) in present {
             if !self.has(id, kind) {
@@ -170,6 +172,11 @@ impl CommandStore {
 
     pub(super) fn has(&self, id: CommandId, kind: &'static str) -> bool {
         self.known.contains(&(id, kind))
+    }
+
+    /// Returns true if a command is on disk.
+    pub(super) fn is_kept(&self, id: CommandId) -> bool {
+        self.commands.contains_key(&id) && self.storage.is_durable(&id.name(COMMAND))
     }
 
     pub(super) fn put(&mut self, id: CommandId, record: &CommandRecord) -> io::Result<()> {

@@ -8,7 +8,8 @@ use core::marker::PhantomData;
 use super::cached::{CachedDecider, TypedRules};
 use super::decider::{forward_to_decide_across, read_event};
 use super::{
-    AnyDecider, Context, Decision, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
+    AnyDecider, Context, DeciderEvents, Decision, DecisionAcross, DispatchError, Draft, Message,
+    StreamDraft,
 };
 use crate::Event;
 use crate::encoding::json::Json;
@@ -16,6 +17,7 @@ use crate::encoding::json::Json;
 use crate::log::message::derived;
 #[cfg(feature = "serde")]
 use crate::log::message::derived::{DatumReader, SerdeError};
+use crate::projection::StreamPatterns;
 
 /// The state of a stream, which decides the stream's commands. Its default is that of a stream
 /// without events.
@@ -29,6 +31,10 @@ pub trait Aggregate: Default {
 
     /// The `source` of its events.
     const SOURCE: &'static str = SOURCE;
+
+    /// The streams that it decides commands for: names, or beginnings of names before a `*`, such as `order-*`.
+    /// Commands for other streams are rejected. By default it takes any stream.
+    const STREAMS: &'static [&'static str] = &[];
 
     /// The views that no command may break, such as those whose rows it reads. A node refuses a
     /// command whose events one of them could not fold.
@@ -82,6 +88,7 @@ impl<A: Aggregate> TypedRules for AggregateDecider<A> {
     type State = A;
     type Command = A::Command;
     type Event = A::Event;
+    const STREAM_PATTERNS: StreamPatterns = StreamPatterns(A::STREAMS);
 
     fn fold(
         &self,
@@ -129,6 +136,10 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
 
     fn crosses_groups(&self, command_type: &str) -> bool {
         A::CROSSES_GROUPS.contains(&command_type)
+    }
+
+    fn events(&self) -> Option<DeciderEvents> {
+        Some(DeciderEvents::of::<A::Event>(Self::STREAM_PATTERNS))
     }
 
     #[cfg(feature = "serde")]

@@ -17,11 +17,13 @@ use core::mem;
 
 use super::decider::{forward_to_decide_across, read_command};
 use super::{
-    AnyDecider, Context, Decision, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
+    AnyDecider, Context, DeciderEvents, Decision, DecisionAcross, DispatchError, Draft, Message,
+    StreamDraft,
 };
 use crate::encoding::json::Json;
 #[cfg(feature = "serde")]
 use crate::log::message::derived::{DatumReader, SerdeError};
+use crate::projection::StreamPatterns;
 use crate::{Event, Position};
 
 /// The maximum number of states of one generation of the cache, which has two.
@@ -35,6 +37,19 @@ pub(super) trait TypedRules {
     type State: Default;
     type Command: Message;
     type Event: Message;
+    const STREAM_PATTERNS: StreamPatterns;
+
+    /// Returns the reason for rejecting a command, if its stream is not among those of these rules.
+    fn foreign_stream(context: &Context<'_>) -> Option<String> {
+        let patterns = Self::STREAM_PATTERNS;
+        (!patterns.has(context.stream)).then(|| {
+            format!(
+                "expected the stream `{}`, found `{}`",
+                patterns.0.join("` or `"),
+                context.stream
+            )
+        })
+    }
 
     fn fold(
         &self,
@@ -58,6 +73,9 @@ pub(super) trait TypedRules {
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
         let command = read_command(command_type, data, context)?;
+        if let Some(reason) = Self::foreign_stream(context) {
+            return Ok(Err(reason));
+        }
         let mut state = Self::State::default();
         self.fold(&mut state, context.events, context)?;
         check_readable::<Self::Event>(self.decide_from(&state, command, context), command_type)
@@ -149,6 +167,9 @@ impl<R: AnyDecider + TypedRules<State = S>, S: Default> AnyDecider for CachedDec
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
         let command = read_command(command_type, data, context)?;
+        if let Some(reason) = R::foreign_stream(context) {
+            return Ok(Err(reason));
+        }
         // The state leaves the cache meanwhile, so that an error leaves none that is half folded.
         let cached = self.cache.borrow_mut().take(context.stream).filter(|_| 0 < context.skipped);
         let (mut state, folded) = cached.map_or_else(Default::default, |it| (it.state, it.version));
@@ -182,6 +203,10 @@ impl<R: AnyDecider + TypedRules<State = S>, S: Default> AnyDecider for CachedDec
         data: DatumReader<'_>,
     ) -> Option<Result<(), SerdeError>> {
         self.rules.try_command_data(command_type, data)
+    }
+
+    fn events(&self) -> Option<DeciderEvents> {
+        self.rules.events()
     }
 
     fn type_notices(&self) -> Vec<String> {

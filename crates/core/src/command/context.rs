@@ -228,6 +228,7 @@ pub(super) fn unreadable(event: &Event<'_>, problem: &dyn fmt::Display) -> Dispa
 /// A command with metadata, such as who sent it. Its decider sees the metadata. A node stores only
 /// `identity`, with the events.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[must_use = "a command does nothing until it is dispatched"]
 pub struct Envelope {
     /// The command.
     pub command: Command,

@@ -7,12 +7,13 @@ use core::fmt::Display;
 
 use super::cached::{CachedDecider, TypedRules};
 use super::context::unreadable;
-use super::{Context, DispatchError, Message};
+use super::{Context, DeciderEvents, DispatchError, Message};
 use crate::encoding::json::Json;
 #[cfg(feature = "serde")]
 use crate::log::message::derived;
 #[cfg(feature = "serde")]
 use crate::log::message::derived::{DatumReader, SerdeError};
+use crate::projection::StreamPatterns;
 use crate::upcast::version_among;
 use crate::{Event, Position};
 
@@ -34,6 +35,10 @@ pub trait Decider {
 
     /// The `source` of its events, such as `/shop`.
     const SOURCE: &'static str;
+
+    /// The streams that it decides commands for: names, or beginnings of names before a `*`, such as `order-*`.
+    /// Commands for other streams are rejected. By default it takes any stream.
+    const STREAMS: &'static [&'static str] = &[];
 
     /// The views that no command may break, such as those whose rows it reads. A node refuses a
     /// command whose events one of them could not fold.
@@ -251,6 +256,12 @@ pub trait AnyDecider {
         None
     }
 
+    /// Returns the events that it writes and reads, if its types say that.
+    #[doc(hidden)]
+    fn events(&self) -> Option<DeciderEvents> {
+        None
+    }
+
     /// Returns its part of [`CommandBus::notices`](super::CommandBus::notices).
     #[doc(hidden)]
     fn type_notices(&self) -> Vec<String> {
@@ -289,6 +300,7 @@ impl<D: Decider> TypedRules for D {
     type State = <D as Decider>::State;
     type Command = <D as Decider>::Command;
     type Event = <D as Decider>::Event;
+    const STREAM_PATTERNS: StreamPatterns = StreamPatterns(D::STREAMS);
 
     fn fold(
         &self,
@@ -344,6 +356,10 @@ impl<D: Decider> AnyDecider for D {
 
     fn crosses_groups(&self, command_type: &str) -> bool {
         D::CROSSES_GROUPS.contains(&command_type)
+    }
+
+    fn events(&self) -> Option<DeciderEvents> {
+        Some(DeciderEvents::of::<D::Event>(StreamPatterns(D::STREAMS)))
     }
 
     #[cfg(feature = "serde")]

@@ -40,6 +40,12 @@ pub enum DefineProblem {
         /// The field, the reason, and what to write instead.
         problem: String,
     },
+    /// The definitions of a [`Domain`](crate::Domain) cannot be parsed.
+    #[error("{problem}")]
+    File {
+        /// The line, the column, and what is wrong there.
+        problem: String,
+    },
     /// A table view without a key.
     #[error("a table view needs a key")]
     NoKey,

@@ -123,7 +123,20 @@ impl Engine {
     ) -> Result<(), DefineError> {
         let mut rust_code = self.rust_code.clone();
         rust_code.projectors.push((name.to_string(), registered));
-        self.rebuild(rust_code)
+        loop {
+            let Err(error) = self.rebuild(rust_code.clone()) else { return Ok(()) };
+            // The views that were waiting may be for an earlier projector, and must not keep this one out.
+            match self.definitions.view(&error.view) {
+                Some(ViewDefinition::Query(sql))
+                    if error.view != name
+                        && self.views.absent.contains(&error.view)
+                        && rust_code.misfits.iter().all(|(known, _)| *known != error.view) =>
+                {
+                    rust_code.misfits.push((error.view, sql.clone()));
+                }
+                _ => return Err(error),
+            }
+        }
     }
 
     /// Adds an upcaster that is written in Rust. It converts events of type `from` to type `to`: it
@@ -214,10 +227,9 @@ impl ViewSet {
         definitions: &Definitions,
         rust_code: &RustCode,
     ) -> Result<(), DefineError> {
-        self.add_rust_code(
-            rust_code,
-            Upcasters::compile(&definitions.upcasters, &rust_code.upcasters),
-        )?;
+        let in_rust = rust_code.upcasters.iter().chain(rust_code.absent_upcasters(definitions));
+        let in_rust: Vec<_> = in_rust.cloned().collect();
+        self.add_rust_code(rust_code, Upcasters::compile(&definitions.upcasters, &in_rust))?;
         self.absent = rust_code.absent_views(definitions);
         let mut queries = Vec::new();
         for (name, definition) in &definitions.views {

@@ -19,6 +19,7 @@
 //!   Warnings, in contrast, may rest on samples and miss a mistake.
 
 pub(super) mod doubt;
+mod event_readers;
 pub(super) mod stale;
 pub(super) mod unmatched_names;
 pub(super) mod warning;

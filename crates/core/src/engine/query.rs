@@ -236,7 +236,7 @@ impl Engine {
             errors.extend(made.errors);
             Ok(Found {
                 as_of,
-                columns: Columns { names: made.columns, nested, structured: Vec::new() },
+                columns: Columns { names: made.columns, nested, ..Columns::default() },
                 keys: alloc::vec![Key::default()],
                 rows: alloc::vec![made.row],
                 matching: found.matching,

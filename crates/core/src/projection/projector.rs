@@ -5,7 +5,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::{ProjectError, ProjectorInput};
+use super::{ProjectError, ProjectorInput, StreamPatterns};
 use crate::encoding::json::Json;
 use crate::log::message::Message;
 use crate::sql::JsonNesting;
@@ -163,6 +163,19 @@ pub(crate) trait AnyProjector: fmt::Debug {
         &[]
     }
 
+    /// Returns those of its types that only events of earlier programs have.
+    fn aliases(&self) -> &[&'static str];
+
+    /// Returns the streams whose events it folds.
+    fn streams(&self) -> StreamPatterns {
+        StreamPatterns::default()
+    }
+
+    /// Returns true if an event may change the rows of other streams, even if the key is `subject`.
+    fn writes_any_row(&self) -> bool {
+        false
+    }
+
     /// Returns sentences about values that its rows cannot hold.
     fn notices(&self) -> Vec<String> {
         Vec::new()
@@ -175,6 +188,11 @@ pub(crate) trait AnyProjector: fmt::Debug {
         input: &ProjectorInput<'_>,
         rows: Rows<'_>,
     ) -> Result<(), ProjectError>;
+}
+
+/// Returns the recorded types of a message that it does not write.
+pub(crate) fn aliases_of<E: Message>() -> &'static [&'static str] {
+    E::RECORDED_TYPES.get(E::TYPES.len()..).unwrap_or_default()
 }
 
 /// A batch projector of this crate, in the form in which it works on the cells of an engine.
@@ -201,6 +219,10 @@ impl dyn AnyProjector {
         dictionary: &mut Dictionary,
         recorder: &mut ChangeRecorder<'_>,
     ) -> Result<(), ProjectError> {
+        let streams = self.streams();
+        if !streams.is_all() && !streams.has(input.log.subject_name(input.event.stream)) {
+            return Ok(());
+        }
         if let Some(first) = recorder.table.blocked.behind(input.event.stream) {
             return Err(ProjectError::Waiting { first });
         }
@@ -233,6 +255,10 @@ impl<P: Projector> AnyProjector for P {
 
     fn event_types(&self) -> &[&'static str] {
         P::Event::RECORDED_TYPES
+    }
+
+    fn aliases(&self) -> &[&'static str] {
+        aliases_of::<P::Event>()
     }
 
     fn fold(

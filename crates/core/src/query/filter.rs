@@ -96,7 +96,7 @@ impl QueryFilter {
         }
         let contains =
             |text: &String| FilterPart { test: RowTest::Contains(text.clone()), on: None };
-        filter.parts.extend(selection.text.as_ref().map(contains));
+        filter.parts.extend(selection.texts.iter().map(contains));
         Ok(filter)
     }
 

@@ -111,7 +111,7 @@ impl CompiledQuery {
         let mut identity: Vec<u8> = Vec::new();
         for part in [Some(&read.view), read.filter.as_ref(), read.order.as_ref()]
             .into_iter()
-            .chain(columns.iter().chain(&selection.select).chain(&selection.text).map(Some))
+            .chain(columns.iter().chain(&selection.select).chain(&selection.texts).map(Some))
         {
             identity.push(u8::from(part.is_some()));
             crate::Value::encode_text(part.map_or(&[], String::as_bytes), &mut identity);
@@ -123,6 +123,9 @@ impl CompiledQuery {
             ReadOrder::Terms(terms) => terms.clone(),
             ReadOrder::View => source.query.map(Dataflow::all_terms).unwrap_or_default().to_vec(),
         };
+        for term in sort_terms.iter().filter(|_| read.order.is_some()) {
+            source.table.sorted_columns.add(term.column);
+        }
         Ok(Self {
             filter,
             order,

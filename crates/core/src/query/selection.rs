@@ -9,12 +9,13 @@ use core::ops::Range;
 use super::cursor::{LastRow, PageCursor, RowReference, RowValues};
 use super::subquery::enclose_if_subquery;
 use super::{Read, ReadError};
-use crate::sql::{bind_parameter, sql_literal, sql_name};
+use crate::sql::{bind_parameter, sql_enclosed, sql_literal, sql_name};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Position, Row, Value};
 
 /// Some rows of a view or of a `SELECT`, in an order. [`Engine::find`](crate::Engine::find) returns them
-/// once, and [`Engine::open_list`](crate::Engine::open_list) follows them.
+/// once, and [`Engine::open_list`](crate::Engine::open_list) follows them. A row has to meet all conditions
+/// that were added.
 ///
 /// ```
 /// use everview_core::Selection;
@@ -24,6 +25,7 @@ use crate::{Position, Row, Value};
 /// # let _ = (third_page, regions);
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+#[must_use]
 pub struct Selection {
     pub(crate) read: Read,
     /// The `SELECT` that is read in place of a view, and the maximum number of bytes that it may
@@ -37,8 +39,8 @@ pub struct Selection {
     pub(crate) is_explained: bool,
     max_bytes: Option<u64>,
     skip: usize,
-    /// The text that a row must contain, in lower case.
-    pub(super) text: Option<String>,
+    /// The texts that a row must contain, in lower case.
+    pub(super) texts: Vec<String>,
     pub(crate) within: Option<(String, Vec<Value>)>,
     /// The rows that it leaves out, sorted.
     pub(crate) excluded: Arc<[Row]>,
@@ -81,35 +83,47 @@ impl Selection {
     pub fn describe(&self) -> (Option<&str>, usize, Read) {
         let mut read = self.read.clone();
         if let Some((column, values)) = &self.within {
-            let list: Vec<String> = values.iter().map(sql_literal).collect();
-            let listed = format!("{} IN ({})", sql_name(column), list.join(", "));
+            let listed = among(column, values);
             let both = read.filter.map(|filter| format!("{listed} AND ({filter})"));
             read.filter = both.or(Some(listed));
         }
         (self.select.as_deref(), self.skip, read)
     }
 
-    /// Keeps the rows that meet a condition, in SQL over the columns.
+    /// Keeps the rows that meet a condition, in SQL over the columns, and also the earlier conditions.
     ///
     /// A subquery in it may read any view. For a condition from outside, add [`Selection::without_sources`].
-    pub fn filter(self, condition: impl Into<String>) -> Self {
+    pub fn filter(mut self, condition: impl Into<String>) -> Self {
+        let condition = match self.read.filter.take() {
+            Some(earlier) => both(earlier, condition.into()),
+            None => condition.into(),
+        };
         let read = self.read.filter(condition);
         Self { subquery_condition: enclose_if_subquery(read.filter.as_ref()), read, ..self }
     }
 
     /// Keeps the rows in which a cell [contains a text](Value::contains), in any case.
-    pub fn containing(self, text: &str) -> Self {
-        Self { text: (!text.is_empty()).then(|| text.to_lowercase()), ..self }
+    pub fn containing(mut self, text: &str) -> Self {
+        self.texts.extend((!text.is_empty()).then(|| text.to_lowercase()));
+        self
     }
 
     /// Keeps the rows that have one of these values in a column. This is tested first, so neither the
     /// other conditions nor their errors reveal further rows. A subquery reads only these rows too.
+    ///
+    /// After several calls, the last one has this priority, and the others are ordinary conditions.
     pub fn within(
-        self,
+        mut self,
         column: impl Into<String>,
         values: impl IntoIterator<Item = Value>,
     ) -> Self {
-        Self { within: Some((column.into(), values.into_iter().collect())), ..self }
+        // Repeating a call must not make this another query for its cursors.
+        match self.within.replace((column.into(), values.into_iter().collect())) {
+            Some(earlier) if self.within.as_ref() != Some(&earlier) => {
+                self.filter(among(&earlier.0, &earlier.1))
+            }
+            _ => self,
+        }
     }
 
     /// Is for a reader who may read this view, but not the views behind it. The
@@ -147,7 +161,7 @@ impl Selection {
         self.select.is_some() || self.has_subquery()
     }
 
-    /// Sorts the rows, as `ORDER BY` does. Equal rows are in the order of their keys.
+    /// Sorts the rows, as `ORDER BY` does. Equal rows are in the order of their keys. It replaces an earlier order.
     pub fn order(self, columns: impl Into<String>) -> Self {
         Self { read: self.read.order(columns), ..self }
     }
@@ -217,6 +231,25 @@ impl Selection {
     /// Returns the indexes of the wanted rows among those that match.
     pub(super) fn range(&self) -> Range<usize> {
         self.skip..self.skip.saturating_add(self.read.limit.unwrap_or(usize::MAX))
+    }
+}
+
+/// Returns the condition that a column has one of some values.
+fn among(column: &str, values: &[Value]) -> String {
+    let list: Vec<String> = values.iter().map(sql_literal).collect();
+    if list.is_empty() {
+        return "FALSE".into();
+    }
+    format!("{} IN ({})", sql_name(column), list.join(", "))
+}
+
+/// Returns the conjunction of two conditions. One that would close its own parentheses is invalid, and
+/// is returned alone for the parser to refuse.
+fn both(earlier: String, later: String) -> String {
+    match (sql_enclosed(&earlier), sql_enclosed(&later)) {
+        (Some(earlier), Some(later)) => format!("{earlier} AND {later}"),
+        (None, _) => earlier,
+        (_, None) => later,
     }
 }
 

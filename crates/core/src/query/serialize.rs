@@ -20,6 +20,8 @@ pub struct Columns {
     pub(crate) nested: Vec<usize>,
     /// The columns whose lists and objects only serde reads as such.
     pub(crate) structured: Vec<usize>,
+    /// The columns whose numbers serde has written as texts.
+    pub(crate) numerals: Vec<usize>,
 }
 
 impl Columns {
@@ -182,7 +184,7 @@ mod tests {
             json,
         ];
         let names = ["n", "t", "i", "d", "l", "\"s\"", "text", "nested"].map(String::from);
-        let columns = Columns { names: names.into(), nested: vec![7], structured: vec![] };
+        let columns = Columns { names: names.into(), nested: vec![7], ..Columns::default() };
         let written = |write: &dyn Fn(&mut String)| {
             let mut out = String::new();
             write(&mut out);

@@ -17,7 +17,8 @@ use crate::value::codec::{
     self, CellEncoding, Datum, FieldSink, NamedDatum, SerdeError, SerializePurpose,
 };
 use crate::value::interner::is_same;
-use crate::{Decimal, ProjectError, Value};
+use crate::value::time::TEXT_BYTES;
+use crate::{Decimal, ProjectError, Timestamp, Value};
 
 impl RowLayout {
     /// Returns the struct of a row, which has a cell for each column of the layout.
@@ -28,15 +29,25 @@ impl RowLayout {
         dictionary: &Dictionary,
     ) -> Result<R, ProjectError> {
         let mut texts = Vec::new();
+        // Most rows have a time or two, which need no allocation.
+        let mut times = [[0; TEXT_BYTES]; 2];
+        let mut times = times.iter_mut();
         let mut buffer = FieldBuffer::default();
         let mut fields: &mut [NamedDatum<'_>] = buffer.take(cells.len());
         let mut is_complete = true;
         for ((field, column), cell) in fields.iter_mut().zip(&self.columns).zip(cells) {
             field.0 = &*column.name;
             match *cell {
+                _ if column.declared.is_some() && !cell.is_null() => is_complete = false,
                 _ if let Some(number) = cell.small_integer() => field.1 = Datum::Int(number),
                 _ if let Some(code) = cell.text_code() => {
                     field.1 = Datum::Cell(dictionary.text_at(code), column.encoding);
+                }
+                _ if let Some(micros) = cell.micros()
+                    && let Some(text) = times.next() =>
+                {
+                    let text = Timestamp::from_micros(micros).write(text);
+                    field.1 = Datum::Cell(text, column.encoding);
                 }
                 Cell::TRUE | Cell::FALSE => field.1 = Datum::Bool(*cell == Cell::TRUE),
                 Cell::NULL if !column.refuses_null => {}
@@ -77,7 +88,7 @@ impl RowLayout {
             let datum = match cells[index] {
                 Cell::NULL if column.refuses_null => continue,
                 _ if text.is_empty() => fields[index].1,
-                cell if cell.is_text() => Datum::Cell(text, column.encoding),
+                cell if cell.is_text() || column.is_numeral() => Datum::Cell(text, column.encoding),
                 _ => Datum::Number(text),
             };
             fields[count] = (fields[index].0, datum);
@@ -157,7 +168,8 @@ impl FieldSink for CellSink<'_> {
 
     /// Most texts stay as they were, and need no lookup.
     fn text(&mut self, name: &str, text: &str) -> Result<(), SerdeError> {
-        if !self.is_next(name) || self.columns[self.next].encoding != CellEncoding::Plain {
+        let is_plain = |it: &RowColumn| it.encoding == CellEncoding::Plain && it.declared.is_none();
+        if !self.is_next(name) || !is_plain(&self.columns[self.next]) {
             return self.field(name, Datum::Text(text));
         }
         let cell = match self.before.get(self.next) {
@@ -183,7 +195,7 @@ impl CellSink<'_> {
     }
 
     fn cell(&mut self, index: usize, value: Datum<'_>) -> Result<Cell, SerdeError> {
-        let RowColumn { name, default, encoding, .. } = &self.layout.columns[index];
+        let RowColumn { name, default, encoding, declared, .. } = &self.layout.columns[index];
         Ok(match value {
             // Beside a rest column, NULL would be read as a missing field, which gets its default.
             Datum::Null if self.layout.has_rest && default.as_deref() != Some("null") => {
@@ -192,10 +204,20 @@ impl CellSink<'_> {
             Datum::Null => Cell::NULL,
             Datum::Bool(truth) => truth.into(),
             Datum::Int(number) => self.dictionary.integer(number),
+            Datum::Text(text) if let Some(declared) = declared => {
+                let (value, is_rounded) = (declared.convert)(text)?;
+                if is_rounded {
+                    self.layout.rounded.set(Some(index));
+                }
+                self.dictionary.cell(&value)
+            }
             Datum::Text(text) if encoding.json(text).is_none() => self.dictionary.text(text),
             Datum::Number(text) => self.number(index, text)?,
             // The history has every version of a list, and versions share their equal parts.
-            Datum::Json(json) => self.dictionary.version(json.text()),
+            Datum::Json(json) => {
+                self.layout.order_check.has_collection.set(true);
+                self.dictionary.version(json.text())
+            }
             // A text that looks like JSON is stored with quotes.
             other => {
                 let mut json = String::new();
@@ -251,7 +273,7 @@ impl CellSink<'_> {
 }
 
 /// Returns the number of digits in a JSON number, without the zeros at either end.
-fn significant_digits(number: &str) -> usize {
+pub(super) fn significant_digits(number: &str) -> usize {
     let mantissa = number.split(['e', 'E']).next().unwrap_or_default();
     mantissa.trim_matches(['-', '0', '.']).bytes().filter(u8::is_ascii_digit).count()
 }

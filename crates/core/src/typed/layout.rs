@@ -11,6 +11,9 @@ use core::cell::Cell;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::ViewRow;
+use super::declared_type::DeclaredType;
+use super::order_check::OrderCheck;
 use crate::encoding::json::Json;
 use crate::sql::JsonNesting;
 use crate::unwind::catch_panic;
@@ -28,8 +31,9 @@ pub(super) struct RowLayout {
     pub(crate) purpose: SerializePurpose,
     /// The reason why the type cannot be a row, or some of its values cannot.
     pub(crate) problem: Option<String>,
-    /// A column in which a float has lost digits.
+    /// A column in which a number has lost digits.
     pub(super) rounded: Cell<Option<usize>>,
+    pub(super) order_check: OrderCheck,
 }
 
 #[derive(Debug)]
@@ -40,6 +44,8 @@ pub(super) struct RowColumn {
     pub(crate) default: Option<String>,
     /// True if its type has no null, so that NULL can only mean that the field was left out.
     pub(super) refuses_null: bool,
+    /// Present if the field is written as a text, and stored with another type.
+    pub(super) declared: Option<DeclaredType>,
 }
 
 impl FieldSink for Vec<RowColumn> {
@@ -59,12 +65,18 @@ impl FieldSink for Vec<RowColumn> {
 }
 
 impl RowColumn {
+    /// Returns true if its numbers are texts for serde.
+    pub(super) fn is_numeral(&self) -> bool {
+        self.declared.is_some_and(|declared| declared.is_number)
+    }
+
     fn new(name: &str) -> Self {
         Self {
             name: name.into(),
             encoding: CellEncoding::Plain,
             default: None,
             refuses_null: false,
+            declared: None,
         }
     }
 }
@@ -72,18 +84,26 @@ impl RowColumn {
 /// Reads a row and writes it again. Returns the number of its fields.
 type RoundTrip = fn(DatumReader<'_>) -> Result<usize, SerdeError>;
 
+/// Returns the fields of a row, each with its JSON as the default.
+pub(super) fn columns_of(
+    row: &impl Serialize,
+    purpose: SerializePurpose,
+) -> Result<Vec<RowColumn>, SerdeError> {
+    let mut columns = Vec::new();
+    codec::write_fields(row, purpose, &mut columns).map(|()| columns)
+}
+
+fn round_trip<R: Serialize + DeserializeOwned>(
+    reader: DatumReader<'_>,
+) -> Result<usize, SerdeError> {
+    // A `Deserialize` of the program may not expect the values that are tried here.
+    let row = catch_panic(|| R::deserialize(reader)).map_err(|panic| SerdeError::other(&panic))?;
+    Ok(columns_of(&row?, SerializePurpose::TextRow)?.len())
+}
+
 impl RowLayout {
     pub(crate) fn of<R: Default + Serialize + DeserializeOwned>(purpose: SerializePurpose) -> Self {
-        fn columns_of(row: &impl Serialize) -> Result<Vec<RowColumn>, SerdeError> {
-            let mut columns = Vec::new();
-            codec::write_fields(row, SerializePurpose::TextRow, &mut columns).map(|()| columns)
-        }
-        Self::new(columns_of(&R::default()), purpose, |reader| {
-            // A `Deserialize` of the program may not expect the values that are tried here.
-            let row = catch_panic(|| R::deserialize(reader))
-                .map_err(|panic| SerdeError::other(&panic))?;
-            Ok(columns_of(&row?)?.len())
-        })
+        Self::new(columns_of(&R::default(), SerializePurpose::TextRow), purpose, round_trip::<R>)
     }
 
     fn new(
@@ -112,7 +132,14 @@ impl RowLayout {
                 .push(RowColumn { encoding: CellEncoding::Nested, ..RowColumn::new(REST_COLUMN) });
         }
         let problem = unwritable.or(unreadable).or_else(|| probe::unsupported(attempt));
-        Self { columns, has_rest, purpose, problem, rounded: Cell::new(None) }
+        Self {
+            columns,
+            has_rest,
+            purpose,
+            problem,
+            rounded: Cell::new(None),
+            order_check: OrderCheck::default(),
+        }
     }
 
     /// Moves the columns of a key to the front.
@@ -132,12 +159,34 @@ impl RowLayout {
         self
     }
 
+    /// Gives columns the types that their fields declare.
+    pub(super) fn declare_types<R: ViewRow + Serialize>(&mut self) {
+        for &(name, column_type) in R::COLUMN_TYPES {
+            let default = DefaultRow { columns: &self.columns, round_trip: round_trip::<R> };
+            let is_text = default.refusal(name, Datum::Text("1")) != Some(ErrorKind::InvalidType);
+            let declared = DeclaredType::new(column_type);
+            match (self.columns.iter_mut().find(|column| column.name == name), declared) {
+                // A field that is written as a number needs no conversion.
+                (Some(_), Some(_)) if !is_text => {}
+                (Some(column), Some(_)) if !R::KEY.contains(&name) => {
+                    (column.declared, column.encoding) = (declared, CellEncoding::Plain);
+                }
+                _ => {
+                    self.problem.get_or_insert(format!(
+                        "field `{name}`: expected the type decimal, integer or time on a column outside the key"
+                    ));
+                }
+            }
+        }
+    }
+
     pub(crate) fn names(&self) -> impl Iterator<Item = String> {
         self.columns.iter().map(|column| column.name.clone())
     }
 
     pub(super) fn nesting(&self) -> impl Iterator<Item = JsonNesting> {
         self.columns.iter().map(|column| match column.encoding {
+            _ if column.is_numeral() => JsonNesting::Numeral,
             CellEncoding::Plain => JsonNesting::Plain,
             CellEncoding::Structured => JsonNesting::ForSerde,
             CellEncoding::Nested => JsonNesting::Nested,
@@ -147,10 +196,14 @@ impl RowLayout {
     /// Returns the sentences about values that the rows cannot hold.
     pub(super) fn notices(&self) -> Vec<String> {
         let rounded = self.rounded.get().map(|index| {
-            let name = &self.columns[index].name;
-            format!("field `{name}`: a float was rounded to 18 digits after the point; scale it, or use `Decimal`")
+            let RowColumn { name, declared, .. } = &self.columns[index];
+            let (kind, advice) = match declared {
+                Some(_) => ("number", "round it yourself"),
+                None => ("float", "scale it, or use `Decimal`"),
+            };
+            format!("field `{name}`: a {kind} was rounded to 18 digits after the point; {advice}")
         });
-        self.problem.iter().cloned().chain(rounded).collect()
+        self.problem.iter().cloned().chain(rounded).chain(self.order_check.notice()).collect()
     }
 }
 
@@ -198,7 +251,12 @@ impl DefaultRow<'_> {
         };
         let refuses_null =
             self.refusal(name, Datum::Null).is_some() && self.read_with(name, None).is_ok();
-        RowColumn { name: name.into(), encoding, default: column.default.clone(), refuses_null }
+        RowColumn {
+            encoding,
+            default: column.default.clone(),
+            refuses_null,
+            ..RowColumn::new(name)
+        }
     }
 
     /// Returns true if other values of the type are known to have other fields: it flattens a map or an enum.

@@ -17,7 +17,9 @@ use super::field_buffer::FieldBuffer;
 use super::layout::RowLayout;
 use super::routes::EventRoutes;
 use crate::command::Message;
-use crate::projection::{AnyProjector, DirectProjector, ProjectorInput};
+use crate::projection::{
+    AnyProjector, DirectProjector, ProjectorInput, StreamPatterns, aliases_of,
+};
 use crate::sql::JsonNesting;
 use crate::value::cell::{Cell, Dictionary};
 use crate::value::codec::SerializePurpose;
@@ -28,8 +30,11 @@ type RowHandler<R> = Box<dyn Fn(&mut R, usize, EventData<'_>) -> Projected + Sen
 /// A view with a row for each stream. Its key is `subject`, and its other columns are the fields of
 /// the struct `R`, whose default is the row before the first event.
 ///
-/// This is the short form of a [`TableView`](super::TableView).
+/// This is the short form of a [`TableView`](super::TableView). The struct may have a field `subject` of its own,
+/// which typed reads and JSON return. In SQL, `subject` still means the stream.
+#[must_use = "a view does nothing until it is added to a `Domain` or an `Everview`"]
 pub struct Projection<R> {
+    streams: StreamPatterns,
     layout: RowLayout,
     routes: EventRoutes<RowHandler<R>>,
 }
@@ -37,7 +42,13 @@ pub struct Projection<R> {
 impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
     /// Creates a view that reads no events yet.
     pub fn new() -> Self {
-        Self { layout: RowLayout::of::<R>(SerializePurpose::TextRow), routes: EventRoutes::new() }
+        let layout = RowLayout::of::<R>(SerializePurpose::TextRow);
+        Self { streams: StreamPatterns::default(), layout, routes: EventRoutes::new() }
+    }
+
+    /// Limits the view to the events of some streams, like [`TableView::streams`](super::TableView::streams).
+    pub fn streams(self, patterns: &'static [&'static str]) -> Self {
+        Self { streams: StreamPatterns(patterns), ..self }
     }
 
     /// Gives the view the columns that a [`TableView`](super::TableView) would have. HTTP, JavaScript and
@@ -57,7 +68,8 @@ impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
     }
 
     /// Adds such a function for all types of a message, such as the enum of a decider's events.
-    pub fn on_event<E: Message>(self, change: impl Fn(&mut R, E) + Send + 'static) -> Self {
+    pub fn on_event<E: Message>(mut self, change: impl Fn(&mut R, E) + Send + 'static) -> Self {
+        self.routes.aliases.extend(aliases_of::<E>());
         self.with(E::RECORDED_TYPES, move |row, index, data| {
             data.message(index).map(|it| change(row, it))
         })
@@ -76,9 +88,10 @@ impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
 
     /// Adds a function like [`Projection::on_event`]. If it returns an error, the event is quarantined.
     pub fn try_on_event<E: Message, F: Display>(
-        self,
+        mut self,
         change: impl Fn(&mut R, E) -> Result<(), F> + Send + 'static,
     ) -> Self {
+        self.routes.aliases.extend(aliases_of::<E>());
         self.with(E::RECORDED_TYPES, move |row, index, data| {
             change(row, data.message(index)?).map_err(|error| error.to_string().into())
         })
@@ -141,7 +154,8 @@ impl<R: Default + Serialize + DeserializeOwned> BatchProjector for Projection<R>
         let mut dictionary = Dictionary::default();
         let mut changed: BTreeMap<&str, Vec<Cell>> = BTreeMap::new();
         let results = events.iter().map(|event| {
-            let Some(type_index) = self.routes.find(event.event_type) else {
+            let type_index = self.routes.find(event.event_type);
+            let Some(type_index) = type_index.filter(|_| self.streams.has(event.subject)) else {
                 return Ok(Vec::new());
             };
             let key = [Value::text(event.subject)];
@@ -198,15 +212,16 @@ impl<R: Default + Serialize + DeserializeOwned> AnyProjector for StreamProjector
         &self.nesting
     }
 
+    fn aliases(&self) -> &[&'static str] {
+        &self.projection.routes.aliases
+    }
+
+    fn streams(&self) -> StreamPatterns {
+        self.projection.streams
+    }
+
     fn notices(&self) -> Vec<String> {
-        let mut notices = self.projection.layout.notices();
-        if self.projection.layout.names().any(|name| name == "subject") {
-            notices.push(
-                "field `subject`: the key has this name too; rename it, or write a `TableView`"
-                    .into(),
-            );
-        }
-        notices
+        self.projection.layout.notices()
     }
 
     fn fold(&self, type_index: usize, input: &ProjectorInput<'_>, rows: Rows<'_>) -> Projected {
@@ -225,6 +240,7 @@ impl<R: Default + Serialize + DeserializeOwned> AnyProjector for StreamProjector
             &mut cells[1..],
             dictionary,
         )?;
+        self.projection.layout.check_order(&row, &cells[1..], dictionary);
         recorder.put(slot, Some(cells));
         Ok(())
     }

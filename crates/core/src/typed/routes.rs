@@ -6,6 +6,8 @@ use alloc::vec::Vec;
 pub(super) struct EventRoutes<H> {
     /// Each type once.
     pub(super) event_types: Vec<&'static str>,
+    /// Those of them that only events of earlier programs have.
+    pub(super) aliases: Vec<&'static str>,
     /// The functions of each type, in the order in which they were added.
     routes: Vec<Vec<EventRoute>>,
     handlers: Vec<H>,
@@ -19,7 +21,12 @@ struct EventRoute {
 
 impl<H> EventRoutes<H> {
     pub(crate) const fn new() -> Self {
-        Self { event_types: Vec::new(), routes: Vec::new(), handlers: Vec::new() }
+        Self {
+            event_types: Vec::new(),
+            aliases: Vec::new(),
+            routes: Vec::new(),
+            handlers: Vec::new(),
+        }
     }
 
     pub(super) fn add(&mut self, event_types: &[&'static str], handler: H) {

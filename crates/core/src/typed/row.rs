@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use crate::value::codec::row_reader::read_row;
 use crate::value::codec::{self, CellEncoding, Datum, DecodeAttempt, NamedDatum, SerdeError};
-use crate::{Columns, Engine, ReadError, Row, Value, View};
+use crate::{ColumnType, Columns, Engine, ReadError, Row, Value, View};
 
 /// A row with the names of its columns.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,7 +31,12 @@ impl NamedRow {
     /// Creates a row from a name and a cell for each column.
     pub const fn new(columns: Arc<[String]>, cells: Row) -> Self {
         Self {
-            columns: Columns { names: columns, nested: Vec::new(), structured: Vec::new() },
+            columns: Columns {
+                names: columns,
+                nested: Vec::new(),
+                structured: Vec::new(),
+                numerals: Vec::new(),
+            },
             cells,
         }
     }
@@ -42,6 +47,14 @@ impl NamedRow {
         Self { columns: Columns { nested: nested.to_vec(), ..self.columns }, ..self }
     }
 
+    /// Returns the row with the [declared types](super::ViewRow::COLUMN_TYPES) of its view.
+    pub(super) fn with_types(mut self, types: &[(&str, ColumnType)]) -> Self {
+        let Columns { names, numerals, .. } = &mut self.columns;
+        numerals
+            .extend(types.iter().filter_map(|(name, _)| names.iter().position(|it| it == name)));
+        self
+    }
+
     /// Returns a cell as a `T`. A cell that may be NULL needs an `Option`.
     ///
     /// # Errors
@@ -50,7 +63,12 @@ impl NamedRow {
     pub fn get<T: DeserializeOwned>(&self, column: &str) -> Result<T, RowError> {
         let index = self.index_of(column)?;
         let digits = self.digits(index);
-        codec::decoding(codec::decode, |attempt| codec::read(self.datum(index, &digits), attempt))
+        let read = |attempt: &mut DecodeAttempt<'_>| {
+            self.in_each_form(&mut |as_texts| {
+                codec::read(self.datum(index, &digits, as_texts), attempt)
+            })
+        };
+        codec::decoding(codec::decode, read)
             .map_err(|error| self.error(format!("column `{column}`: {error}")))
     }
 
@@ -60,8 +78,10 @@ impl NamedRow {
     ///
     /// Returns an error if a field has no column, or if its cell has another type.
     pub fn to<T: DeserializeOwned>(&self) -> Result<T, RowError> {
-        codec::decoding(codec::decode, |attempt| self.read(attempt))
-            .map_err(|error| self.error(error.describe("column")))
+        codec::decoding(codec::decode, |attempt| {
+            self.in_each_form(&mut |as_texts| self.read(attempt, as_texts))
+        })
+        .map_err(|error| self.error(error.describe("column")))
     }
 
     /// Returns each column's name with its cell.
@@ -70,33 +90,50 @@ impl NamedRow {
     }
 
     fn index_of(&self, column: &str) -> Result<usize, RowError> {
-        let index = self.cells().position(|(name, _)| name == column);
+        let mut indexes =
+            (0..self.cells.len()).filter(|index| self.columns.names[*index] == column);
+        // The field of a `Projection` hides its key.
+        let index = if column == "subject" { indexes.next_back() } else { indexes.next() };
         index.ok_or_else(|| self.error(format!("no column `{column}`")))
     }
 
-    fn read(&self, attempt: &mut DecodeAttempt<'_>) -> Result<(), SerdeError> {
+    /// Reads the numbers that were written as texts as such, since not all types take every digit of a number.
+    /// If that fails, the reader has another type than the writer, and gets them as numbers.
+    fn in_each_form(
+        &self,
+        read: &mut dyn FnMut(bool) -> Result<(), SerdeError>,
+    ) -> Result<(), SerdeError> {
+        if !self.columns.numerals.is_empty() && read(true).is_ok() { Ok(()) } else { read(false) }
+    }
+
+    fn read(&self, attempt: &mut DecodeAttempt<'_>, as_texts: bool) -> Result<(), SerdeError> {
         let digits: Vec<String> = (0..self.cells.len()).map(|index| self.digits(index)).collect();
         let names = self.columns.names.iter().zip(&digits).enumerate();
-        let fields: Vec<NamedDatum<'_>> =
-            names.map(|(index, (name, digits))| (&**name, self.datum(index, digits))).collect();
+        let fields: Vec<NamedDatum<'_>> = names
+            .map(|(index, (name, digits))| (&**name, self.datum(index, digits, as_texts)))
+            .collect();
         read_row(fields, attempt)
     }
 
     /// Returns a cell as serde reads it. `digits` are its [`NamedRow::digits`].
-    fn datum<'a>(&'a self, index: usize, digits: &'a str) -> Datum<'a> {
+    fn datum<'a>(&'a self, index: usize, digits: &'a str, as_texts: bool) -> Datum<'a> {
         match &self.cells[index] {
             Value::Null => Datum::Null,
             Value::Bool(truth) => Datum::Bool(*truth),
+            Value::Text(text) => Datum::Cell(text, self.encoding(index)),
+            _ if as_texts && self.columns.numerals.contains(&index) => Datum::Text(digits),
             Value::Int(number) => Datum::Int(*number),
             Value::Decimal(_) => Datum::Number(digits),
-            Value::Text(text) => Datum::Cell(text, self.encoding(index)),
         }
     }
 
-    /// Returns the text of a cell with a decimal, and an empty one for other cells.
+    /// Returns the text of a cell with a decimal or a numeral, and an empty one for other cells.
     fn digits(&self, index: usize) -> String {
-        let Value::Decimal(number) = self.cells[index] else { return String::new() };
-        self.encoding(index).digits(number)
+        match self.cells[index] {
+            Value::Decimal(number) => self.encoding(index).digits(number),
+            Value::Int(number) if self.columns.numerals.contains(&index) => format!("{number}"),
+            _ => String::new(),
+        }
     }
 
     fn encoding(&self, index: usize) -> CellEncoding {

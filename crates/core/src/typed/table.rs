@@ -17,7 +17,7 @@ use super::routes::EventRoutes;
 use super::{AsKey, EventContext, RowKey as _, ViewRow};
 use crate::command::Message;
 use crate::log::message::derived::unsupported_types;
-use crate::projection::{AnyProjector, ProjectorInput};
+use crate::projection::{AnyProjector, ProjectorInput, StreamPatterns, aliases_of};
 use crate::sql::JsonNesting;
 use crate::table::Slot;
 use crate::value::cell::Cell;
@@ -34,8 +34,9 @@ type TableHandler<R> =
 /// A view whose rows are the struct `R`. An event may change or remove any of them.
 ///
 /// The columns are the fields of `R`, those of its key first. Lists and objects reach all readers as such.
-/// The guide of the crate `everview` has examples.
+#[must_use = "a view does nothing until it is added to a `Domain` or an `Everview`"]
 pub struct TableView<R> {
+    streams: StreamPatterns,
     layout: RowLayout,
     nesting: Vec<JsonNesting>,
     routes: EventRoutes<TableHandler<R>>,
@@ -46,9 +47,20 @@ impl<R: ViewRow + Default + Serialize> TableView<R> {
     pub fn new<E: Message>(
         project: impl Fn(&mut TableRows<'_, R>, E, &EventContext<'_>) -> Projected + Send + 'static,
     ) -> Self {
-        let layout = RowLayout::of::<R>(SerializePurpose::NestedRow).with_key(R::KEY);
-        Self { nesting: layout.nesting().collect(), layout, routes: EventRoutes::new() }
-            .and(project)
+        let mut layout = RowLayout::of::<R>(SerializePurpose::NestedRow).with_key(R::KEY);
+        // A program that declares no types links no conversions.
+        if const { !R::COLUMN_TYPES.is_empty() } {
+            layout.declare_types::<R>();
+        }
+        let (nesting, streams) = (layout.nesting().collect(), StreamPatterns::default());
+        Self { streams, nesting, layout, routes: EventRoutes::new() }.and(project)
+    }
+
+    /// Limits the view to the events of some streams. A pattern is a name, or the beginning of names before a
+    /// `*`, such as `order-*`. So two aggregates may both have an event that is called `Shipped`.
+    pub fn streams(mut self, patterns: &'static [&'static str]) -> Self {
+        self.streams = StreamPatterns(patterns);
+        self
     }
 
     /// Adds a function for another message, such as the events of a second aggregate.
@@ -61,6 +73,7 @@ impl<R: ViewRow + Default + Serialize> TableView<R> {
             project(rows, EventData::InLog(input).message(type_index)?, &EventContext::new(input))
         });
         self.routes.add(E::RECORDED_TYPES, handler);
+        self.routes.aliases.extend(aliases_of::<E>());
         self
     }
 }
@@ -107,12 +120,25 @@ impl<R: ViewRow + Default + Serialize> AnyProjector for TableView<R> {
         &self.nesting
     }
 
+    fn aliases(&self) -> &[&'static str] {
+        &self.routes.aliases
+    }
+
+    fn streams(&self) -> StreamPatterns {
+        self.streams
+    }
+
+    fn writes_any_row(&self) -> bool {
+        true
+    }
+
     fn notices(&self) -> Vec<String> {
         self.layout.notices()
     }
 
     fn fold(&self, type_index: usize, input: &ProjectorInput<'_>, rows: Rows<'_>) -> Projected {
-        let mut rows = TableRows { layout: &self.layout, rows, row_type: PhantomData };
+        let stream = (input.log.subject_name(input.event.stream), input.event.names.subject);
+        let mut rows = TableRows { layout: &self.layout, rows, stream, row_type: PhantomData };
         self.routes
             .handlers(type_index)
             .try_for_each(|(handler, index)| handler(&mut rows, index, input))
@@ -133,6 +159,8 @@ impl<R> fmt::Debug for TableView<R> {
 pub struct TableRows<'a, R> {
     layout: &'a RowLayout,
     rows: Rows<'a>,
+    /// The name of the event's stream with its cell. It is the usual key, which then needs no lookup.
+    stream: (&'a str, Cell),
     row_type: PhantomData<R>,
 }
 
@@ -191,9 +219,15 @@ impl<R: ViewRow + Default + Serialize> TableRows<'_, R> {
         if values.iter().any(Value::is_null) {
             return Err(ProjectError::NullKey);
         }
-        let cells: Vec<Cell> =
-            values.iter().map(|value| self.rows.dictionary.cell(value)).collect();
-        Ok(self.rows.recorder.table.slot(&cells))
+        let mut buffer = FieldBuffer::default();
+        let cells = buffer.take(values.len());
+        for (cell, value) in cells.iter_mut().zip(&values) {
+            *cell = match value {
+                Value::Text(text) if **text == *self.stream.0 => self.stream.1,
+                other => self.rows.dictionary.cell(other),
+            };
+        }
+        Ok(self.rows.recorder.table.slot(cells))
     }
 
     fn read(&self, slot: Slot) -> Result<Option<R>, ProjectError> {
@@ -206,6 +240,7 @@ impl<R: ViewRow + Default + Serialize> TableRows<'_, R> {
         let mut buffer = FieldBuffer::default();
         let cells = buffer.take(self.layout.columns.len());
         self.layout.write(row, recorder.table.row(slot).unwrap_or_default(), cells, dictionary)?;
+        self.layout.check_order(row, cells, dictionary);
         for ((cell, key), name) in cells.iter_mut().zip(recorder.table.key(slot)).zip(R::KEY) {
             *cell = dictionary.canonical(*cell);
             if cell != key {

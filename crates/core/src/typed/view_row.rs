@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use super::key::part_value;
 use super::{AsKey, AsKeyPart, NamedRow, RowKey};
 use crate::command::{Context, FoundRow, RowRange};
-use crate::{Engine, Selection, quote_name, sql_literal};
+use crate::{ColumnType, Engine, Selection, quote_name, sql_literal};
 
 /// The struct of a view's rows, with the name of that view and the fields of its key. Derive it.
 ///
@@ -23,6 +23,10 @@ pub trait ViewRow: DeserializeOwned + 'static {
 
     /// The columns of the key.
     const KEY: &'static [&'static str];
+
+    /// The columns whose fields serde writes as texts, although they are numbers or times. A
+    /// [`TableView`](super::TableView) stores them with these types, so that queries sort and compare them rightly.
+    const COLUMN_TYPES: &'static [(&'static str, ColumnType)] = &[];
 
     /// A tuple with the types of these columns.
     type Key: RowKey;
@@ -57,7 +61,7 @@ impl Context<'_> {
             self.leave_undecided(format!("{error}"));
         }
         let key = key.to_key().to_values();
-        let row: R = self.typed_row(R::VIEW, self.row(R::VIEW, &key)?)?;
+        let row: R = self.typed_row(R::VIEW, self.row(R::VIEW, &key)?, R::COLUMN_TYPES)?;
         if row.row_key().to_values() != key {
             self.leave_undecided(format!(
                 "a row of `{}` has another key than was asked for: check its `#[key]` fields",
@@ -70,16 +74,32 @@ impl Context<'_> {
     /// Returns the rows whose key begins with a value, within the limit of [`Context::rows`].
     pub fn find_all<R: ViewRow>(&self, first: impl AsKeyPart<<R::Key as RowKey>::First>) -> Vec<R> {
         let column = R::KEY.first().copied().unwrap_or_default();
-        self.query(&RowRange::new(R::VIEW).eq(column, part_value(&first.to_key_part())))
+        let range = RowRange::new(R::VIEW).eq(column, part_value(&first.to_key_part()));
+        self.typed_rows(&range, R::COLUMN_TYPES)
     }
 
     /// Returns the rows of [`Context::rows`] as structs.
     pub fn query<T: DeserializeOwned>(&self, range: &RowRange) -> Vec<T> {
-        self.rows(range).into_iter().filter_map(|row| self.typed_row(range.view(), row)).collect()
+        self.typed_rows(range, &[])
     }
 
-    fn typed_row<T: DeserializeOwned>(&self, view: &str, row: FoundRow) -> Option<T> {
-        let read = NamedRow::new(row.columns, row.cells).with_nested(&row.nested).to();
+    fn typed_rows<T: DeserializeOwned>(
+        &self,
+        range: &RowRange,
+        types: &[(&str, ColumnType)],
+    ) -> Vec<T> {
+        let rows = self.rows(range).into_iter();
+        rows.filter_map(|row| self.typed_row(range.view(), row, types)).collect()
+    }
+
+    fn typed_row<T: DeserializeOwned>(
+        &self,
+        view: &str,
+        row: FoundRow,
+        types: &[(&str, ColumnType)],
+    ) -> Option<T> {
+        let read =
+            NamedRow::new(row.columns, row.cells).with_nested(&row.nested).with_types(types).to();
         read.map_err(|error| {
             self.leave_undecided(format!("a row of `{view}` cannot be read: {error}"));
         })

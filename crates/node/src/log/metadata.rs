@@ -25,6 +25,9 @@ pub struct MetadataSeries(&'static str);
 /// The versions of the definitions. A proposal that the first one has replaced is number 0.
 pub(crate) const VERSIONS: MetadataSeries = MetadataSeries("definitions");
 
+/// The descriptions of the Rust program that has used the log.
+pub(crate) const PROGRAMS: MetadataSeries = MetadataSeries("programs");
+
 /// The saves of the dashboard's boards.
 pub(crate) const BOARDS: MetadataSeries = MetadataSeries("boards");
 

@@ -317,6 +317,14 @@ impl Node {
         }
     }
 
+    /// Returns true if the folder or the cluster has definitions that a program's first ones do not replace.
+    pub(crate) fn has_stored_definitions(&self) -> bool {
+        match &self.cluster {
+            Some(cluster) => cluster.definitions.borrow().is_some(),
+            None => self.folder.as_ref().is_some_and(|folder| folder.join(CHOSEN).exists()),
+        }
+    }
+
     /// Stores definitions that were chosen at the start for the next start.
     pub(crate) async fn store_definitions(&self) -> io::Result<()> {
         self.store(CHOSEN, &self.definitions().await)

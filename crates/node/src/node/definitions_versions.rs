@@ -15,6 +15,7 @@ use super::{DefinitionsText, Node, ReplaceError};
 use crate::log::metadata::{
     VERSIONS, last_definitions_version, read_definitions_version, text_metadata,
 };
+use crate::log::program::AT_START;
 use crate::platform::{clock, logging};
 use crate::writer::{ClusterJob, VersionSet, WriteError};
 
@@ -40,12 +41,26 @@ pub(crate) struct Publication {
     pub(crate) expected: Option<VersionSet>,
     /// True if its author has read the expected version without the reactions and tables.
     pub(crate) has_read_part: bool,
+    /// True for a program's own definitions. They get no file, so that an edit of them applies at the next start.
+    pub(crate) is_of_program: bool,
 }
 
 impl Publication {
     /// Creates one that may replace any version.
     pub(crate) fn new(by: Option<String>, via: &'static str, reason: impl Into<String>) -> Self {
-        Self { by, via, reason: reason.into(), expected: None, has_read_part: false }
+        Self {
+            by,
+            via,
+            reason: reason.into(),
+            expected: None,
+            has_read_part: false,
+            is_of_program: false,
+        }
+    }
+
+    /// Creates that of the definitions with which a program begins.
+    pub(crate) fn at_start() -> Self {
+        Self { is_of_program: true, ..Self::new(None, AT_START, "In use when the node started") }
     }
 
     /// Returns an error if a text removes something that its author was not shown.

@@ -50,7 +50,8 @@ impl Node {
         &self,
         draft: &Arc<ParsedDefinitions>,
     ) -> Result<(), ReplaceError> {
-        self.check_beside_views(&self.definitions().await, draft).await
+        self.check_beside_views(&self.definitions().await, draft).await?;
+        self.hooks()?.check_definitions(draft).await
     }
 
     async fn check_beside_views(
@@ -61,11 +62,9 @@ impl Node {
         if self.region.is_some() {
             check_for_regions(&next.views)?;
         }
-        let hooks = self.hooks()?;
-        hooks.check_source_tables(&next.tables).await?;
+        self.hooks()?.check_source_tables(&next.tables).await?;
         check_keeps_hidden(current, &next.text)?;
-        self.check_module(current, next).await?;
-        hooks.check_definitions(next).await
+        self.check_module(current, next).await
     }
 
     /// Begins to prepare other definitions, while the old views serve reads.
@@ -77,6 +76,10 @@ impl Node {
         let mut current = self.definitions.lock().await;
         self.check_version(&current, &publication).await?;
         self.check_beside_views(current.text(), &parsed).await?;
+        // As at a start, the reactions of a program's own definitions wait if this node cannot run them.
+        if !publication.is_of_program {
+            self.hooks()?.check_definitions(&parsed).await?;
+        }
         publication.check_seen(current.text(), &parsed.text)?;
         if publication.is_conditional() {
             // Its author has not seen the definitions whose release it would end.
@@ -191,7 +194,7 @@ impl Node {
         };
         let by = publication.by.clone();
         let definitions = blake3::hash(text.as_bytes()).to_string();
-        let stored = self.store(CHOSEN, text);
+        let stored = if publication.is_of_program { Ok(()) } else { self.store(CHOSEN, text) };
         if stored.is_ok() {
             self.record_release(version, text, publication).await;
         }

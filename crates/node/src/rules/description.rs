@@ -30,7 +30,7 @@ pub(crate) struct AppDescription {
     pub(crate) events: EventsDescription,
 }
 
-/// The facts about a module's events on which the notices of views depend.
+/// The facts about an application's events on which the notices of views depend.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub(crate) struct EventsDescription {
     /// The kinds of events whose version the module's upcasters cannot tell.
@@ -40,6 +40,9 @@ pub(crate) struct EventsDescription {
     /// The notices about the numbers that its deciders have got so far.
     #[serde(skip)]
     pub(crate) number_notices: Vec<String>,
+    /// The events of the deciders in Rust.
+    #[serde(skip)]
+    pub(crate) usage: everview_core::command::EventUsage,
 }
 
 #[derive(Debug, Deserialize)]

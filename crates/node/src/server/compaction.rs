@@ -1,5 +1,6 @@
 //! The settings of a [`Server`] for compacting its log.
 
+use super::engine::expecting;
 use super::{ServeError, Server, new_engine};
 use crate::services::compaction::{
     CompactCommand, CompactOutcome, CompactionError, CompactionReport, CompactionSchedule,
@@ -29,8 +30,12 @@ impl Server {
         self,
         command: CompactCommand,
     ) -> Result<(CompactOutcome, CompactionReport), CompactionError> {
-        let Self { register_views, memory, .. } = self.with_tables_applied().with_budget_applied();
-        let make_engine = |definitions| {
+        let Self { mut register_views, has_rust_views, memory, .. } =
+            self.with_tables_applied().with_budget_applied();
+        let make_engine = move |definitions, program| {
+            if !has_rust_views {
+                register_views = expecting(program, register_views);
+            }
             let engine = new_engine(register_views, definitions, false, None)();
             engine.map_err(|error| CompactionError::ViewsUnknown(error.to_string()))
         };

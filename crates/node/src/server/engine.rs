@@ -7,6 +7,7 @@ use everview_core::{Definitions, Domain, Engine, Limits};
 use everview_protocol::definitions::module_errors;
 
 use super::ServeError;
+use crate::log::program::RustProgram;
 use crate::node::DefinitionsText;
 use crate::services::reactions::{self, ReactionSettings};
 
@@ -18,6 +19,14 @@ pub(crate) type RegisterViews = Box<dyn FnOnce(&mut Engine) -> Result<(), ServeE
 pub(super) fn add_views(domain: Domain, engine: &mut Engine) -> Result<(), ServeError> {
     let refused = |error| ServeError::Define { file: "the domain".into(), error: Box::new(error) };
     domain.add_views(engine).map_err(refused)
+}
+
+/// Makes the engine of a program without Rust views do without those of a log's own program.
+pub(super) fn expecting(program: RustProgram, register_views: RegisterViews) -> RegisterViews {
+    Box::new(move |engine| {
+        program.expect_in(engine);
+        register_views(engine)
+    })
 }
 
 pub(crate) fn new_engine(

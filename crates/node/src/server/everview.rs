@@ -2,6 +2,8 @@
 
 mod asynchronous;
 mod error;
+#[cfg(feature = "follow")]
+mod live;
 mod view;
 
 use std::fmt;
@@ -10,21 +12,26 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use everview_client::{positions, typed_outcome};
-use everview_core::command::{AnyDecider, Context, Decision, Envelope};
+use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome};
 use everview_core::typed::{AsKey, Rejection, RowKey as _, RowPage, TableView, ViewRow, handler};
 use everview_core::{
-    AtTime, BatchProjector, Definitions, Domain, Engine, NewEvent, Position, Read, Selection,
-    Timestamp,
+    AtTime, BatchProjector, DefineError, Definitions, Domain, Engine, NewEvent, Position, Read,
+    Selection, Timestamp,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::engine::RegisterViews;
+use super::startup::{open_log, recorded_program};
+use crate::log::program::CodeOutline;
 use crate::log::{EventLog, LogError, MemoryLog};
 use crate::node::{DefinitionsText, Node, NodeSetup, NodeThreads, Publication};
+use crate::platform::logging;
 use crate::reads;
-use crate::server::{Running, ServeError, Server, new_engine, open_log, outside_runtime};
+use crate::rules::EventsDescription;
+use crate::server::{Running, ServeError, Server, new_engine, outside_runtime};
 use crate::services::{ServiceSettings, Services};
-use crate::views::{PastEngine, PointInTime};
+use crate::views::{PastEngine, PointInTime, notices};
 use crate::writer::{AppendRequest, NodeLog, WriteError, add_deciders, as_line};
 pub use error::{Error, Result};
 pub use view::NamedView;
@@ -40,23 +47,40 @@ pub struct Everview {
     shared: Arc<(Arc<Services>, NodeThreads)>,
     /// The position at which views are read; none for the latest.
     playhead: Option<Position>,
+    #[cfg(feature = "follow")]
+    lists: Arc<live::LiveLists>,
 }
 
 impl Everview {
     /// Opens the log in a folder, or creates it. `everview serve --data` opens the same folder.
+    ///
+    /// It has the last definitions. Those views that read a view in Rust wait until it is added.
     ///
     /// # Errors
     ///
     /// When the log cannot be opened, or another process has it open.
     pub fn open(folder: impl AsRef<Path>) -> Result<Self> {
         let folder = folder.as_ref();
-        let log = open_log(folder, None, None, false)?;
-        // With the last definitions, the views start from their snapshot. Those that read a view in
-        // Rust do not fit yet, and the program defines them again.
-        let last = DefinitionsText::read(folder, None, Some(String::new()), None).ok();
-        let last = last.filter(|(_, last)| Engine::default().define(last).is_ok());
-        let (text, definitions) = last.unwrap_or_default();
-        Self::embedded(Some(folder.into()), Box::new(log), text, definitions)
+        let mut log = open_log(folder, None, None)?;
+        let program = recorded_program(&mut log).map_err(ServeError::from)?;
+        let first = program.first_definitions.clone().unwrap_or_default();
+        let expect = move |engine: &mut Engine, last: &Definitions| {
+            program.expect_in(engine);
+            engine.expect_server_views(last);
+        };
+        let is_valid = |last: &Definitions| {
+            let mut engine = Engine::default();
+            expect(&mut engine, last);
+            engine.define(last).is_ok()
+        };
+        // A program replaces invalid definitions by its own.
+        let last = DefinitionsText::read(folder, None, Some(first), None).ok();
+        let (text, definitions) = last.filter(|(_, last)| is_valid(last)).unwrap_or_default();
+        let register_views: RegisterViews = Box::new(move |engine| {
+            expect(engine, &definitions);
+            Ok(())
+        });
+        Self::embedded(Some(folder.into()), Box::new(log), text, register_views)
     }
 
     /// Creates a log that ends with the program.
@@ -89,18 +113,18 @@ impl Everview {
     ///
     /// When the log cannot begin a term.
     pub fn with_log(log: impl EventLog + 'static) -> Result<Self> {
-        Self::embedded(None, Box::new(log), DefinitionsText::default(), Definitions::default())
+        Self::embedded(None, Box::new(log), DefinitionsText::default(), Box::new(|_| Ok(())))
     }
 
     fn embedded(
         folder: Option<PathBuf>,
         log: Box<dyn EventLog>,
         text: DefinitionsText,
-        definitions: Definitions,
+        register_views: RegisterViews,
     ) -> Result<Self> {
         let setup = NodeSetup {
             register_commands: Box::new(|_| {}),
-            make_engine: new_engine(Box::new(|_| Ok(())), definitions, false, None),
+            make_engine: new_engine(register_views, text.parsed.views.clone(), false, None),
             definitions: text,
             module: None,
             keys: None,
@@ -121,6 +145,8 @@ impl Everview {
         Ok(Self {
             shared: Arc::new(Services::start(folder, log, setup, settings)?),
             playhead: None,
+            #[cfg(feature = "follow")]
+            lists: Arc::default(),
         })
     }
 
@@ -132,7 +158,14 @@ impl Everview {
         &self.shared.0
     }
 
-    /// Replaces the declared views by those of a definitions file, and folds the log into them.
+    /// Sets the clock that dates commands, in place of the system's.
+    pub fn set_clock(&mut self, clock: impl Fn() -> Timestamp + Send + 'static) -> Result<()> {
+        self.node().writer.clock.set(clock);
+        Ok(())
+    }
+
+    /// Replaces the declared views by those of a definitions file, and folds the log into them. A folder keeps
+    /// them, and they then count before those of a domain.
     ///
     /// # Errors
     ///
@@ -144,6 +177,7 @@ impl Everview {
         }
         let publication = Publication::new(None, "program", "");
         wait(self.node().define(text, publication))?;
+        self.refresh_lists();
         self.unless_failed(())
     }
 
@@ -158,7 +192,7 @@ impl Everview {
         projector: impl BatchProjector + Send + 'static,
     ) -> Result<()> {
         let name = name.to_owned();
-        Ok(self.ask(move |engine| engine.register_batched(&name, projector).map_err(Box::new))??)
+        self.add_code(move |engine| engine.register_batched(&name, projector))
     }
 
     /// Adds a view with typed rows and keys.
@@ -170,15 +204,48 @@ impl Everview {
         self.add_domain(Domain::new().table(view))
     }
 
-    /// Adds the deciders and the views of a domain.
+    /// Adds the deciders, views and upcasters of a domain. If it has definitions, they replace the declared
+    /// views, unless the folder keeps others.
     ///
     /// # Errors
     ///
     /// When one of them is refused. Those before it stay.
     pub fn add_domain(&mut self, mut domain: Domain) -> Result<()> {
         let add = domain.take_deciders();
-        self.ask(|engine| domain.add_views(engine).map_err(Box::new))??;
-        Ok(wait(self.node().writer.with_bus(|bus| add_deciders(bus, add)))??)
+        let node = self.node();
+        let mut file = domain.take_definitions().filter(|it| it.text() != wait(node.definitions()));
+        if file.take_if(|_| node.has_stored_definitions()).is_some() {
+            logging::warn!(
+                "the domain's definitions are not used, since others were published: call `define_toml`"
+            );
+        }
+        let text = file.as_ref().map(|file| file.text().to_owned());
+        self.add_code(move |engine| {
+            let Some(file) = file else { return domain.add_views(engine) };
+            // The last definitions may have a view that is written in Rust now.
+            let last = engine.definitions().clone();
+            engine.define(&Definitions::default())?;
+            let added = domain.add_views(engine).and_then(|()| file.define(engine));
+            added.inspect_err(|_| drop(engine.define(&last)))
+        })?;
+        if let Some(text) = text {
+            wait(node.define(&text, Publication::at_start()))?;
+        }
+        Ok(wait(node.writer.with_bus(|bus| add_deciders(bus, add)))??)
+    }
+
+    /// Adds views or upcasters in Rust, and records them in the log.
+    fn add_code(
+        &self,
+        add: impl FnOnce(&mut Engine) -> Result<(), DefineError> + Send + 'static,
+    ) -> Result<()> {
+        let (added, code) =
+            self.ask(|engine| (add(engine).map_err(Box::new), CodeOutline::of(engine)))?;
+        self.node().views.rust_code.send_replace(code);
+        self.node().views.note_definitions();
+        wait(self.node().record_added_code());
+        self.refresh_lists();
+        Ok(added?)
     }
 
     /// Registers a decider for all its types of commands.
@@ -211,7 +278,7 @@ impl Everview {
     ///
     /// [`Error::Rejected`] when the rules do not allow it, others when it could not be decided.
     pub fn dispatch(&self, command: impl Into<Envelope>) -> Result<Vec<Position>> {
-        Ok(positions(wait(self.node().writer.dispatch(command))?)?)
+        Ok(positions(self.decide(command.into())?)?)
     }
 
     /// Decides a command like [`Everview::dispatch`], and returns a rejection of the type `E` as that type.
@@ -223,7 +290,13 @@ impl Everview {
         &self,
         command: impl Into<Envelope>,
     ) -> Result<Result<Vec<Position>, E>> {
-        Ok(typed_outcome(wait(self.node().writer.dispatch(command))?)?)
+        Ok(typed_outcome(self.decide(command.into())?)?)
+    }
+
+    fn decide(&self, envelope: Envelope) -> Result<Outcome> {
+        let outcome = wait(self.node().writer.dispatch(envelope))?;
+        self.refresh_lists();
+        Ok(outcome)
     }
 
     /// Appends events that need no decision, all or none. Returns their positions. An event that
@@ -231,13 +304,16 @@ impl Everview {
     ///
     /// # Errors
     ///
-    /// When an event is invalid, or the log refuses it.
+    /// When an event is invalid, or the log refuses it, as when a different one has its source and id.
     pub fn append(&self, events: impl IntoIterator<Item = NewEvent>) -> Result<Vec<Position>> {
         let events = events.into_iter().map(|event| as_line(&event));
         let append = AppendRequest { events: events.collect::<Result<_, _>>()?, expected: None };
         self.node().check_times(&append.events)?;
         match wait(self.node().writer.append(append)) {
-            Ok(appended) => Ok(appended.positions),
+            Ok(appended) => {
+                self.refresh_lists();
+                Ok(appended.positions)
+            }
             // Programs of earlier releases match this error.
             Err(error) if error.is_erased() => Err(WriteError::from(LogError::Erased).into()),
             Err(error) => Err(error.into()),
@@ -297,6 +373,24 @@ impl Everview {
         let (found, _) = self.unless_failed(found)??;
         Ok(RowPage::try_from(found)?)
     }
+
+    /// Returns a sentence for each thing that is wrong with the deciders, the views or the events, or may be.
+    ///
+    /// # Errors
+    ///
+    /// When the node has stopped.
+    pub fn notices(&self) -> Result<Vec<String>> {
+        let Node { writer, views, .. } = &**self.node();
+        let (mut all, usage) = wait(writer.with_bus(|bus| (bus.notices(), bus.event_usage())))?;
+        let events = EventsDescription { usage, ..writer.rules.borrow().events.clone() };
+        let slices = Arc::clone(&views.slices);
+        all.extend(wait(views.run_on_latest(move |engine| notices(engine, &slices, &events)))?);
+        Ok(all)
+    }
+
+    #[cfg(not(feature = "follow"))]
+    #[expect(clippy::unused_self, reason = "only that feature has live rows")]
+    const fn refresh_lists(&self) {}
 
     /// Returns the position of the last event.
     pub fn head(&self) -> Position {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::app_file::AppFile;
-use super::engine::{add_views, checking_reactions, new_engine};
+use super::engine::{add_views, checking_reactions, expecting, new_engine};
 use super::everview::Everview;
 use super::running::{ListenerSetup, ServiceScope, SiteLayer};
 use super::views_file::{self, ViewsFile};
@@ -12,7 +12,9 @@ use super::{Running, ServeError, Server, keys};
 use crate::auth::AccessControl;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
 use crate::http::Forwarder;
-use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
+use crate::log::metadata::metadata_key;
+use crate::log::program::RustProgram;
+use crate::log::{CHOSEN, DefinitionsMismatch, EventLog as _, LogError, LogKeys, SqliteLog};
 use crate::node::{DefinitionsText, NodeSetup};
 use crate::platform::tls::{Certificate, CertificateError, ReloadingAcceptor};
 use crate::platform::{logging, missing_feature, os};
@@ -31,7 +33,8 @@ impl Server {
         listener_setup.functions = Arc::new(self.functions);
         self.reactions.functions = Arc::downgrade(&listener_setup.functions);
         let reactions = self.reactions.checked()?;
-        let mut first = self.first_definitions;
+        let of_domain = self.domain_definitions.filter(|_| self.first_definitions.is_none());
+        let mut first = self.first_definitions.or_else(|| of_domain.clone());
         let mut log = if let Some(shared) = self.shared_log {
             let replica = Replica::open(
                 shared,
@@ -45,7 +48,23 @@ impl Server {
             NodeLog::Shared(Box::new(replica))
         } else {
             let given = self.definitions.as_deref();
-            NodeLog::Own(Box::new(open_log(&self.folder, keys.clone(), given, first.is_some())?))
+            let mut log = open_log(&self.folder, keys.clone(), given)?;
+            let program = recorded_program(&mut log)?;
+            if first.is_none() && program.first_definitions.is_some() {
+                first.clone_from(&program.first_definitions);
+                if self.has_rust_views
+                    && self.definitions.is_none()
+                    && !self.folder.join(CHOSEN).exists()
+                {
+                    logging::warn!(
+                        "the program has no definitions, so the last ones stay: `[views]` removes them"
+                    );
+                }
+            }
+            if !self.has_rust_views {
+                self.register_views = expecting(program, self.register_views);
+            }
+            NodeLog::Own(Box::new(log))
         };
         if self.region.is_none() {
             region::note_if_left(&log);
@@ -59,6 +78,11 @@ impl Server {
         if self.region.is_some() {
             let refused = |error| ServeError::Definitions { file: "the definitions".into(), error };
             crate::node::check_for_regions(&definitions).map_err(refused)?;
+        }
+        if of_domain.is_some_and(|own| own != text.text()) {
+            logging::warn!(
+                "the domain's definitions are not used, since the log has others: publish them to use them"
+            );
         }
         let are_proposed = text.are_proposed();
         let make_engine = new_engine(self.register_views, definitions, are_proposed, given.clone());
@@ -81,6 +105,12 @@ impl Server {
         let running = listener_setup.open(everview)?;
         let node = Arc::clone(running.everview().node());
         views_file::keep_definitions(&running.runtime, Arc::clone(&node), file, are_proposed);
+        if self.has_rust_views {
+            let recording = running.runtime.spawn(Arc::clone(&node).record_started_code());
+            if node.cluster.is_none() {
+                drop(running.runtime.block_on(recording));
+            }
+        }
         if let Some(path) = self.definitions {
             let reloads = running.reloads.subscribe();
             running.spawn("views file", views_file::read_again(path, Arc::clone(&node), reloads));
@@ -228,11 +258,10 @@ impl Server {
 }
 
 /// Opens a node's own log. `given` is the definitions file that the node is started with.
-pub(crate) fn open_log(
+pub(super) fn open_log(
     folder: &Path,
     keys: Option<Arc<LogKeys>>,
     given: Option<&Path>,
-    has_first_definitions: bool,
 ) -> Result<SqliteLog, ServeError> {
     let failed = |error| ServeError::File { file: folder.display().to_string(), error };
     crate::platform::os::create_folder_for_owner(folder).map_err(failed)?;
@@ -241,7 +270,7 @@ pub(crate) fn open_log(
     // With `--data . --views views.toml`, every change of the stored file is meant.
     let stored = folder.join(CHOSEN).canonicalize().ok();
     if given.is_none_or(|given| given.canonicalize().ok() != stored) {
-        DefinitionsMismatch::repair(folder, log.keys().as_deref(), has_first_definitions)?;
+        DefinitionsMismatch::repair(folder, log.keys().as_deref())?;
     }
     if let Some(bytes) = log.cut() {
         logging::warn!(
@@ -250,6 +279,17 @@ pub(crate) fn open_log(
         );
     }
     Ok(log)
+}
+
+/// Returns what a log knows of its program. If that record is damaged, the events can still be read.
+pub(super) fn recorded_program(log: &mut SqliteLog) -> Result<RustProgram, LogError> {
+    match RustProgram::read(&mut |name| log.answer(&metadata_key(name))) {
+        Err(error @ LogError::Corrupt { .. }) => {
+            logging::error!("{error}");
+            Ok(RustProgram::default())
+        }
+        program => program,
+    }
 }
 
 fn open_access(file: Option<PathBuf>) -> Result<Option<Arc<AccessControl>>, ServeError> {

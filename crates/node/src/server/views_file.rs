@@ -217,7 +217,7 @@ pub(super) fn keep_definitions(
 ) {
     let is_slow =
         file.as_ref().is_some_and(|file| file.replaced.is_some()) && !node.views.state().is_current;
-    let can_wait = node.cluster.is_none() && file.is_some() && !is_slow;
+    let can_wait = node.cluster.is_none() && (file.is_some() || !are_proposed) && !is_slow;
     let (shared, is_shared) = oneshot::channel::<()>();
     let has_module =
         file.as_ref().is_some_and(|file| file.module.is_some()) && !is_slow && node.is_in_sync();
@@ -234,8 +234,8 @@ pub(super) fn keep_definitions(
             Some(file) => file.unless_failed(&node).await,
             None => None,
         };
-        let at_start = || Publication::new(None, "start", "In use when the node started");
-        let publication = file.as_ref().map_or_else(at_start, |file| file.publication(&node));
+        let publication =
+            file.as_ref().map_or_else(Publication::at_start, |file| file.publication(&node));
         if let Some(cluster) = &node.cluster {
             // Sharing locks the definitions, which clients read while the store is away.
             while !node.is_in_sync() {

@@ -87,8 +87,11 @@ impl ClosedPermissions {
         let wrong = wrong_columns(engine).map(|(name, problem)| {
             format!("no user has a group, since {name} is wrong: {problem}")
         });
+        let absent = absent_relation(engine).map(|name| {
+            format!("all slices are closed: `{name}` needs Rust code that this program lacks")
+        });
         let is_own_fault = failure.is_some();
-        let mut notices: Vec<_> = failure.into_iter().chain(wrong).collect();
+        let mut notices: Vec<_> = failure.into_iter().chain(wrong).chain(absent).collect();
         let is_all = !notices.is_empty();
         let mut permissions = BTreeSet::new();
         let mut causes = BTreeMap::new();
@@ -208,7 +211,11 @@ pub(crate) fn pair_of(row: &[Value]) -> Option<(String, String)> {
 
 /// Returns true if views give streams or users their groups.
 pub(crate) fn has_permissions(engine: &Engine) -> bool {
-    RELATIONS.iter().any(|name| engine.view(name).is_some())
+    RELATIONS.iter().any(|name| engine.view(name).is_some()) || absent_relation(engine).is_some()
+}
+
+fn absent_relation(engine: &Engine) -> Option<&String> {
+    engine.absent_views().iter().find(|name| RELATIONS.contains(&name.as_str()))
 }
 
 /// Folds records as the next events of an engine.

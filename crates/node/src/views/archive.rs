@@ -33,8 +33,8 @@ const LOOKUP_COST: u64 = 200;
 #[derive(Debug)]
 pub(crate) struct ViewArchive {
     pub(crate) log: Box<dyn LogReader>,
-    /// A second reader, with which another thread reads ahead when much is to be folded.
-    pub(crate) ahead: Option<Box<dyn LogReader>>,
+    /// Further readers, each for a thread that reads ahead when much is to be folded.
+    pub(crate) ahead: Vec<Box<dyn LogReader>>,
     /// The end of the log when the node started.
     pub(super) head: Position,
     pub(super) snapshots: CacheFolder,
@@ -78,7 +78,7 @@ impl ViewArchive {
         let reaction_memory = ReactionMemory::new();
         Self {
             log,
-            ahead: None,
+            ahead: Vec::new(),
             head,
             snapshots,
             event_index,

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Weak;
 use std::time::{Duration, Instant};
 
-use everview_core::{AtTime, DigestScan, Engine, Position, View};
+use everview_core::{AtTime, DigestScan, Engine, Position, Scan, View};
 
 use super::replay_engine::{ReplayEngine, ReplayPurpose, has_more_failures};
 use super::{FoldError, NodeStopped, NotInLog, PointInTime, ViewArchive, snapshot};
@@ -40,8 +40,17 @@ impl PastEngine {
     }
 }
 
-/// A closure that gets an engine at the wanted position, and for a time what was found there.
-pub(super) type PastTask = Box<dyn FnOnce(Result<(&mut Engine, Option<AtTime>), PastError>) + Send>;
+/// An engine at the wanted position.
+pub(super) struct PastViews<'a> {
+    pub(super) engine: &'a mut Engine,
+    /// For a time, what was found there.
+    pub(super) at: Option<AtTime>,
+    /// The place for a long query, if the engine can stay at this position between its turns.
+    pub(super) scan: Option<&'a mut Option<Scan>>,
+}
+
+/// A closure that reads the past. It returns false if it needs another turn for its scan.
+pub(super) type PastTask = Box<dyn FnMut(Result<PastViews<'_>, PastError>) -> bool + Send>;
 
 /// A task, and its position or time.
 pub(super) struct PastQuestion {
@@ -56,29 +65,30 @@ pub(super) struct PastQuestion {
 
 impl PastQuestion {
     /// Runs the task on the engine that serves the latest rows, which has the position.
-    fn run_in_window(self, latest: &mut Engine, position: Position, at: Option<AtTime>) {
+    fn run_in_window(mut self, latest: &mut Engine, position: Position, at: Option<AtTime>) {
         // Table views do not grow by going back.
         let may_grow = position != latest.position() && latest.views().any(View::is_derived);
         if self.engine == PastEngine::Shared || !may_grow {
-            return self.run(latest, position, at);
+            let playhead = latest.position();
+            self.run(position, PastViews { engine: latest, at, scan: None });
+            latest.seek(playhead);
+            return;
         }
         match latest.fork(&[]) {
-            Ok(mut fork) => {
-                fork.seek(position);
-                self.run(&mut fork, position, at);
-            }
-            Err(error) => (self.task)(Err(PastError::Unreachable(error.to_string()))),
+            Ok(mut fork) => _ = self.run(position, PastViews { engine: &mut fork, at, scan: None }),
+            Err(error) => self.fail(PastError::Unreachable(error.to_string())),
         }
     }
 
-    fn run(self, engine: &mut Engine, position: Position, at: Option<AtTime>) {
-        let playhead = engine.position();
-        engine.seek(position);
-        (self.task)(match engine.failure() {
-            Some(failure) => Err(PastError::Unreachable(failure.to_string())),
-            None => Ok((&mut *engine, at)),
-        });
-        engine.seek(playhead);
+    /// Moves an engine to the position, and gives the task a turn. Returns true if it is done.
+    fn run(&mut self, position: Position, views: PastViews<'_>) -> bool {
+        views.engine.seek(position);
+        let failure = views.engine.failure().map(|it| PastError::Unreachable(it.to_string()));
+        (self.task)(failure.map_or(Ok(views), Err))
+    }
+
+    fn fail(mut self, error: PastError) {
+        (self.task)(Err(error));
     }
 }
 
@@ -91,6 +101,8 @@ pub(super) struct FarPast {
     chosen: Option<Position>,
     /// The digest for the first question, while the engine rests at its position.
     digest: DigestScan,
+    /// Its query, once that has begun.
+    scan: Option<Scan>,
 }
 
 impl FarPast {
@@ -102,7 +114,7 @@ impl FarPast {
         archive: &mut ViewArchive,
     ) {
         match archive.find(question.point, latest.log()) {
-            Err(error) => (question.task)(Err(error)),
+            Err(error) => question.fail(error),
             Ok((position, at)) if latest.log().base() <= position => {
                 question.run_in_window(latest, position, at);
             }
@@ -142,9 +154,13 @@ impl FarPast {
 
     /// Takes a step towards the first answer, with an engine of at most so many bytes.
     pub(super) fn work(&mut self, latest: &mut Engine, bytes: u64, archive: &mut ViewArchive) {
-        let Some((question, position, at)) = self.waiting.pop_front() else { return };
+        let Some((mut question, position, at)) = self.waiting.pop_front() else { return };
         let mut digest = std::mem::take(&mut self.digest);
+        let mut scan = self.scan.take();
         if question.asker.strong_count() == 0 {
+            if let Some(engine) = self.replay.as_mut().and_then(|(replay, _)| replay.engine()) {
+                engine.seek(engine.head());
+            }
             return;
         }
         if latest.log().base() <= position {
@@ -156,25 +172,25 @@ impl FarPast {
         });
         let (has_arrived, mut replay) = match stepped {
             Ok(stepped) => stepped,
-            Err(problem) => {
-                return (question.task)(Err(PastError::Unreachable(problem.to_string())));
-            }
+            Err(problem) => return question.fail(PastError::Unreachable(problem.to_string())),
         };
         let mut engine = replay.engine().filter(|it| has_arrived && it.log().base() <= position);
-        if let Some(view) = &question.view
+        if let Some(view) = question.view.as_ref().filter(|_| scan.is_none())
             && engine.take_if(|it| !digest.step(it, view)).is_some()
         {
             self.digest = digest;
         }
-        match engine {
-            Some(engine) => {
-                question.run(engine, position, at);
-                // The view may fit at another position, or when there is more room.
-                if has_more_failures(engine, latest) {
-                    return;
-                }
+        if let Some(engine) = engine
+            && question.run(position, PastViews { engine, at, scan: Some(&mut scan) })
+        {
+            engine.seek(engine.head());
+            // The view may fit at another position, or when there is more room.
+            if has_more_failures(engine, latest) {
+                return;
             }
-            None => self.waiting.push_front((question, position, at)),
+        } else {
+            self.scan = scan;
+            self.waiting.push_front((question, position, at));
         }
         self.replay = Some((replay, Instant::now()));
     }

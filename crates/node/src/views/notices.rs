@@ -6,9 +6,11 @@ use std::time::{Duration, Instant};
 
 use everview_core::{Engine, View, Warning, WarningKind};
 use everview_protocol::definitions::{slices, sources};
+use everview_protocol::wire::AUDIT_TYPE;
 use tokio::sync::watch;
 
 use super::ViewsHandle;
+use crate::log::program::AbsentCode;
 use crate::platform::logging;
 use crate::platform::logging::printable;
 use crate::rules::{EventsDescription, RulesStatus};
@@ -52,7 +54,9 @@ impl ViewsNotice {
             | WarningKind::TextBesideNumber { example, .. } => {
                 *example = "…".into();
             }
-            WarningKind::OtherMeaning { .. } | WarningKind::OtherMeaningInUpcaster { .. } => {
+            WarningKind::OtherMeaning { .. }
+            | WarningKind::OtherMeaningInUpcaster { .. }
+            | WarningKind::RustType { .. } => {
                 return Self::plain(text.clone(), text);
             }
             _ => {}
@@ -134,8 +138,11 @@ fn found(engine: &Engine, slices: &Slices, events: &EventsDescription) -> Vec<Vi
     let ambiguous = events.ambiguities.iter().filter(|it| it.needs_notice(engine.log()));
     let of_module = ambiguous.map(|it| &it.notice).chain(&events.number_notices);
     let of_module = of_module.map(|text| ViewsNotice::plain(text.clone(), text.clone()));
+    let of_domain = events.usage.notices(engine, |stored| stored.starts_with(AUDIT_TYPE));
+    let of_domain = AbsentCode::of(engine).map(|it| it.to_string()).into_iter().chain(of_domain);
     let first = refused
         .into_iter()
+        .chain(of_domain.map(|text| ViewsNotice::plain(text.clone(), text)))
         .chain(closed)
         .chain(missing_streams(engine, slices))
         .chain(differing)

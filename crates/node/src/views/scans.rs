@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use everview_core::{Engine, Found, ReadError, Scan, ScanStep, Selection};
+use everview_core::{AtTime, Engine, Found, ReadError, Scan, ScanStep, Selection};
 use tokio::sync::{Mutex, Semaphore};
 
-use super::{NodeStopped, SteppedScan, ViewsHandle};
+use super::{NodeStopped, PastEngine, PastError, PastViews, PointInTime, SteppedScan, ViewsHandle};
 
 /// The maximum number of rows that a query looks at in one go.
-const SHORT_ROWS: usize = 8_192;
+pub(super) const SHORT_ROWS: usize = 8_192;
 
 /// The rows of a step, and the time after which no more steps are taken in a turn.
 const STEP_ROWS: usize = 256;
@@ -57,6 +57,25 @@ impl ViewsHandle {
                 return Ok(found);
             }
         }
+    }
+
+    /// Finds rows of a view at a point, and for a time also returns what the log has there. Before the window of
+    /// the serving engine, a long query lets other work go on meanwhile.
+    pub(crate) async fn find_at(
+        &self,
+        engine: PastEngine,
+        point: PointInTime,
+        view: String,
+        select: SelectFn,
+    ) -> Result<(QueryResult, Option<AtTime>), PastError> {
+        let turn = move |PastViews { engine, at, scan }: PastViews<'_>| {
+            let found = match scan {
+                Some(scan) => take_turn(engine, &select, scan)?,
+                None => select(engine).map(|selection| engine.find(&selection, None)),
+            };
+            Some((found, at))
+        };
+        self.take_turns_at(engine, point, Some(view), turn).await
     }
 }
 

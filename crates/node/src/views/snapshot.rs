@@ -14,11 +14,15 @@ use super::cache::{CacheFolder, FrameReader, FrameWriter};
 /// The maximum size of a snapshot for each event since the one before. Only the latest may have more.
 const EVENT_BYTES: u64 = 128;
 
-/// The size and time of the program file. Another build may have other views written in Rust.
+/// The hash of the program file. Another build may have other views written in Rust, whatever its size and time.
 static PROGRAM: LazyLock<String> = LazyLock::new(|| {
-    let about = env::current_exe().and_then(fs::metadata);
-    let about = about.and_then(|about| Ok((about.len(), about.modified()?)));
-    format!("{:?}", about.unwrap_or_else(|_| (process::id().into(), time::SystemTime::now())))
+    // On Linux, this is the running program also after a deployment has replaced its file.
+    let file = fs::File::open("/proc/self/exe").or_else(|_| fs::File::open(env::current_exe()?));
+    let hash = file.and_then(|file| Ok(blake3::Hasher::new().update_reader(file)?.finalize()));
+    hash.map_or_else(
+        |_| format!("{} {:?}", process::id(), time::SystemTime::now()),
+        |it| it.to_string(),
+    )
 });
 
 /// Returns the label of the snapshots that an engine has with some definitions. Other derived views

@@ -5,7 +5,7 @@ pub(crate) mod rig;
 
 use std::fs;
 
-use everview_core::{OverBudget, Read, Rng, Timestamp};
+use everview_core::{OverBudget, Read, Rng, Selection, Timestamp};
 use everview_protocol::definitions;
 use everview_protocol::proposal::propose;
 
@@ -202,6 +202,29 @@ async fn a_large_view_of_the_far_past_has_its_digest_from_several_steps() {
         let found = rig.views.run_at_in(PastEngine::Shared, point, Some("wide".into()), digest);
         rig.whole.engine.seek(position);
         assert_eq!(found.await.unwrap(), digest(&mut rig.whole.engine, None));
+    }
+}
+
+#[tokio::test]
+async fn long_queries_of_the_far_past_find_the_rows_of_their_own_positions() {
+    let views = "[views.all]\nkey = 'id'\non.Set.set.n = 'data.n'\n";
+    let mut rig = Rig::new(views, 1 << 20, false).without_code();
+    rig.append(&mut Rng::new(1), 40_000).await;
+    let base = rig.views.run_on_latest(|it| it.log().base()).await.unwrap();
+    let top = || Selection::new("all").order("n DESC").limit(10).counted();
+    let find = |position: Position| {
+        assert!(position < base);
+        let (point, select) = (PointInTime::Position(position), Box::new(move |_: &_| Some(top())));
+        rig.views.find_at(PastEngine::Shared, point, "all".into(), select)
+    };
+    let positions = [20_000, 30_000, 29_000].map(Position::new);
+    let found = tokio::join!(find(positions[0]), find(positions[1]), find(positions[2]));
+    for (position, found) in positions.into_iter().zip(<[_; 3]>::from(found)) {
+        let found = found.unwrap().0.unwrap().unwrap();
+        rig.whole.engine.seek(position);
+        let expected = rig.whole.engine.find(&top(), None).unwrap();
+        assert!(expected.matching > Some(scans::SHORT_ROWS));
+        assert_eq!((found.keys, found.matching), (expected.keys, expected.matching));
     }
 }
 

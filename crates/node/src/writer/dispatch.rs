@@ -2,9 +2,11 @@
 //!
 //! The waiting is done in the caller's task, so that other writes go on.
 
-use std::sync::Arc;
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use everview_core::Timestamp;
 use everview_core::command::{Envelope, Outcome};
 
 use super::{
@@ -22,6 +24,26 @@ const RULES_TIMEOUT: Duration = Duration::from_mins(1);
 pub(super) const MAX_SCANNING_COMMANDS: usize = 4;
 const MAX_RANGE_SCANS: usize = 32;
 
+/// A program's own clock for the times of commands. Leases and timeouts keep that of the system.
+#[derive(Default)]
+pub(crate) struct CommandClock(Mutex<Option<Box<dyn Fn() -> Timestamp + Send>>>);
+
+impl CommandClock {
+    pub(crate) fn set(&self, clock: impl Fn() -> Timestamp + Send + 'static) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Box::new(clock));
+    }
+
+    fn now(&self) -> Option<Timestamp> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(|clock| clock())
+    }
+}
+
+impl fmt::Debug for CommandClock {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("CommandClock").finish_non_exhaustive()
+    }
+}
+
 impl Writer {
     /// Decides a command, and returns when its events and its receipt are on disk.
     pub(crate) async fn dispatch(
@@ -38,6 +60,9 @@ impl Writer {
     ) -> Result<Outcome, WriteError> {
         if dispatch.patterns.is_some() || dispatch.slice.is_some() {
             dispatch.ticket = Some(AdmissionTicket::new(dispatch.envelope.identity()));
+        }
+        if let Some(now) = self.clock.now() {
+            dispatch.time.get_or_init(|| now);
         }
         let dispatch = Arc::new(dispatch);
         let erasures = self.recent.erasures();

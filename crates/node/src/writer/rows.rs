@@ -53,9 +53,15 @@ pub(super) struct WriterViews {
 
 impl WriterViews {
     pub(super) fn new(views: ViewsHandle) -> Self {
-        let mut upcasters = Engine::default();
-        let proxies = Some(UpcasterProxies::add_to(&mut upcasters, &views));
-        Self { upcasters, proxies, ..Self::without_rust_upcasters(views) }
+        let proxies = Some(UpcasterProxies::new(&views));
+        let mut own = Self { proxies, ..Self::without_rust_upcasters(views) };
+        own.add_rust_upcasters();
+        own
+    }
+
+    /// Takes the upcasters that the views have got in Rust. Returns true if there are new ones.
+    pub(super) fn add_rust_upcasters(&mut self) -> bool {
+        self.proxies.as_ref().is_some_and(|it| it.add_to(&mut self.upcasters, &self.views))
     }
 
     pub(super) fn without_rust_upcasters(views: ViewsHandle) -> Self {
@@ -127,8 +133,9 @@ impl WriterViews {
         let is_defined = self.names.contains(&view);
         self.ask(TIMEOUT, move |engine, scans| {
             let basis = engine.basis(&[&view]);
-            let is_coming =
-                (is_defined || engine.building().is_some()) && engine.view(&view).is_none();
+            let is_coming = (is_defined || engine.building().is_some())
+                && engine.view(&view).is_none()
+                && !engine.absent_views().contains(&view);
             if engine.position() != after || is_coming {
                 Err(NotYet::LateViews)
             } else if types.iter().any(|event_type| basis.reads(event_type)) {

@@ -11,28 +11,36 @@ use everview_core::{Engine, Event};
 
 use super::command::StreamEvent;
 use super::rows::{NotYet, TIMEOUT, WriterViews};
+use crate::platform::logging;
 use crate::views::ViewsHandle;
 
 /// The proxies' connection to the thread of the views.
 pub(super) struct UpcasterProxies {
     views: RefCell<WriterViews>,
     has_timed_out: Cell<bool>,
+    count: Cell<usize>,
 }
 
 impl UpcasterProxies {
-    /// Adds a proxy for each upcaster in Rust to an engine without definitions.
-    pub(super) fn add_to(engine: &mut Engine, views: &ViewsHandle) -> Rc<Self> {
-        let proxies = Rc::new(Self {
+    pub(super) fn new(views: &ViewsHandle) -> Rc<Self> {
+        Rc::new(Self {
             views: RefCell::new(WriterViews::without_rust_upcasters(views.clone())),
             has_timed_out: Cell::new(false),
-        });
-        for (from, to) in views.rust_upcasters.iter() {
-            let shared = Rc::clone(&proxies);
-            engine
-                .upcast(from, to, move |event| shared.convert(event))
-                .unwrap_or_else(|error| unreachable!("the views have taken the same: {error}"));
+            count: Cell::new(0),
+        })
+    }
+
+    /// Adds a proxy to an engine for each upcaster in Rust that has none yet. Returns true if there was one.
+    pub(super) fn add_to(self: &Rc<Self>, engine: &mut Engine, views: &ViewsHandle) -> bool {
+        let all = &views.rust_code.borrow().upcasters;
+        let known = self.count.replace(all.len());
+        for (from, to) in all.iter().skip(known) {
+            let shared = Rc::clone(self);
+            if let Err(error) = engine.upcast(from, to, move |event| shared.convert(event)) {
+                logging::error!("deciders do not get the upcaster of `{from}`: {error}");
+            }
         }
-        proxies
+        known < all.len()
     }
 
     fn convert(&self, event: &Event<'_>) -> Result<String, String> {

@@ -97,7 +97,7 @@ pub(crate) fn run(options: CapsuleOptions) -> Result<ReplayOutcome, CapsuleFailu
 
 fn make(sources: &ReplaySources, out: &Path) -> Result<ReplayOutcome, CapsuleFailure> {
     let (definitions, parsed) = sources.definitions()?;
-    let (mut engine, mut report) = sources.replay(&parsed, Limits::default(), true)?;
+    let (mut engine, mut report) = sources.replay(&parsed, None, Limits::default(), true)?;
     let outcome = report.finish(&engine);
     let name = out.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let proof = Capsule::proof(&mut engine, DIGESTS);

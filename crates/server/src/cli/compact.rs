@@ -28,7 +28,7 @@ use super::store::StoreOptions;
   0  the new log is complete, or the dry run has found no obstacle
   1  a log could not be read or written, or cannot be compacted
   2  the arguments are invalid for this log
-  3  a view would change
+  3  a view would change, or needs the Rust code of the log's own program
   4  a node of the old log is running: stop it, and run the same command again")]
 pub(crate) struct CompactOptions {
     /// The data folder of the old log, or a backup. In a cluster, the data folder of any node
@@ -132,7 +132,9 @@ impl CompactCommandError {
             Self::Compaction(error) if error.is_invalid_option() => 2,
             Self::StoresMissing | Self::TargetInUse => 2,
             Self::Compaction(
-                CompactionError::ViewsWouldChange(_) | CompactionError::ViewsWouldGainRows(_),
+                CompactionError::ViewsWouldChange(_)
+                | CompactionError::ViewsWouldGainRows(_)
+                | CompactionError::ViewsInRust(_),
             ) => 3,
             Self::NodesRunning => 4,
             Self::Import(error) => error.exit_code(),

@@ -15,7 +15,9 @@ use everview_core::{
     SqlProblem, TimeFormat, Timestamp,
 };
 use everview_node::log::metadata::{CompactionRecord, TimeBeforeCut};
+use everview_node::log::program::RustProgram;
 use everview_node::log::{CHOSEN, SourceLog, SqliteLog};
+use everview_node::platform::logging::eprint_line;
 use everview_node::views::{LogEngine, NotInLog, PointInTime};
 use everview_protocol::definitions::{self, DefinitionsError};
 
@@ -30,6 +32,9 @@ use parser_pool::ParserPool;
 const MAP_HELP: &str = "\
 For files that are not CloudEvents: the field of a record that is the event's id, source, type, \
 subject, time, sequence or data, such as type=event_name or time=Date+Time; may be repeated";
+
+/// The name of the definitions that a Rust program has recorded in its log.
+const FIRST: &str = "the first definitions";
 
 /// The maximum number of stretches of events that are read and not yet folded.
 const STRETCHES: usize = 64;
@@ -145,6 +150,10 @@ pub(crate) enum ReplayError {
     Mapping(#[from] MappingError),
     #[error("--view: no view `{name}`, there are {known}")]
     UnknownView { name: String, known: String },
+    #[error(
+        "--view: `{0}` needs the Rust code of the log's own program: read it from that program"
+    )]
+    ViewInRust(String),
     #[error("{what} one view, found {found}: choose one with --view")]
     SeveralViews { what: &'static str, found: usize },
     #[error("{}", query_problem(.0))]
@@ -174,6 +183,7 @@ impl ReplayError {
             | Self::MappingNeeded { .. }
             | Self::Mapping(_)
             | Self::UnknownView { .. }
+            | Self::ViewInRust(_)
             | Self::SeveralViews { .. }
             | Self::Query(_)
             | Self::Compacted(_)
@@ -194,15 +204,24 @@ impl ReplayOptions {
 
 /// Replays the files and writes the views to standard output.
 pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError> {
-    let (_, definitions) = options.sources.definitions()?;
-    let mut names = chosen_views(options, &definitions)?;
+    let program = options.sources.program()?;
+    let definitions = options.sources.definitions().map(|(_, parsed)| parsed);
+    let parsed = definitions.as_ref().ok().cloned().unwrap_or_default();
+    let absent = program.as_ref().and_then(|program| program.absent_with(&parsed));
+    if let Some(absent) = &absent {
+        eprint_line(&format!("everview: note: {absent}"));
+    }
+    let definitions = definitions?;
+    let mut names =
+        chosen_views(options, &definitions, absent.as_ref().map_or(&[], |it| &it.views))?;
     if let (Some(PointInTime::Time(time)), Some(folder)) = (options.at, options.sources.log()) {
         check_time(folder, time)?;
     }
     // Checkpoints pay only for several seeks.
     let limits = Limits { checkpoint_events: u32::MAX, ..Limits::default() };
     let goes_back = options.at.is_some() || options.selection.needs_history();
-    let (mut engine, mut report) = options.sources.replay(&definitions, limits, goes_back)?;
+    let (mut engine, mut report) =
+        options.sources.replay(&definitions, program.as_ref(), limits, goes_back)?;
     if let Some(at) = options.at {
         let (position, at_time) = at.find(engine.log())?;
         engine.seek(position);
@@ -228,6 +247,19 @@ impl ReplaySources {
         self.files.first().filter(|folder| self.files.len() == 1 && SqliteLog::is_in(folder))
     }
 
+    /// Returns what the log knows of its Rust program, if a log is replayed that can be read.
+    fn program(&self) -> Result<Option<RustProgram>, ReplayError> {
+        let Some(folder) = self.log() else { return Ok(None) };
+        let Some(log) = SourceLog::open(folder).ok().filter(SourceLog::is_readable) else {
+            return Ok(None);
+        };
+        let program = RustProgram::read(&mut |name| log.metadata_record(name));
+        program.map(Some).map_err(|error| ReplayError::Log {
+            folder: folder.clone(),
+            problem: error.to_string(),
+        })
+    }
+
     fn views(&self) -> Result<PathBuf, ReplayError> {
         let of_log = || self.log().map(|folder| folder.join(CHOSEN)).filter(|file| file.exists());
         self.views.clone().or_else(of_log).ok_or(ReplayError::NoDefinitions)
@@ -243,28 +275,39 @@ impl ReplaySources {
                            of `GET /events` to a file, and pass that file instead";
             return Err(ReplayError::Log { folder: folder.clone(), problem: problem.into() });
         }
-        let path = self.views()?;
-        if self.files.iter().chain([&path]).filter(|file| **file == Path::new("-")).count() > 1 {
-            return Err(ReplayError::StandardInputTwice);
-        }
-        let text = input::read_text(&path)?;
-        let file = path.display().to_string();
+        let (text, file) = match self.views() {
+            Ok(path) => {
+                if self.files.iter().chain([&path]).filter(|file| **file == Path::new("-")).count()
+                    > 1
+                {
+                    return Err(ReplayError::StandardInputTwice);
+                }
+                (input::read_text(&path)?, path.display().to_string())
+            }
+            Err(error) => {
+                (self.program()?.and_then(|it| it.first_definitions).ok_or(error)?, FIRST.into())
+            }
+        };
         let parsed =
             definitions::parse(&text).map_err(|error| ReplayError::Definitions { file, error })?;
         Ok((text, parsed))
     }
 
     /// Returns an engine that has folded all events, and the report that is yet to be finished. Unless
-    /// it `goes_back`, only its views at the head may be read.
+    /// it `goes_back`, only its views at the head may be read. It leaves out the views that need `program`.
     pub(crate) fn replay(
         &self,
         definitions: &Definitions,
+        program: Option<&RustProgram>,
         limits: Limits,
         goes_back: bool,
     ) -> Result<(Engine, ReplayReport), ReplayError> {
         let mut engine = Engine::new(Limits { record_bytes: self.reading.max_record, ..limits });
         if let Some(bytes) = self.budget.bytes() {
             engine.set_view_budget(bytes);
+        }
+        if let Some(program) = program {
+            program.expect_in(&mut engine);
         }
         let mut report = ReplayReport::new(self.quiet);
         // Definitions may use attributes that only some events have. Then they wait for the events.
@@ -295,7 +338,7 @@ impl ReplaySources {
     }
 
     fn refused(&self, error: DefineError) -> ReplayError {
-        let file = self.views().unwrap_or_default().display().to_string();
+        let file = self.views().map_or(FIRST.into(), |path| path.display().to_string());
         ReplayError::Define { file, error: Box::new(error) }
     }
 
@@ -361,9 +404,15 @@ fn read_log(folder: &Path, engine: Engine) -> Result<Engine, ReplayError> {
 fn chosen_views(
     options: &ReplayOptions,
     definitions: &Definitions,
+    absent: &[String],
 ) -> Result<Vec<String>, ReplayError> {
+    if let Some(name) = options.names.iter().find(|name| absent.contains(name)) {
+        return Err(ReplayError::ViewInRust(name.clone()));
+    }
     let mut known: Vec<&String> = definitions.views.iter().map(|(name, _)| name).collect();
-    known.retain(|name| definitions::ViewRole::of(name).public_view().is_none());
+    known.retain(|name| {
+        definitions::ViewRole::of(name).public_view().is_none() && !absent.contains(name)
+    });
     let mut names: Vec<String> = known.iter().copied().cloned().collect();
     if !options.names.is_empty() {
         let mut chosen = BTreeSet::new();

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use everview_node::log::program::RustProgram;
 use everview_node::log::{DefinitionsMismatch, LogError, LogKeys, SourceLog, SqliteLog};
 use everview_node::platform::logging::eprint_line;
 use everview_protocol::definitions;
@@ -68,7 +69,7 @@ impl VerifyOptions {
         if let Some(mismatch) = DefinitionsMismatch::verify(&log.file, log.keys.as_ref())? {
             eprint_line(&format!("everview: note: {mismatch}"));
         }
-        let definitions = if has_definitions(&log)? { "definitions" } else { "no definitions" };
+        let definitions = if check_definitions(&log)? { "definitions" } else { "no definitions" };
         eprint_line(&format!(
             "everview: {name} is whole: {}, {}, {definitions}",
             counted(log.head.get(), "event", "events"),
@@ -86,13 +87,19 @@ impl VerifyOptions {
     }
 }
 
-/// Checks the definitions of a log, and returns true if it has any.
-fn has_definitions(log: &SourceLog) -> Result<bool, LogError> {
-    let Some(stored) = log.definitions()? else { return Ok(false) };
-    if log.is_readable() {
-        let detail = |error| format!("its definitions cannot be read: {error}");
-        definitions::parse(&stored.text(log.keys.as_ref())?)
-            .map_err(|error| LogError::Corrupt { detail: detail(error) })?;
+/// Checks the definitions of a log, names the views that need its Rust program, and returns true if it has any.
+fn check_definitions(log: &SourceLog) -> Result<bool, LogError> {
+    let stored = log.definitions()?;
+    if !log.is_readable() {
+        return Ok(stored.is_some());
     }
-    Ok(true)
+    let program = RustProgram::read(&mut |name| log.metadata_record(name))?;
+    let text = program.definitions_beside(stored, log.keys.as_ref())?;
+    let corrupt =
+        |error| LogError::Corrupt { detail: format!("its definitions cannot be read: {error}") };
+    let parsed = text.as_deref().map(definitions::parse).transpose().map_err(corrupt)?;
+    if let Some(absent) = program.absent_with(&parsed.unwrap_or_default()) {
+        eprint_line(&format!("everview: note: {absent}"));
+    }
+    Ok(text.is_some())
 }

@@ -6,6 +6,7 @@ mod capsule;
 mod durable;
 #[cfg(unix)]
 mod operate;
+mod program;
 mod released;
 mod replay;
 mod serve;

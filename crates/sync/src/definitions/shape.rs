@@ -41,7 +41,9 @@ fn version_1(file: &TreeNode<'_>) -> Result<Definitions, UnplacedError> {
     file.text("app")?;
     let mut definitions = Definitions::default();
     let mut groups = Vec::new();
-    if file.get("tables").or(file.get("events")).is_none() {
+    // The other parts may be about views in Rust.
+    let parts = ["tables", "events", "slices", "reactions", "upcasters"];
+    if parts.iter().all(|part| file.get(part).is_none()) {
         file.need("views")?;
     }
     for (part, known) in [("tables", &sources::TABLE[..]), ("views", &VIEW)] {

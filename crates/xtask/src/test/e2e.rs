@@ -72,7 +72,13 @@ pub(super) fn seats(gate: &mut Gate) -> Result<()> {
     gate.dashboard()?;
     wasm::compile()?;
     let site = project::empty_target("seats")?;
-    for page in ["seats-page", "examples/faulty-page", "examples/faulty-backend"] {
+    for page in [
+        "seats-page",
+        "examples/faulty-page",
+        "examples/faulty-backend",
+        "pantry-page",
+        "pantry_js",
+    ] {
         Bindgen::new().input_path(Build::Quick.module(page)).web(true)?.generate(&site)?;
     }
     if gate.is_full {
@@ -89,7 +95,10 @@ pub(super) fn seats(gate: &mut Gate) -> Result<()> {
     let package = gate.package()?;
     gate.run(
         Runner::Playwright,
-        of_example("example/seats")?.env("SITE", site).env("PACKAGE", package),
+        of_example("example/seats")?
+            .arg("example/pantry")
+            .env("SITE", site)
+            .env("PACKAGE", package),
     )
 }
 

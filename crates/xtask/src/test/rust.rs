@@ -68,8 +68,9 @@ pub(super) fn clippy_wasm(_: &mut Gate) -> Result<()> {
 
 pub(super) fn no_std(_: &mut Gate) -> Result<()> {
     tool::require_target(NO_STD_TARGET)?;
-    let mut check =
-        shell::cargo("check --package everview-core --package everview-cluster --package seats");
+    let mut check = shell::cargo(
+        "check --package everview-core --package everview-cluster --package seats --package pantry",
+    );
     check.args(["--features", "everview-core/orders,everview-core/testkit"]);
     shell::run(check.args(["--target", NO_STD_TARGET]))
 }

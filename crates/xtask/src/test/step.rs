@@ -81,7 +81,7 @@ pub(super) const LINT: &[Step] = &[
         .needs(&[analysis::ACTIONLINT]),
     step("clippy", "lints, on this machine's target", rust::clippy),
     step("clippy-wasm", "lints, on WebAssembly", rust::clippy_wasm),
-    step("no-std", "core, cluster and the example in Rust without std", rust::no_std),
+    step("no-std", "core, cluster and the examples in Rust without std", rust::no_std),
 ];
 
 /// The steps of `cargo xtask test`.
@@ -91,7 +91,7 @@ pub(super) const TEST: &[Step] = &[
     step("npm", "the npm package, installed and used", package::run),
     step("failover", "a failover on PostgreSQL and on NATS", package::failover)
         .needs(&[POSTGRES, NATS]),
-    step("seats", "the example in Rust: its Leptos page, its module and the dashboard", e2e::seats)
+    step("seats", "the examples in Rust: Leptos pages, modules and the dashboard", e2e::seats)
         .needs(&[CHROMIUM]),
 ];
 

@@ -12,7 +12,7 @@ use crate::{chromium, project, shell};
 /// are built once.
 const PACKAGES: &str = "--package everview-wasm --package everview-simulator \
     --package everview-dashboard --package everview-tests \
-    --package seats-page";
+    --package seats-page --package pantry-page --package pantry-js";
 
 /// Returns the arguments of cargo that select these crates as [`compile`] does.
 pub(super) fn selection() -> String {

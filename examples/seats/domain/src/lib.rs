@@ -8,6 +8,7 @@ extern crate alloc;
 use alloc::string::String;
 use alloc::{format, vec};
 
+use everview::Toml;
 use everview::prelude::*;
 
 #[derive(Debug, Serialize, Deserialize, Message)]
@@ -22,7 +23,7 @@ pub enum SeatEvent {
     Released,
 }
 
-/// The state of one seat. It serves the rules, and is also a row of the view `seats`.
+/// The state of one seat, from which its commands are decided.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Seat {
     pub guest: Option<String>,
@@ -54,6 +55,25 @@ impl Aggregate for Seat {
     }
 }
 
+#[derive(Debug, Default, Serialize, Deserialize, ViewRow)]
+#[view(name = "seats")]
+pub struct SeatRow {
+    #[key]
+    pub subject: String,
+    pub guest: Option<String>,
+}
+
+fn seats(
+    rows: &mut TableRows<'_, SeatRow>,
+    event: SeatEvent,
+    context: &EventContext<'_>,
+) -> Projected {
+    rows.update(context.stream, |row| match event {
+        SeatEvent::Booked { guest } => row.guest = Some(guest),
+        SeatEvent::Released => row.guest = None,
+    })
+}
+
 /// SQL can read a view that is written in Rust.
 pub const VIEWS: &str = r#"
 [views.guests]
@@ -65,7 +85,5 @@ on.Booked.add.times = "1"
 "#;
 
 pub fn domain() -> Domain {
-    Domain::new()
-        .register(Seat::decider())
-        .project("seats", Projection::new().on_event(Seat::evolve))
+    Domain::new().register(Seat::decider()).table(TableView::new(seats)).definitions(Toml(VIEWS))
 }

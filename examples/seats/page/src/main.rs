@@ -1,14 +1,13 @@
 //! The theatre's page. A booking shows at once, and the node has the last word.
 
-use everview::Selection;
-use everview::follow::{Error, LiveRow, Status};
+use everview::follow::{Error, Status};
 use everview::leptos::{
-    provide_follower, use_connection, use_dispatch, use_follower, use_pending, use_rejected,
-    use_rows,
+    ForRows, provide_follower, use_connection, use_dispatch, use_follower, use_pending,
+    use_rejected, use_rows, use_seek,
 };
 use everview::prelude::*;
 use leptos::prelude::*;
-use seats::{Seat, SeatCommand};
+use seats::{SeatCommand, SeatRow};
 
 #[derive(Deserialize, ViewRow)]
 #[view(name = "guests")]
@@ -50,8 +49,7 @@ fn Hall() -> impl IntoView {
     let name = RwSignal::new(String::new());
     let send = use_dispatch();
     let button = move |seat: &'static str| {
-        let found =
-            use_rows::<Seat, _>(move || Selection::new("seats").within("subject", [seat.into()]));
+        let found = use_rows::<SeatRow, _>(move || SeatRow::select(seat));
         let holder = move || found.read().rows.first().and_then(|row| row.guest.clone());
         let is_mine = move || holder() == Some(name.get());
         let toggle = move |_| {
@@ -83,16 +81,11 @@ fn Hall() -> impl IntoView {
 
 #[component]
 fn Past() -> impl IntoView {
-    let theatre = use_follower();
-    let connection = use_connection();
-    let seek = move |event| {
-        let position = Position::new(event_target_value(&event).parse().unwrap_or_default());
-        let _ =
-            if position < theatre.head() { theatre.seek(position) } else { theatre.seek_live() };
-    };
+    let (connection, seek) = (use_connection(), use_seek());
+    let drag = move |event| seek(Position::new(event_target_value(&event).parse().unwrap_or(0)));
     let head = move || connection.read().head.get();
     let position = move || connection.read().position.get();
-    view! { <label>"Go back" <input type="range" max=head prop:value=position on:input=seek /></label> }
+    view! { <label>"Go back" <input type="range" max=head prop:value=position on:input=drag /></label> }
 }
 
 #[component]
@@ -106,15 +99,15 @@ fn Guests() -> impl IntoView {
     };
     view! {
         <ul>
-            <For each=move || guests.get().rows key=LiveRow::version let:row>
-                <li>{format!("{}: {}", row.guest, row.seats)}</li>
-            </For>
+            <ForRows rows=guests let:row>
+                <li>{move || format!("{}: {}", row.read().guest, row.read().seats)}</li>
+            </ForRows>
         </ul>
         <small>"Digest of all views: " <code>{digest}</code></small>
     }
 }
 
-/// Lists the commands that wait for the node, and those of earlier visits that it has rejected.
+/// Lists the commands that wait for the node, and the rejected ones that no component could show.
 #[component]
 fn Unsaved() -> impl IntoView {
     let theatre = StoredValue::new_local(use_follower());

@@ -8,7 +8,6 @@ fn main() -> Result<()> {
         .allow_origin("http://127.0.0.1:8090")
         .allow_origin("http://localhost:8090")
         .domain(seats::domain())
-        .first_definitions(seats::VIEWS)
         .start()?;
     println!("The node is at http://{}", running.address());
     running.wait_for_signal();

@@ -141,3 +141,28 @@ fn after_a_panic_with_an_unknown_cause_stored_commands_are_sent_without_predicti
     wait(second.pending().wait_for(Vec::is_empty)).unwrap();
     assert_eq!(guests(&seats.get()), ["ann"]);
 }
+
+#[test]
+fn a_rejection_is_listed_unless_its_caller_has_read_it() {
+    let folder = TempDir::new().unwrap();
+    let node = server(&folder).start().unwrap();
+    node.everview().dispatch(book("A1", "bob")).unwrap();
+    for is_stored in [true, false] {
+        let ann = keeping(&url(&node), &folder).keep_commands(is_stored).start().unwrap();
+        let send = |key: &str| ann.dispatch(book("A1", "ann").key(format!("{key}-{is_stored}")));
+        drop(send("early"));
+        let late = send("late");
+        wait(send("read")).unwrap_err();
+        drop(late);
+
+        let rejected = wait(ann.rejected().wait_for(|all| all.len() == 2)).unwrap();
+        for (rejected, key) in rejected.iter().zip(["early", "late"]) {
+            assert_eq!(
+                (&rejected.key, &*rejected.reason),
+                (&format!("{key}-{is_stored}"), "A1 is taken by bob.")
+            );
+            ann.dismiss(&rejected.key).unwrap();
+        }
+        assert_eq!(ann.rejected().get(), []);
+    }
+}

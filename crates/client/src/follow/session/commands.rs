@@ -6,6 +6,7 @@ use everview_sync::client::{Client, ClientError, ClientInput, CommandStage, Phas
 use tokio::sync::oneshot;
 
 use super::{FollowerSession, random};
+use crate::follow::Delivery;
 use crate::follow::owner::login_fingerprint;
 use crate::follow::panic::catch_panic;
 use crate::follow::queue::CommandResult;
@@ -21,7 +22,7 @@ impl FollowerSession {
     pub(in crate::follow) fn dispatch(
         &mut self,
         mut command: Command,
-    ) -> Result<oneshot::Receiver<CommandResult>> {
+    ) -> Result<oneshot::Receiver<Delivery>> {
         let key = match command.idempotency_key.take() {
             Some(key) if !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic()) => key,
             Some(key) => return Err(Error::Key(key)),
@@ -60,7 +61,9 @@ impl FollowerSession {
             client.step(now(), ClientInput::Cancel { ticket });
         }
         // Stored commands come first, and are known only with the user. Their predictions need all events.
-        if self.error.is_some() || self.queue.has_store() && !self.has_loaded {
+        if self.error.is_some()
+            || self.queue.has_store() && !(self.has_loaded && self.queue.is_loaded())
+        {
             return Ok(());
         }
         let mut new = Vec::new();

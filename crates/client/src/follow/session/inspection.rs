@@ -21,7 +21,7 @@ pub(super) struct Inspection {
     reloads: u32,
     /// The status, and the time at which it began.
     status: Option<(Status, Timestamp)>,
-    /// The commands whose callers have got an error. Only those without a caller are stored.
+    /// The commands whose callers were sent an error. It is stored only if nobody has read it.
     failures: Vec<PageCommand>,
 }
 
@@ -111,10 +111,12 @@ impl FollowerSession {
         let stored = self.queue.rejected().into_iter();
         state.rejected =
             stored.map(|it| described(&it.command, it.time, Some(it.reason))).collect();
-        state.rejected.extend_from_slice(&self.inspection.failures);
+        let mut others = self.inspection.failures.clone();
+        others.retain(|other| state.rejected.iter().all(|it| it.key != other.key));
+        state.rejected.append(&mut others);
         state.rejected.sort_by_key(|command| command.time_ms);
         let lists = self.lists.iter().filter(|list| list.has_reader());
-        state.queries = lists.map(|list| list.describe()).collect();
+        state.queries = lists.filter_map(|list| list.describe()).collect();
         state
     }
 

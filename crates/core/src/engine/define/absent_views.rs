@@ -1,11 +1,13 @@
 //! Views that a follower cannot build, because their code is in the server's program.
 
+use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::engine::{Engine, RustCode};
 use crate::sql::{SourceKind, parse_select};
-use crate::{Definitions, ViewDefinition, dataflow};
+use crate::upcast::RustUpcaster;
+use crate::{Definitions, Event, View, ViewDefinition, dataflow};
 
 impl Engine {
     /// Takes note of definitions that a server has accepted. A view that they use and do not declare is
@@ -13,11 +15,38 @@ impl Engine {
     /// the views that depend on it. Any other unknown name stays an error.
     pub fn expect_server_views(&mut self, definitions: &Definitions) {
         let read = definitions.views.iter().flat_map(|(_, view)| sources(view));
-        for name in read.chain(definitions.indexes.iter().map(|index| index.view.clone())) {
-            if definitions.view(&name).is_none() && !self.rust_code.server_views.contains(&name) {
+        let used = read.chain(definitions.indexes.iter().map(|index| index.view.clone()));
+        self.expect_rust_views(used.filter(|name| definitions.view(name).is_none()));
+    }
+
+    /// Takes note of views in Rust that another program has, as [`Engine::expect_server_views`] does.
+    #[doc(hidden)]
+    pub fn expect_rust_views(&mut self, names: impl IntoIterator<Item = String>) {
+        for name in names {
+            if !self.rust_code.server_views.contains(&name) {
                 self.rust_code.server_views.push(name);
             }
         }
+    }
+
+    /// Takes note of an upcaster in Rust that another program has. Until there is one for its type here, the
+    /// views of later definitions quarantine its events, since they would read them wrongly or not at all.
+    #[doc(hidden)]
+    pub fn expect_rust_upcaster(&mut self, from: String, to: String) {
+        let code = Rc::new(|_: &Event<'_>| Err("it is Rust code that this program lacks".into()));
+        self.rust_code.server_upcasters.push(RustUpcaster { from, to, code });
+    }
+
+    /// Returns the types whose [expected upcasters](Engine::expect_rust_upcaster) are missing here.
+    #[doc(hidden)]
+    pub fn absent_upcasters(&self) -> impl Iterator<Item = &str> {
+        self.rust_code.absent_upcasters(&self.definitions).map(|it| &*it.from)
+    }
+
+    /// Returns the views that are written in Rust here.
+    #[doc(hidden)]
+    pub fn rust_views(&self) -> impl Iterator<Item = View<'_>> {
+        self.rust_code.projectors.iter().filter_map(|(name, _)| self.view(name))
     }
 
     /// Returns the names of the [server's views](Engine::expect_server_views) that are missing here, and
@@ -34,7 +63,19 @@ impl RustCode {
         absent.retain(|name| {
             definitions.view(name).is_none() && self.projectors.iter().all(|(own, _)| own != name)
         });
+        let is_same = |(name, sql): &&(String, String)| matches!(definitions.view(name), Some(ViewDefinition::Query(now)) if now == sql);
+        absent.extend(self.misfits.iter().filter(is_same).map(|(name, _)| name.clone()));
         definitions.with_readers(absent)
+    }
+
+    pub(super) fn absent_upcasters<'a>(
+        &'a self,
+        definitions: &'a Definitions,
+    ) -> impl Iterator<Item = &'a RustUpcaster> {
+        self.server_upcasters.iter().filter(|RustUpcaster { from, .. }| {
+            self.upcasters.iter().all(|own| own.from != *from)
+                && definitions.upcasters.iter().all(|(own, _)| own != from)
+        })
     }
 }
 

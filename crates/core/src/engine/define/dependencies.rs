@@ -110,7 +110,9 @@ impl Engine {
 
     /// Returns true if it has views or upcasters beside those of its definitions.
     pub fn has_code(&self) -> bool {
-        !self.rust_code.projectors.is_empty() || !self.rust_code.upcasters.is_empty()
+        !self.rust_code.projectors.is_empty()
+            || !self.rust_code.upcasters.is_empty()
+            || self.absent_upcasters().next().is_some()
     }
 }
 

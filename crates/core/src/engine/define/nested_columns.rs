@@ -38,6 +38,7 @@ impl ViewState {
             names: Arc::clone(&self.table.columns),
             nested: nested(self.nesting()),
             structured: columns_with(self.nesting(), JsonNesting::ForSerde),
+            numerals: columns_with(self.nesting(), JsonNesting::Numeral),
         }
     }
 

@@ -24,7 +24,7 @@ const SAMPLED_ROWS: usize = 1_000;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Warning {
-    /// The name of the view.
+    /// The name of the view. It is empty for [`WarningKind::OtherEvent`].
     pub view: String,
     /// The fault, or the suspicion of one.
     pub concern: WarningKind,
@@ -83,6 +83,11 @@ pub enum WarningKind {
         /// The field, the reason, and what to write instead.
         problem: String,
     },
+    /// [`Engine::append_missing`] has left out an event, since a different one has its source and id.
+    OtherEvent {
+        /// The position of the one that the log has.
+        position: Position,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -122,6 +127,11 @@ impl fmt::Display for Warning {
                  write ::TIMESTAMPTZ after the value if all are in UTC"
             ),
             WarningKind::RustType { problem } => write!(f, "view `{view}`: {problem}"),
+            WarningKind::OtherEvent { position } => write!(
+                f,
+                "an event was not appended, since the different event at {position} has its source and id; \
+                 give each event an id of its own"
+            ),
             WarningKind::OtherMeaning { advice } => {
                 write!(f, "view `{view}`: unlike in PostgreSQL, {advice}")
             }
@@ -149,14 +159,62 @@ impl Engine {
                 .chain(self.text_numbers(view))
                 .chain(self.mixed_times(view))
                 .chain(self.other_meanings(view))
-                .chain(rust_types(view));
+                .chain(self.rust_types(view));
             warnings.extend(concerns.map(|concern| Warning { view: view.name.clone(), concern }));
         }
         if let Some(view) = self.views().find(|view| !view.is_derived()) {
             let concerns = self.other_meanings_in_upcasters().into_iter();
             warnings.extend(concerns.map(|concern| Warning { view: view.name().into(), concern }));
         }
+        warnings.extend(self.other_events());
         warnings
+    }
+
+    /// Returns those warnings that concern Rust programs. They need no SQL, and are quickly found.
+    #[doc(hidden)]
+    pub fn rust_warnings(&self) -> Vec<Warning> {
+        let of_views = self.views.all.iter().flat_map(|view| {
+            let concerns = self.rust_types(view).into_iter();
+            concerns.map(|concern| Warning { view: view.name.clone(), concern })
+        });
+        of_views.chain(self.other_events()).collect()
+    }
+
+    fn other_events(&self) -> impl Iterator<Item = Warning> {
+        let concerns =
+            self.other_events.iter().map(|&position| WarningKind::OtherEvent { position });
+        concerns.map(|concern| Warning { view: String::new(), concern })
+    }
+
+    fn rust_types(&self, view: &ViewState) -> Vec<WarningKind> {
+        let mut problems = Vec::new();
+        if let FoldStrategy::Projector(projector) = &view.fold {
+            problems = projector.notices();
+            problems.extend(self.unset_subject(view));
+        }
+        let mut concerns: Vec<_> =
+            problems.into_iter().map(|problem| WarningKind::RustType { problem }).collect();
+        if self.views.all.iter().any(ViewState::has_typed_rows) {
+            let mut basis = self.read_by(view).into_iter();
+            if basis.any(ViewState::has_typed_rows) {
+                concerns.extend(self.sorted_text_numbers(view));
+            }
+        }
+        concerns
+    }
+
+    /// Returns a sentence if a `Projection` has a field `subject` that no event sets. Its author then
+    /// most likely expects the name of the stream there.
+    fn unset_subject(&self, view: &ViewState) -> Option<String> {
+        let column = view.table.columns.iter().rposition(|name| name == "subject")?;
+        let is_unset = |value: Value| value.is_null() || value == Value::text("");
+        let is_never_set = view.table.columns[..column].contains(&"subject".into())
+            && 0 < view.table.len()
+            && self.first_values(view, column).all(is_unset);
+        is_never_set.then(|| {
+            "field `subject`: it is empty in all rows. For a field with the name of the stream, write a `TableView`"
+                .into()
+        })
     }
 
     /// Returns the sources of a view and of its nested SELECTs, and then the view itself.
@@ -217,9 +275,4 @@ impl Engine {
         let id = self.log.get(position).map(|event| event.id.into_owned());
         Some(WarningKind::FarAhead { position, id, time })
     }
-}
-
-fn rust_types(view: &ViewState) -> Vec<WarningKind> {
-    let FoldStrategy::Projector(projector) = &view.fold else { return Vec::new() };
-    projector.notices().into_iter().map(|problem| WarningKind::RustType { problem }).collect()
 }

@@ -17,7 +17,7 @@ impl Engine {
     }
 
     /// Appends events, all or none, and returns their positions. An event that the log has is not
-    /// appended again.
+    /// appended again. If it differs from the one with its source and id, there is a [warning](Engine::warnings).
     ///
     /// # Errors
     ///
@@ -28,12 +28,31 @@ impl Engine {
         events: &[NewEvent],
     ) -> Result<Vec<Position>, AppendError> {
         let head = self.head();
+        let warnings = self.other_events.len();
         let append = |event: &NewEvent| {
-            let known = self.log.recognised(&event.source, &event.id);
-            known.map_or_else(|| self.append(epoch, event), Ok)
+            let Some(position) = self.log.recognised(&event.source, &event.id) else {
+                return self.append(epoch, event);
+            };
+            if self.has_other_at(position, event) && self.other_events.len() < self.limits.kept {
+                self.other_events.push(position);
+            }
+            Ok(position)
         };
         let positions: Result<_, _> = events.iter().map(append).collect();
-        positions.inspect_err(|_| self.rewind(head))
+        positions.inspect_err(|_| {
+            self.other_events.truncate(warnings);
+            self.rewind(head);
+        })
+    }
+
+    fn has_other_at(&self, position: Position, event: &NewEvent) -> bool {
+        // The log need not keep the spaces of the data.
+        let is_kept = |byte: &u8| !byte.is_ascii_whitespace();
+        self.log.get(position).is_some_and(|known| {
+            (known.event_type, known.subject, known.time)
+                != (&*event.event_type, &*event.subject, event.time)
+                || known.data.bytes().filter(is_kept).ne(event.data.bytes().filter(is_kept))
+        })
     }
 
     /// Appends an event with the name of the user who caused it.

@@ -9,8 +9,8 @@ use super::source::RowSource;
 use crate::engine::{Engine, ViewSet, ViewState};
 use crate::query::{CompiledQuery, FoundRows, ListState, SlotEdit};
 use crate::{
-    Access, Columns, Contribution, Explain, Found, LeftOut, Log, OverBudget, Position, ReadError,
-    Row, Selection, SqlError, Value, WhyError,
+    Access, Columns, Contribution, Explain, Found, Key, LeftOut, Log, OverBudget, Position,
+    ReadError, Row, Selection, SqlError, Value, WhyError,
 };
 
 /// A selection that an engine follows until this is dropped.
@@ -185,6 +185,23 @@ impl Engine {
         as_of.digest = views.digest_of(view);
         let keys = views.keys(view, &found.slots);
         Ok(Found { keys, stale, ..views.found(view, selection, found, as_of) })
+    }
+
+    /// Returns the keys of the rows that a list has at some indexes.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::poll_list`].
+    #[doc(hidden)]
+    pub fn list_keys(
+        &mut self,
+        list: &LiveList,
+        parts: &[Range<usize>],
+    ) -> Result<Vec<Key>, ReadError> {
+        let CurrentList { views, view, query, rows, .. } =
+            self.subscriptions.lists.get(list)?.refresh(&mut self.views, &self.log)?;
+        let slots: Vec<_> = parts.iter().flat_map(|part| rows.slots(query, part.clone())).collect();
+        Ok(views.keys(view, &slots))
     }
 
     /// Lets the `SELECT` of a list take in up to `max_rows` changed rows of each view, so that other work need

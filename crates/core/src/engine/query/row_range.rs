@@ -23,6 +23,7 @@ pub(crate) const MAX_ROWS: usize = 1_000;
 /// assert_eq!(overlapping.view(), "bookings");
 /// ```
 #[derive(Debug, Clone)]
+#[must_use]
 pub struct RowRange {
     view: String,
     pub(crate) bounds: Vec<ColumnBound>,

@@ -48,6 +48,7 @@ impl PrivateSelect {
         let in_condition = |error| selection.place_in_condition(error, columns);
         if let Some(sql) = &selection.select {
             own.add_sources(sql, None, engine)?;
+            engine.note_sorts(sql, own.sources.iter().map(|source| source.view));
         }
         if let Some(sql) = &filtering {
             own.add_sources(sql, Some(selection), engine).map_err(in_condition)?;

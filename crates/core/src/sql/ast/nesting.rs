@@ -23,6 +23,8 @@ pub(crate) const VALUE_AS_JSON: usize = 3;
 pub(crate) enum JsonNesting {
     #[default]
     Plain,
+    /// A number for SQL and for programs, but a text for serde, which has written it as one.
+    Numeral,
     /// A text for SQL and for programs, but JSON for a Rust type that takes anything. The columns of a
     /// `Projection` with such types are so.
     ForSerde,

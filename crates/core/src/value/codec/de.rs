@@ -148,6 +148,10 @@ impl<'a> DatumReader<'a> {
         };
         match float.filter(is_enough) {
             Some(float) => visitor.visit_f64(float),
+            // Decimals such as those of rust_decimal take every digit only as a text, and do not ask for one.
+            None if core::any::type_name::<V>().ends_with("DecimalVisitor") => {
+                visitor.visit_str(text)
+            }
             // serde's buffer keeps the digits so. A `Decimal` accepts them, and a `String` does not.
             None => visitor.visit_newtype_struct(self.of(Datum::Text(text))),
         }

@@ -16,6 +16,12 @@ pub(crate) fn read_row(
     mut fields: Vec<NamedDatum<'_>>,
     attempt: &mut DecodeAttempt<'_>,
 ) -> Result<(), SerdeError> {
+    // The struct of a `Projection` may have a field that is named like the key.
+    if let [("subject", _), others @ ..] = &fields[..]
+        && others.iter().any(|(name, _)| *name == "subject")
+    {
+        fields.remove(0);
+    }
     let Some((_, rest)) = fields.pop_if(|(name, _)| *name == REST_COLUMN) else {
         return read_fixed(fields, attempt);
     };

@@ -44,6 +44,8 @@ pub(crate) enum SerializePurpose {
     TextRow,
     /// A row whose readers get lists and objects as such.
     NestedRow,
+    /// A row whose maps are written in their own order, to find those that lose it.
+    OrderCheck,
 }
 
 pub(super) fn write_json<T: Serialize + ?Sized>(value: &T, json: &mut String) -> SerializedValue {
@@ -92,11 +94,18 @@ fn no_row() -> SerdeError {
     SerdeError::other(&"expected a struct with named fields as a row: put this type into a field")
 }
 
-/// Returns true for a `HashMap` or a `HashSet` of any crate. serde offers no other way to tell a set in
-/// random order from a list.
+/// Returns true for a `HashMap` or a `HashSet` of any crate, and for an iterator over those of `std`, as
+/// `serde_with` passes them. serde offers no other way to tell a set in random order from a list.
 fn is_hashed<T>() -> bool {
-    let path = type_name::<T>().split('<').next().unwrap_or_default();
-    path.ends_with("HashMap") || path.ends_with("HashSet")
+    is_hashed_type(type_name::<T>())
+}
+
+fn is_hashed_type(name: &str) -> bool {
+    let is_adapter = |path: &&str| path.starts_with("core::iter::adapters::");
+    let path = name.split('<').find(|path| !is_adapter(path)).unwrap_or_default();
+    path.ends_with("HashMap")
+        || path.ends_with("HashSet")
+        || path.starts_with("std::collections::hash")
 }
 
 impl<'a> DatumWriter<'a> {
@@ -123,7 +132,9 @@ impl<'a> DatumWriter<'a> {
             ("null", SerializePurpose::NestedRow | SerializePurpose::Message) => {
                 Err(SerdeError::other(&"expected a finite number, found NaN or an infinity"))
             }
-            ("null", SerializePurpose::TextRow) => self.scalar(Datum::Null),
+            ("null", SerializePurpose::TextRow | SerializePurpose::OrderCheck) => {
+                self.scalar(Datum::Null)
+            }
             _ => self.scalar(Datum::Number(json)),
         }
     }
@@ -380,7 +391,8 @@ impl<'a> Serializer for DatumWriter<'a> {
     /// Nothing is known about the order of such a map. It may have a flattened hash map, or be a
     /// `serde_json::Value`, whose order depends on a Cargo feature.
     fn serialize_map(self, _: Option<usize>) -> OpenContainer<'a> {
-        let is_sorted = self.purpose != SerializePurpose::Message;
+        let is_sorted =
+            matches!(self.purpose, SerializePurpose::TextRow | SerializePurpose::NestedRow);
         Ok(self.open("{", "}")?.sorted_if(is_sorted))
     }
 
@@ -475,6 +487,13 @@ impl ser::SerializeMap for CompoundWriter<'_> {
     }
 
     fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> SerializedValue {
+        // Nobody relies on the order of a JSON object, which a feature of any crate in the build can change.
+        if cfg!(not(target_family = "wasm"))
+            && self.outer.purpose == SerializePurpose::OrderCheck
+            && type_name::<T>().ends_with("serde_json::value::Value")
+        {
+            self.unsorted.get_or_insert_default();
+        }
         let key = mem::take(&mut self.key);
         self.entry(Some(&key), value)
     }

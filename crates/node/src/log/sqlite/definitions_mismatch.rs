@@ -14,6 +14,7 @@ use super::definitions::{CHOSEN, REPLACED, StoredDefinitions};
 use super::{LogKeys, RestorePoint, file, receipts};
 use crate::log::LogError;
 use crate::log::metadata::{last_definitions_version, metadata_key, text_metadata};
+use crate::log::program::AT_START;
 use crate::platform::logging;
 
 /// A file of definitions that is not the last version in the log.
@@ -26,13 +27,9 @@ pub struct DefinitionsMismatch {
 }
 
 impl DefinitionsMismatch {
-    /// Returns the mismatch in a data folder, if its log can be read with these keys. A program that
-    /// `has_first` definitions brings them at each start, so they are a version without a file.
-    fn find(
-        folder: &Path,
-        keys: Option<&LogKeys>,
-        has_first: bool,
-    ) -> Result<Option<Self>, LogError> {
+    /// Returns the mismatch in a data folder, if its log can be read with these keys. The first definitions of a
+    /// program are a version without a file.
+    fn find(folder: &Path, keys: Option<&LogKeys>) -> Result<Option<Self>, LogError> {
         let connection = file::open_to_read(&folder.join(file::FOLDER).join(file::NAME))?;
         // A copy of a shared log has no such file, and a restore may have yet to choose one.
         if file::seal_of(&connection)? != keys.map(LogKeys::seal_of_log)
@@ -48,7 +45,7 @@ impl DefinitionsMismatch {
             return Ok(None);
         };
         let stored = StoredDefinitions::in_folder(folder)?.filter(|it| it.are_chosen);
-        if has_first && stored.is_none() && via == "start" {
+        if stored.is_none() && via == AT_START {
             return Ok(None);
         }
         let found = stored.map(|stored| stored.plain(keys));
@@ -68,8 +65,7 @@ impl DefinitionsMismatch {
     /// When the definitions are missing or damaged.
     pub fn verify(path: &Path, keys: Option<&LogKeys>) -> Result<Option<Self>, LogError> {
         let Some(folder) = file::data_folder(path) else { return Ok(None) };
-        // The folder does not tell whether its program has first definitions.
-        match Self::find(folder, keys, true)? {
+        match Self::find(folder, keys)? {
             Some(Self { file, version, replacement: Some(_) }) => Err(LogError::Incomplete {
                 file: file.display().to_string(),
                 problem: format!("is missing or damaged: expected version {version}"),
@@ -80,12 +76,8 @@ impl DefinitionsMismatch {
     }
 
     /// Puts missing or damaged definitions back from the log, and reports any other mismatch.
-    pub(crate) fn repair(
-        folder: &Path,
-        keys: Option<&LogKeys>,
-        has_first: bool,
-    ) -> Result<(), LogError> {
-        let mismatch = match Self::find(folder, keys, has_first) {
+    pub(crate) fn repair(folder: &Path, keys: Option<&LogKeys>) -> Result<(), LogError> {
+        let mismatch = match Self::find(folder, keys) {
             Ok(Some(mismatch)) => mismatch,
             // The events can still be read.
             Err(error @ LogError::Corrupt { .. }) => {

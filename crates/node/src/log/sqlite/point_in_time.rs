@@ -198,7 +198,7 @@ fn definitions_of(
         let is_latest = match &latest_text {
             Some(text) => blake3::hash(text.as_bytes()).to_string() == release.hash,
             // A program that has not stored them gives them again at each start.
-            None => release.via == "start",
+            None => release.via == crate::log::program::AT_START,
         };
         if is_latest {
             return Ok(latest);

@@ -17,15 +17,16 @@ use super::{CompactionError, CompactionProgress, CompactionReport, CompactionRul
 use crate::feed::{StaleTablesRecord, cursor_at};
 use crate::log::compaction::{NewLog, OldLog, WORK_FOLDER, lock_folder, note_successor};
 use crate::log::metadata::{RestoreRecord, SOURCE_STATES, metadata_key};
+use crate::log::program::RustProgram;
 use crate::log::{COPY, EventLog as _, LogError, MovedReceipt, SourceLog, SqliteLog};
 use crate::platform::logging;
 use crate::platform::os::FileLock;
 use crate::services::reactions::RowNames;
 use crate::views::{MemoryBudget, NextViews, SourceMarks, ViewArchive, ViewsHandle};
 
-/// Creates an engine with the views of some definitions, on the thread of the views.
+/// Creates an engine with the views of some definitions and of the log's program, on the thread of the views.
 pub(crate) type EngineFactory =
-    Box<dyn FnOnce(Definitions) -> Result<Engine, CompactionError> + Send>;
+    Box<dyn FnOnce(Definitions, RustProgram) -> Result<Engine, CompactionError> + Send>;
 
 /// The arguments of the command.
 #[expect(missing_debug_implementations, reason = "it is public only for the command")]
@@ -68,7 +69,10 @@ impl CompactCommand {
                 "the log has no definitions: serve it once with its views".into(),
             )
         };
-        let definitions = old.definitions()?.ok_or_else(missing)?.text(old.keys.as_deref())?;
+        let program = RustProgram::read(&mut |name| old.metadata(name))?;
+        let definitions = program
+            .definitions_beside(old.definitions()?, old.keys.as_deref())?
+            .ok_or_else(missing)?;
         let definitions = ParsedDefinitions::new(&definitions)
             .map_err(|error| CompactionError::ViewsUnknown(error.to_string()))?;
         let listener = move |progress| {
@@ -76,7 +80,7 @@ impl CompactCommand {
             Ok(())
         };
         let mut compactor = Compactor::new(old, rules, definitions.into(), Box::new(listener))?;
-        let checking = CheckedRun { head: source.head, make_engine, budget };
+        let checking = CheckedRun { head: source.head, make_engine, program, budget };
         let Some(target) = target else {
             let folder = tempfile::tempdir()?;
             checking.run(&mut compactor, folder.path(), None)?;
@@ -191,6 +195,7 @@ fn resume(
 struct CheckedRun {
     head: Position,
     make_engine: EngineFactory,
+    program: RustProgram,
     budget: MemoryBudget,
 }
 
@@ -203,7 +208,7 @@ impl CheckedRun {
         target: &Path,
         resumed: Option<(NewLog, Position)>,
     ) -> Result<NewLog, CompactionError> {
-        let Self { head, make_engine, budget } = self;
+        let Self { head, make_engine, program, budget } = self;
         let work = target.join(WORK_FOLDER);
         if resumed.is_none() && work.exists() {
             fs::remove_dir_all(&work)?;
@@ -217,14 +222,14 @@ impl CheckedRun {
             old.keys.as_ref(),
             budget,
         );
-        archive.ahead = Some(old.reader(head)?);
+        archive.ahead = vec![old.reader(head)?, old.reader(head)?];
         let state = StaleTablesRecord::read(SOURCE_STATES.last(&mut |name| old.metadata(name)));
         let mut gaps_of = ParsedDefinitions::clone(&compactor.definitions);
         // No source runs here, and its lag says nothing about the log.
         gaps_of.tables.iter_mut().for_each(|table| table.max_lag = None);
         archive.source = SourceMarks::new(gaps_of.into(), state.unwrap_or_default().gaps(), true);
         let parsed = compactor.definitions.views.clone();
-        let (views, thread) = ViewsHandle::start(archive, move || make_engine(parsed))?;
+        let (views, thread) = ViewsHandle::start(archive, move || make_engine(parsed, program))?;
         let write = || {
             wait_for_fold(compactor, &views, head)?;
             if let Some((new, checked)) = resumed {

@@ -166,6 +166,9 @@ impl Compactor {
                 "none of its rows names a stream of the log: select the column with the streams, such as `subject`",
             ));
         }
+        if 0 < plan.dropped_events() {
+            ViewGuard { rules, definitions }.check_absent(&survey.absent)?;
+        }
         report.kept_events = plan.new_position(survey.head.get());
         report.dropped_events = plan.dropped_events();
         report.dropped_streams = plan.dropped_stream_count();

@@ -26,6 +26,12 @@ pub enum CompactionError {
         names(.0)
     )]
     ViewsWouldGainRows(Vec<ViewChange>),
+    #[error(
+        "the log stays as it is, since only its Rust program can compute `{}`. Send POST /compactions to that \
+         program, or allow each view to change (`may-change`) unless permissions, visitors or reactions rely on it",
+        .0.join("`, `")
+    )]
+    ViewsInRust(Vec<String>),
     #[error("the views cannot be compared: {0}")]
     ViewsUnknown(String),
     #[error("the views of the new log cannot be computed: {0}")]

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use everview_core::{Digest, Engine, Key, Position, Value, View};
 use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
+use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS, groups_of};
 use everview_protocol::release::{ChangedRow, Comparison, ViewChange};
 
 use super::{CompactionError, CompactionRules, GroupFilter};
@@ -57,7 +57,17 @@ impl ViewGuard<'_> {
         Ok(AcceptedChanges { views, at: [old.position(), new.position()] })
     }
 
-    /// Does the same after further events. It compares all rows again only if these give a reason.
+    /// Refuses views that cannot be compared, since they need Rust code, unless they may change in any way.
+    pub(super) fn check_absent(&self, absent: &[String]) -> Result<(), CompactionError> {
+        let is_free = |name: &String| {
+            self.rules.may_change.contains(name)
+                && relied_views(self.definitions).all(|(_, view)| view != name)
+        };
+        let unchecked: Vec<_> = absent.iter().filter(|name| !is_free(name)).cloned().collect();
+        if unchecked.is_empty() { Ok(()) } else { Err(CompactionError::ViewsInRust(unchecked)) }
+    }
+
+    /// Does what [`ViewGuard::compare`] does after further events. It compares all rows again only if these give a reason.
     pub(super) fn compare_again(
         &self,
         old: &mut Engine,
@@ -75,7 +85,7 @@ impl ViewGuard<'_> {
 
     /// With groups, only what the users of the remaining ones can read has to stay.
     fn may_change(&self, old: &Engine, new: &Engine, name: &str) -> bool {
-        self.rules.may_change.iter().any(|it| it == name)
+        self.rules.may_change.iter().any(|it| it == name || groups_of(it) == name)
             || self.rules.groups.as_ref().is_some_and(|groups| {
                 let digest = |engine: &Engine| digest_of_groups(engine, engine.view(name)?, groups);
                 digest(old) == digest(new)

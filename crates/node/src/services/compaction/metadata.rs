@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::log::compaction::{NewLog, OldLog};
 use crate::log::metadata::{
-    BOARDS, CompactionRecord, SEED, SOURCE_CURSORS, SOURCE_STATES, UPTIME, VERSIONS,
+    BOARDS, CompactionRecord, PROGRAMS, SEED, SOURCE_CURSORS, SOURCE_STATES, UPTIME, VERSIONS,
     read_definitions_version, text_metadata,
 };
 use crate::log::{EventLog as _, LogError, MovedReceipt};
@@ -47,7 +47,8 @@ fn lasting_records(
     new: &NewLog,
     definitions: &str,
 ) -> Result<Vec<(String, String)>, LogError> {
-    let mut records = Vec::new();
+    let program = PROGRAMS.last(&mut |name| old.metadata(name))?;
+    let mut records = Vec::from_iter(program.map(|(_, text)| (PROGRAMS.name(1), text)));
     let mut names = old.records_of_definitions(definitions)?;
     names.push(SEED.into());
     let latest = VERSIONS.last(&mut |name| old.metadata(name))?.map_or(0, |(number, _)| number);

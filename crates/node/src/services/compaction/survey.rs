@@ -18,6 +18,8 @@ pub(super) struct ViewSurvey {
     pub(super) keep: Option<KeepQuery>,
     /// True if `keep` has rows, so that one of them has to name a stream of the log.
     pub(super) has_kept_rows: bool,
+    /// The views that need Rust code which this program lacks.
+    pub(super) absent: Vec<String>,
     pub(super) quarantined: BTreeSet<u64>,
     /// The streams that stay although they match `drop`.
     pub(super) in_use: HashSet<String>,
@@ -36,8 +38,12 @@ impl ViewSurvey {
         let selected = keep.as_ref().map(|keep| keep.poll(engine)).transpose()?;
         let has_kept_rows = selected.as_ref().is_some_and(|it| it.has_rows);
         let selected = selected.map(|it| it.names);
+        let absent = engine.absent_views().to_vec();
         let names: Vec<&str> = engine.views().map(View::name).collect();
-        if let Some(unknown) = rules.may_change.iter().find(|name| !names.contains(&name.as_str()))
+        if let Some(unknown) = rules
+            .may_change
+            .iter()
+            .find(|name| !names.contains(&name.as_str()) && !absent.contains(name))
         {
             let known = names.join("`, `");
             return Err(CompactionError::Options(format!(
@@ -64,6 +70,7 @@ impl ViewSurvey {
             head: engine.head(),
             keep,
             has_kept_rows,
+            absent,
             quarantined: basis
                 .quarantine()
                 .flat_map(|(_, events)| events)

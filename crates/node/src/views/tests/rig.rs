@@ -232,7 +232,7 @@ impl Rig {
             self.budget,
         );
         archive.spilling.bytes = 256 << 10;
-        archive.ahead = Some(Box::new(self.log.clone()));
+        archive.ahead = vec![Box::new(self.log.clone()), Box::new(self.log.clone())];
         let definitions = self.definitions.clone();
         let has_code = self.has_code;
         (self.views, self.thread) =

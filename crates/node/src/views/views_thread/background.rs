@@ -168,6 +168,7 @@ impl ViewsThread {
         // A task may have added a view that is written in Rust.
         self.current.cancel_collection();
         self.note_definitions();
+        self.relations.mark_stale();
         for question in self.past.clear() {
             self.past.ask(question, &mut self.current.folded.engine, &mut self.archive);
         }

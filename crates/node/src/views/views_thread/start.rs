@@ -1,4 +1,4 @@
-//! Loads the latest snapshot and folds the events after it, while another thread reads them.
+//! Loads the latest snapshot and folds the events after it, while other threads read them.
 
 use std::sync::mpsc::sync_channel;
 use std::time::Instant;
@@ -42,19 +42,38 @@ pub(super) fn restore(engine: &mut Engine, archive: &mut ViewArchive) -> Vec<Vec
 }
 
 impl ViewsThread {
-    /// Folds the log up to a position while another thread reads it, which takes as long as folding.
-    /// The caller folds what is left.
+    /// Folds the log up to a position while other threads read it. Reading and checking its rows takes longer
+    /// than folding them, so these threads take turns with its ranges. The caller folds what is left.
     pub(super) fn fold_while_reading(&mut self, last: Position) {
-        let Some(mut log) = self.archive.ahead.take() else { return };
-        let mut unread = pages(&mut *log, self.current.engine().head(), last);
+        const RANGE_EVENTS: u64 = PAGE_EVENTS as u64;
+        let mut logs = std::mem::take(&mut self.archive.ahead);
+        let count = logs.len();
+        let first = self.current.engine().head().get();
         thread::scope(|scope| {
-            let (read, received) = sync_channel(0);
-            let reading = move || unread.try_for_each(|page| read.send(page));
-            if thread::Builder::new().name("reader".into()).spawn_scoped(scope, reading).is_ok() {
-                self.fold_pages(received);
+            let mut receivers = Vec::new();
+            for (turn, log) in logs.iter_mut().enumerate() {
+                let (read, received) = sync_channel(0);
+                let reading = move || {
+                    let starts = (first..last.get()).step_by(PAGE_EVENTS);
+                    starts.skip(turn).step_by(count).try_for_each(|start| {
+                        let end = last.min(Position::new(start + RANGE_EVENTS));
+                        pages(&mut **log, Position::new(start), end)
+                            .try_for_each(|it| read.send(it))
+                    })
+                };
+                // Without its thread, the pages end at its first turn.
+                drop(thread::Builder::new().name("reader".into()).spawn_scoped(scope, reading));
+                receivers.push(received);
             }
+            let mut after = first;
+            self.fold_pages(iter::from_fn(move || {
+                let range = usize::try_from((after - first) / RANGE_EVENTS).ok()?;
+                let page: Vec<Record> = receivers[range.checked_rem(count)?].recv().ok()?;
+                after = page.last()?.position.get();
+                Some(page)
+            }));
         });
-        self.archive.ahead = Some(log);
+        self.archive.ahead = logs;
     }
 
     /// Folds pages as long as they have the next events, and the views go on.

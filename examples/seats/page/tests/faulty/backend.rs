@@ -50,12 +50,24 @@ struct Booking {
 
 fn main() -> Result<(), Error> {
     let follow = Everview::follow_backend("seats", Api);
-    let theatre = follow.domain(seats::domain()).views(seats::VIEWS).start()?;
+    let theatre = follow.domain(seats::domain()).start()?;
     mount_to_body(|| {
         provide_follower(theatre);
-        view! { <Signals /> }
+        let is_open = RwSignal::new(true);
+        view! {
+            <Signals />
+            <Show when=move || is_open.get()><Dialog /></Show>
+            <button on:click=move |_| is_open.set(false)>"close"</button>
+        }
     });
     Ok(())
+}
+
+#[component]
+fn Dialog() -> impl IntoView {
+    let send = use_dispatch();
+    let command = Command::new("A1", &SeatCommand::Book { guest: "cy".into() });
+    view! { <button on:click=move |_| drop(send.dispatch(command.clone()))>"dialog"</button> }
 }
 
 #[component]
@@ -78,6 +90,7 @@ fn Signals() -> impl IntoView {
         {["A1", "A2", "A3", "A4"].map(button)}
         <button on:click=move |_| drop(theatre.seek(Position::new(1)))>"back"</button>
         <p id="status">{move || format!("{:?} {}", connection.read().status, pending.read().len())}</p>
+        <p id="kept">{move || pending.read().iter().filter(|it| it.is_kept).count()}</p>
         <p id="problem">{move || connection.get().problem}</p>
         <p id="rows">{rows}</p>
         <p id="rejected">{move || rejected.get().into_iter().map(|it| it.reason).collect_view()}</p>

@@ -2,12 +2,13 @@
 //!
 //! They are those with the known parts of the key. If no part is known, as in any view in Rust, they
 //! are the rows of its stream's other events, and those that the stream or a value of the event names.
+//! Code may take a key from any place in the data, so in its views each value and each field's name counts.
 
 use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
-use core::fmt;
+use core::{fmt, slice};
 
 use super::QuarantinedRows;
 use crate::collections::sort;
@@ -45,6 +46,12 @@ impl Engine {
                 found.add_values(key);
             }
             if table.key_width() == 1 {
+                for value in candidates.values.iter().filter(|_| !view.has_declared_keys()) {
+                    let slot = table.find_values(slice::from_ref(value), found.search.dictionary);
+                    if let Some(slot) = slot.filter(|slot| table.row(*slot).is_some()) {
+                        found.add(Some(slot), table.key(slot));
+                    }
+                }
                 return;
             }
         } else {
@@ -128,13 +135,23 @@ impl Engine {
             }
             if view.quarantine.has(*position) {
                 let mut values = vec![Value::text(event.subject)];
-                // If the event creates a row with a new key, that is the row that it means.
-                if slots == table.slots() {
-                    view.add_names("", Json::from_checked(data), &mut values, search);
+                let data = Json::from_checked(data);
+                // If a clause creates a row with a new key, that is the row that it means. Code may
+                // have stopped at the first of several rows.
+                let has_other_keys = if view.has_declared_keys() {
+                    slots == table.slots()
+                } else {
+                    table.columns[..table.key_width()] != ["subject"]
+                };
+                if has_other_keys {
+                    view.add_names("", data, &mut values, search);
                 }
                 let keys = if table.key_width() == 1 { &values[..] } else { &values[..1] };
                 let key = |value: &Value| (vec![value.clone(); table.key_width()], *position);
                 candidates.keys.extend(keys.iter().map(key));
+                if !view.has_declared_keys() {
+                    add_all_values(data, &mut values, search);
+                }
                 candidates.values.append(&mut values);
                 candidates.slots.clear();
                 candidates.scanned = 0;
@@ -144,7 +161,22 @@ impl Engine {
         sort::sort(&mut candidates.keys, Ord::cmp);
         candidates.keys.dedup_by(|later, first| later.0 == first.0);
         sort::sort(&mut candidates.values, Ord::cmp);
+        candidates.values.dedup();
         Some(())
+    }
+}
+
+/// Adds every value in some data and the name of every field, also as a number or as a text where that is possible.
+fn add_all_values(data: Json<'_>, values: &mut Vec<Value>, search: &mut StaleSearch<'_>) {
+    data.elements().for_each(|element| add_all_values(element, values, search));
+    for (field, member) in data.members() {
+        let name = Value::text(&field);
+        values.extend([search.common(&name), name]);
+        add_all_values(member, values, search);
+    }
+    // A list or an object may be a key as a whole.
+    if let Some(value) = Value::from_json(data).filter(|value| !value.is_null()) {
+        values.extend([search.common(&value), Value::text(data.text()), value]);
     }
 }
 

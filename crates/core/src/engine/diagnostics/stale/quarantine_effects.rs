@@ -87,7 +87,11 @@ impl ViewState {
         if let (FoldStrategy::Declared(declared), Some(interpreter)) = (&self.fold, interpreter) {
             return (interpreter.hold)(declared, event, values, table);
         }
-        let part = |name| if name == "subject" { event.stream } else { Cell::UNREADABLE };
+        // Such a view has the event's stream among its candidates, and may change other rows too.
+        let is_open = table.key_width() == 1
+            && matches!(&self.fold, FoldStrategy::Projector(it) if it.writes_any_row());
+        let part =
+            |name| if name == "subject" && !is_open { event.stream } else { Cell::UNREADABLE };
         let key: Vec<Cell> = table.columns[..table.key_width()].iter().map(part).collect();
         let mut cells = vec![None; key.len()];
         cells.resize(table.columns.len(), Some(Cell::UNREADABLE));

@@ -3,11 +3,13 @@
 //! Two texts are compared as texts, because `1.10` may be a version as well as an amount. So the
 //! definition is searched for comparisons, and the first rows show whether that matters.
 
+use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::WarningKind;
-use crate::engine::{Engine, ViewState};
+use crate::collections::sort;
+use crate::engine::{Engine, ViewSet, ViewState};
 use crate::sql::{Aggregation, Expr, Function, Leaf, PathStep, parse_select};
 use crate::value::{amount_of, number_of};
 use crate::{Value, ViewDefinition};
@@ -45,6 +47,48 @@ impl Engine {
             concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
         }
         concerns
+    }
+
+    /// Returns a warning for each column of numbers as texts by which a query has sorted a view. serde writes
+    /// the decimals of other crates as texts, so the authors of views in Rust do not see that they have any.
+    pub(super) fn sorted_text_numbers(&self, view: &ViewState) -> Vec<WarningKind> {
+        let table = &view.table;
+        let sorted = (0..table.columns.len()).filter(|column| table.sorted_columns.has(*column));
+        let of_column = |column: usize| {
+            let values = self.first_values(view, column).filter(|value| !value.is_null());
+            let amount = |value: Value| match value {
+                Value::Text(text) if amount_of(&text).is_some() => Some(text.to_string()),
+                _ => None,
+            };
+            let mut texts: Vec<String> = values.map(amount).collect::<Option<_>>()?;
+            sort::sort(&mut texts, Ord::cmp);
+            concern(&table.columns[column], ColumnUse::Sorted, &texts)?;
+            let problem = format!(
+                "a query sorts the numbers in `{}` as texts, so that 10 comes before 9; write \
+                 `#[view(type = \"decimal\")]` before that field of the `ViewRow`, or in a key use `everview::Decimal`",
+                table.columns[column]
+            );
+            Some(WarningKind::RustType { problem })
+        };
+        sorted.filter_map(of_column).collect()
+    }
+}
+
+impl ViewSet {
+    /// Notes the columns of some views by which a `SELECT` over them sorts.
+    pub(in crate::engine) fn note_sorts(&self, sql: &str, views: impl Iterator<Item = usize>) {
+        if !self.all.iter().any(ViewState::has_typed_rows) {
+            return;
+        }
+        let uses = uses_in_select(sql);
+        for table in views.map(|view| &self.all[view].table) {
+            for (name, _) in uses.iter().filter(|(_, usage)| *usage == ColumnUse::Sorted) {
+                let column = table.columns.iter().position(|it| it.eq_ignore_ascii_case(name));
+                if let Some(column) = column {
+                    table.sorted_columns.add(column);
+                }
+            }
+        }
     }
 }
 
