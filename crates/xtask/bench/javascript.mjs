@@ -80,7 +80,8 @@ function topCustomers() {
   return top.map(({ name, orders, revenue }) => [name, orders, revenue]);
 }
 
-await measure({
+/** The page of `visit/ways.ts` imports this too. */
+export const contender = {
   replay: (bytes) => eachEvent(bytes, apply),
   apply: (line) => apply(JSON.parse(line)),
   top: topCustomers,
@@ -92,4 +93,6 @@ await measure({
     top_customers: topCustomers(),
     orders_per_minute: [...ordersPerMinute],
   }),
-});
+};
+
+if (globalThis.process?.argv[1]?.endsWith("javascript.mjs")) await measure(contender);

@@ -34,7 +34,7 @@ export async function measure(contender) {
   await contender.top();
   const { user, system } = process.cpuUsage(start);
   const mainMs = mainThreadMs() - mainBefore;
-  contender.complete?.();
+  await contender.complete?.();
   const report = { events: count, seconds: (user + system) / 1e6, memory: memory() - memoryBefore };
   Object.assign(report, { main_ms: mainMs, main_with_init_ms: mainMs + (contender.initMs ?? 0) });
   report.memory_views = report.memory - (contender.kept?.() ?? 0);

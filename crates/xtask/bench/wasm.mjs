@@ -1,59 +1,61 @@
-// Measures Everview in WebAssembly, from the npm package:
+// Measures Everview in WebAssembly as a page uses it, through `Everview` with a live query:
 // node --expose-gc wasm.mjs PACKAGE EVENTS ROWS LIVE
-// EVENTS is a file of NDJSON or, if its name ends in `.batches`, of stored batches.
+// EVENTS is a file of NDJSON or, if its name ends in `.batches`, of stored batches, which only an `Engine` reads.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { mainThreadMs, measure } from "./measure.mjs";
 
-const CHUNK = 1 << 20;
+const VIEWS = ["orders", "revenue_by_region", "top_customers", "orders_per_minute"];
 
 const [packageFolder, events] = process.argv.slice(2);
 const memory = rememberMemory();
 const beforeInit = mainThreadMs();
-const { Engine, Reader, init } = await import(join(packageFolder, "everview.node.js"));
+const { Engine, Everview, init } = await import(join(packageFolder, "everview.node.js"));
 await init();
 const initMs = mainThreadMs() - beforeInit;
-const isStored = events.endsWith(".batches");
-const definitions = readFileSync(`${events.replace(".batches", "")}.views.toml`, "utf8");
+const views = readFileSync(`${events.replace(".batches", "")}.views.toml`, "utf8");
 
-let engine;
-let tail;
-// Like the package's live queries, it subscribes to its view and reads the rows again when they changed.
-let followed;
-let best;
+await measure({ initMs, memory: () => memory().byteLength, ...(events.endsWith(".batches") ? ofStored() : ofLines()) });
 
-await measure({
-  initMs,
-  takesBytes: true,
-  memory: () => memory().byteLength,
-  kept() {
-    const { log, duplicates } = engine.memory();
-    return log + duplicates;
-  },
-  replay(bytes) {
-    engine = new Engine(definitions);
-    if (isStored) engine.readStored(bytes);
-    else readInChunks(bytes);
-    tail = new Reader();
-    return engine.head;
-  },
-  complete: () => engine.buildPast?.(),
-  apply: (line) => engine.readChunk(tail, line),
-  top() {
-    followed ??= engine.subscribe({ view: "top_customers" });
-    if (engine.pollChanged(followed)) best = engine.rows("top_customers").rows;
-    return best;
-  },
-  views: () => Object.fromEntries(engine.views().map(({ name }) => [name, engine.rows(name).rows])),
-});
+function ofLines() {
+  let db;
+  let best;
+  return {
+    async replay(bytes) {
+      db = await Everview.open({ views });
+      best = db.live({ view: "top_customers" });
+      return (await db.add(bytes)).accepted;
+    },
+    complete: () => db.queryAt(1, { view: "top_customers" }),
+    // Only an `Engine` says what its memory is for.
+    kept() {
+      const engine = new Engine();
+      engine.read(readFileSync(events));
+      const { log, duplicates } = engine.memory();
+      engine.free();
+      return log + duplicates;
+    },
+    apply: (line) => db.add(JSON.parse(line)),
+    top: () => best.rows,
+    async views() {
+      const rowsOf = async (view) => [view, (await db.query({ view })).map(Object.values)];
+      return Object.fromEntries(await Promise.all(VIEWS.map(rowsOf)));
+    },
+  };
+}
 
-function readInChunks(bytes) {
-  const reader = new Reader();
-  for (let start = 0; start < bytes.length; start += CHUNK) {
-    engine.readChunk(reader, bytes.subarray(start, start + CHUNK));
-  }
-  engine.finish(reader);
+function ofStored() {
+  let engine;
+  return {
+    replay(bytes) {
+      engine = new Engine(views);
+      engine.readStored(bytes);
+      return engine.head;
+    },
+    top: () => engine.rows("top_customers").rows,
+    views: () => Object.fromEntries(VIEWS.map((view) => [view, engine.rows(view).rows])),
+  };
 }
 
 /** Returns a function that gives the module's memory, which the package does not export. */

@@ -27,6 +27,7 @@ mod timeline;
 mod typed;
 mod untidy;
 pub(crate) mod visit;
+mod ways;
 
 use std::path::PathBuf;
 
@@ -57,8 +58,8 @@ pub(crate) struct BenchOptions {
     /// Measure only this program and hand-written JavaScript; can be given several times.
     #[arg(long, value_name = "NAME")]
     who: Vec<String>,
-    /// Use this built npm package for `replay`, `live`, `memory`, `untidy`, `load` and `reducers`; can
-    /// be given several times.
+    /// Use this built npm package for `replay`, `live`, `memory`, `ways`, `untidy`, `load` and
+    /// `reducers`; can be given several times.
     #[arg(long, value_name = "[LABEL=]FOLDER", value_parser = Package::parse)]
     package: Vec<Package>,
     /// Measure only this form of `untidy`; can be given several times.
@@ -82,13 +83,15 @@ enum Bench {
     Live,
     /// The memory after a replay.
     Memory,
+    /// The time of lines, an array, a stream, objects, a backend and a node, in Node.js and Chromium.
+    Ways,
     /// The time to read and fold the same events in other forms, such as with optional fields.
     Untidy,
     /// The time of 20,000 events, of a file and a seek, and of the first event after stored ones.
     Load,
     /// The time of a reducer as a `projection`, beside states as JSON and `TanStack DB`.
     Reducers,
-    /// The speed of declared views, beside the same views in Rust.
+    /// The time of the views with a `TableView`, beside the same views declared.
     Declared,
     /// The speed of derived views, beside differential dataflow.
     Derived,
@@ -146,7 +149,8 @@ impl BenchOptions {
     }
 
     fn wants_package(&self) -> bool {
-        self.wants_folding() || self.wants(Bench::Untidy) || self.wants(Bench::Load)
+        let others = [Bench::Ways, Bench::Untidy, Bench::Load];
+        self.wants_folding() || others.into_iter().any(|bench| self.wants(bench))
     }
 
     /// Returns whether the native program is built before all measurements.
@@ -295,6 +299,9 @@ fn run_with_packages(options: &BenchOptions, size: Size, report: &mut Report) ->
     let packages = package::wanted(options)?;
     if options.wants_folding() {
         fold::run(options, &packages, size, report)?;
+    }
+    if let Some(package) = packages.first().filter(|_| options.wants(Bench::Ways)) {
+        ways::run(options, *package, size, report)?;
     }
     if options.wants(Bench::Untidy) && !packages.is_empty() {
         untidy::run(options, &packages, size, report)?;

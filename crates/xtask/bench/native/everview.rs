@@ -3,7 +3,7 @@
 use std::fs;
 
 use anyhow::{Context as _, Result};
-use everview_core::orders::{MinuteRows, OrderRows, VIEWS};
+use everview_core::orders::VIEWS;
 use everview_core::{Definitions, Engine, Format, Limits, Mapping, Position, Reader, Row, Value};
 use everview_protocol::definitions;
 use serde_json::json;
@@ -36,14 +36,13 @@ pub(crate) fn store(events: &str, batches: &str) -> Result<()> {
     fs::write(batches, engine.store(Position::START)).context("cannot write the batches")
 }
 
-/// Measures the same views, with those that read events written in Rust.
+/// Measures the same views, with the one that reads events as a `TableView`.
 pub(crate) fn in_rust(events: &str, rows: &str, live: usize) -> Result<()> {
     let begin = || {
         let mut engine = Engine::default();
-        engine.register("orders", OrderRows)?;
-        engine.register("orders_per_minute", MinuteRows)?;
+        engine.register_table(super::typed::orders())?;
         let mut views = definitions::parse(VIEWS)?.views;
-        views.retain(|(name, _)| name != "orders" && name != "orders_per_minute");
+        views.retain(|(name, _)| name != "orders");
         engine.define(&Definitions { views, ..Definitions::default() })?;
         Everview::new(engine)
     };

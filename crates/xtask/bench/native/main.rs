@@ -17,6 +17,7 @@ mod sqlite;
 mod timeline;
 mod typed;
 
+use std::collections::HashMap;
 use std::env;
 use std::fs::{self, File};
 use std::io::{BufWriter, Write as _};
@@ -52,14 +53,20 @@ fn main() -> Result<()> {
 }
 
 fn make(count: usize, path: &str) -> Result<()> {
-    // Real events have ids that cannot be guessed or compressed.
+    // Real events have ids and streams that cannot be guessed or compressed.
     let mut random = Rng::new(SEED);
-    let with_uuid = |event| NewEvent { id: uuid(&mut random), ..event };
-    let mut events = OrderStream::new(SEED).events().map(with_uuid);
+    let mut streams = HashMap::new();
+    let mut events = OrderStream::new(SEED).events().map(|event| {
+        let new_stream = || format!("order-{}", uuid(&mut random));
+        let subject = streams.entry(event.subject.clone()).or_insert_with(new_stream).clone();
+        let line = NewEvent { id: uuid(&mut random), subject, ..event }.to_json();
+        // Python writes times so. With zeros after the milliseconds, Everview's rows would leave these out.
+        line.replacen("Z\",", &format!("{:03}+00:00\",", 1 + random.below(999)), 1)
+    });
     for (path, count) in [(path.to_owned(), count), (format!("{path}.live"), LIVE)] {
         let mut file = BufWriter::new(File::create(path)?);
-        for event in events.by_ref().take(count) {
-            writeln!(file, "{}", event.to_json())?;
+        for line in events.by_ref().take(count) {
+            writeln!(file, "{line}")?;
         }
         file.flush()?;
     }

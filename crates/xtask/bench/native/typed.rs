@@ -5,7 +5,7 @@ use std::fs;
 use ::everview::prelude::*;
 use anyhow::{Result, bail};
 use everview_core::orders::VIEWS;
-use everview_core::{Engine, ViewDefinition};
+use everview_core::{Engine, Timestamp, ViewDefinition};
 use everview_protocol::definitions;
 
 #[derive(Serialize, Deserialize, Message)]
@@ -27,16 +27,17 @@ enum OrderStatus {
     Cancelled,
 }
 
-/// Declares a row with the fields of an order after those of its key.
+/// Declares a row with the fields of an order after those of its key, and maybe its time.
 macro_rules! order_row {
-    ($(#[$attribute:meta])* $name:ident { $($key:tt)* }) => {
+    ($(#[$attribute:meta])* $name:ident { $($key:tt)* } $($time:tt)*) => {
         #[derive(Default, Serialize, Deserialize)]
         $(#[$attribute])*
-        struct $name {
+        pub(crate) struct $name {
             $($key)*
             customer: String,
             region: String,
             status: OrderStatus,
+            $($time)*
             items: i64,
             total_cents: i64,
         }
@@ -70,6 +71,28 @@ order_row!(
         subject: String,
     }
 );
+
+order_row!(
+    #[derive(ViewRow)]
+    #[view(name = "orders")]
+    DatedOrder {
+        #[key]
+        subject: String,
+    }
+    placed_at: Option<Timestamp>,
+);
+
+/// Returns the view `orders` of the benchmark.
+pub(crate) fn orders() -> TableView<DatedOrder> {
+    TableView::new(|rows, event, context| {
+        rows.update(context.stream, |row: &mut DatedOrder| {
+            if matches!(event, ShopEvent::OrderPlaced { .. }) {
+                row.placed_at = context.time;
+            }
+            row.apply(event);
+        })
+    })
+}
 
 /// Folds stored events with the table in one of its forms, and prints the digest of the views.
 pub(crate) fn run(form: &str, batches: &str) -> Result<()> {

@@ -136,8 +136,9 @@ impl Contender {
 
     /// Checks that it came to the same rows as another: only then did both do the same work.
     pub(super) fn require_rows_of(&self, other: &Self) -> Result<()> {
-        let expected = fs::read_to_string(other.rows())?;
-        let found = fs::read_to_string(self.rows())?;
+        // Everview gives an event's time in UTC, and the others pass its text on.
+        let rows = |it: &Self| fs::read_to_string(it.rows()).map(|it| it.replace("+00:00", "Z"));
+        let (expected, found) = (rows(other)?, rows(self)?);
         ensure!(!expected.is_empty(), "{} came to no rows", other.name);
         if found == expected {
             return Ok(());

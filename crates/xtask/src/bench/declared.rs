@@ -22,6 +22,6 @@ pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
         }
     }
     let [declared, rust] = runs.map(|runs| median(runs.iter().map(Measurement::speed)));
-    report.add("declared-vs-rust", "everview-native", rust / declared, "x the time");
+    report.add("rust-vs-declared", "everview-native", declared / rust, "x the time");
     Ok(())
 }

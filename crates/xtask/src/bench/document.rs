@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, growth, reducers, visit};
+use super::{Size, growth, reducers, visit, ways};
 use crate::{project, shell};
 
 const FILE: &str = "docs/reference/benchmarks.md";
@@ -20,6 +20,7 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     // A table is empty if the report has none of its figures.
     for (name, method, table) in [
         ("replay", how(size)?, folding(report)),
+        ("ways", how(size)?, ways::table(report, size)),
         ("visit", how(Size { events: 20_000, ..size })?, visit(report)),
         (
             "reducers",
@@ -198,7 +199,7 @@ pub(super) fn number(row: &Row) -> String {
 }
 
 /// Returns a number with a comma after every three digits.
-fn grouped(number: u64) -> String {
+pub(super) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::new();
     for (at, digit) in digits.chars().enumerate() {
