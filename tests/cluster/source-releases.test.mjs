@@ -118,6 +118,16 @@ test("a release waits for its copy, a change meanwhile starts its job, and `old`
   assert.equal((await released).status, 202);
   await until("the release is in use", () => office.isInUse(JSON.stringify(next)));
   await office.fired("/thank due", "/file paid");
+
+  // No cursor is stored for a row that is left out, so the stream sends it again under the wider `where`.
+  await office.sql("INSERT INTO orders VALUES (8, 'before', 2019)");
+  const end = await office.begin("CREATE TABLE nightly ()");
+  next.tables.orders.where = "year >= 2019";
+  const widened = office.release(JSON.stringify(next));
+  await until("the copy waits", () => office.isBlocked());
+  await office.sql("INSERT INTO orders VALUES (9, 'during', 2019)");
+  await Promise.all([end(), widened]);
+  await office.fired("/charge during");
 });
 
 test("an order that is inserted just before its key changes its type is charged once", async (context) => {

@@ -10,7 +10,7 @@ use everview_protocol::definitions::sources::SourceTable;
 use super::error::SourceError;
 use super::guard::CatalogGuard;
 use super::progress::{LatestRecord, SourceState, TableState, WalCursor};
-use super::row_filter::{RowFilter, RowVerdict};
+use super::row_filter::{FormerFilter, RowFilter, RowVerdict};
 use super::table::{FollowedTable, SourceCell};
 use super::unknown::MendedCells;
 use crate::log::metadata::{SOURCE_CURSORS, SOURCE_STATES};
@@ -33,6 +33,7 @@ pub(super) struct OpenBatch {
     pub(super) definitions: Arc<[SourceTable]>,
     /// Those of the tables that have a `where`, by their names.
     pub(super) filters: HashMap<String, RowFilter>,
+    pub(super) former_filters: HashMap<String, FormerFilter>,
     pub(super) reader: Box<dyn LogReader>,
     /// None while the tables are brought to a snapshot, which no later DDL concerns.
     pub(super) guard: Option<CatalogGuard>,
@@ -110,6 +111,7 @@ impl OpenBatch {
             mended: MendedCells::new(),
             guard: None,
             filters: HashMap::new(),
+            former_filters: HashMap::new(),
         };
         batch.report_notices();
         Ok(batch)

@@ -10,7 +10,7 @@ use super::catalog::unfit;
 use super::error::SourceError;
 use super::meaning;
 use super::progress::TableState;
-use super::row_filter::RowFilter;
+use super::row_filter::{FormerFilter, RowFilter};
 use super::session::SourceSession;
 use super::table::FollowedTable;
 use crate::views::relying_on;
@@ -108,6 +108,20 @@ impl SourceSession {
         }
     }
 
+    /// Notes up to where the stream has changes from the time of another `where`.
+    async fn note_former_filter(&mut self, table: &FollowedTable) -> Result<(), SourceError> {
+        let Some(state) = self.batch.state.tables.get_mut(table.name()) else { return Ok(()) };
+        let form = state.form.as_ref().filter(|it| it.condition != table.definition.condition);
+        let Some(condition) = form.and_then(|it| it.condition.as_ref()) else {
+            state.condition_lsn = None;
+            return Ok(());
+        };
+        let until = *state.condition_lsn.get_or_insert(self.database.wal_end().await?);
+        let former = FormerFilter::new(table, condition, until);
+        self.batch.former_filters.insert(table.name().into(), former);
+        Ok(())
+    }
+
     /// Takes the tables as they are now. Those whose rows may have changed without a message are stale.
     pub(super) async fn adopt_tables(&mut self) -> Result<(), SourceError> {
         self.tables.clear();
@@ -121,6 +135,7 @@ impl SourceSession {
                     if self.can_backfill(&table).await? {
                         self.to_backfill.insert(table.name().into());
                     }
+                    self.note_former_filter(&table).await?;
                     self.adopt(table);
                 }
                 Err(error) if error.is_unfit_table() => {

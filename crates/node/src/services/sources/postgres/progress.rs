@@ -98,6 +98,9 @@ pub(super) struct TableState {
     /// The names under which a migration has put another column, until the table is compared.
     #[serde(default)]
     pub(super) replaced_columns: BTreeSet<String>,
+    /// The LSN from which another `where` holds than that of `form`, until the table is compared.
+    #[serde(default)]
+    pub(super) condition_lsn: Option<u64>,
 }
 
 impl SourceState {

@@ -46,10 +46,41 @@ fn becomes_null(column: &CatalogColumn, cell: &SourceCell<'_>) -> bool {
     json == "null"
 }
 
+/// The `where` that a release has replaced. The stream may still send changes from its time, even old ones, since
+/// the cursor is seldom stored for rows that are left out.
+pub(super) struct FormerFilter {
+    /// None if it no longer fits the table.
+    filter: Option<RowFilter>,
+    /// It holds for the commits before this LSN.
+    until: u64,
+}
+
+impl FormerFilter {
+    pub(super) fn new(table: &FollowedTable, condition: &str, until: u64) -> Self {
+        Self { filter: RowFilter::with_condition(table, condition).ok(), until }
+    }
+
+    /// Returns true if a row was committed in its time, and is not known to pass it.
+    pub(super) fn has_left_out(
+        &mut self,
+        table: &FollowedTable,
+        lsn: u64,
+        cells: &[Option<SourceCell<'_>>],
+    ) -> bool {
+        let cells = cells.iter().copied().chain(std::iter::repeat(None));
+        let verdict =
+            |filter: &mut RowFilter| filter.admits(table, cells, &mut TableNotices::new());
+        lsn < self.until && self.filter.as_mut().and_then(verdict) != Some(RowVerdict::Admitted)
+    }
+}
+
 impl RowFilter {
     /// Returns the filter of a table, if it has one.
     pub(super) fn of(table: &FollowedTable) -> Result<Option<Self>, SourceError> {
-        let Some(condition) = &table.definition.condition else { return Ok(None) };
+        table.definition.condition.as_ref().map(|it| Self::with_condition(table, it)).transpose()
+    }
+
+    fn with_condition(table: &FollowedTable, condition: &str) -> Result<Self, SourceError> {
         let wrong = |problem: String| unfit(&table.definition, format!("`where` {problem}"));
         let invalid = |error: &dyn std::fmt::Display| {
             wrong(format!("has to be a condition on `key` and `columns`: {error}"))
@@ -83,7 +114,7 @@ impl RowFilter {
             meaning::difference_in(&uses, &table.definition, column)
                 .map_or(Ok(()), |problem| Err(wrong(problem)))?;
         }
-        Ok(Some(Self { engine: blank.clone(), blank, history_bytes: 0, is_read }))
+        Ok(Self { engine: blank.clone(), blank, history_bytes: 0, is_read })
     }
 
     /// Tests a row. Returns none if that needs a value which the stream has not sent.

@@ -133,7 +133,7 @@ impl SourceSession {
             return change.add_events(table, &mut self.batch, events).await;
         }
         if table.change.is_any() {
-            change.touch(table);
+            change.touch(table, &mut self.batch, commit.lsn);
         }
         if let Some(repair) = &mut self.repair {
             repair.defer(index, commit, change);
@@ -397,7 +397,7 @@ impl SlotReader<'_> {
             let key = table.change.has_other_key.then(|| change.of_key(table, columns)).flatten();
             let change = change.of_table(table, columns);
             if let Some(key) = key {
-                key.touch(&mut session.tables[index]);
+                key.touch(&mut session.tables[index], &mut session.batch, commit.lsn);
             }
             if !session.route(index, commit, change, &mut events).await? || may_vanish {
                 session.miss(index, commit);

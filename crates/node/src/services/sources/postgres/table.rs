@@ -41,7 +41,7 @@ pub(super) struct FollowedTable {
     pub(super) change: FormChange,
     /// The columns that a migration has replaced and that something relies on, until it is compared.
     pub(super) replaced_columns: Vec<String>,
-    /// The rows that the stream has changed meanwhile, by their streams: true for an insert.
+    /// The rows that the stream has changed meanwhile, by their streams: true for an insert that is news.
     pub(super) touched: BTreeMap<String, bool>,
 }
 

@@ -102,14 +102,17 @@ impl RowChange<'_> {
     }
 
     /// Notes its row among those that the comparison of a table will find changed by the application.
-    pub(in crate::services::sources::postgres) fn touch(&self, table: &mut FollowedTable) {
-        let key = self
-            .new
-            .as_deref()
-            .and_then(|new| table.key(&or_null(&cells(new)), &mut TableNotices::new()));
-        if let Some(key) = key {
-            *table.touched.entry(table.stream(&key)).or_default() |= self.is_insert;
-        }
+    pub(in crate::services::sources::postgres) fn touch(
+        &self,
+        table: &mut FollowedTable,
+        batch: &mut OpenBatch,
+        lsn: u64,
+    ) {
+        let Some(new) = self.new.as_deref().map(cells) else { return };
+        let Some(key) = table.key(&or_null(&new), &mut TableNotices::new()) else { return };
+        let former = batch.former_filters.get_mut(table.name());
+        let is_new = self.is_insert && !former.is_some_and(|it| it.has_left_out(table, lsn, &new));
+        *table.touched.entry(table.stream(&key)).or_default() |= is_new;
     }
 
     /// Adds its events. Returns false if the table has to be compared, since they are not all of it.
