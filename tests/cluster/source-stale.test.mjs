@@ -149,17 +149,21 @@ test("a renamed label or an endless date lets nobody in", async (context) => {
     context,
     `${SCHEMA}; CREATE TYPE state AS ENUM ('open', 'isn''t');
     ALTER TABLE members ADD state state DEFAULT 'open'; UPDATE members SET state = 'isn''t' WHERE person = 'bob';
+    CREATE TABLE posts (id int PRIMARY KEY, state state); INSERT INTO posts VALUES (1, 'open'), (2, 'isn''t');
     CREATE TABLE drafts (id int PRIMARY KEY, state state, hidden_until date);
     INSERT INTO drafts VALUES (1, 'open', NULL), (2, 'isn''t', NULL), (3, 'open', 'infinity')`,
   );
-  const views = (label) =>
+  const views = (label, condition = `state <> ${label}`) =>
     `${VIEWS.replace('["project"] }', '["project", "state"] }')}
+    tables.posts = { key = "id", columns = ["state"] }
+    views.published = { sql = "SELECT id FROM posts WHERE ${condition}", public = true }
     tables.drafts = { key = "id", columns = ["state", "hidden_until"], where = "${label} <> state AND hidden_until IS NULL" }`.replace(
       "FROM members",
       `FROM members WHERE state NOT IN (${label})`,
     );
   const options = ["--access", writeAccess(team.folder)];
-  const node = await team.serve(views("'isn''t'"), { options, headers: as("root", { role: "admin" }) });
+  const first = views("'isn''t'", "lower(state) NOT LIKE 'isn%'");
+  const node = await team.serve(first, { options, headers: as("root", { role: "admin" }) });
   await team.synced();
   const seen = async () => [await seenBy(node, "ann"), await seenBy(node, "bob"), (await team.rows("drafts")).length];
   assert.deepEqual(await seen(), [1, 0, 1]);
@@ -169,7 +173,16 @@ test("a renamed label or an endless date lets nobody in", async (context) => {
   await team.says(/with 'isn't', which its enum lacks/);
   assert.deepEqual(await seen(), [0, 0, 1]);
 
+  await team.says(/visitors may need `published`, which compares `state` by a function or a pattern/);
+
+  // The comparison waits for this transaction, so the new condition meets the old labels.
+  const connection = await team.pool.connect();
+  await connection.query("BEGIN; CREATE TABLE nightly ()");
+  const published = async () => (await (await fetch(`${node.url}/views/published`)).json()).rows;
   await team.define(views("'closed'"));
+  const meanwhile = await published();
+  await connection.query("COMMIT").finally(() => connection.release());
   await team.equals("members", "TABLE members");
+  assert.deepEqual([meanwhile, await published()], [[], [{ id: 1 }]]);
   assert.deepEqual(await seen(), [1, 0, 1]);
 });

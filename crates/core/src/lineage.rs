@@ -86,6 +86,8 @@ pub struct FieldUse {
     pub constants: Vec<Value>,
     /// True if `enum` has given the values an order.
     pub is_enum: bool,
+    /// True if it works on something that is computed from the values, or matches them with a pattern.
+    pub is_computed: bool,
 }
 
 /// The kinds of a [`FieldUse`].

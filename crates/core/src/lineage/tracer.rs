@@ -24,7 +24,9 @@ impl Tracer {
             let is_meant =
                 |it: &&Value| origin.flow == Flow::Unchanged && !value.constants.contains(it);
             let constants = constants.iter().filter(is_meant).cloned().collect();
-            self.uses.push((origin.clone(), FieldUse { kind, constants, is_enum: origin.is_enum }));
+            let is_computed = origin.flow == Flow::Computed;
+            let operation = FieldUse { kind, constants, is_enum: origin.is_enum, is_computed };
+            self.uses.push((origin.clone(), operation));
         }
     }
 

@@ -52,6 +52,8 @@ struct TableCopy {
     form: Option<CopiedForm>,
     #[serde(default)]
     unknown: UnknownValues,
+    #[serde(default)]
+    relabeled_columns: BTreeSet<String>,
 }
 
 /// The part of a plain table that the log has. Earlier releases have not stored it.
@@ -90,6 +92,11 @@ impl TableCopies {
     ) -> impl Iterator<Item = &'a String> {
         let form = self.0.get(&table.name).and_then(|copy| copy.form.as_ref());
         table.columns.iter().filter(move |it| form.is_some_and(|form| !form.columns.contains(it)))
+    }
+
+    /// Returns the enum columns in which the log has labels that were renamed since.
+    pub(crate) fn relabeled_columns(&self, table: &SourceTable) -> impl Iterator<Item = &String> {
+        self.0.get(&table.name).into_iter().flat_map(|copy| &copy.relabeled_columns)
     }
 
     pub(crate) fn unknown(

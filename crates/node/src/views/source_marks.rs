@@ -12,7 +12,7 @@ use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::definitions::slices::OWNED;
 use everview_protocol::definitions::sources::{SourceTable, is_table_view};
 
-use super::reliance::{event_types_of, relying_on};
+use super::reliance::{Reliant, event_types_of, relying_on};
 use crate::feed::{LogGaps, WHOLE_ROW};
 
 type GapsOfViews = BTreeMap<String, SourceGaps>;
@@ -65,10 +65,17 @@ impl SourceMarks {
             if table.layout.is_some() {
                 continue;
             }
-            for view in readers_of(engine, &table.place()).filter(|_| lacks_rows) {
+            let copies = [&self.log.shown, &self.log.coming];
+            // These readers are served rows that are merely behind, but an old label may pass a new condition.
+            let mut relabeled = copies.iter().flat_map(|it| it.relabeled_columns(table));
+            let may_reveal = relabeled.any(|column| {
+                let lineage = lineage.get_or_insert_with(|| engine.lineage());
+                relying_on(&self.in_use, lineage, table, Some(column))
+                    .any(|(reliant, _)| matches!(reliant, Reliant::Visitors | Reliant::Groups))
+            });
+            for view in readers_of(engine, &table.place()).filter(|_| lacks_rows || may_reveal) {
                 all.entry(view.into()).or_default().is_uncopied = true;
             }
-            let copies = [&self.log.shown, &self.log.coming];
             if copies
                 .iter()
                 .any(|it| it.lacking_columns(table).count() + it.unknown(table).count() > 0)

@@ -171,6 +171,9 @@ impl OpenBatch {
                 && let Some(state) = self.state.tables.get_mut(&definition.name)
             {
                 state.shape = None;
+                if let Some(learnt) = learnt.tables.get(&definition.name) {
+                    state.relabeled_columns.clone_from(&learnt.relabeled_columns);
+                }
             }
         }
         self.block_tables().await?;

@@ -24,17 +24,27 @@ const MAX_BACKFILL_LAG: Duration = Duration::from_secs(2);
 
 impl SourceSession {
     /// Returns a table as it is now. See [`SourceError::is_unfit_table`] for its errors.
-    async fn examine(&self, definition: &SourceTable) -> Result<FollowedTable, SourceError> {
+    async fn examine(&mut self, definition: &SourceTable) -> Result<FollowedTable, SourceError> {
         let state = &self.batch.state;
         state.tables.get(&definition.name).map(|known| known.check_key(definition)).transpose()?;
         let table = self.database.table(definition, &state.bindings_of(definition)).await?;
-        self.check_relied_columns(&table)?;
+        self.check_relied_columns(&table).inspect_err(|_| self.note_relabeled(&table))?;
         table.check_grants()?;
         // Before the publications exist, one error has the statements for all tables.
-        if !table.is_published && !state.publications.is_empty() {
+        if !table.is_published && !self.batch.state.publications.is_empty() {
             self.database.publishing_sql(slice::from_ref(&table)).await?;
         }
         Ok(table)
+    }
+
+    /// Notes the columns in which the log keeps old labels. A corrected condition would let these pass.
+    fn note_relabeled(&mut self, table: &FollowedTable) {
+        let Some(state) = self.batch.state.tables.get_mut(table.name()) else { return };
+        for column in &table.columns {
+            if state.lost_label(column).is_some() {
+                state.relabeled_columns.insert(column.name.clone());
+            }
+        }
     }
 
     /// Takes the definitions that are in use now.
@@ -55,10 +65,7 @@ impl SourceSession {
             for (reliant, view) in
                 relying_on(parsed, lineage, &table.definition, Some(&column.name))
             {
-                let uses = lineage
-                    .basis(view)
-                    .flat_map(|it| meaning::uses_in(lineage, it, &table.definition, &column.name));
-                let uses: Vec<_> = uses.collect();
+                let uses = meaning::uses_behind(lineage, view, &table.definition, &column.name);
                 let problem = if column.is_dropped() {
                     format!(
                         "{} has no column `{}`, which {reliant} may need in `{view}`: restore it, or \
@@ -68,6 +75,14 @@ impl SourceSession {
                 } else if let Some(label) = meaning::unknown_labels(&uses, column).find(was_label) {
                     let problem = meaning::describe_label(label, column);
                     format!("{reliant} may need `{view}`, which {problem}")
+                } else if let Some(label) = state.and_then(|it| it.lost_label(column))
+                    && uses.iter().any(meaning::hides_labels)
+                {
+                    format!(
+                        "{reliant} may need `{view}`, which compares `{}` by a function or a pattern, and its enum \
+                         has lost '{label}': compare the column itself with its labels, or rename the label back",
+                        column.name
+                    )
                 } else {
                     continue;
                 };
@@ -181,6 +196,8 @@ impl SourceSession {
         let types =
             columns.iter().filter_map(|it| Some((it.name.clone(), it.view_type()?.name().into())));
         state.types = types.collect();
+        let enums = columns.iter().filter(|it| it.is_enum());
+        state.column_labels = enums.map(|it| (it.name.clone(), it.labels.clone())).collect();
         for column in columns {
             state.labels.extend(column.labels.iter().cloned());
             column.fixed_place = state.shape.as_ref().and_then(|it| column.shape.place_since(it));
@@ -208,7 +225,7 @@ impl SourceSession {
         if self.fitness_checked.elapsed() < POLL_INTERVAL {
             return Ok(());
         }
-        for (definition, reason) in &self.unfit {
+        for (definition, reason) in &self.unfit.clone() {
             match self.examine(definition).await {
                 Err(error) if !error.is_unfit_table() => return Err(error),
                 Err(error) if error.reason() == *reason => {}

@@ -95,14 +95,24 @@ fn is_odd_uuid(text: &str) -> bool {
 }
 
 /// Returns the operations of a view on a column of a table.
-pub(super) fn uses_in(
+fn uses_in(lineage: &Lineage, view: &str, table: &SourceTable, column: &str) -> Vec<FieldUse> {
+    let types = event_types_of(table);
+    types.iter().flat_map(|event_type| lineage.uses(view, event_type, column)).cloned().collect()
+}
+
+/// Returns those of a view and of all that it reads.
+pub(super) fn uses_behind(
     lineage: &Lineage,
     view: &str,
     table: &SourceTable,
     column: &str,
 ) -> Vec<FieldUse> {
-    let types = event_types_of(table);
-    types.iter().flat_map(|event_type| lineage.uses(view, event_type, column)).cloned().collect()
+    lineage.basis(view).flat_map(|it| uses_in(lineage, it, table, column)).collect()
+}
+
+/// Returns true if nobody can tell which labels a comparison means, as with `lower(state)` or `LIKE`.
+pub(super) fn hides_labels(operation: &FieldUse) -> bool {
+    operation.is_computed && operation.kind == UseKind::Compared
 }
 
 /// Returns the constants with which an enum column is compared, although they are not its labels.
@@ -110,10 +120,9 @@ pub(super) fn unknown_labels<'a>(
     uses: &'a [FieldUse],
     column: &'a CatalogColumn,
 ) -> impl Iterator<Item = &'a str> {
-    let is_enum = !column.labels.is_empty() && !column.is_nested();
     uses.iter()
         .flat_map(texts)
-        .filter(move |text| is_enum && column.labels.iter().all(|it| it != text))
+        .filter(|text| column.is_enum() && column.labels.iter().all(|it| it != text))
 }
 
 /// Returns the end of a sentence about one of the [`unknown_labels`].

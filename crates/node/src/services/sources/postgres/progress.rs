@@ -14,6 +14,7 @@ use super::error::SourceError;
 use super::old_slots::{OldSlot, SlotPlace};
 use super::shape::TableShape;
 use super::table::{FollowedTable, FormChange, TableNotices};
+use super::values::CatalogColumn;
 use crate::feed::{CopiedForm, StaleTables, UnknownValues};
 use crate::log::LogError;
 use crate::log::metadata::MetadataSeries;
@@ -90,6 +91,12 @@ pub(super) struct TableState {
     /// All labels that its enum columns have had.
     #[serde(default)]
     pub(super) labels: BTreeSet<String>,
+    /// The labels that each of them had when the table last fitted its definition.
+    #[serde(default)]
+    pub(super) column_labels: BTreeMap<String, Vec<String>>,
+    /// The columns whose renamed labels have made it unfit, until it is compared. Every node reads this field.
+    #[serde(default)]
+    pub(super) relabeled_columns: BTreeSet<String>,
     /// The columns and rows that the log has of a plain table. Every node reads this field and the next.
     #[serde(default)]
     pub(super) form: Option<CopiedForm>,
@@ -132,6 +139,12 @@ impl TableState {
             has_other_rows: form.has_other_rows,
             has_other_key: form.key_types != wanted.key_types,
         }
+    }
+
+    /// Returns a label that an enum column has lost since the table last fitted its definition.
+    pub(super) fn lost_label(&self, column: &CatalogColumn) -> Option<&String> {
+        let known = self.column_labels.get(&column.name).filter(|_| column.is_enum())?;
+        known.iter().find(|label| !column.labels.contains(label))
     }
 
     /// Refuses another key, since the view could not fold the earlier events with it.

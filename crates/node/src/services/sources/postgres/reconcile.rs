@@ -265,6 +265,7 @@ impl SourceSession {
             table.touched.clear();
             table.replaced_columns.clear();
             batch.state_of(table).replaced_columns.clear();
+            batch.state_of(table).relabeled_columns.clear();
             batch.state_of(table).condition_lsn = None;
             batch.state_of(table).form = table.form();
             batch.state_of(table).shape = Some(table.shape.clone());

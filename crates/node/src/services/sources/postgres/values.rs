@@ -109,6 +109,11 @@ impl CatalogColumn {
         self.shape.number == 0
     }
 
+    /// Returns true if each of its values is one label.
+    pub(super) fn is_enum(&self) -> bool {
+        !self.labels.is_empty() && !self.is_nested()
+    }
+
     /// Returns true if a value has a label that was renamed since.
     pub(super) fn has_old_label(&self, text: &str) -> bool {
         !self.labels.is_empty() && self.has_old_label_within(self.arrays, text)
