@@ -168,6 +168,11 @@ test("a renamed label or an endless date lets nobody in", async (context) => {
   const seen = async () => [await seenBy(node, "ann"), await seenBy(node, "bob"), (await team.rows("drafts")).length];
   assert.deepEqual(await seen(), [1, 0, 1]);
 
+  const naming = (labels) => first.replace("NOT IN ('isn''t')", `NOT IN (${labels})`);
+  const early = await node.ask("/definitions", { method: "PUT", body: naming("'closed'") });
+  assert.match(early.detail, /in place of 'isn't': rename or add the label first/);
+  await team.define(naming("'isn''t', 'planned'"));
+
   await team.sql("ALTER TYPE state RENAME VALUE 'isn''t' TO 'closed'");
   await until("both are stale", async () => (await isStale(node, "members")) && isStale(node, "drafts"));
   await team.says(/with 'isn't', which its enum lacks/);

@@ -25,7 +25,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use everview_protocol::definitions::sources::SourceTable;
 use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions};
 
 use crate::log::LogError;
@@ -76,12 +75,18 @@ impl Services {
 #[async_trait]
 impl NodeHooks for Services {
     #[cfg(feature = "postgres")]
-    async fn check_source_tables(&self, tables: &[SourceTable]) -> Result<(), DefinitionsError> {
-        sources::postgres::check_draft(self, tables).await
+    async fn check_source_tables(
+        &self,
+        draft: &Arc<ParsedDefinitions>,
+    ) -> Result<(), DefinitionsError> {
+        sources::postgres::check_draft(self, draft).await
     }
 
     #[cfg(not(feature = "postgres"))]
-    async fn check_source_tables(&self, _: &[SourceTable]) -> Result<(), DefinitionsError> {
+    async fn check_source_tables(
+        &self,
+        _: &Arc<ParsedDefinitions>,
+    ) -> Result<(), DefinitionsError> {
         Ok(())
     }
 

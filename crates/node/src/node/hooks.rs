@@ -3,7 +3,6 @@
 use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
-use everview_protocol::definitions::sources::SourceTable;
 use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions};
 
 use super::{Node, ReplaceError};
@@ -15,8 +14,11 @@ use crate::writer::WriteError;
 /// A channel would not do, since the node has to wait for these steps, and some of them refuse.
 #[async_trait]
 pub(crate) trait NodeHooks: Send + Sync {
-    /// Refuses tables that would stop the source.
-    async fn check_source_tables(&self, tables: &[SourceTable]) -> Result<(), DefinitionsError>;
+    /// Refuses tables that would stop the source, and conditions that do not fit them yet.
+    async fn check_source_tables(
+        &self,
+        draft: &Arc<ParsedDefinitions>,
+    ) -> Result<(), DefinitionsError>;
 
     /// Refuses definitions with a reaction that this node could not carry out.
     async fn check_definitions(

@@ -62,7 +62,7 @@ impl Node {
         if self.region.is_some() {
             check_for_regions(&next.views)?;
         }
-        self.hooks()?.check_source_tables(&next.tables).await?;
+        self.hooks()?.check_source_tables(next).await?;
         check_keeps_hidden(current, &next.text)?;
         self.check_module(current, next).await
     }

@@ -18,6 +18,7 @@ mod error;
 mod fitness;
 mod guard;
 mod hosting;
+mod label_swap;
 mod login;
 mod meaning;
 mod monitor;

@@ -1,12 +1,15 @@
 //! The work on a source outside of a session: `serve --check`, new definitions and `source drop`.
 
+use std::sync::Arc;
+
 use everview_core::Lineage;
-use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::definitions::sources::SourceTable;
+use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions};
 
 use super::bindings::ColumnBindings;
 use super::database::{SourceDatabase, address_of};
 use super::error::SourceError;
+use super::label_swap::LabelSwap;
 use super::meaning;
 use super::progress::{LatestRecord, SourceState};
 use super::replication::ReplicationConnection;
@@ -101,17 +104,19 @@ impl SourceCheck {
     }
 }
 
-/// Refuses new definitions with a table that would stop the source. A database that does not answer
-/// refuses nothing.
+/// Refuses new definitions with a table that would stop the source, or that are ahead of the renaming of a
+/// label. A database that does not answer refuses nothing.
 pub(crate) async fn check_draft(
     services: &Services,
-    tables: &[SourceTable],
+    draft: &Arc<ParsedDefinitions>,
 ) -> Result<(), DefinitionsError> {
-    let mut tables = tables.to_vec();
+    let Some(source) = &services.source.settings else { return Ok(()) };
+    let swaps = LabelSwap::all_in(services, draft).await;
+    let mut tables = draft.tables.clone();
     tables.retain(|table| !services.source.tables.borrow().contains(table));
-    let Some(source) = services.source.settings.as_ref().filter(|_| !tables.is_empty()) else {
+    if tables.is_empty() && swaps.is_empty() {
         return Ok(());
-    };
+    }
     let checked = async {
         let state: SourceState =
             LatestRecord::read(&services.node.writer, SOURCE_STATES).await?.value;
@@ -125,7 +130,16 @@ pub(crate) async fn check_draft(
             table.check_grants()?;
             found.push(table);
         }
-        database.publishing_sql(&found).await
+        for swap in &swaps {
+            // A table that is unfit already must not hold up a release.
+            if let Ok(table) = database.table(swap.table, &state.bindings_of(swap.table)).await {
+                swap.check(services, &table).await?;
+            }
+        }
+        if !found.is_empty() {
+            database.publishing_sql(&found).await?;
+        }
+        Ok(())
     };
     match checked.await {
         Err(SourceError::Table { place, problem }) => {
@@ -138,7 +152,7 @@ pub(crate) async fn check_draft(
             logging::warn!("the new tables are not checked: {error}");
             Ok(())
         }
-        Ok(_) => Ok(()),
+        Ok(()) => Ok(()),
     }
 }
 

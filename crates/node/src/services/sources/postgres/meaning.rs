@@ -82,7 +82,7 @@ fn declared_labels<'a>(table: &'a SourceTable, column: &CatalogColumn) -> &'a [S
     table.enums.iter().find(|(name, _)| *name == column.name).map_or(&[], |(_, labels)| labels)
 }
 
-fn texts(operation: &FieldUse) -> impl Iterator<Item = &str> {
+pub(super) fn texts(operation: &FieldUse) -> impl Iterator<Item = &str> {
     operation
         .constants
         .iter()
