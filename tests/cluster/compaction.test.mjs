@@ -431,6 +431,11 @@ test("a schedule keeps the streams whose rows a release has removed, until an op
   const isHeld = async () => /lost their rows by a release, 1 in all/.test((await node.ask("/views")).notices);
   await post(node, event("Opened", "ticket-open"));
   await release(node, mistyped);
+  // A compaction that knows no schedule confirms nothing.
+  await post(node, ...finished("other"));
+  await node.kill();
+  everview("compact", node.data, "--data", `${node.data}.new`, "--before", "1 day", "--drop", "other");
+  await serve(node, `${node.data}.new`);
 
   // The second round shows that the first switch has not confirmed the release.
   for (const done of ["ticket-1", "ticket-2"]) {

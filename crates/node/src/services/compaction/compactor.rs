@@ -95,7 +95,7 @@ impl Compactor {
         }
         let cut = rules.before.map(|cut| cut.time(clock::now())).transpose()?;
         Ok(Self {
-            confirms_version: !rules.drop.is_empty(),
+            confirms_version: false,
             old,
             rules,
             definitions,

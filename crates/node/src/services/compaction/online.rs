@@ -180,8 +180,10 @@ impl Services {
         let folder = folder.to_owned();
         let is_scheduled = matches!(mode, CompactionMode::Switch { is_scheduled: true, .. });
         // An operator confirms a release only by dropping what the schedule would drop.
-        let mut scheduled = self.compaction.schedule.iter().flat_map(|it| &it.rules.drop);
-        compactor.confirms_version &= !is_scheduled && scheduled.all(|it| rules.drop.contains(it));
+        let scheduled = self.compaction.schedule.as_ref().map_or(&[][..], |it| &it.rules.drop);
+        compactor.confirms_version = !is_scheduled
+            && !scheduled.is_empty()
+            && scheduled.iter().all(|it| rules.drop.contains(it));
         let (report, prepared) = blocking(move || {
             let work = folder.join(WORK_FOLDER);
             remove_unfinished(&folder)?;
