@@ -122,10 +122,13 @@ test("the log stays if a view would change or an option is wrong", async (contex
   assert.deepEqual([changed_views, await subjectsOf(node)], [may_change, ["ticket-3"]]);
 });
 
-test("permissions and the view of a reaction gain no row, even if they may change", async (context) => {
+test("permissions, public views and the view of a reaction gain no row, even if they may change", async (context) => {
   const views = {
     members: { key: "data.size", on: { Opened: { set: { team: "subject" } }, Closed: { delete: true } } },
     jobs: { key: "position", on: { Noted: { set: { stream: "subject" } } } },
+    roomy: { sql: "SELECT team FROM members ORDER BY team LIMIT 9", public: true },
+    kinds: { key: "type", on: { Closed: {}, Noted: {} } },
+    full: { sql: "SELECT type FROM kinds ORDER BY type LIMIT 1", public: true },
   };
   const slices = { streams: "SELECT stream, 'team' FROM jobs", members: "SELECT size, team FROM members" };
   const node = await desk(context, {
@@ -135,9 +138,9 @@ test("permissions and the view of a reaction gain no row, even if they may chang
   });
   await post(node, event("Opened", "team"), event("Closed", "ticket-1"), event("Noted", "note"));
 
-  const { views: refused, detail } = await compact(node, { may_change: ["members", "jobs", "slices.members"] });
+  const { views: refused, detail } = await compact(node, { may_change: [...Object.keys(views), "slices.members"] });
 
-  assert.deepEqual(refused, ["jobs", "slices.members"]);
+  assert.deepEqual(refused, ["jobs", "roomy", "slices.members"]);
   assert.match(detail, /may only lose rows/);
 });
 

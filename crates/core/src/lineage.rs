@@ -43,7 +43,7 @@ pub(crate) struct ViewLineage {
     pub(crate) uses: Vec<(Origin, FieldUse)>,
     /// True if its key has that of a source on the optional side of a join.
     pub(crate) has_optional_key: bool,
-    /// True if it or a source has only the first rows of an order.
+    /// True if it or a source has more rows now than the limit of an order.
     pub(crate) is_cut: bool,
 }
 
@@ -145,7 +145,8 @@ impl Lineage {
         self.views.get(view).is_some_and(|view| view.has_optional_key)
     }
 
-    /// Returns true if a view or one of its sources has a `LIMIT`, an `OFFSET` or `QUALIFY`.
+    /// Returns true if a view or one of its sources had more rows than its `LIMIT`, `OFFSET` or `QUALIFY`
+    /// counts, when the lineage was taken.
     pub fn is_cut(&self, view: &str) -> bool {
         self.views.get(view).is_some_and(|view| view.is_cut)
     }

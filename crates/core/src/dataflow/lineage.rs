@@ -30,7 +30,7 @@ impl Dataflow {
                 walk.add_window_fns(window_fns, &mut items);
             }
             for order in self.result.orders(number) {
-                walk.view.is_cut |= order.limit < usize::MAX;
+                walk.view.is_cut |= order.exceeds_limit();
                 walk.sort(order, &items);
             }
             for (column, item) in walk.view.columns.iter_mut().zip(&items) {

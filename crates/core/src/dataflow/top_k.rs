@@ -184,6 +184,11 @@ struct RowPlacement {
 }
 
 impl TopK {
+    /// Returns true if all partitions together have more rows than one may show.
+    pub(super) const fn exceeds_limit(&self) -> bool {
+        self.limit < self.state.sorted.len()
+    }
+
     pub(super) fn terms(&self) -> &[TopKSortKey] {
         &self.terms
     }

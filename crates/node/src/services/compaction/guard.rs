@@ -2,7 +2,7 @@
 //!
 //! An operator may let a view change. But a view of permissions may then only lose rows, since a new one would bring
 //! back a right. So may the view of a reaction, whose jobs would otherwise find other rows under their keys.
-//! A public view may not gain rows, unless they move up under its `LIMIT`.
+//! A public view may not gain rows, unless they move up under a `LIMIT` that has cut some off.
 
 use std::collections::BTreeSet;
 
@@ -111,7 +111,7 @@ impl ViewGuard<'_> {
                 Reliant::Visitors => {
                     self.rules.groups.is_none()
                         && 0 < change.added
-                        && !new.lineage().is_cut(name)
+                        && !old.lineage().is_cut(name)
                         && has_other_values()
                 }
                 Reliant::Groups => false,
