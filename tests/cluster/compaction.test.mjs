@@ -463,6 +463,7 @@ test("a move names the views that change, and gives a job to the log that has it
       opened: { key: "data.team", on: { Opened: { add: { n: "1" } } } },
       holds: { key: "data.ticket", on: { Held: {}, Freed: { delete: true } } },
       ready: { sql: "SELECT subject, due FROM tickets WHERE subject NOT IN (SELECT ticket FROM holds)" },
+      small: { sql: "SELECT team FROM opened WHERE n = 1", public: true },
     },
     slices: { streams: "SELECT subject, team FROM tickets" },
     reactions: { expire: { view: "ready", at: "due", command: "Close", stream: "subject" } },
@@ -485,6 +486,7 @@ test("a move names the views that change, and gives a job to the log that has it
     const { status, stderr } = run("compact", node.data, ...target, "--only-group", "acme");
     assert.equal(status, 0, stderr);
     assert.match(stderr, /`opened`: of 2 rows, 1 go and 1 change; 0 are new\n.*acme.* changes, n 2 → 1/);
+    assert.match(stderr, /warning: the public view `small` gains rows/);
   }
   everview("compact", node.data, "--data", `${node.data}.rest`, "--without-group", "acme");
 

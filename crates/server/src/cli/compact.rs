@@ -243,6 +243,12 @@ impl CompactOptions {
             say(format!("the rows of `{}` change{reason}", report.changed_views.join("`, `")));
             print_changes(&report.changes);
         }
+        for view in &report.grown_public_views {
+            say(format!(
+                "warning: the public view `{view}` gains rows that visitors cannot read today. If they should \
+                 stay hidden, keep the streams that hide them (--keep)"
+            ));
+        }
     }
 
     fn next_step(&self, outcome: CompactOutcome) -> String {

@@ -57,6 +57,9 @@ pub struct CompactionReport {
     pub changed_views: Vec<String>,
     /// For each of these views, the numbers of its rows that differ, and the first of them.
     pub changes: Vec<ViewChange>,
+    /// The public views that gain rows, by a move or under a `LIMIT`. It is missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub grown_public_views: Vec<String>,
     /// The folder with the old log. It is null if the log was not replaced, or if no archive is kept.
     pub archive: Option<String>,
 }
@@ -259,6 +262,7 @@ impl Compactor {
         }
         let accepted = self.accepted.insert(accepted?);
         self.report.changed_views = accepted.views.iter().map(|view| view.name.clone()).collect();
+        self.report.grown_public_views.clone_from(&accepted.grown_public_views);
         self.report.changes.clone_from(&accepted.views);
         Ok(true)
     }

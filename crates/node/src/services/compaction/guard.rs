@@ -29,6 +29,7 @@ pub(super) struct ViewGuard<'a> {
 #[derive(Debug, Clone)]
 pub(super) struct AcceptedChanges {
     pub(super) views: Vec<ViewChange>,
+    pub(super) grown_public_views: Vec<String>,
     /// The positions of the old log and of the new one at which they were compared.
     at: [Position; 2],
 }
@@ -54,7 +55,12 @@ impl ViewGuard<'_> {
         if !grown.is_empty() {
             return Err(CompactionError::ViewsWouldGainRows(grown));
         }
-        Ok(AcceptedChanges { views, at: [old.position(), new.position()] })
+        let revealing = those(&|view| {
+            relied_views(self.definitions).any(|it| it == (Reliant::Visitors, &*view.name))
+                && reveals_rows(old, new, view)
+        });
+        let grown_public_views = revealing.into_iter().map(|view| view.name).collect();
+        Ok(AcceptedChanges { views, grown_public_views, at: [old.position(), new.position()] })
     }
 
     /// Refuses views that cannot be compared, since they need Rust code, unless they may change in any way.
@@ -94,29 +100,33 @@ impl ViewGuard<'_> {
 
     fn gains_rows(&self, old: &Engine, new: &Engine, change: &ViewChange) -> bool {
         let name = &*change.name;
-        // Keys may be positions, which say nothing about what a row grants.
-        let has_other_values = || {
-            let rows = |engine: &Engine| -> BTreeSet<_> {
-                let rows = engine.view(name).into_iter().flat_map(|view| view.sample(usize::MAX));
-                rows.map(|row| digest_of(&row).to_u128()).collect()
-            };
-            !rows(new).is_subset(&rows(old))
-        };
         let is_named = self.rules.may_change.contains(&change.name);
         let mut reliants = relied_views(self.definitions).filter(|(_, view)| *view == name);
         0 < change.added + change.changed
             && reliants.any(|(reliant, _)| match reliant {
                 Reliant::Reaction(_) => true,
-                Reliant::Permissions => is_named && has_other_values(),
+                Reliant::Permissions => is_named && has_other_values(old, new, name),
                 Reliant::Visitors => {
                     self.rules.groups.is_none()
-                        && 0 < change.added
+                        && reveals_rows(old, new, change)
                         && !old.lineage().is_cut(name)
-                        && has_other_values()
                 }
                 Reliant::Groups => false,
             })
     }
+}
+
+fn reveals_rows(old: &Engine, new: &Engine, change: &ViewChange) -> bool {
+    0 < change.added && has_other_values(old, new, &change.name)
+}
+
+/// Compares rows without their keys. These may be positions, which say nothing about what a row grants.
+fn has_other_values(old: &Engine, new: &Engine, name: &str) -> bool {
+    let rows = |engine: &Engine| -> BTreeSet<_> {
+        let rows = engine.view(name).into_iter().flat_map(|view| view.sample(usize::MAX));
+        rows.map(|row| digest_of(&row).to_u128()).collect()
+    };
+    !rows(new).is_subset(&rows(old))
 }
 
 /// Returns true if a view has other rows, or another number of quarantined events.
