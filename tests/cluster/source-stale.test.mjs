@@ -1,6 +1,7 @@
 // A table that is unfit or being repaired is stale by itself, and the others go on.
 
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { until } from "./machine.mjs";
@@ -171,7 +172,14 @@ test("a renamed label or an endless date lets nobody in", async (context) => {
   const naming = (labels) => first.replace("NOT IN ('isn''t')", `NOT IN (${labels})`);
   const early = await node.ask("/definitions", { method: "PUT", body: naming("'closed'") });
   assert.match(early.detail, /in place of 'isn't': rename or add the label first/);
+  await node.kill();
+  writeFileSync(team.file, naming("'closed'"));
+  await node.start();
+  await team.says(/permissions may need .* in place of 'isn't'/);
+  await until("it is stale", () => isStale(node, "members"));
   await team.define(naming("'isn''t', 'planned'"));
+  await team.synced();
+  assert.deepEqual(await seen(), [1, 0, 1]);
 
   await team.sql("ALTER TYPE state RENAME VALUE 'isn''t' TO 'closed'");
   await until("both are stale", async () => (await isStale(node, "members")) && isStale(node, "drafts"));

@@ -8,11 +8,13 @@ use everview_protocol::definitions::sources::SourceTable;
 
 use super::catalog::unfit;
 use super::error::SourceError;
+use super::label_swap::early_swap;
 use super::meaning;
 use super::progress::TableState;
 use super::row_filter::{FormerFilter, RowFilter};
 use super::session::SourceSession;
 use super::table::FollowedTable;
+use super::values::CatalogColumn;
 use crate::views::relying_on;
 use crate::writer::WriteError;
 
@@ -39,10 +41,31 @@ impl SourceSession {
 
     /// Notes the columns in which the log keeps old labels. A corrected condition would let these pass.
     fn note_relabeled(&mut self, table: &FollowedTable) {
-        let Some(state) = self.batch.state.tables.get_mut(table.name()) else { return };
-        for column in &table.columns {
-            if state.lost_label(column).is_some() {
+        for column in table.columns.iter().filter(|it| it.is_enum()) {
+            if self.check_relied_column(table, column).is_err()
+                && let Some(state) = self.batch.state.tables.get_mut(table.name())
+            {
                 state.relabeled_columns.insert(column.name.clone());
+            }
+        }
+    }
+
+    /// Notes the labels of the tables that fit, and those that the definitions in use compare them with.
+    fn note_labels(&mut self) {
+        let (parsed, lineage) = &self.in_use;
+        for table in &self.tables {
+            let state = self.batch.state_of(table);
+            state.column_labels.clear();
+            state.compared_labels.clear();
+            for CatalogColumn { name, labels, .. } in table.columns.iter().filter(|it| it.is_enum())
+            {
+                let views = relying_on(parsed, lineage, &table.definition, Some(name));
+                let compared = views.map(|(_, view)| {
+                    let uses = meaning::uses_behind(lineage, view, &table.definition, name);
+                    (view.into(), meaning::texts_of(&uses))
+                });
+                state.compared_labels.insert(name.clone(), compared.collect());
+                state.column_labels.insert(name.clone(), labels.clone());
             }
         }
     }
@@ -58,36 +81,47 @@ impl SourceSession {
     /// Refuses a dropped column or a renamed label that something relies on. The new value may grant what
     /// the old one denied, or start a job.
     fn check_relied_columns(&self, table: &FollowedTable) -> Result<(), SourceError> {
+        let mut columns =
+            table.columns.iter().filter(|it| it.is_dropped() || !it.labels.is_empty());
+        columns.try_for_each(|column| self.check_relied_column(table, column))
+    }
+
+    fn check_relied_column(
+        &self,
+        table: &FollowedTable,
+        column: &CatalogColumn,
+    ) -> Result<(), SourceError> {
         let (parsed, lineage) = &self.in_use;
         let state = self.batch.state.tables.get(table.name());
         let was_label = |text: &&str| state.is_some_and(|state| state.labels.contains(*text));
-        for column in table.columns.iter().filter(|it| it.is_dropped() || !it.labels.is_empty()) {
-            for (reliant, view) in
-                relying_on(parsed, lineage, &table.definition, Some(&column.name))
+        for (reliant, view) in relying_on(parsed, lineage, &table.definition, Some(&column.name)) {
+            let uses = meaning::uses_behind(lineage, view, &table.definition, &column.name);
+            let problem = if column.is_dropped() {
+                format!(
+                    "{} has no column `{}`, which {reliant} may need in `{view}`: restore it, or \
+                     remove it from the definitions",
+                    table.sql_name, column.name
+                )
+            } else if let Some(label) = meaning::unknown_labels(&uses, column).find(was_label) {
+                let problem = meaning::describe_label(label, column);
+                format!("{reliant} may need `{view}`, which {problem}")
+            } else if let Some(old) =
+                state.and_then(|it| it.compared_labels.get(&column.name)?.get(view))
+                && let Some(problem) = early_swap(old, &meaning::texts_of(&uses), column)
             {
-                let uses = meaning::uses_behind(lineage, view, &table.definition, &column.name);
-                let problem = if column.is_dropped() {
-                    format!(
-                        "{} has no column `{}`, which {reliant} may need in `{view}`: restore it, or \
-                         remove it from the definitions",
-                        table.sql_name, column.name
-                    )
-                } else if let Some(label) = meaning::unknown_labels(&uses, column).find(was_label) {
-                    let problem = meaning::describe_label(label, column);
-                    format!("{reliant} may need `{view}`, which {problem}")
-                } else if let Some(label) = state.and_then(|it| it.lost_label(column))
-                    && uses.iter().any(meaning::hides_labels)
-                {
-                    format!(
-                        "{reliant} may need `{view}`, which compares `{}` by a function or a pattern, and its enum \
-                         has lost '{label}': compare the column itself with its labels, or rename the label back",
-                        column.name
-                    )
-                } else {
-                    continue;
-                };
-                return Err(unfit(&table.definition, problem));
-            }
+                format!("{reliant} may need `{view}`, which {problem}")
+            } else if let Some(label) = state.and_then(|it| it.lost_label(column))
+                && uses.iter().any(meaning::hides_labels)
+            {
+                format!(
+                    "{reliant} may need `{view}`, which compares `{}` by a function or a pattern, and its enum \
+                     has lost '{label}': compare the column itself with its labels, or rename the label back",
+                    column.name
+                )
+            } else {
+                continue;
+            };
+            return Err(unfit(&table.definition, problem));
         }
         Ok(())
     }
@@ -161,6 +195,7 @@ impl SourceSession {
             }
         }
         self.report_meanings();
+        self.note_labels();
         // Only the slot has the deleted rows of an outbox, so the stream must not pass them.
         let is_needed = |definition: &SourceTable| {
             self.tables.is_empty()
@@ -196,8 +231,6 @@ impl SourceSession {
         let types =
             columns.iter().filter_map(|it| Some((it.name.clone(), it.view_type()?.name().into())));
         state.types = types.collect();
-        let enums = columns.iter().filter(|it| it.is_enum());
-        state.column_labels = enums.map(|it| (it.name.clone(), it.labels.clone())).collect();
         for column in columns {
             state.labels.extend(column.labels.iter().cloned());
             column.fixed_place = state.shape.as_ref().and_then(|it| column.shape.place_since(it));
@@ -220,6 +253,7 @@ impl SourceSession {
             if self.tables.iter().any(is_affected) {
                 return Err(SourceError::Changed);
             }
+            self.note_labels();
         }
         self.report_unknown();
         if self.fitness_checked.elapsed() < POLL_INTERVAL {

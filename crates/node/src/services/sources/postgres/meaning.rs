@@ -2,6 +2,8 @@
 //!
 //! Views have most values as texts. A type counts as different unless it is known to behave like its text.
 
+use std::collections::BTreeSet;
+
 use everview_core::{FieldUse, Lineage, UseKind, Value};
 use everview_protocol::definitions::sources::SourceTable;
 
@@ -82,7 +84,12 @@ fn declared_labels<'a>(table: &'a SourceTable, column: &CatalogColumn) -> &'a [S
     table.enums.iter().find(|(name, _)| *name == column.name).map_or(&[], |(_, labels)| labels)
 }
 
-pub(super) fn texts(operation: &FieldUse) -> impl Iterator<Item = &str> {
+/// Returns the texts with which some operations compare a column.
+pub(super) fn texts_of(uses: &[FieldUse]) -> BTreeSet<String> {
+    uses.iter().flat_map(texts).map(String::from).collect()
+}
+
+fn texts(operation: &FieldUse) -> impl Iterator<Item = &str> {
     operation
         .constants
         .iter()

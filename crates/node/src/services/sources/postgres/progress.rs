@@ -94,7 +94,10 @@ pub(super) struct TableState {
     /// The labels that each of them had when the table last fitted its definition.
     #[serde(default)]
     pub(super) column_labels: BTreeMap<String, Vec<String>>,
-    /// The columns whose renamed labels have made it unfit, until it is compared. Every node reads this field.
+    /// The texts with which each was compared then, by the views that something relies on.
+    #[serde(default)]
+    pub(super) compared_labels: BTreeMap<String, BTreeMap<String, BTreeSet<String>>>,
+    /// The columns whose labels have made it unfit, until it is compared. Every node reads this field.
     #[serde(default)]
     pub(super) relabeled_columns: BTreeSet<String>,
     /// The columns and rows that the log has of a plain table. Every node reads this field and the next.
