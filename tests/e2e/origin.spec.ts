@@ -23,7 +23,8 @@ async function simulate(page: Page): Promise<void> {
 }
 
 for (const link of ["file:gone.ndjson", "/gone.ndjson", "http://", "capsule:ZXZj", "script:nonsense"]) {
-  test(`a link to ${link} says that it fails, and shows nothing else`, async ({ page }) => {
+  const tag = link.startsWith("file:") ? ["@quick"] : [];
+  test(`a link to ${link} says that it fails, and shows nothing else`, { tag }, async ({ page }) => {
     await page.context().route("**/gone.ndjson", (route) => route.fulfill({ status: 404 }));
     await page.goto(`/#/views/orders?src=${link}`);
     await expect(page.getByRole("heading", { level: 1 })).toHaveText("Nothing is open.");
