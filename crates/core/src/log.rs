@@ -427,6 +427,12 @@ impl Log {
         self.subjects.iter()
     }
 
+    /// Returns the number of streams that have events. [`Log::streams`] also has those that a rewind has emptied.
+    #[doc(hidden)]
+    pub fn stream_count(&self) -> usize {
+        self.subjects.used()
+    }
+
     /// Returns the index in [`Log::types`] of the type of the event at `position`.
     pub fn type_code(&self, position: Position) -> Option<u32> {
         let (segment, index) = self.segment_of(position)?;

@@ -33,6 +33,7 @@ impl Store {
     /// Shows a fork, or the log itself.
     pub(crate) fn show_fork(self, fork: Option<u64>) {
         self.is_playing.set(false);
+        self.travel().outcome.set(None);
         self.send(Request::LookAt { fork });
     }
 

@@ -454,12 +454,7 @@ impl Session {
             digest,
             views,
             types: remote.map_or_else(|| types(log), |remote| remote.head.types.clone()),
-            streams: match self.mode {
-                _ if remote.is_some() => 0,
-                // An undo may have taken the only event of a stream.
-                SessionMode::Page(_) => log.streams().filter(|it| 0 < it.1).count() as u64,
-                _ => log.streams().count() as u64,
-            },
+            streams: if remote.is_some() { 0 } else { log.stream_count() as u64 },
             intake: IntakeState {
                 accepted: remote.map_or(intake.accepted, |remote| remote.end().get()),
                 duplicates: intake.duplicates + self.stored_report.duplicates,

@@ -76,6 +76,11 @@ impl NameTable {
         self.counts.len()
     }
 
+    /// Returns the number of names whose count is not zero.
+    pub(crate) fn used(&self) -> usize {
+        self.counts.iter().filter(|count| 0 < *count).count()
+    }
+
     pub(crate) fn code(&self, name: &str) -> Option<u32> {
         self.texts.find(name).and_then(|code| u32::try_from(code).ok())
     }
