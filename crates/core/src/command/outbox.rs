@@ -290,6 +290,9 @@ impl Outbox {
         bus: &mut CommandBus,
         take: impl FnOnce(&mut Engine) -> T,
     ) -> (T, Vec<Pending>) {
+        // Without the predicted events, a playhead just before them would look as if it followed the head.
+        let playhead =
+            Some(engine.position()).filter(|it| *it == self.position && *it < engine.head());
         if self.position < engine.head() {
             engine.rewind(self.position);
         }
@@ -301,7 +304,11 @@ impl Outbox {
             return (taken, Vec::new());
         }
         self.note_upcasters(engine);
-        (taken, self.rebase(engine, bus))
+        let confirmed = self.rebase(engine, bus);
+        if let Some(playhead) = playhead.filter(|it| *it <= self.position) {
+            engine.seek(playhead);
+        }
+        (taken, confirmed)
     }
 
     /// Records that the server accepted a command, and the positions of its events. The predicted

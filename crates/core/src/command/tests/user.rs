@@ -52,6 +52,24 @@ fn predicted_events_have_the_user_also_when_they_are_decided_again_or_stored() {
     }
 }
 
+#[test]
+fn a_playhead_just_before_the_predicted_events_stays_there() {
+    let mut engine = Engine::default();
+    let mut bus = CommandBus::new();
+    bus.register(Orders).unwrap();
+    let mut outbox = Outbox::new(&engine);
+    let placed = OrderStream::new(7).next().unwrap();
+    outbox
+        .dispatch(&mut engine, &mut bus, placed.time, &placed.to_command().with_key("k"))
+        .unwrap();
+
+    for playhead in [Position::START, engine.head()] {
+        engine.seek(playhead);
+        outbox.confirmed(&mut engine, &mut bus, |_| ());
+        assert_eq!(engine.position(), playhead);
+    }
+}
+
 /// Lets each user act once.
 struct Once;
 
