@@ -391,6 +391,8 @@ impl FileOpener {
     fn reader(&self, mapping: &Mapping, times: Option<TimeFormat>) -> Result<Reader, MappingError> {
         let source = format!("/{}", self.name);
         let reader = Reader::new(Format::detect(&self.start), mapping, source, LIMITS)?;
+        let earlier = self.series.as_ref().and_then(|series| series.earlier.as_ref());
+        let reader = reader.after_file(earlier.map(|file| &file.reader));
         Ok(times.into_iter().fold(reader.with_empty_fields_allowed(), Reader::with_time_format))
     }
 

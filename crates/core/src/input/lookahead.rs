@@ -39,6 +39,15 @@ impl Reader {
         self
     }
 
+    /// Reads dates in the order of an earlier file of the same log, if the first chunk leaves theirs open.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn after_file(mut self, earlier: Option<&Self>) -> Self {
+        let order = |it: &Self| it.mapping.times.format.order.or(it.mapping.times.earlier_order);
+        self.mapping.times.earlier_order = earlier.and_then(order);
+        self
+    }
+
     /// Skips all detection, for lines of UTF-8 whose times are RFC 3339, as a program writes them itself.
     #[doc(hidden)]
     #[must_use]
@@ -66,6 +75,7 @@ impl Reader {
             return false;
         }
         let mut ahead = self.clone();
+        ahead.mapping.times.earlier_order = None;
         ahead.prepare(start, false);
         ahead.needs_look_ahead()
     }
@@ -116,6 +126,7 @@ impl Reader {
                 return;
             }
         }
+        self.mapping.times.fall_back(&seen);
     }
 }
 
@@ -213,6 +224,22 @@ mod tests {
         let other = json(&["1767225600", "1767225600000", "1767225660"]);
         assert_eq!(other[..2], ["2026-01-01T00:00", "2026-01-01T00:01"]);
         assert!(other[2].contains("`1767225600000` counts something else"), "{}", other[2]);
+    }
+
+    #[test]
+    fn a_file_with_unclear_dates_takes_the_order_of_the_one_before() {
+        let mut engine = Engine::default();
+        let mut earlier = None;
+        for date in ["01/13/2026", "02/01/2026", "13/03/2026", "01/04/2026"] {
+            let mut reader = reader(Format::Csv).after_file(earlier.as_ref());
+            engine.read(&mut reader, format!("type,at\nA,{date}\n").as_bytes());
+            engine.finish(&mut reader);
+            earlier = Some(reader);
+        }
+        assert_eq!(
+            times(&engine),
+            ["01-13", "02-01", "03-13", "04-01"].map(|day| format!("2026-{day}T00:00"))
+        );
     }
 
     #[test]

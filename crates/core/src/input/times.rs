@@ -21,6 +21,8 @@ pub(super) struct TimeDetector {
     is_decided: bool,
     /// All dates could have their year at either end.
     is_year_guessed: bool,
+    /// The order of the file before this one.
+    pub(super) earlier_order: Option<DateOrder>,
 }
 
 impl TimeDetector {
@@ -59,6 +61,15 @@ impl TimeDetector {
             self.format.order.is_none() && !seen.is_open() && seen.years.fit_both_ends();
         self.format.order = self.format.order.or(seen.order());
         self.format.unit = self.format.unit.or(seen.numbers.unit(is_table));
+    }
+
+    /// Takes the order of the earlier file for dates that tell nothing of their own.
+    pub(super) fn fall_back(&mut self, seen: &SeenTimes) {
+        if self.earlier_order.is_some() && 0 < seen.either && seen.day_first + seen.month_first == 0
+        {
+            self.format.order = self.earlier_order;
+            self.is_decided = true;
+        }
     }
 
     /// Returns the moment of a value. `field` returns the name of its field, for errors.

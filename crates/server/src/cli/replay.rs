@@ -368,9 +368,10 @@ impl ReplaySources {
                 log.stretches().for_each(|stretch| drop(sender.send(stretch)));
                 Ok(())
             };
+            let mut earlier = None;
             self.files
                 .iter()
-                .try_for_each(|file| read_events(file, self, &mut log, &mut hand_on))
+                .try_for_each(|file| read_events(file, &mut earlier, self, &mut log, &mut hand_on))
                 .map(|()| log.end())
         };
         thread::scope(|scope| {
@@ -439,16 +440,18 @@ fn may_be_attribute(error: &DefineError) -> bool {
     matches!(&error.problem, DefineProblem::Sql(error) if matches!(error.problem, SqlProblem::UnknownColumn { .. }))
 }
 
-/// Reads a file, and calls `hand_on` with its name after each chunk.
+/// Reads a file, and calls `hand_on` with its name after each chunk. `earlier` holds the reader of the last file.
 fn read_events(
     path: &Path,
+    earlier: &mut Option<Reader>,
     options: &ReplaySources,
     log: &mut IngestStage,
     hand_on: &mut dyn FnMut(&str, &mut IngestStage) -> Result<(), ReplayError>,
 ) -> Result<(), ReplayError> {
     let mut input = InputFile::open(path)?;
     let name = input.name().to_owned();
-    let (mut reader, start) = options.reading.begin(&mut input, log.engine().limits())?;
+    let (mut reader, start) =
+        options.reading.begin(&mut input, earlier.as_ref(), log.engine().limits())?;
     let before = log.engine().head().get();
     let mut size = path.metadata().ok().map(|file| file.len());
     // Folding keeps one core busy.
@@ -469,7 +472,7 @@ fn read_events(
         }
         Ok::<_, ReplayError>(())
     })?;
-    log.finish(&mut reader);
+    log.finish(earlier.insert(reader));
     hand_on(&name, log)
 }
 
@@ -478,13 +481,14 @@ impl FileOptions {
     pub(super) fn begin(
         &self,
         input: &mut InputFile,
+        earlier: Option<&Reader>,
         limits: Limits,
     ) -> Result<(Reader, Vec<u8>), ReplayError> {
         let mut start = input.next_chunk()?.to_vec();
         loop {
             let reader = self.reader(input.name(), &start, limits)?;
             if !reader.needs_longer_start(&start) || !input.extend_start(&mut start)? {
-                return Ok((reader, start));
+                return Ok((reader.after_file(earlier), start));
             }
         }
     }

@@ -43,11 +43,12 @@ pub(super) fn import(
     tally.bar.begin("bytes", files.iter().map(size).sum());
     let mut taken = Position::START;
     let mut problems = 0;
+    let mut earlier = None;
     for file in files {
         let input = InputFile::open_with(file, |bytes| tally.bar.counting(bytes));
         let mut input = input.map_err(ReplayError::Read)?;
         let name = input.name().to_owned();
-        let (mut reader, start) = options.begin(&mut input, engine.limits())?;
+        let (mut reader, start) = options.begin(&mut input, earlier.as_ref(), engine.limits())?;
         let mut chunk = &start[..];
         loop {
             let is_end = chunk.is_empty();
@@ -70,6 +71,7 @@ pub(super) fn import(
             }
             chunk = input.next_chunk().map_err(ReplayError::Read)?;
         }
+        earlier = Some(reader);
     }
     if options.by_time {
         engine.order_by_time().map_err(ReplayError::Order)?;
