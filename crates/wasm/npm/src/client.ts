@@ -8,6 +8,7 @@ import { initialRowsOf } from "./query/initial-rows.js";
 import type { Added, Connection, News } from "./host.js";
 import { abortable } from "./host/abortable.js";
 import { InputSender } from "./host/input-sender.js";
+import { partsOf } from "./input.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./host/inquiries.js";
 import { isOutdated } from "./keep/stored-commands.js";
 import { CommandHandover } from "./keep/handover.js";
@@ -232,7 +233,7 @@ export class Everview<Types extends AppTypes = any> {
     events: EventInput<EventName<Types>> | readonly EventInput<EventName<Types>>[] | Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>,
     options?: ReadOptions,
   ): Promise<Added> {
-    const added = await this.#inputs.send(this.#engine, events, jsonCodecOf(this.#app), options);
+    const added = await this.#inputs.send(this.#engine, () => partsOf(events, jsonCodecOf(this.#app), options, this.#pageSide?.hasPlainTime));
     this.#queries.loaded();
     return added;
   }
@@ -585,7 +586,7 @@ export class Everview<Types extends AppTypes = any> {
     for (const number of tokens) this.#pageSide.tokenOrError(this.#token).then((answer) => this.#engine.call("giveToken", number, answer)).catch(() => undefined);
     if (backendRequests) this.#backend?.take(backendRequests, this.#pageSide.BackendCaller);
     const before = this.#state;
-    state.connection = this.#usage.describe(state.connection, state.outdatedViews);
+    state.connection = this.#pageSide.withOutdated(state.connection, this.#usage.outdated(state.outdatedViews));
     const [one, other] = [before.connection, state.connection];
     if (JSON.stringify(one) === JSON.stringify(other)) state.connection = one;
     this.#state = state;

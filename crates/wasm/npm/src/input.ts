@@ -1,5 +1,5 @@
 import type { JsonCodec } from "./app/exact-json.js";
-import { type EventInput, hasPlainTime, linesOf } from "./events.js";
+import { type EventInput, type hasPlainTime, linesOf } from "./events.js";
 import type { ReadOptions } from "./exports.js";
 import type { InputForm } from "./host/input-reader.js";
 
@@ -16,15 +16,15 @@ export interface Parts {
   form: InputForm;
 }
 
-/** Returns an input in parts that take little time each. */
-export function partsOf(input: EventInput | readonly EventInput[] | Bytes, json: JsonCodec, options?: ReadOptions): Parts {
+/** Returns an input in parts that take little time each. Until `isPlain` has loaded, the engine detects all forms. */
+export function partsOf(input: EventInput | readonly EventInput[] | Bytes, json: JsonCodec, options?: ReadOptions, isPlain?: typeof hasPlainTime): Parts {
   const form = options && { ...options };
   if (isBuffer(input)) return { first: new Uint8Array(input), form };
   if (ArrayBuffer.isView(input)) return { first: input as Uint8Array, form };
   if (input instanceof ReadableStream) return { first: "", rest: chunksOf(input), form };
   if (input instanceof Blob) return partsOf(input.stream(), json, options);
   const events = isList(input) ? input : [input];
-  const ofLines = !options && events.every(hasPlainTime) ? "plain" : ({ format: "ndjson", ...options } as const);
+  const ofLines = !options && isPlain && events.every(isPlain) ? "plain" : ({ format: "ndjson", ...options } as const);
   if (events.length <= AT_ONCE) return { first: linesOf(events, json), form: ofLines };
   return { first: "", rest: slicesOf(events, json), form: ofLines };
 }

@@ -1,7 +1,9 @@
 // The code of the page's thread that a browser does not need for its first rows. It loads with the engine.
 
 export { withIssues } from "./app/command-invalid.js";
+export { withOutdated } from "./app/outdated.js";
 export { versionNotices } from "./app/version-ambiguities.js";
+export { hasPlainTime } from "./events.js";
 export { BackendCaller } from "./host/backend-caller.js";
 export { tokenOrError } from "./host/login.js";
 export { postCommand } from "./host/posted-command.js";

@@ -39,12 +39,16 @@ export class AppUsage {
     this.#refused.add(command);
   }
 
-  /** Returns a connection with `outdated`, if the page uses something that differs. */
-  describe(connection: Connection | undefined, differing: readonly string[] = []): Connection | undefined {
-    const outdated = { views: differing.filter((view) => !this.#unread.has(view)), commands: [...this.#refused] };
-    const names = [...outdated.views, ...outdated.commands].join(", ");
-    if (!connection || !names) return connection;
-    const problem = connection.problem ?? `the server has another version of ${names}: reload the page`;
-    return { ...connection, problem, outdated };
+  /** Returns the parts that the page uses, of those that differ. */
+  outdated(differing: readonly string[] = []): Outdated {
+    return { views: differing.filter((view) => !this.#unread.has(view)), commands: [...this.#refused] };
   }
+}
+
+/** Returns a connection with `outdated`, unless that is empty. */
+export function withOutdated(connection: Connection | undefined, outdated: Outdated): Connection | undefined {
+  const names = [...outdated.views, ...outdated.commands].join(", ");
+  if (!connection || !names) return connection;
+  const problem = connection.problem ?? `the server has another version of ${names}: reload the page`;
+  return { ...connection, problem, outdated };
 }

@@ -1,9 +1,7 @@
 // Passes the inputs of `add` to an engine in chunks, one input after the other.
 
-import type { JsonCodec } from "../app/exact-json.js";
-import type { ReadOptions } from "../exports.js";
 import type { Added } from "../host.js";
-import { partsOf } from "../input.js";
+import type { Parts } from "../input.js";
 import type { Running } from "../start.js";
 
 export class InputSender {
@@ -11,15 +9,10 @@ export class InputSender {
   #reading: Promise<unknown> | undefined;
   #lastNumber = 0;
 
-  async send(
-    { call }: Running,
-    input: Parameters<typeof partsOf>[0],
-    json: JsonCodec,
-    options?: ReadOptions,
-  ): Promise<Added> {
+  async send({ call }: Running, makeParts: () => Parts): Promise<Added> {
     while (this.#reading) await this.#reading;
     const number = ++this.#lastNumber;
-    const { first, rest, form } = partsOf(input, json, options);
+    const { first, rest, form } = makeParts();
     if (!rest) return call("readLast", number, first, form);
     const reading = (async () => {
       // The page prepares the next part while the worker reads the last one.
@@ -27,7 +20,9 @@ export class InputSender {
       for await (const part of rest) {
         await last;
         last = call("read", number, part, form);
-        last.catch(() => undefined);
+        // A stream may fill the same buffer again.
+        if (typeof part === "string") last.catch(() => undefined);
+        else await last;
       }
       await last;
       return call("readLast", number, "", form);
