@@ -55,6 +55,10 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         quote!(#(#names)|*)
     });
     let index_patterns = recorded_indexes.iter().map(|indexes| quote!(#(#indexes)|*));
+    let aliases = recorded_indexes.iter().flat_map(|indexes| {
+        let name = recorded[indexes[0]];
+        indexes[1..].iter().map(|index| recorded[*index]).map(move |alias| quote!((#alias, #name)))
+    });
     let indexes = 0..all.len();
     let paths: Vec<_> = all.iter().map(|code| &code.path).collect();
     let writes = all.iter().map(|code| &code.write);
@@ -67,6 +71,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         impl #parameters ::everview::command::Message for #ident #arguments #bounds {
             const TYPES: &'static [&'static str] = &[#(#names),*];
             const RECORDED_TYPES: &'static [&'static str] = &[#(#recorded),*];
+            const TYPE_ALIASES: &'static [(&'static str, &'static str)] = &[#(#aliases),*];
 
             fn type_name(&self) -> &'static str {
                 match *self { #(#paths { .. } => #names,)* }

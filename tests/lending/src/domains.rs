@@ -117,6 +117,54 @@ fn a_node_notices_types_without_a_reader_or_without_a_writer() {
     assert_eq!((db.notices().unwrap(), db.rows::<Count>().unwrap().len()), (vec![], 1));
 }
 
+#[test]
+fn an_upcaster_of_a_shared_name_is_noticed_and_spares_the_views_of_other_streams() {
+    let domain =
+        orders().register(sample::Rules::decider()).table(shipments().streams(&["order-*"]));
+    let mut db = Everview::in_memory();
+    db.add_domain(domain.upcast("Sent", "Shipped", |_: u8| order::Shipped)).unwrap();
+    db.append([raw("1", "sample-1", "Sent", "{}")]).unwrap();
+    assert_eq!(db.ask(|engine| engine.quarantined("counts")).unwrap(), 0);
+
+    let domain = orders().register(sample::Rules::decider());
+    let domain = domain.upcast("Shipped", "Sent", |_: order::Shipped| renamed::Sent);
+    assert_one(
+        &Scenario::new(domain).notices(),
+        "the upcaster of `Shipped` converts those of all streams",
+    );
+}
+
+#[test]
+fn a_declared_view_that_misses_the_former_name_of_an_event_is_noticed() {
+    const VIEW: &str = "views.all = { key = 'subject', on.Shipped = {} }\n";
+    #[derive(Serialize, Deserialize, Message)]
+    enum OrderEvent {
+        #[serde(alias = "Sent")]
+        Shipped,
+    }
+    #[derive(Default)]
+    struct Order;
+    impl Aggregate for Order {
+        type Command = order::Ship;
+        type Event = OrderEvent;
+
+        fn evolve(&mut self, _: OrderEvent) {}
+
+        fn decide(&self, _: order::Ship, _: &Context<'_>) -> Decided<OrderEvent> {
+            Ok(vec![OrderEvent::Shipped])
+        }
+    }
+    let mut db = Everview::in_memory();
+    db.add_domain(Domain::new().register(Order::decider()).definitions(Toml(VIEW))).unwrap();
+    db.append([raw("1", "order-1", "Sent", "{}"), raw("2", "order-2", "Shipped", "{}")]).unwrap();
+    let advice = r#"upcasters."Sent".to = "Shipped""#;
+    assert_one(&db.notices().unwrap(), advice);
+
+    db.define_toml(&[VIEW, advice].concat()).unwrap();
+    assert!(db.view("all").unwrap().find("order-1").unwrap().is_some());
+    assert_eq!(db.notices().unwrap(), [""; 0]);
+}
+
 /// Its prices are texts, as serde writes those of `rust_decimal`.
 #[derive(Debug, Default, Serialize, Deserialize, ViewRow)]
 #[view(name = "prices")]

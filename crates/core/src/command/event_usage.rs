@@ -21,12 +21,19 @@ pub struct DeciderEvents {
     message: &'static str,
     written: &'static [&'static str],
     read: &'static [&'static str],
+    aliases: &'static [(&'static str, &'static str)],
     streams: StreamPatterns,
 }
 
 impl DeciderEvents {
     pub(super) fn of<E: Message>(streams: StreamPatterns) -> Self {
-        Self { message: type_name::<E>(), written: E::TYPES, read: E::RECORDED_TYPES, streams }
+        Self {
+            message: type_name::<E>(),
+            written: E::TYPES,
+            read: E::RECORDED_TYPES,
+            aliases: E::TYPE_ALIASES,
+            streams,
+        }
     }
 }
 
@@ -60,6 +67,7 @@ impl EventUsage {
                 notices.extend(shared.filter_map(|name| two_writers(name, [other, one], engine)));
             }
         }
+        notices.extend(self.missed_aliases(engine));
         if self.is_complete {
             notices.extend(self.unread_types(engine, is_internal));
             notices.extend(self.unwritten_types(engine));
@@ -76,6 +84,31 @@ impl EventUsage {
             Some(format!("the streams of `{owner}`: expected `*` only at the end, found `{found}`"))
         };
         of_deciders.chain(of_views).filter_map(notice).collect()
+    }
+
+    /// An alias belongs to one Rust type, so a declared view, or one with another type, does not know it.
+    fn missed_aliases(&self, engine: &Engine) -> Vec<String> {
+        let mut notices = Vec::new();
+        for decider in &self.deciders {
+            let stored = decider.aliases.iter().filter(|(alias, _)| {
+                engine.log().type_index(alias).is_some() && engine.upcast_targets(alias).is_empty()
+            });
+            for (alias, name) in stored {
+                let missing = engine.event_readers().into_iter().filter(|it| {
+                    it.streams.overlaps(decider.streams)
+                        && it.named_types.contains(name)
+                        && !it.named_types.contains(alias)
+                });
+                notices.extend(missing.map(|reader| {
+                    format!(
+                        "the view `{}` reads `{name}`, but not the events that the log has under its former name \
+                         `{alias}`. Add `upcasters.\"{alias}\".to = \"{name}\"` to the definitions",
+                        reader.view
+                    )
+                }));
+            }
+        }
+        notices
     }
 
     fn unread_types(&self, engine: &Engine, is_internal: fn(&str) -> bool) -> Vec<String> {
@@ -132,6 +165,16 @@ fn two_writers(name: &str, writers: [&DeciderEvents; 2], engine: &Engine) -> Opt
         return Some(format!(
             "{both}, so each is read as the other. Rename one with `#[message(name = \"…\")]`, or set the \
              `STREAMS` of both aggregates and the `streams` of their views"
+        ));
+    }
+    let mut versions =
+        writers.iter().flat_map(|it| it.written).filter(|it| unversioned(it) == unversioned(name));
+    if let Some(converted) =
+        versions.find(|it| engine.upcast_targets(it).iter().any(|to| to != *it))
+    {
+        return Some(format!(
+            "{both}, and the upcaster of `{converted}` converts those of all streams. Keep a variant for the old \
+             version instead"
         ));
     }
     let mut readers = engine.event_readers().into_iter();

@@ -78,7 +78,7 @@ impl ViewSet {
         let Some((segment, _)) = log.segment_of(timeline.folded.next()) else { return last };
         let last = self.read_batch(log, timeline.folded, last);
         let source = FoldSource { log, timeline, block: &segment.block };
-        let mut refused = self.upcast_failures();
+        let mut refused = self.upcast_failures(log);
         for index in 0..self.all.len() {
             match self.all[index].fold {
                 _ if self.is_outside_trial.get(index) == Some(&true) => {}
@@ -98,12 +98,15 @@ impl ViewSet {
 
     /// Returns the events of the batch that could not be upcast, for each view that would read them.
     #[inline(never)]
-    fn upcast_failures(&self) -> FoldRefusals {
+    fn upcast_failures(&self, log: &Log) -> FoldRefusals {
         let mut refused = Vec::new();
         for (event_type, position, error) in &self.batch.upcast_failures {
             let ends = self.upcasters.ends(event_type);
+            let stream = log.stream_code(*position).map_or("", |code| log.subject_name(code));
             for (index, view) in self.all.iter().enumerate() {
-                if ends.iter().any(|end| view.clauses(end).is_some()) {
+                let skips =
+                    matches!(&view.fold, FoldStrategy::Projector(it) if !it.streams().has(stream));
+                if !skips && ends.iter().any(|end| view.clauses(end).is_some()) {
                     refused.push((*position, index, ProjectError::Upcast(error.clone())));
                 }
             }

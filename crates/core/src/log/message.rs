@@ -58,6 +58,10 @@ pub trait Message: Sized {
     #[doc(hidden)]
     const RECORDED_TYPES: &'static [&'static str] = Self::TYPES;
 
+    /// Each of these other names, with the type that it stands for.
+    #[doc(hidden)]
+    const TYPE_ALIASES: &'static [(&'static str, &'static str)] = &[];
+
     /// Returns the type name of this value: one of [`Message::TYPES`].
     fn type_name(&self) -> &'static str;
 
