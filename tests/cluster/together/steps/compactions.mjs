@@ -129,6 +129,8 @@ export const compactionOfCluster = {
       const usual = { data: bank.dataOf(nodes[0]), log: store.url(store.ports) };
       const other = { data: bank.newPath("compacted"), log: store.urlOf(world.newName("log").replaceAll("-", "_")) };
       const options = ["--before", new Date().toISOString(), "--drop", DROP, ...bank.keys];
+      // The plain command cannot compare a view in Rust. The invariants do so afterwards.
+      if (world.setup.hasRust) options.push("--may-change", "bonuses");
       const compact = (from, to) =>
         bank.everview("compact", from.data, "--log", from.log, "--data", to.data, "--to-log", to.log, ...options);
       deposit();
