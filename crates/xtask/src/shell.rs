@@ -1,5 +1,6 @@
 //! Running other programs.
 
+use std::cell::Cell;
 use std::ffi::OsString;
 use std::io::{self, BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
@@ -20,9 +21,18 @@ pub(crate) fn command(program: &str) -> Command {
     command
 }
 
+thread_local! {
+    /// True on a thread whose builds get only the time that other programs leave over.
+    pub(crate) static IS_BACKGROUND: Cell<bool> = const { Cell::new(false) };
+}
+
 /// Returns a `cargo` command. Spaces separate its arguments.
 pub(crate) fn cargo(arguments: &str) -> Command {
     let mut cargo = command("cargo");
+    if IS_BACKGROUND.get() && find("nice").is_some() {
+        cargo = command("nice");
+        cargo.args(["-n", "19", "cargo"]);
+    }
     cargo.args(arguments.split_whitespace());
     cargo
 }

@@ -30,6 +30,7 @@ use std::time::{Duration, Instant};
 use self::gate::Gate;
 pub(crate) use self::rust::server;
 use self::step::{FULL, LINT, SLOW, Skipped, Step, TEST};
+use crate::shell;
 
 /// The variable that means `--full`. Tests read it to run whole instead of as samples.
 const FULL_VARIABLE: &str = "EVERVIEW_FULL";
@@ -47,6 +48,9 @@ pub(crate) struct TestOptions {
     /// Also run the slow steps: clusters under faults, earlier releases, and more in the browser.
     #[arg(long)]
     slow: bool,
+    /// Also run the lints. Clippy then uses the time in which the slow tests wait.
+    #[arg(long, requires = "slow")]
+    lint: bool,
     /// Run the lints and every step, with release builds, and with all cases instead of samples.
     #[arg(long, env = FULL_VARIABLE, value_parser = clap::builder::FalseyValueParser::new())]
     full: bool,
@@ -74,6 +78,8 @@ pub(crate) fn lint(options: &LintOptions) -> ExitCode {
 pub(crate) fn test(options: &TestOptions) -> ExitCode {
     let tiers: &[_] = if options.full {
         &[LINT, TEST, SLOW, FULL]
+    } else if options.lint {
+        &[LINT, TEST, SLOW]
     } else if options.slow {
         &[TEST, SLOW]
     } else {
@@ -117,7 +123,7 @@ fn run(tiers: &[&'static [Step]], choice: &Choice, mut gate: Gate) -> ExitCode {
 /// Runs the steps until one fails, and says which were skipped.
 fn run_all(steps: &[&Step], gate: &mut Gate) -> bool {
     let start = Instant::now();
-    run_from(0, steps, gate);
+    run_in_lanes(steps, gate);
     if !gate.failures.is_empty() {
         println!("\n{}", gate.failures.join("\n"));
         return false;
@@ -130,23 +136,30 @@ fn run_all(steps: &[&Step], gate: &mut Gate) -> bool {
     true
 }
 
-/// Runs the steps from an index on, until one fails.
-fn run_from(first: usize, steps: &[&Step], gate: &mut Gate) {
-    for (index, step) in steps.iter().enumerate().skip(first) {
-        if !gate.failures.is_empty() {
-            return;
+/// Runs the steps until one fails, with those for the background on a thread of their own.
+fn run_in_lanes(steps: &[&Step], gate: &mut Gate) {
+    let run_lane = |indexes: Vec<usize>, gate: &mut Gate| {
+        for index in indexes {
+            if gate.failures.is_empty() {
+                run_one(steps[index], &format!("{}/{}", index + 1, steps.len()), gate);
+            }
         }
-        let place = format!("{}/{}", index + 1, steps.len());
-        if step.is_beside && index + 1 < steps.len() {
-            let mut beside = Gate::beside(gate);
-            thread::scope(|scope| {
-                scope.spawn(|| run_one(step, &place, &mut beside));
-                run_from(index + 1, steps, gate);
-            });
-            return gate.add(beside);
-        }
-        run_one(step, &place, gate);
+    };
+    let fork = steps.iter().rposition(|step| step.is_beside).map_or(0, |last| last + 1);
+    let (background, first) = (0..fork).partition(|index| steps[*index].is_beside);
+    run_lane(first, gate);
+    if fork == steps.len() || !gate.failures.is_empty() {
+        return run_lane(background, gate);
     }
+    let mut beside = Gate::beside(gate);
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            shell::IS_BACKGROUND.set(true);
+            run_lane(background, &mut beside);
+        });
+        run_lane((fork..steps.len()).collect(), gate);
+    });
+    gate.add(beside);
 }
 
 /// Runs a step. One without tests of its own counts as one test.
@@ -216,5 +229,7 @@ mod tests {
         assert_eq!(counted(&[&FAILS, &PASSES]), (false, "0 passed, 1 failed, 0 skipped".into()));
         let beside = FAILS.beside();
         assert_eq!(counted(&[&beside, &PASSES]), (false, "1 passed, 1 failed, 0 skipped".into()));
+        let steps = [&PASSES.beside(), &PASSES, &beside, &PASSES];
+        assert_eq!(counted(&steps), (false, "3 passed, 1 failed, 0 skipped".into()));
     }
 }

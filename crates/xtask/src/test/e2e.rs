@@ -8,7 +8,7 @@ use wasm_bindgen_cli_support::Bindgen;
 
 use super::count::Runner;
 use super::gate::Gate;
-use super::{rust, wasm};
+use super::wasm;
 use crate::build::Build;
 use crate::{chromium, dashboard, folder, http, node, npm, programs, project, shell, tracker};
 
@@ -38,7 +38,7 @@ fn run_some(gate: &mut Gate, options: &[&str]) -> Result<()> {
         .env("DASHBOARD_PORT", http::free_address()?.port().to_string())
         // Before the server, which contains it.
         .env("DASHBOARD", gate.dashboard()?)
-        .env("EVERVIEW", rust::server()?);
+        .env("EVERVIEW", gate.server()?);
     if gate.is_full {
         playwright.env("NGINX", programs::NGINX.require()?);
     }
@@ -51,20 +51,21 @@ pub(super) fn tracker(gate: &mut Gate) -> Result<()> {
     let mut tests = node::command(tracker::FOLDER, "node")?;
     // The package looks for the program there.
     let path = env::var_os("PATH").unwrap_or_default();
-    let folders = [rust::server()?.with_file_name("")].into_iter().chain(env::split_paths(&path));
+    let folders = [gate.server()?.with_file_name("")].into_iter().chain(env::split_paths(&path));
     shell::run(
         tests
             .args(["node_modules/vitest/vitest.mjs", "run"])
             .env("PATH", env::join_paths(folders)?),
     )?;
-    gate.run(Runner::Playwright, &mut of_example("tracker.spec.ts")?)
+    let mut test = of_example(gate, "tracker.spec.ts")?;
+    gate.run(Runner::Playwright, &mut test)
 }
 
 pub(super) fn orders(gate: &mut Gate) -> Result<()> {
     let mut types = node::command(ORDERS, "node")?;
     folder::mirror(&gate.package()?, &project::path(ORDERS).join("node_modules/everview"))?;
     shell::run(types.arg("node_modules/typescript/bin/tsc"))?;
-    let mut test = of_example("orders.spec.ts")?;
+    let mut test = of_example(gate, "orders.spec.ts")?;
     gate.run(Runner::Playwright, test.env("POSTGRES", programs::postgres()?))
 }
 
@@ -93,12 +94,10 @@ pub(super) fn seats(gate: &mut Gate) -> Result<()> {
         Bindgen::new().input_path(module).out_name("everview").bundler(true)?.generate(folder)?;
     }
     let package = gate.package()?;
+    let mut test = of_example(gate, "example/seats")?;
     gate.run(
         Runner::Playwright,
-        of_example("example/seats")?
-            .arg("example/pantry")
-            .env("SITE", site)
-            .env("PACKAGE", package),
+        test.arg("example/pantry").env("SITE", site).env("PACKAGE", package),
     )
 }
 
@@ -112,19 +111,20 @@ pub(super) fn tutorial(gate: &mut Gate) -> Result<()> {
     folder::mirror(&gate.package()?, &package)?;
     dashboard::copy_embedded(&package)?;
     npm::pack_with_reference(&package, &tarballs)?;
-    npm::pack_program(&rust::server()?, &tarballs)?;
+    npm::pack_program(&gate.server()?, &tarballs)?;
     for spec in ["init.spec.ts", "tutorial.spec.ts"] {
-        gate.run(Runner::Playwright, of_example(spec)?.env("TARBALLS", &tarballs))?;
+        let mut test = of_example(gate, spec)?;
+        gate.run(Runner::Playwright, test.env("TARBALLS", &tarballs))?;
     }
     Ok(())
 }
 
 /// Returns the command that runs the specs of the folder `example` whose paths contain `spec`.
-fn of_example(spec: &str) -> Result<Command> {
+fn of_example(gate: &mut Gate, spec: &str) -> Result<Command> {
     let mut playwright = node::command(FOLDER, "npx")?;
     playwright
         .args(["--no-install", "playwright", "test", "--config", "example", spec])
         .env("CHROMIUM", chromium::browser()?)
-        .env("EVERVIEW", rust::server()?);
+        .env("EVERVIEW", gate.server()?);
     Ok(playwright)
 }

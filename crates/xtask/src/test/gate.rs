@@ -31,6 +31,7 @@ pub(super) struct Gate {
     is_beside: bool,
     dashboard: Option<PathBuf>,
     package: Option<PathBuf>,
+    server: Option<PathBuf>,
 }
 
 impl Gate {
@@ -113,11 +114,11 @@ impl Gate {
             if self.is_full {
                 self.package()?;
                 self.dashboard()?;
-                return rust::server().map(drop);
+                return self.server().map(drop);
             }
             wasm::compile()?;
             // The server comes after the dashboard, which it contains.
-            let server = || self.dashboard().and_then(|_| rust::server());
+            let server = || self.dashboard().and_then(|_| self.server());
             self.package = Some(shell::both(|| npm::assemble(Build::Quick), server)?.0);
             Ok(())
         };
@@ -136,7 +137,14 @@ impl Gate {
             (Build::Quick, dashboard::bundle(Build::Quick)?)
         };
         dashboard::embed(build, &folder)?;
+        self.server = None;
         Ok(self.dashboard.insert(folder).clone())
+    }
+
+    /// Returns the `everview` command.
+    pub(super) fn server(&mut self) -> Result<PathBuf> {
+        let command = self.server.take().map_or_else(rust::server, Ok)?;
+        Ok(self.server.insert(command).clone())
     }
 
     /// Returns the folder of the npm package.

@@ -8,7 +8,6 @@ use anyhow::{Result, anyhow};
 
 use super::count::Runner;
 use super::gate::Gate;
-use super::rust;
 use crate::programs::{self, Origin, Program};
 use crate::{api, chromium, cluster, last_release, node, npm, project, shell};
 
@@ -89,7 +88,7 @@ fn slow_tests(gate: &mut Gate) -> Result<Command> {
 fn package_tests(gate: &mut Gate, files: impl IntoIterator<Item = String>) -> Result<Command> {
     let mut test = in_consumer(gate, npm::SOURCES)?;
     test.args(files.into_iter().map(|file| format!("test/{file}")));
-    test.env("XTASK", project::target("debug/xtask")).env("EVERVIEW", rust::server()?);
+    test.env("XTASK", project::target("debug/xtask")).env("EVERVIEW", gate.server()?);
     Ok(test)
 }
 
@@ -100,7 +99,7 @@ pub(super) fn promises(gate: &mut Gate) -> Result<()> {
 }
 
 fn promise_tests(gate: &mut Gate) -> Result<Command> {
-    let server = rust::server()?;
+    let server = gate.server()?;
     let tarballs = project::empty_target("npm/tarballs")?;
     if gate.is_full {
         // Bun is among the hosts.
@@ -145,7 +144,8 @@ fn with_node(node: &Path, command: &Command) -> Result<Command> {
 pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
     let mut test = project_tests(gate, "setups")?;
     test.env("CHROMIUM", chromium::browser()?);
-    gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
+    test.env("EVERVIEW", gate.server()?);
+    gate.run(Runner::Node, &mut test)
 }
 
 pub(super) fn in_hosts(gate: &mut Gate) -> Result<()> {
@@ -154,7 +154,8 @@ pub(super) fn in_hosts(gate: &mut Gate) -> Result<()> {
     }
     let mut test = project_tests(gate, "hosts")?;
     test.env("CHROMIUM", chromium::browser()?);
-    gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
+    test.env("EVERVIEW", gate.server()?);
+    gate.run(Runner::Node, &mut test)
 }
 
 /// Kills a leader on each store that can be had.
@@ -164,7 +165,7 @@ pub(super) fn failover(gate: &mut Gate) -> Result<()> {
     if let Some(nats) = gate.available("the failover on NATS", programs::nats())? {
         test.env("NATS", nats);
     }
-    test.env("PACKAGE", gate.package()?).env("EVERVIEW", rust::server()?);
+    test.env("PACKAGE", gate.package()?).env("EVERVIEW", gate.server()?);
     gate.run(Runner::Node, test.args(TESTS).arg("failover.test.mjs"))
 }
 
@@ -187,7 +188,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         .env("PGBOUNCER", programs::pgbouncer()?)
         .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
-        .env("EVERVIEW", rust::server()?);
+        .env("EVERVIEW", gate.server()?);
     run_with_last_release(gate, &mut test)
 }
 
@@ -198,7 +199,7 @@ pub(super) fn together(gate: &mut Gate) -> Result<()> {
     test.args(["--test", "--test-reporter=spec", "--test-timeout=2400000", "together.mjs"])
         .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
-        .env("EVERVIEW", rust::server()?);
+        .env("EVERVIEW", gate.server()?);
     run_with_last_release(gate, &mut test)
 }
 

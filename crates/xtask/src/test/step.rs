@@ -23,7 +23,7 @@ pub(super) struct Step {
     pub(super) name: &'static str,
     pub(super) about: &'static str,
     pub(super) run: fn(&mut Gate) -> Result<()>,
-    /// True if the later steps do not wait for it.
+    /// True if it runs in the background.
     pub(super) is_beside: bool,
     /// The programs of other projects that it runs.
     pub(super) programs: &'static [Program],
@@ -40,7 +40,10 @@ impl Step {
         Self { full_programs, ..self }
     }
 
-    /// Lets the later steps run beside this one, which keeps only one core busy.
+    /// Lets this step use the time in which the tests of browsers and clusters wait. It must have no timeouts.
+    ///
+    /// All such steps run one after the other, from the place of the last one. The later steps of `--slow` need
+    /// no cargo, and so do not wait for its lock.
     pub(super) const fn beside(self) -> Self {
         Self { is_beside: true, ..self }
     }
@@ -79,9 +82,9 @@ pub(super) const LINT: &[Step] = &[
         .needs(&[analysis::AST_GREP]),
     step("workflows", "the workflows of GitHub Actions", analysis::workflows)
         .needs(&[analysis::ACTIONLINT]),
-    step("clippy", "lints, on this machine's target", rust::clippy),
-    step("clippy-wasm", "lints, on WebAssembly", rust::clippy_wasm),
-    step("no-std", "core, cluster and the examples in Rust without std", rust::no_std),
+    step("clippy", "lints, on this machine's target", rust::clippy).beside(),
+    step("clippy-wasm", "lints, on WebAssembly", rust::clippy_wasm).beside(),
+    step("no-std", "core, cluster and the examples in Rust without std", rust::no_std).beside(),
 ];
 
 /// The steps of `cargo xtask test`.
