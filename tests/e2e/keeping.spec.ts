@@ -139,6 +139,7 @@ test("the memory is shown, and kept within its budget", async ({ page }) => {
   await visit(page);
   await pick(page, "many.ndjson", manyEvents(100_000));
   await expect(source(page)).toHaveText("many.ndjson");
+  await expect(badge(page)).toBeVisible();
   await go(page, "Settings");
   await expect(page.locator("#memory-total")).toHaveText(/MB/);
   await expect(page.getByText("within the budget")).toBeVisible();
