@@ -57,7 +57,8 @@ function realWebhook() {
 const FORMS: Record<string, (event: Order, at: number) => string> = {
   tidy: (event) => JSON.stringify(event),
   sequence: (event, at) => JSON.stringify({ ...event, sequence: String(at + 1) }),
-  sources: (event) => JSON.stringify({ ...event, source: `/shop/${Number.parseInt(event.subject.slice(-6), 16) % 1_000}` }),
+  sources: (event) =>
+    JSON.stringify({ ...event, source: `/shop/${Number.parseInt(event.subject.slice(-6), 16) % 1_000}` }),
   optional5: (event) => withOptional(event, 5),
   optional10: (event) => withOptional(event, 10),
   "data-order": (event) => JSON.stringify({ ...event, data: shuffled(event.data) }),
