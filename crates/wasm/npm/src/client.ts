@@ -8,7 +8,6 @@ import { initialRowsOf } from "./query/initial-rows.js";
 import type { Added, Connection, News } from "./host.js";
 import { abortable } from "./host/abortable.js";
 import { InputSender } from "./host/input-sender.js";
-import { partsOf } from "./input.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./host/inquiries.js";
 import { isOutdated } from "./keep/stored-commands.js";
 import { CommandHandover } from "./keep/handover.js";
@@ -233,7 +232,7 @@ export class Everview<Types extends AppTypes = any> {
     events: EventInput<EventName<Types>> | readonly EventInput<EventName<Types>>[] | Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>,
     options?: ReadOptions,
   ): Promise<Added> {
-    const added = await this.#inputs.send(this.#engine, () => partsOf(events, jsonCodecOf(this.#app), options, this.#pageSide?.hasPlainTime));
+    const added = await this.#inputs.send(this.#engine, events, jsonCodecOf(this.#app), options, this.#pageSide?.hasPlainTime);
     this.#queries.loaded();
     return added;
   }
@@ -496,7 +495,7 @@ export class Everview<Types extends AppTypes = any> {
     this.#unwatchPage?.();
     this.#backend?.close();
     this.#closeStore?.().catch(() => undefined);
-    this.#engine.end(coded("closed", "this Everview was closed"));
+    for (const part of [this.#engine, this.#inputs]) part.end(coded("closed", "this Everview was closed"));
     this.#queries.stopKeeping();
     if (this.connection) this.#end(undefined);
   }

@@ -41,10 +41,14 @@ export function hasPlainTime(event: { time?: unknown; toJSON?: unknown }): boole
   return !toJSON && (typeof time === "string" ? RFC_3339.test(time) : time == null || time instanceof Date);
 }
 
-function lineOf(event: EventInput, json: JsonCodec): string {
+export function requireType(event: EventInput): void {
   if (typeof event?.type !== "string") {
     throw coded("argument-invalid", `expected a string for the \`type\` of an event, found ${typeof event?.type}`);
   }
+}
+
+function lineOf(event: EventInput, json: JsonCodec): string {
+  requireType(event);
   try {
     // Copying the event to fill it in would take longer than writing it.
     const id = event.id === undefined ? `"id":"${newId()}",` : "";

@@ -365,6 +365,14 @@ export class Host {
     return added;
   }
 
+  /** Forgets an input whose source has failed. A record that it has cut off is not read. */
+  dropInput(input: number): void {
+    this.#local?.dropInput(input);
+    this.#inputs.get(input)?.free();
+    this.#inputs.delete(input);
+    this.#isReading = false;
+  }
+
   #beginAdding(): void {
     if (this.#early ?? this.#node) throw coded("add-refused", "the events are those of the followed server: send it a command");
     if (!this.#local) this.#keeper.noteAdded();

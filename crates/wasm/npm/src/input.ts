@@ -1,5 +1,5 @@
 import type { JsonCodec } from "./app/exact-json.js";
-import { type EventInput, type hasPlainTime, linesOf } from "./events.js";
+import { type EventInput, type hasPlainTime, linesOf, requireType } from "./events.js";
 import type { ReadOptions } from "./exports.js";
 import type { InputForm } from "./host/input-reader.js";
 
@@ -26,7 +26,8 @@ export function partsOf(input: EventInput | readonly EventInput[] | Bytes, json:
   const events = isList(input) ? input : [input];
   const ofLines = !options && isPlain && events.every(isPlain) ? "plain" : ({ format: "ndjson", ...options } as const);
   if (events.length <= AT_ONCE) return { first: linesOf(events, json), form: ofLines };
-  return { first: "", rest: slicesOf(events, json), form: ofLines };
+  events.forEach(requireType);
+  return { first: "", rest: slicesOf([...events], json), form: ofLines };
 }
 
 /** In jsdom, a buffer from `fetch` or a file is no instance of the global class. */

@@ -100,3 +100,35 @@ test("a date that can be read in two ways is decided by a later one in the same 
   await db.seek(1);
   assert.deepEqual((await db.query(query))[0].last, new Date("2026-03-02"));
 });
+
+test("a live query has the events of a failed stream when `add` rejects", async (context) => {
+  const db = await open(context);
+  const live = db.live(query);
+  live.subscribe(() => {});
+  const bytes = linesOf(events);
+  async function* cutOff() {
+    yield* streamOf(bytes.subarray(0, -10), 65_536);
+    throw new Error("the network is gone");
+  }
+
+  await assert.rejects(db.add(ReadableStream.from(cutOff())), /the network is gone/);
+  assert.deepEqual(live.rows, rowsOf(events.slice(0, -1)));
+});
+
+test("`close` rejects the `add` of a stream that has stalled, and those behind it", async (context) => {
+  const db = await open(context);
+  const adding = [new ReadableStream(), new ReadableStream(), events[0]].map((input) => db.add(input));
+  db.close();
+  await Promise.all(adding.map((added) => assert.rejects(added, { code: "closed" })));
+});
+
+test("a long array is added as it was passed, or not at all if an event lacks its type", async (context) => {
+  const db = await open(context);
+  await assert.rejects(db.add([...events, {}]), { code: "argument-invalid" });
+  assert.deepEqual(await db.query(query), []);
+
+  const batch = [...events];
+  const adding = db.add(batch);
+  batch.length = 0;
+  assert.equal((await adding).accepted, events.length);
+});

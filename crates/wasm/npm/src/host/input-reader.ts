@@ -33,13 +33,17 @@ export class InputReader {
     readPart(this.#engine, this.#reader, bytesOf(part));
   }
 
+  free(): void {
+    this.#reader.free();
+  }
+
   /** Reads the last parts, and returns what the whole input has added. */
   end(parts: readonly InputPart[]): Added {
     try {
       for (const part of parts) this.read(part);
       return endInput(this.#engine, this.#reader);
     } finally {
-      this.#reader.free();
+      this.free();
     }
   }
 
@@ -48,7 +52,7 @@ export class InputReader {
     try {
       return draftInput(this.#engine, this.#reader, parts.map(bytesOf));
     } finally {
-      this.#reader.free();
+      this.free();
     }
   }
 }

@@ -151,6 +151,10 @@ export class LocalLog {
     this.#inputs.set(input, parts);
   }
 
+  dropInput(input: number): void {
+    this.#inputs.delete(input);
+  }
+
   /** Makes one step of an input, with its last part. */
   async add(input: number, part: InputPart, form: InputForm): Promise<Added> {
     this.collect(input, part);
