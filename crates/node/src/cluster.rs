@@ -35,7 +35,7 @@
 //!
 //! Nodes send each other their status in a message of its own (`StatusGossip`), once a second.
 //! Heartbeats renew the lease and so stay small, and the first release ignores messages that it
-//! does not know.
+//! does not know. With each status message, a node also asks the store for its servers.
 
 mod entry;
 mod erasures;
@@ -121,6 +121,17 @@ pub struct SharedLog {
     #[cfg_attr(feature = "clap", arg(long, value_name = "URL", requires = "log"))]
     advertise: Option<String>,
 
+    /// The zone of this node, such as a data centre. The dashboard groups nodes by it
+    #[cfg_attr(
+        feature = "clap",
+        arg(long, value_name = "NAME", requires = "log", value_parser = zone_name)
+    )]
+    zone: Option<String>,
+
+    /// Leave the cluster when stopped: for a node without a lasting name or disk
+    #[cfg_attr(feature = "clap", arg(long, requires = "log"))]
+    ephemeral: bool,
+
     /// Connect to the log with TLS 1.3, and trust the certificates in this PEM file
     #[cfg_attr(feature = "clap", arg(long, value_name = "FILE", requires = "log"))]
     log_trust: Option<PathBuf>,
@@ -151,6 +162,19 @@ pub struct SharedLog {
     /// The address at which the program that started the nodes takes faults
     #[cfg_attr(feature = "clap", arg(long, hide = true, requires = "log"))]
     faults: Option<String>,
+}
+
+/// A name of a zone that could not be told from others in a sentence.
+#[cfg(feature = "clap")]
+#[derive(Debug, thiserror::Error)]
+#[error("expected 1 to 63 characters in one line, without a space at either end")]
+struct InvalidZone;
+
+#[cfg(feature = "clap")]
+fn zone_name(text: &str) -> Result<String, InvalidZone> {
+    let is_plain = text.trim() == text && !text.contains(char::is_control);
+    let is_valid = is_plain && (1..=63).contains(&text.chars().count());
+    is_valid.then(|| text.into()).ok_or(InvalidZone)
 }
 
 impl fmt::Debug for SharedLog {
@@ -185,6 +209,16 @@ impl SharedLog {
     /// Sets the address at which clients reach this node, such as `https://a.shop.example`.
     pub fn advertise(self, url: impl Into<String>) -> Self {
         Self { advertise: Some(url.into()), ..self }
+    }
+
+    /// Names the zone of this node, such as a data centre. The status and the incidents group nodes by it.
+    pub fn zone(self, name: impl Into<String>) -> Self {
+        Self { zone: Some(name.into()), ..self }
+    }
+
+    /// Lets this node leave the cluster when it is stopped, since it will not come back under its name.
+    pub fn ephemeral(self) -> Self {
+        Self { ephemeral: true, ..self }
     }
 
     /// Connects with TLS 1.3, and trusts the certificates in a PEM file. If the store lets nobody

@@ -4,6 +4,7 @@
 //! mounted in its router. Both use `router`, whose main layers a request passes in this order:
 //!
 //! ```text
+//! traffic        helps a balancer to avoid a node that drains or is cut off
 //! observe        traces and metrics
 //! cors           refuses foreign hosts and origins
 //! gzip           compresses the response
@@ -55,8 +56,9 @@ pub(crate) use listener::Listener;
 pub(crate) use middleware::authorization::AccessGuard;
 pub(crate) use middleware::cors::{AllowedOrigins, InvalidAllowed};
 pub(crate) use middleware::forward::Forwarder;
+pub(crate) use middleware::traffic::probe_peers;
 use middleware::{
-    authorization, body_limits, cors, forward, gzip, log_switch, preconditions,
+    authorization, body_limits, cors, forward, gzip, log_switch, preconditions, traffic,
     unreadable_definitions,
 };
 use problem::Problem;
@@ -65,17 +67,19 @@ pub(crate) use service::ServiceOwner;
 #[cfg(feature = "static-files")]
 pub(crate) use site::StaticSite;
 
+/// The routes that balancers and orchestrators poll.
+const PROBES: [&str; 3] = ["/healthz", "/readyz", "/trafficz"];
+
 /// Returns the service that answers all requests, from the first check to the dashboard.
 pub(crate) fn router(
     services: Arc<Services>,
     allowed: AllowedOrigins,
     guard: AccessGuard,
-    forwarder: Forwarder,
+    forwarder: Arc<Forwarder>,
 ) -> Router {
     let node = Arc::clone(&services.node);
     let (routes, document) = routes::interface().split_for_parts();
     let scheme = if guard.is_encrypted { "https" } else { "http" };
-    let forwarder = Arc::new(forwarder);
     routes
         .route("/login", post(authorization::login).delete(authorization::logout))
         .fallback(routes::dashboard::read)
@@ -99,6 +103,7 @@ pub(crate) fn router(
         .layer(from_fn(gzip::pack))
         .layer(from_fn_with_state((Arc::new(allowed), node.cluster.clone()), cors::check))
         .layer(from_fn_with_state((Arc::clone(&node.metrics.requests), scheme), observe))
+        .layer(from_fn_with_state(node, traffic::check))
         .with_state(routes::RouteState(services))
 }
 

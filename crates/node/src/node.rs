@@ -33,7 +33,9 @@ mod hooks;
 mod log_switch;
 mod membership;
 mod memory_pool;
+mod own_definitions;
 mod paging;
+mod phase;
 mod program;
 mod release;
 mod setup;
@@ -76,8 +78,10 @@ pub(crate) use health::NodeFailure;
 pub(crate) use hooks::NodeHooks;
 use log_switch::LogSwitch;
 pub(crate) use memory_pool::{MemoryPool, MemoryReservation};
+pub(crate) use own_definitions::OwnDefinitions;
 use paging::ResponseMemory;
 pub(crate) use paging::{PAGE_BYTES, Pager, ResponseReservation};
+pub(crate) use phase::NodePhase;
 pub(crate) use setup::NodeSetup;
 pub(crate) use supervisor::EndedPart;
 use supervisor::Supervisor;
@@ -123,7 +127,9 @@ pub(crate) struct Node {
     awaiting_copy: watch::Sender<Option<Arc<ParsedDefinitions>>>,
     unreadable_definitions: watch::Sender<bool>,
     heartbeat: Mutex<LastHeartbeat>,
-    stopping: watch::Sender<bool>,
+    /// The file of `--views` or `--app`, as it was last read.
+    pub(crate) own_definitions: watch::Sender<Option<OwnDefinitions>>,
+    phase: watch::Sender<NodePhase>,
 }
 
 /// The threads of a node. They end after the node is dropped, and dropping this waits for that.
@@ -238,7 +244,8 @@ impl Node {
             awaiting_copy: watch::Sender::default(),
             unreadable_definitions: watch::Sender::new(false),
             heartbeat: Mutex::default(),
-            stopping: watch::Sender::new(false),
+            own_definitions: watch::Sender::new(None),
+            phase: watch::Sender::new(NodePhase::Serving),
         };
         Ok((Arc::new(node), NodeThreads(vec![writing, views_thread])))
     }
@@ -340,21 +347,6 @@ impl Node {
         self.audit
             .record(&AuditAction::LogTakenOver { epoch, log_keys, erased, definitions, access })
             .await;
-    }
-
-    /// Ends the connections of all followers, or accepts them again.
-    pub(crate) fn set_stopping(&self, is_stopping: bool) {
-        self.stopping.send_replace(is_stopping);
-    }
-
-    pub(crate) fn is_stopping(&self) -> bool {
-        *self.stopping.borrow()
-    }
-
-    /// Waits until the node is stopping.
-    pub(crate) async fn stopping(&self) {
-        // This cannot fail: the sender is a field of the node.
-        let _ = self.stopping.subscribe().wait_for(|is_stopping| *is_stopping).await;
     }
 }
 

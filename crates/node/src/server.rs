@@ -91,6 +91,7 @@ pub struct Server {
     view_budget: Option<u64>,
     memory: Option<u64>,
     max_ahead: Option<Duration>,
+    drain: Duration,
     certificate: Option<[PathBuf; 2]>,
     client_certificates: Option<PathBuf>,
     access: Option<PathBuf>,
@@ -137,6 +138,7 @@ impl Server {
             view_budget: None,
             memory: None,
             max_ahead: None,
+            drain: Duration::ZERO,
             certificate: None,
             client_certificates: None,
             access: None,
@@ -370,6 +372,13 @@ impl Server {
     /// would remove all rows of views that retain them for a time.
     pub const fn max_ahead(mut self, ahead: Duration) -> Self {
         self.max_ahead = Some(ahead);
+        self
+    }
+
+    /// Lets [`Running::stop`] fail `/readyz` and `/trafficz` for this long, at most an hour, while the node still
+    /// serves. Choose twice the time that your load balancer needs to notice, since followers leave at half time.
+    pub fn drain(mut self, time: Duration) -> Self {
+        self.drain = time.min(Duration::from_hours(1));
         self
     }
 

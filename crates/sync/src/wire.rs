@@ -64,7 +64,7 @@ pub use conflict::{ConflictState, VersionState};
 pub use decode::{Decoder, FrameError};
 pub(crate) use decode::{bits, cursor};
 pub use failover::{FailoverState, IncidentMoment, IncidentState, Phase};
-pub use incident::{AbsenceReason, Incident, NodeAbsence, Takeover, WriteOutage};
+pub use incident::{AbsenceReason, Incident, NodeAbsence, StorePromotion, Takeover, WriteOutage};
 pub(crate) use link::{LONE_SUSPICION_MS, PastSummary, SUSPICION_MS, SliceProof};
 pub use link::{Link, LinkInput, LinkOutput};
 pub use merge::{EventStamp, Merger};

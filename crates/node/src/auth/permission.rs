@@ -109,7 +109,7 @@ impl RequiredPermission {
             percent_encoding::percent_decode_str(part).decode_utf8_lossy().into_owned()
         };
         let (permission, target) = match (method.as_str(), route) {
-            ("GET", "/healthz" | "/readyz") | ("POST" | "DELETE", "/login") => {
+            ("GET", "/healthz" | "/readyz" | "/trafficz") | ("POST" | "DELETE", "/login") => {
                 return Some(Self::Nothing);
             }
             ("GET", "/streams/{stream}/events") => (Read, RequestTarget::Stream(name())),

@@ -10,10 +10,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_cluster::{NodeId, Timing};
-use everview_protocol::wire::{ClusterReport, Liveness, MemberReport, MemberRole, StoreStatus};
+use everview_protocol::wire::{ClusterReport, Liveness, MemberReport, MemberRole};
 use serde::{Deserialize, Serialize};
 
 use super::erasures::{ClusterErasures, ErasureNotice};
+use super::store::StoreObservation;
 use super::{Mode, StatusGossip};
 use crate::log::LogError;
 use crate::platform::metrics::Fact;
@@ -82,10 +83,14 @@ pub(crate) struct ClusterMembers {
     /// The report of the cluster, without its nodes.
     pub(crate) facts: ClusterReport,
     /// The servers of the store.
-    pub(crate) store: StoreStatus,
+    pub(crate) store: StoreObservation,
+    /// True while this node's copy is made anew.
+    pub(crate) is_copying_anew: bool,
+    /// True while the log fails this node, and another node says that it is ready.
+    pub(crate) has_ready_peer: bool,
     /// This node's next status message.
     pub(crate) unsent: Option<StatusGossip>,
-    /// The takeovers and lost events that the observer has not recorded yet.
+    /// The takeovers, promotions and lost events that the observer has not recorded yet.
     pub(crate) new_facts: Vec<Fact>,
     /// The number of events that this node had since its start, and the store has lost.
     pub(crate) all_lost: u64,
@@ -107,7 +112,7 @@ pub(crate) struct ClusterMembers {
     created: Instant,
     waiting: BTreeMap<String, (u64, Instant)>,
     /// Since when the store has answered this node without a gap.
-    connected: Instant,
+    pub(super) connected: Instant,
     /// The last status message of each other node, and those that the observer has not seen.
     gossips: BTreeMap<String, (Arc<StatusGossip>, Instant)>,
     unread: Vec<Arc<StatusGossip>>,
@@ -130,7 +135,9 @@ impl ClusterMembers {
             started: ProcessStart::default(),
             leader: None,
             facts: ClusterReport::default(),
-            store: StoreStatus::default(),
+            store: StoreObservation::default(),
+            is_copying_anew: false,
+            has_ready_peer: false,
             unsent: None,
             new_facts: Vec::new(),
             all_lost: 0,
@@ -272,6 +279,7 @@ impl ClusterMembers {
             self.connected = now;
         }
         self.touched = Some(now);
+        self.is_copying_anew = false;
     }
 
     pub(super) fn staleness(&self, now: Instant) -> Duration {
@@ -326,6 +334,14 @@ impl ClusterMembers {
             && (self.role() == MemberRole::Leader || self.writer(now).is_some())
     }
 
+    /// Returns the addresses of the nodes that ran when this one last had the log. That of an earlier node may
+    /// belong to another cluster by now.
+    pub(crate) fn last_peer_addresses(&self) -> Vec<String> {
+        let touched = self.touched.unwrap_or(self.created);
+        let recent = self.others.values().filter(|(_, at)| touched - *at < MAX_STALENESS);
+        recent.filter_map(|(node, _)| node.address.clone()).collect()
+    }
+
     /// Returns true if the address of a node has this origin. It may have a path after that.
     pub(crate) fn has_origin(&self, origin: &str) -> bool {
         let addresses = self.others.values().filter_map(|(node, _)| node.address.as_deref());
@@ -345,6 +361,8 @@ impl ClusterMembers {
             node
         });
         let mut report = self.facts.clone();
+        let silent = own.is_down.then(|| "The log does not answer this node: writes wait".into());
+        report.caveats.splice(..0, silent.into_iter().chain(self.store.all_caveats()));
         report.nodes = [own].into_iter().chain(others).collect();
         report
     }

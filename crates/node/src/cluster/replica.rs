@@ -129,6 +129,8 @@ impl Replica {
         let mut members = ClusterMembers::new(settings.mode, Instant::now());
         members.own.node = settings.name.unwrap_or_default();
         members.own.address = settings.advertise.map(|url| url.trim_end_matches('/').into());
+        members.own.zone = settings.zone.filter(|zone| !zone.is_empty());
+        members.own.is_ephemeral = settings.ephemeral;
         members.facts.faults = settings.faults;
         members.started = (clock::now().millis(), getrandom::u32().unwrap_or_default());
         let definitions = watch::Sender::new(None);
@@ -423,18 +425,19 @@ fn of_other_log(folder: &Path) -> LogError {
 /// Connects, creates what is missing in the store, and logs the guarantees that the store lacks.
 fn set_up(store: &mut StoreConnection, cluster: &Cluster, skipped: &[u64]) -> Result<(), LogError> {
     store.connect()?;
-    let (name, caveats) = store.call(async |store| store.set_up().await)?;
+    let report = store.call(async |store| store.examine(true).await)?;
     // Wrong keys must be noticed here, or the copy would be taken for that of another log.
     for (number, bytes) in store.call(async |store| store.read(0).await)? {
         if read_or_skip(number, &bytes, &store.codec, skipped)?.is_some() {
             break;
         }
     }
-    for caveat in &caveats {
+    for caveat in report.all_caveats() {
         logging::warn!("{caveat}");
     }
-    let facts = &mut cluster.members().facts;
-    facts.store = Some(name);
-    facts.caveats = caveats;
+    let mut members = cluster.members();
+    members.facts.store = Some(report.name);
+    members.facts.caveats = report.caveats;
+    members.store.caveats = report.changing_caveats;
     Ok(())
 }

@@ -11,19 +11,20 @@
 
 #[cfg(feature = "jetstream")]
 mod jetstream;
+mod known_replicas;
 #[cfg(feature = "postgres")]
 pub(crate) mod postgres;
 
 use std::error::Error;
 use std::net::IpAddr;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use everview_protocol::wire::StoreStatus;
+use everview_protocol::wire::{ServerState, StoreStatus};
 use serde::{Deserialize, Serialize};
 use tokio_rustls::rustls::ClientConfig;
 
@@ -31,6 +32,7 @@ use super::entry::{EntryCodec, read_or_skip};
 use super::{Mode, SharedLog};
 use crate::log::{LogError, LogKeys};
 use crate::platform::tls::{self, Certificate, CertificateCheck, CertificateError, TrustStore};
+use known_replicas::KnownReplicas;
 
 /// The maximum number of entries that are read at once. They end with the one that exceeds the bytes.
 const PAGE_ENTRIES: u32 = 256;
@@ -66,12 +68,6 @@ pub(super) trait SharedLogStore: Send + Sync {
     /// it `may_create` what is missing.
     async fn examine(&self, may_create: bool) -> Result<StoreReport, LogError>;
 
-    /// Creates what is missing in the store, and checks it. Returns its name and version, and the
-    /// promises that do not hold with it.
-    async fn set_up(&self) -> Result<(String, Vec<String>), LogError> {
-        self.examine(true).await.map(|found| (found.name, found.caveats))
-    }
-
     /// Returns the maximum number of bytes of an entry.
     fn max_entry_bytes(&self) -> usize;
 
@@ -87,8 +83,13 @@ pub(super) trait SharedLogStore: Send + Sync {
         Ok(None)
     }
 
-    /// Returns its servers, as far as it reports them.
-    async fn servers(&self) -> Result<StoreStatus, LogError>;
+    /// Returns what the server knows of the promotion by which it began its timeline.
+    fn promotion(&self) -> PromotedServer {
+        PromotedServer::default()
+    }
+
+    /// Returns its servers as they are now, as far as it reports them.
+    async fn observe(&self) -> Result<StoreObservation, LogError>;
 
     /// Returns the number of the last entry.
     async fn head(&self) -> Result<u64, LogError>;
@@ -119,8 +120,43 @@ pub(crate) struct StoreReport {
     pub(crate) name: String,
     /// The promises that do not hold with it, a sentence each.
     pub(crate) caveats: Vec<String>,
+    /// Further ones, which each [`StoreObservation`] replaces.
+    pub(crate) changing_caveats: Vec<String>,
     /// False if the first node has yet to create the log.
     pub(crate) has_log: bool,
+}
+
+impl StoreReport {
+    pub(crate) fn all_caveats(&self) -> impl Iterator<Item = &String> {
+        self.changing_caveats.iter().chain(&self.caveats)
+    }
+}
+
+/// The state of a store, which may change at any time.
+#[derive(Debug, Default)]
+pub(crate) struct StoreObservation {
+    pub(crate) status: StoreStatus,
+    /// True if `PostgreSQL` answers no write before a replica has it, even while none is connected.
+    pub(super) is_synchronous: Option<bool>,
+    pub(super) caveats: Vec<String>,
+}
+
+impl StoreObservation {
+    /// Returns its caveats, with one for each server that is down.
+    pub(super) fn all_caveats(&self) -> impl Iterator<Item = String> {
+        let down = self.status.servers.iter().filter(|server| server.state == ServerState::Down);
+        let down = down.map(|server| format!("The log's server {} is down", server.name));
+        down.chain(self.caveats.iter().cloned())
+    }
+}
+
+/// A primary of `PostgreSQL` that may have been a replica before.
+#[derive(Debug, Default)]
+pub(super) struct PromotedServer {
+    /// None if the address has one host, which may lead to any server.
+    pub(super) name: Option<String>,
+    /// The time of the last commit that it has replayed. A restart makes it forget that.
+    pub(super) replayed_ms: Option<u64>,
 }
 
 /// Connects as a node would, and checks the store and the keys of its log without changing anything.
@@ -193,7 +229,7 @@ impl AppendOutcome {
 }
 
 /// The place of a `PostgreSQL` server in a row of promotions.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct PostgresTimeline {
     /// The number that a primary shares with its replicas.
     system: i64,
@@ -202,7 +238,11 @@ pub(super) struct PostgresTimeline {
 }
 
 impl PostgresTimeline {
-    const fn is_replaced_by(self, other: Self) -> bool {
+    pub(super) const fn number(self) -> u32 {
+        self.number.cast_unsigned()
+    }
+
+    pub(super) const fn is_replaced_by(self, other: Self) -> bool {
         self.system == other.system && self.number < other.number
     }
 }
@@ -219,6 +259,8 @@ pub(super) struct StoreAddress {
     is_unguarded: bool,
     /// True once it is known to be no pooler in transaction mode. A failover does not wait for that test.
     keeps_sessions: AtomicBool,
+    /// It outlasts the connections, since a failover ends those.
+    known_replicas: Arc<Mutex<KnownReplicas>>,
     /// The settings that name the trusted certificates and the client's, for hints.
     tls_options: [&'static str; 2],
 }
@@ -245,6 +287,7 @@ impl StoreAddress {
             own,
             is_unguarded,
             keeps_sessions: AtomicBool::new(false),
+            known_replicas: Arc::default(),
             tls_options: TLS_OPTIONS,
         }
     }

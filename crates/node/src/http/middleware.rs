@@ -10,4 +10,5 @@ pub(super) mod forward;
 pub(super) mod gzip;
 pub(super) mod log_switch;
 pub(super) mod preconditions;
+pub(super) mod traffic;
 pub(super) mod unreadable_definitions;

@@ -97,6 +97,7 @@ pub(super) fn interface() -> OpenApiRouter<RouteState> {
         .routes(routes!(state::conflicts))
         .routes(routes!(state::health))
         .routes(routes!(state::readiness))
+        .routes(routes!(state::traffic))
         .routes(routes!(state::metrics))
         .routes(routes!(state::snapshot))
         .routes(routes!(openapi::document))

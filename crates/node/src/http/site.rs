@@ -27,14 +27,11 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use percent_encoding::percent_decode_str;
 use tower_service::Service as _;
 
-use super::{Problem, event_stream, routes};
+use super::{PROBES, Problem, event_stream, routes};
 use folder::SiteFolder;
 
 const NODE_PREFIX: &str = "/everview";
 const INDEX: &str = "/index.html";
-
-/// These routes stay the node's for every client, since some probes accept HTML.
-const PROBES: [&str; 3] = ["/healthz", "/readyz", "/metrics"];
 
 /// The reason why a folder cannot be served.
 #[derive(Debug, thiserror::Error)]
@@ -110,7 +107,9 @@ impl StaticSite {
             || request.headers.get("sec-fetch-dest").is_some_and(|target| target != "empty");
         !matches!(request.method, Method::GET | Method::HEAD)
             || event_stream::is_accepted(&request.headers)
+            // Some probes and scrapers accept HTML.
             || PROBES.contains(&path)
+            || path == "/metrics"
             || !is_of_page && self.node_routes.iter().any(|route| matches_route(path, route))
     }
 

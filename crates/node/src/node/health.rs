@@ -1,4 +1,4 @@
-//! The health of a node. `/readyz`, `/status`, the metrics and its followers all read it.
+//! The health of a node. The probes, `/status`, the metrics and its followers all read it.
 
 use std::time::Instant;
 
@@ -41,6 +41,17 @@ pub(crate) enum NodeFailure {
     SlicesClosed,
     #[error("the views are at event {position} of {head}")]
     Folding { position: Position, head: Position },
+    #[error("the node copies the shared log anew")]
+    CopyingAnew,
+    #[error("the node is stopping")]
+    Draining,
+}
+
+impl NodeFailure {
+    /// Returns true if reads still work, and the cause may be the store, which all nodes share.
+    const fn is_of_log(&self) -> bool {
+        matches!(self, Self::Writes(_) | Self::OutOfTouch)
+    }
 }
 
 /// All failures of a node at one time, the gravest first.
@@ -54,7 +65,7 @@ impl NodeHealth {
 
     /// Returns true if reactions may do their work, which needs no slices.
     pub(crate) fn allows_reactions(&self) -> bool {
-        self.0.iter().all(|failure| *failure == NodeFailure::SlicesClosed)
+        self.0.iter().all(|it| matches!(it, NodeFailure::SlicesClosed | NodeFailure::Draining))
     }
 
     /// Returns why the node is not ready.
@@ -62,9 +73,15 @@ impl NodeHealth {
         self.0.first()
     }
 
-    /// Does the same, unless the node only has events to fold.
+    /// Does the same, unless the node only has events to fold or was told to stop.
     pub(crate) fn fault(&self) -> Option<&NodeFailure> {
-        self.worst_failure().filter(|failure| !matches!(failure, NodeFailure::Folding { .. }))
+        self.worst_failure()
+            .filter(|it| !matches!(it, NodeFailure::Folding { .. } | NodeFailure::Draining))
+    }
+
+    /// Returns true if the log does not answer, or takes no writes.
+    pub(crate) fn lacks_log(&self) -> bool {
+        self.0.iter().any(NodeFailure::is_of_log)
     }
 
     /// Returns why the views may lack events, and cannot get them now.
@@ -94,8 +111,19 @@ impl Node {
             views.failure.clone().map(NodeFailure::Views),
             closes_alone.then_some(NodeFailure::SlicesClosed),
             (!views.is_current).then(folding),
+            self.is_draining().then_some(NodeFailure::Draining),
         ];
         NodeHealth(failures.into_iter().flatten().collect())
+    }
+
+    /// Returns why a balancer should send requests elsewhere. A failure of the log is a reason only if another
+    /// node does better: otherwise all nodes would leave the balancer, although reads work and writes wait.
+    pub(crate) fn traffic_failure(&self) -> Option<NodeFailure> {
+        let members = self.cluster.as_ref().map(|cluster| cluster.members());
+        let (is_copying_anew, has_ready_peer) =
+            members.map_or((false, false), |it| (it.is_copying_anew, it.has_ready_peer));
+        let own = self.health().0.into_iter().find(|it| has_ready_peer || !it.is_of_log());
+        own.or(is_copying_anew.then_some(NodeFailure::CopyingAnew))
     }
 
     /// Returns true if no other node of the cluster has open slices either. If all of them left the

@@ -53,6 +53,9 @@ impl Node {
             {
                 let mut members = cluster.members();
                 own.address = members.own.address.take();
+                own.zone = members.own.zone.take();
+                own.is_ephemeral = members.own.is_ephemeral;
+                own.is_stopping = members.own.is_stopping;
                 members.own = own;
             }
             for stream in std::mem::take(&mut cluster.members().erased_again) {

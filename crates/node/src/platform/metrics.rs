@@ -16,7 +16,8 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 
 pub(crate) use observations::{
-    Fact, IntervalSet, Observation, Observations, RETENTION_MS, TimeInterval, UptimeRecord,
+    Fact, IntervalSet, Observation, Observations, RETENTION_MS, TimeInterval, TimelineArrival,
+    UptimeRecord,
 };
 pub(crate) use requests::{RequestMetrics, ServedRequest};
 pub(crate) use write_latency::{LatencyCounts, WriteLatency};

@@ -184,7 +184,7 @@ impl Server {
         if !found.has_log {
             report.note("the store has no log yet, so the node would begin an empty one");
         }
-        for caveat in found.caveats {
+        for caveat in found.all_caveats() {
             report.note(caveat);
         }
     }

@@ -17,7 +17,7 @@ use crate::http::routes::starting;
 use crate::http::{
     self, AccessGuard, AllowedOrigins, Forwarder, Listener, NodeService, ServiceOwner,
 };
-use crate::node::{AuditAction, EndedPart, Node};
+use crate::node::{AuditAction, EndedPart, Node, NodePhase};
 use crate::platform::file_watch::CHECK_INTERVAL;
 use crate::platform::logging;
 use crate::platform::os::stop_signal;
@@ -59,6 +59,7 @@ pub(crate) struct ListenerSetup {
     pub(super) forwarder: Forwarder,
     pub(super) service_scope: ServiceScope,
     pub(super) functions: Arc<ReactionFunctions>,
+    pub(super) drain: Duration,
     /// None until it listens.
     pub(super) socket: Option<BoundSocket>,
 }
@@ -125,12 +126,12 @@ impl ListenerSetup {
     /// Listens, and answers requests from this node.
     pub(crate) fn open(mut self, everview: Everview) -> Result<Running, ServeError> {
         let socket = self.socket.take().map_or_else(|| self.listen(None), Ok)?;
-        let Self { allowed, access, tls, forwarder, service_scope, functions, .. } = self;
+        let Self { allowed, access, tls, forwarder, service_scope, functions, drain, .. } = self;
         let BoundSocket { address, ready, stop, serving, runtime } = socket;
         let services = everview.services();
         let node = &services.node;
         let supervisor = &node.supervisor;
-        node.set_stopping(false);
+        node.set_phase(NodePhase::Serving);
         if let Some(cluster) = &node.cluster {
             let scheme = if tls.is_some() { "https" } else { "http" };
             let mut members = cluster.members();
@@ -168,6 +169,9 @@ impl ListenerSetup {
         let reloading = read_again(access, tls, Arc::clone(node), reloaded);
         runtime.spawn(supervisor.watch("access file", reloading));
         let working = WorkerHandle::start(&runtime, Arc::clone(services));
+        let forwarder = Arc::new(forwarder);
+        let probing = http::probe_peers(Arc::clone(node), Arc::clone(&forwarder));
+        runtime.spawn(supervisor.watch("peer probes", probing));
         let routes = http::router(Arc::clone(services), allowed.clone(), guard, forwarder);
         let mounted = ServiceOwner::new(routes.clone(), allowed, runtime.clone());
         ready(routes);
@@ -184,6 +188,7 @@ impl ListenerSetup {
             serving,
             mounted,
             service_scope,
+            drain,
             working,
             reloads,
             runtime,
@@ -277,6 +282,7 @@ pub struct Running {
     serving: tokio::task::JoinHandle<()>,
     mounted: ServiceOwner,
     service_scope: ServiceScope,
+    drain: Duration,
     working: WorkerHandle,
     pub(super) reloads: watch::Sender<()>,
     pub(super) runtime: NodeRuntime,
@@ -359,17 +365,16 @@ impl Running {
         }
     }
 
-    /// Accepts no more requests, answers the current ones, and ends the node.
+    /// Accepts no more requests, answers the current ones, and ends the node. It [drains](crate::Server::drain) first.
     pub fn stop(self) {
         let node = self.everview.node();
         let stopping = async {
+            node.set_phase(NodePhase::Draining);
+            tokio::join!(self.everview.services().leave_roster(), drain(node, self.drain));
             self.working.stop().await;
             self.everview.services().record_shutdown().await;
-            // If this fails, a standby takes over when the lease has expired.
-            if node.is_in_sync() {
-                let _ = node.writer.in_cluster(ClusterJob::HandOver).await;
-            }
-            node.set_stopping(true);
+            hand_over(node).await;
+            node.set_phase(NodePhase::Stopping);
             // The server may have ended already.
             let _ = self.stop.send(());
             let _ = tokio::join!(self.serving, self.mounted.stop());
@@ -381,6 +386,28 @@ impl Running {
     /// Ends the node like [`Running::stop`], without blocking. It needs a Tokio runtime.
     pub async fn stop_async(self) {
         in_blocking_pool(|| self.stop()).await;
+    }
+}
+
+/// Goes on serving while balancers notice the failed probes, and then while the followers move.
+async fn drain(node: &Node, time: Duration) {
+    if time.is_zero() {
+        return;
+    }
+    logging::info!(seconds = time.as_secs(), "the node drains");
+    let phases = async {
+        tokio::time::sleep(time / 2).await;
+        node.set_phase(NodePhase::Dismissing);
+        tokio::time::sleep(time / 2).await;
+    };
+    // Otherwise a standby might forward a write here just as the port closes.
+    tokio::join!(hand_over(node), phases);
+}
+
+/// Lets a standby lead, if this node leads. If that fails, one takes over when the lease has expired.
+async fn hand_over(node: &Node) {
+    if node.is_in_sync() {
+        let _ = node.writer.in_cluster(ClusterJob::HandOver).await;
     }
 }
 

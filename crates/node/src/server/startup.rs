@@ -70,7 +70,8 @@ impl Server {
             region::note_if_left(&log);
         }
         let files = (self.definitions.clone(), app.as_ref());
-        let file = ViewsFile::unless_outdated(files, &self.folder, &mut log, keys.as_deref())?;
+        let (own_definitions, file) =
+            ViewsFile::read(files, &self.folder, &mut log, keys.as_deref())?;
         let given = file.as_ref().map(|file| file.path.clone());
         let chosen = file.as_ref().map(|file| (&*file.path, &*file.text));
         let (text, definitions) =
@@ -102,14 +103,12 @@ impl Server {
         let settings = ServiceSettings { reactions, source, compaction: self.compaction };
         let everview = Everview::start(Some(self.folder.clone()), log, setup, settings)?;
         app.iter().try_for_each(|app| app.check(everview.node()))?;
+        everview.node().own_definitions.send_replace(own_definitions);
         let running = listener_setup.open(everview)?;
         let node = Arc::clone(running.everview().node());
         views_file::keep_definitions(&running.runtime, Arc::clone(&node), file, are_proposed);
         if self.has_rust_views {
-            let recording = running.runtime.spawn(Arc::clone(&node).record_started_code());
-            if node.cluster.is_none() {
-                drop(running.runtime.block_on(recording));
-            }
+            record_program(&running);
         }
         if let Some(path) = self.definitions {
             let reloads = running.reloads.subscribe();
@@ -123,7 +122,7 @@ impl Server {
         if let Some(rate) = self.example {
             running.spawn("example", example::run(Arc::clone(&node), rate, self.example_past));
         }
-        running.runtime.block_on(running.everview().services().join_roster());
+        running.runtime.block_on(running.everview().services().write_own_entry());
         Ok(running)
     }
 
@@ -223,6 +222,7 @@ impl Server {
             forwarder,
             service_scope,
             functions: Arc::default(),
+            drain: self.drain,
             socket: None,
         })
     }
@@ -254,6 +254,15 @@ impl Server {
     #[expect(clippy::unused_self, reason = "only the feature reads the settings")]
     fn open_site(&self, _: &Path) -> std::io::Result<SiteLayer> {
         Err(std::io::Error::other(crate::platform::missing_feature("static-files")))
+    }
+}
+
+/// Records the views in Rust that a node has started with. A cluster's store may be away, so it is not waited for.
+fn record_program(running: &Running) {
+    let node = Arc::clone(running.everview().node());
+    let recording = running.runtime.spawn(Arc::clone(&node).record_started_code());
+    if node.cluster.is_none() {
+        drop(running.runtime.block_on(recording));
     }
 }
 

@@ -16,7 +16,7 @@ use super::ServeError;
 use super::app_file::AppFile;
 use crate::log::metadata::{metadata_key, module_of, text_metadata};
 use crate::log::{CHOSEN, EventLog as _, LAST_READ, LogError, LogKeys};
-use crate::node::{AuditAction, DefinitionsText, Node, Publication};
+use crate::node::{AuditAction, DefinitionsText, Node, OwnDefinitions, Publication};
 use crate::platform::logging;
 use crate::platform::logging::printable;
 use crate::platform::os::replace_for_owner;
@@ -41,26 +41,39 @@ pub(super) struct ViewsFile {
 }
 
 impl ViewsFile {
-    /// Returns none if neither file is given, or if the last definitions are newer than it.
-    pub(super) fn unless_outdated(
+    /// Returns what the node has brought, if a file is given, and that file unless the last definitions are newer.
+    pub(super) fn read(
         files: (Option<PathBuf>, Option<&AppFile>),
         folder: &Path,
         log: &mut NodeLog,
         keys: Option<&LogKeys>,
-    ) -> Result<Option<Self>, ServeError> {
+    ) -> Result<(Option<OwnDefinitions>, Option<Self>), ServeError> {
         let (text, module, path) = match files {
             (_, Some(AppFile { path, module, description })) => {
                 (description.definitions.clone(), Some(Arc::clone(module)), path.clone())
             }
             (Some(path), None) => (DefinitionsText::of_file(&path, keys)?, None, path),
-            (None, None) => return Ok(None),
+            (None, None) => return Ok((None, None)),
         };
         let last = match log {
             NodeLog::Own(_) => DefinitionsText::of_file(&folder.join(CHOSEN), keys).ok(),
             NodeLog::Shared(replica) => replica.cluster.definitions.borrow().clone(),
         };
         let replaced = last.filter(|last| *last != text);
+        let mut own = OwnDefinitions {
+            path: path.clone(),
+            is_module: module.is_some(),
+            digest: digest(&text),
+            was_passed_over: false,
+        };
         let file = Self { path, text, module, replaced, folder: folder.into() };
+        let file = Self::unless_outdated(file, log)?;
+        own.was_passed_over = file.is_none();
+        Ok((Some(own), file))
+    }
+
+    fn unless_outdated(file: Self, log: &mut NodeLog) -> Result<Option<Self>, ServeError> {
+        let folder = &file.folder;
         let recorded = metadata_key(&text_metadata(&digest(&file.text)));
         let is_outdated = match (fs::read_to_string(folder.join(LAST_READ)), log) {
             _ if file.replaced.is_none() => false,
@@ -162,13 +175,24 @@ pub(super) fn publication(path: &Path, is_module: bool, node: &Node) -> Publicat
 }
 
 /// Notes in the data folder that the node has read a file with these definitions.
-pub(super) fn remember(folder: &Path, definitions: &str) {
+fn remember(folder: &Path, definitions: &str) {
     let last_read = folder.join(LAST_READ);
     let written = replace_for_owner(&last_read, digest(definitions).as_bytes());
     // A full disk must not keep the node from starting.
     if let Err(error) = written {
         logging::warn!("{}: {error}", last_read.display());
     }
+}
+
+/// Does the same for a file that has changed while the node runs.
+pub(super) fn remember_change(node: &Node, folder: &Path, definitions: &str) {
+    remember(folder, definitions);
+    node.own_definitions.send_modify(|own| {
+        if let Some(own) = own.as_mut().filter(|own| own.digest != digest(definitions)) {
+            own.digest = digest(definitions);
+            own.was_passed_over = false;
+        }
+    });
 }
 
 /// Replaces the definitions at each reload, if their file has changed since the node last read it.
@@ -204,7 +228,7 @@ async fn replace(
         node.define(&text, publication).await?;
         log_replacement(path, &replaced, &text);
     }
-    remember(folder, &text);
+    remember_change(node, folder, &text);
     Ok(())
 }
 

@@ -16,7 +16,8 @@
 //!
 //! Invariant: an incident is never stored. It is derived from the observations, like the uptime and
 //! the time at which a node was last heard. So these cannot disagree, and a node that comes back
-//! with observations of its own corrects the story on all nodes.
+//! with observations of its own corrects the story on all nodes. Before that, [`promotions`] takes
+//! out what nodes observed on a primary of `PostgreSQL` that had been replaced.
 
 mod followers;
 mod gauges;
@@ -26,6 +27,7 @@ mod incidents;
 mod log_growth;
 mod membership;
 mod observer;
+mod promotions;
 mod recorder;
 mod report;
 mod saved;
@@ -66,6 +68,9 @@ pub(crate) struct StatusState {
     analysis: tokio::sync::Mutex<Option<Arc<history::UptimeAnalysis>>>,
     /// True if the next gossip message must not wait for its time.
     has_urgent_news: AtomicBool,
+    /// True if the store has a new timeline, whose records of observations may be others than those read so far.
+    has_new_timeline: AtomicBool,
+    definitions_notice: Mutex<Option<String>>,
     awake: Mutex<observer::AwakeTime>,
     /// The reason why writes have not been answered for long.
     stall: Mutex<Option<String>>,

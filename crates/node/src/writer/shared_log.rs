@@ -204,7 +204,8 @@ impl WriterThread<Replica> {
 
     fn change_leader(&mut self, job: &ClusterJob) -> AppendAttempt {
         let members = self.log.cluster.members();
-        let standby = members.alive(Instant::now()).find(|node| node.role == MemberRole::Standby);
+        let standbys = members.alive(Instant::now()).filter(|it| it.role == MemberRole::Standby);
+        let standby = standbys.min_by_key(|node| node.is_stopping);
         let leader = match (job, members.role(), standby) {
             (ClusterJob::Lead(to), ..) if members.leader.as_ref() != Some(to) => to.clone(),
             (ClusterJob::HandOver, MemberRole::Leader, Some(standby)) => standby.node.clone(),

@@ -63,6 +63,10 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "SPAN", value_parser = span::parse)]
     max_ahead: Option<Duration>,
 
+    /// After SIGTERM, fail /readyz and /trafficz for so long, and go on serving meanwhile
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(..=3_600))]
+    drain: Option<u64>,
+
     /// Fill the log with orders of a made-up shop, at this many commands a second. Without a rate, a new node begins with a week of orders and goes on at their pace; any other takes 5
     #[arg(long, value_name = "RATE", num_args = 0..=1, value_parser = rate)]
     #[expect(
@@ -308,6 +312,7 @@ fn server(options: ServeOptions, settings: &ServeSettings) -> Server {
     server = options.budget.bytes().into_iter().fold(server, Server::view_budget);
     server = options.memory.map(|it| u64::from(it) << 20).into_iter().fold(server, Server::memory);
     server = options.max_ahead.into_iter().fold(server, Server::max_ahead);
+    server = options.drain.map(Duration::from_secs).into_iter().fold(server, Server::drain);
     server = options.site.into_iter().fold(server, Server::static_files);
     server = server.settings_files(settings.files.clone());
     server = options.origins.into_iter().fold(server, Server::allow_origin);

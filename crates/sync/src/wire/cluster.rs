@@ -14,7 +14,7 @@ use super::{ConflictState, FailoverState, IncidentState};
 pub struct ClusterReport {
     /// The engine that keeps the log, such as `PostgreSQL 15.18`; none for a node on its own.
     pub store: Option<String>,
-    /// The promises that do not hold with the settings of that engine.
+    /// The promises that do not hold with the present settings and servers of that engine.
     pub caveats: Vec<String>,
     /// The nodes. The first one is the node that answers.
     pub nodes: Vec<MemberReport>,
@@ -59,6 +59,15 @@ pub struct MemberReport {
     /// Its version of Everview, such as `0.1.1`. Nodes of 0.1.0 send none, and limited keys get none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
+    /// Its zone, if it has named one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
+    /// True if it leaves the cluster when it stops.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub is_ephemeral: bool,
+    /// True if it has been told to stop, and is draining.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub is_stopping: bool,
 }
 
 /// The role of a node.

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-/// An outage, the loss of a node, or a change of the leader.
+/// An outage, the loss of a node, a change of the leader, or a promotion in the store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
@@ -25,6 +25,28 @@ pub struct Incident {
     pub takeovers: Vec<Takeover>,
     /// The number of acknowledged events that a node had, and that the store has lost.
     pub lost_events: u64,
+    /// The zones that lost all their nodes, by name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub lost_zones: Vec<String>,
+    /// The promotions of replicas of the store, in order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub promotions: Vec<StorePromotion>,
+}
+
+/// A replica of `PostgreSQL` has become the primary.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(default)]
+#[non_exhaustive]
+pub struct StorePromotion {
+    /// The time at which the first node reached it.
+    pub at_ms: u64,
+    /// Its name; none if the nodes reach all servers under one name.
+    pub server: Option<String>,
+    /// Its new timeline.
+    pub timeline: u32,
+    /// The nodes that may have answered writes which it lacks, and have not reported since.
+    pub unreported: Vec<String>,
 }
 
 /// A time in which no node accepted writes. It lasted from `min_ms` to `to_ms - from_ms`.

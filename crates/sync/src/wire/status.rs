@@ -29,6 +29,13 @@ pub struct StatusReport {
     pub counted_ms: u64,
     /// The number of answered writes that the store has lost in the last day.
     pub lost: u64,
+    /// The nodes that have not reported since an asynchronous replica was promoted in the last day. Until they
+    /// do, `lost` may be too low.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unreported: Vec<String>,
+    /// A sentence with the remedy, if no running node has brought the definitions that are in force.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub definitions_notice: Option<String>,
     /// The number of events that views have refused.
     pub refused: u64,
     /// The position of the first of them.
@@ -165,6 +172,12 @@ pub struct NodeStatus {
     /// Its version of Everview, such as `0.1.1`. Nodes of 0.1.0 send none, and limited keys get none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
+    /// Its zone, if it has named one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
+    /// True if it has been told to stop.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub is_stopping: bool,
 }
 
 /// The state of a node, as another one can tell it.
@@ -205,6 +218,12 @@ pub struct StoreStatus {
     pub servers: Vec<StoreServer>,
     /// True if it needs a majority of them.
     pub needs_majority: bool,
+    /// The timeline of `PostgreSQL`, which each promotion raises.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timeline: Option<u32>,
+    /// True if a second server has each write before it is answered; none until the store has reported that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub has_second_copy: Option<bool>,
 }
 
 /// A server of the store.
@@ -228,7 +247,7 @@ pub enum ServerState {
     Current,
     /// It lacks entries.
     Behind,
-    /// The leader receives nothing from it.
+    /// The leader or the node receives nothing from it.
     Down,
     /// It is connected, and the store does not report more.
     Connected,

@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Replica, StartTimeout, of_other_log};
 use crate::cluster::entry::{EntryChange, EntryHash, SharedLogEntry, encode, hash, read_or_skip};
+use crate::cluster::store::PostgresTimeline;
 use crate::log::{BatchRows, EventLog as _, LogError};
-use crate::platform::metrics::Fact;
+use crate::platform::metrics::{Fact, TimelineArrival};
 use crate::platform::traces::Spans;
 use crate::platform::{clock, logging};
 
@@ -70,6 +71,7 @@ impl Replica {
         let known = self.copy.note(TIMELINE)?.and_then(|bytes| postcard::from_bytes(&bytes).ok());
         let timeline = self.store.current()?.timeline(known);
         let timeline = timeline.map_err(|error| self.store.give_up(error.to_string()))?;
+        let arrival = timeline.map(|timeline| self.arrival(known, timeline)).transpose()?.flatten();
         let ReplicationMark { number, first, .. } = self.mark;
         if head < number
             && self.ahead_since.get_or_insert_with(Instant::now).elapsed()
@@ -89,11 +91,38 @@ impl Replica {
         if let Some(timeline) = timeline {
             self.copy.set_note((TIMELINE, &encode(&timeline)?))?;
         }
+        // It says that this node has reported its lost events, so it comes after those.
+        self.cluster.members().new_facts.extend(arrival.map(Fact::Arrived));
         // After a restore, secrets may be lost or erased without an entry that says so.
         self.load_secrets()?;
         self.is_verified = true;
         self.ahead_since = None;
         Ok(())
+    }
+
+    /// Returns the fact that this node has reached a promoted server for the first time, if so.
+    fn arrival(
+        &self,
+        known: Option<PostgresTimeline>,
+        timeline: PostgresTimeline,
+    ) -> Result<Option<TimelineArrival>, LogError> {
+        if known == Some(timeline) || timeline.number() == 1 {
+            return Ok(None);
+        }
+        let server = self.store.current()?.promotion();
+        let mut members = self.cluster.members();
+        // The nodes that were silent on the old timeline may have run on this one.
+        members.connected = Instant::now();
+        Ok(Some(TimelineArrival {
+            // A node that starts may have no name yet. The observer adds it.
+            node: String::new(),
+            at_ms: clock::now().millis().unsigned_abs(),
+            timeline: timeline.number(),
+            server: server.name,
+            replayed_ms: server.replayed_ms,
+            has_earlier_copy: known.is_some_and(|known| known.is_replaced_by(timeline)),
+            was_synchronous: members.store.is_synchronous,
+        }))
     }
 
     /// Notices a store that was restored while this node did not look. If it has grown to its old
@@ -140,6 +169,7 @@ impl Replica {
     }
 
     pub(super) fn start_over(&mut self) -> Result<(), LogError> {
+        self.cluster.members().is_copying_anew = true;
         self.copy.clear()?;
         self.sent.is_copied = false;
         self.mark = ReplicationMark::default();

@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 
 use super::{
     AppendOutcome, GossipHandler, PAGE_BYTES, PAGE_ENTRIES, SharedLogStore, StoreAddress,
-    StoreReport, unavailable,
+    StoreObservation, StoreReport, unavailable,
 };
 use crate::log::LogError;
 use login::{PermissionDenial, is_lasting};
@@ -293,7 +293,8 @@ impl SharedLogStore for JetStream {
             )));
         }
         let (caveats, has_log) = self.examine_streams(may_create).await?;
-        Ok(StoreReport { name: format!("NATS JetStream {version}"), caveats, has_log })
+        let name = format!("NATS JetStream {version}");
+        Ok(StoreReport { name, caveats, changing_caveats: Vec::new(), has_log })
     }
 
     fn max_entry_bytes(&self) -> usize {
@@ -306,7 +307,7 @@ impl SharedLogStore for JetStream {
         Duration::from_secs(12)
     }
 
-    async fn servers(&self) -> Result<StoreStatus, LogError> {
+    async fn observe(&self) -> Result<StoreObservation, LogError> {
         let info = self.call(format!("STREAM.INFO.{}", self.address.name), json!({}), &[]).await?;
         let cluster = &info.unwrap_or_default()["cluster"];
         let mut status = StoreStatus::default();
@@ -328,7 +329,9 @@ impl SharedLogStore for JetStream {
         status.servers.push(StoreServer { name, state: ServerState::Leads });
         status.servers.sort_by(|one, other| one.name.cmp(&other.name));
         status.needs_majority = true;
-        Ok(status)
+        let running = status.servers.iter().filter(|server| server.state != ServerState::Down);
+        status.has_second_copy = Some(1 < running.count());
+        Ok(StoreObservation { status, ..StoreObservation::default() })
     }
 
     async fn head(&self) -> Result<u64, LogError> {
@@ -415,7 +418,7 @@ impl SharedLogStore for JetStream {
             self.call(format!("STREAM.DELETE.{}{suffix}", self.address.name), Value::Null, &[])
                 .await?;
         }
-        self.set_up().await.map(drop)
+        self.examine(true).await.map(drop)
     }
 
     async fn announce(&self, notice: Bytes) -> Result<(), LogError> {

@@ -6,6 +6,7 @@ mod connection_string;
 mod hosts;
 mod login;
 mod pooler;
+mod servers;
 mod source_address;
 mod tables;
 
@@ -13,15 +14,15 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use everview_protocol::wire::{ServerState, StoreServer, StoreStatus};
+use futures_util::future::try_join;
 use tokio::task::JoinSet;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
 use super::{
-    AppendOutcome, PAGE_BYTES, PAGE_ENTRIES, PostgresTimeline, SharedLogStore, StalePrimary,
-    StoreReport, unavailable,
+    AppendOutcome, PAGE_BYTES, PAGE_ENTRIES, PostgresTimeline, PromotedServer, SharedLogStore,
+    StalePrimary, StoreObservation, StoreReport, unavailable,
 };
 use crate::log::LogError;
 use crate::platform::logging;
@@ -30,22 +31,13 @@ pub(crate) use connection_string::secret_files;
 pub(super) use hosts::connect;
 pub(crate) use login::HostLogin;
 pub(crate) use pooler::refuse_pooler;
+use servers::{Durability, ServerList};
 pub(crate) use source_address::{SourceAddress, SourceHost};
 use tables::StoreSchema;
 
-const SETTINGS: &str = "
+const VERSION: &str = "
     SELECT split_part(current_setting('server_version'), ' ', 1),
-        current_setting('server_version_num')::int >= 150000,
-        current_setting('fsync') = 'off' OR current_setting('synchronous_commit') = 'off',
-        current_setting('synchronous_standby_names') = ''
-            OR current_setting('synchronous_commit') IN ('off', 'local')";
-
-/// Only a role with `pg_monitor` is told the state of a replica. One that is down is not listed.
-const REPLICAS: &str = "
-    SELECT coalesce(nullif(application_name, 'walreceiver'), 'replica'), state = 'streaming'
-    FROM pg_stat_replication
-    WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')
-    ORDER BY 1 LIMIT 16";
+        current_setting('server_version_num')::int >= 150000";
 
 const READ: &str = "
     SELECT number, entry FROM (
@@ -72,7 +64,8 @@ pub(in crate::cluster) struct PostgresStore {
     writes: bool,
     /// None if the server does not report it.
     timeline: Option<PostgresTimeline>,
-    has_other_hosts: bool,
+    replayed_ms: Option<u64>,
+    servers: ServerList,
     tasks: JoinSet<()>,
 }
 
@@ -112,28 +105,23 @@ fn numbered(row: &Row) -> Result<(u64, Bytes), LogError> {
 #[async_trait]
 impl SharedLogStore for PostgresStore {
     async fn examine(&self, may_create: bool) -> Result<StoreReport, LogError> {
-        let settings = self.client.query_typed_one(SETTINGS, &[]).await.map_err(unavailable)?;
-        let name = format!("PostgreSQL {}", settings.get::<_, &str>(0));
-        if !settings.get::<_, bool>(1) {
+        let version = self.client.query_typed_one(VERSION, &[]).await.map_err(unavailable)?;
+        let name = format!("PostgreSQL {}", version.get::<_, &str>(0));
+        if !version.get::<_, bool>(1) {
             return Err(LogError::Unsuitable(format!(
                 "expected version 15 or later, found {name}"
             )));
         }
-        let (of_tables, has_log) =
-            self.schema.examine(&self.client, may_create, self.writes).await?;
-        let caveats = [
-            (
-                settings.get(2),
-                "A crash loses answered writes, since fsync or synchronous_commit is off",
-            ),
-            (settings.get(3), "No replica is synchronous: promoting one may lose answered writes"),
-            (
-                self.has_other_hosts && self.timeline.is_none(),
-                "An old primary cannot be told from a new one without EXECUTE on pg_control_system()",
-            ),
-        ];
-        let caveats = caveats.into_iter().filter(|(holds, _)| *holds).map(|(_, it)| it.into());
-        Ok(StoreReport { name, caveats: caveats.chain(of_tables).collect(), has_log })
+        let ((mut caveats, has_log), durability) = try_join(
+            self.schema.examine(&self.client, may_create, self.writes),
+            Durability::read(&self.client),
+        )
+        .await?;
+        if self.servers.has_other_hosts() && self.timeline.is_none() {
+            let caveat = "An old primary cannot be told from a new one without EXECUTE on pg_control_system()";
+            caveats.insert(0, caveat.into());
+        }
+        Ok(StoreReport { name, caveats, changing_caveats: durability.caveats(), has_log })
     }
 
     fn max_entry_bytes(&self) -> usize {
@@ -149,25 +137,20 @@ impl SharedLogStore for PostgresStore {
         known: Option<PostgresTimeline>,
     ) -> Result<Option<PostgresTimeline>, StalePrimary> {
         match self.timeline.zip(known) {
-            Some((own, known)) if self.has_other_hosts && own.is_replaced_by(known) => {
+            Some((own, known)) if self.servers.has_other_hosts() && own.is_replaced_by(known) => {
                 Err(StalePrimary { known, found: own })
             }
             _ => Ok(self.timeline),
         }
     }
 
-    async fn servers(&self) -> Result<StoreStatus, LogError> {
-        let mut status = StoreStatus::default();
-        status.servers.push(StoreServer { name: "primary".into(), state: ServerState::Leads });
-        for row in self.run(REPLICAS, &[], None).await.map_err(unavailable)? {
-            let state = match row.try_get(1).map_err(unavailable)? {
-                Some(true) => ServerState::Current,
-                Some(false) => ServerState::Behind,
-                None => ServerState::Connected,
-            };
-            status.servers.push(StoreServer { name: row.try_get(0).map_err(unavailable)?, state });
-        }
-        Ok(status)
+    fn promotion(&self) -> PromotedServer {
+        let name = self.servers.has_other_hosts().then(|| self.servers.primary.clone());
+        PromotedServer { name, replayed_ms: self.replayed_ms }
+    }
+
+    async fn observe(&self) -> Result<StoreObservation, LogError> {
+        self.servers.observe(&self.client, self.timeline).await
     }
 
     async fn head(&self) -> Result<u64, LogError> {

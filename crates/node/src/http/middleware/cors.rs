@@ -17,8 +17,8 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
 use crate::cluster::Cluster;
-use crate::http::Problem;
 use crate::http::caching::{self, PubliclyCached};
+use crate::http::{PROBES, Problem};
 
 /// The host names and origins that a node accepts besides its own.
 #[derive(Debug, Clone, Default)]
@@ -142,7 +142,9 @@ pub(crate) async fn check(
     let authority = request.uri().authority().map(ToString::to_string);
     let host = text(request.headers(), &header::HOST).or(authority).unwrap_or_default();
     let origin = text(request.headers(), &header::ORIGIN);
-    if !allowed.has_host(&host) {
+    // Balancers probe in HTTP/1.0. A browser always names the host.
+    let is_bare_probe = host.is_empty() && PROBES.contains(&request.uri().path());
+    if !allowed.has_host(&host) && !is_bare_probe {
         let detail = format!(
             "the node does not accept requests for the host `{host}`: allow it with --allow-host"
         );

@@ -1,7 +1,7 @@
 //! Passes a write on to the node that takes it, if its client would not survive a redirect.
 //!
 //! On the way to another URL, clients drop their key and their cookies, and browsers no longer
-//! name the origin of the page.
+//! name the origin of the page. Behind a proxy, they may not reach that URL at all.
 
 use std::error::Error;
 use std::io;
@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::request::Parts;
+use axum::http::uri::Authority;
 use axum::http::{HeaderName, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
@@ -32,6 +33,10 @@ use crate::writer::ClusterJob;
 
 /// The headers that a redirect loses.
 const LOST: [HeaderName; 3] = [header::AUTHORIZATION, header::COOKIE, header::ORIGIN];
+
+/// The headers that proxies add.
+const OF_PROXIES: [&str; 6] =
+    ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
 
 /// The beginnings of the names of the headers that belong to a write. The others are about its way
 /// to this node.
@@ -82,9 +87,10 @@ pub(crate) async fn forward(
 ) -> Response {
     let redirects = |cluster: &&Cluster| {
         request.method() == Method::POST
-            && LOST.iter().any(|name| request.headers().contains_key(name))
             && !request.headers().contains_key(FORWARDED)
             && cluster.members().mode != Mode::ActiveActive
+            && (LOST.iter().any(|name| request.headers().contains_key(name))
+                || came_through_proxy(&request, cluster))
     };
     let Some(cluster) = node.cluster.as_deref().filter(redirects) else {
         return next.run(request).await;
@@ -95,7 +101,7 @@ pub(crate) async fn forward(
     // Events have ids, so only a command without a key could be done twice.
     let may_repeat = !about.uri.path().starts_with("/commands/")
         || about.headers.contains_key("idempotency-key");
-    let mut first_failure = None;
+    let mut first_failure: Option<(String, Instant)> = None;
     loop {
         let own = next.clone().run(Request::from_parts(about.clone(), body.clone().into())).await;
         let Some(LeaderUrl(leader)) = own.extensions().get::<LeaderUrl>().cloned() else {
@@ -105,7 +111,10 @@ pub(crate) async fn forward(
             sent = forwarder.send(&leader, &about, body.clone()) => sent,
             () = replaced(cluster, &leader) => Err(ForwardFailure::NoResponse("it is silent".into())),
         };
-        let has_time_left = first_failure.get_or_insert_with(Instant::now).elapsed() < TIMEOUT;
+        // The wait for the store or for a new leader does not count against that one.
+        first_failure.take_if(|(failed, _)| *failed != leader);
+        let (_, failed_at) = first_failure.get_or_insert_with(|| (leader.clone(), Instant::now()));
+        let has_time_left = failed_at.elapsed() < TIMEOUT;
         match sent {
             Ok(response) if response.status() != StatusCode::TEMPORARY_REDIRECT => {
                 if response.status().is_success() {
@@ -134,6 +143,18 @@ pub(crate) async fn forward(
     }
 }
 
+/// Returns true if a request has the header of a proxy, or names another host than the URL of this node. A
+/// balancer of TCP adds no header.
+fn came_through_proxy(request: &Request, cluster: &Cluster) -> bool {
+    let headers = request.headers();
+    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
+    let host = host.or_else(|| request.uri().authority().map(Authority::as_str));
+    let own = cluster.members().own.address.as_deref().and_then(|url| Url::parse(url).ok());
+    let is_for_other = |(host, own): (&str, Url)| !host.eq_ignore_ascii_case(own.authority());
+    OF_PROXIES.iter().any(|name| headers.contains_key(*name))
+        || host.zip(own).is_some_and(is_for_other)
+}
+
 /// Waits until the node at a URL has fallen silent, and another one takes the writes.
 async fn replaced(cluster: &Cluster, address: &str) {
     while !cluster.members().is_replaced(address, Instant::now()) {
@@ -153,8 +174,6 @@ impl Forwarder {
         Ok(Self { own, trusted, shown, printed: Mutex::default() })
     }
 
-    /// Sends a request to a node. Each has a new connection, since the failure of an old one would
-    /// leave open whether the request has arrived.
     /// Repeats a request without a body at another node, and returns the body of a successful response.
     pub(crate) async fn repeat(&self, node: &str, about: &Parts) -> Option<Bytes> {
         let sent =
@@ -163,6 +182,8 @@ impl Forwarder {
         to_bytes(response.into_body(), MAX_RESPONSE_BYTES).await.ok()
     }
 
+    /// Sends a request to a node. Each has a new connection, since the failure of an old one would
+    /// leave open whether the request has arrived.
     async fn send(
         &self,
         node: &str,

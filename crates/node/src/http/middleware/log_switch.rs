@@ -8,10 +8,13 @@ use axum::http::Method;
 use axum::middleware::Next;
 use axum::response::Response;
 
+use crate::http::PROBES;
 use crate::node::Node;
 
-/// The routes that do not wait for a switch: the probes, and those of the compaction itself.
-const EXEMPT_ROUTES: [&str; 4] = ["/healthz", "/readyz", "/compactions", "/compactions/dry-run"];
+/// Returns true for the routes that do not wait for a switch: the probes, and those of the compaction itself.
+fn is_exempt(route: &str) -> bool {
+    PROBES.contains(&route) || matches!(route, "/compactions" | "/compactions/dry-run")
+}
 
 pub(crate) async fn on_one_log(
     State(node): State<Arc<Node>>,
@@ -19,7 +22,7 @@ pub(crate) async fn on_one_log(
     request: Request,
     next: Next,
 ) -> Response {
-    if node.cluster.is_some() || route.is_none_or(|route| EXEMPT_ROUTES.contains(&route.as_str())) {
+    if node.cluster.is_some() || route.is_none_or(|route| is_exempt(route.as_str())) {
         return next.run(request).await;
     }
     if !matches!(*request.method(), Method::GET | Method::HEAD) {

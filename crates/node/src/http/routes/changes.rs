@@ -226,7 +226,7 @@ impl ChangeStream {
                     self.heartbeat = Instant::now() + self.heartbeat_period;
                     return Ok(Some(": alive\n\n".into()));
                 }
-                () = self.node.stopping() => return Ok(None),
+                () = self.node.dismissing() => return Ok(None),
             }
         }
     }

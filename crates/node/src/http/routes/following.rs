@@ -202,7 +202,7 @@ impl FollowerStream {
                 () = news => {}
                 changed = self.heads.changed(), if !is_woken => changed.ok()?,
                 () = sleep_until(self.heartbeat) => {}
-                () = self.node.stopping() => return None,
+                () = self.node.dismissing() => return None,
             }
         }
     }

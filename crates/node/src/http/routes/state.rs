@@ -44,12 +44,25 @@ fn needs_restart(part: EndedPart) -> Problem {
     responses((status = 200, description = "The node is ready", body = String), (status = 503, description = "The node is not ready: `detail` says why"))
 )]
 pub(crate) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static str, Problem> {
-    match node.health().worst_failure() {
-        None => Ok("ready\n"),
-        Some(NodeFailure::Ended(part)) => Err(needs_restart(*part)),
-        Some(failure) => {
-            Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure.to_string()))
-        }
+    node.health().worst_failure().map_or(Ok("ready\n"), |failure| Err(not_ready(failure)))
+}
+
+/// Returns 200 if a load balancer should send requests to this node. Unlike `/readyz`, it does so while the
+/// shared log is down for all nodes, since reads work and writes wait.
+#[utoipa::path(
+    get,
+    path = "/trafficz",
+    security(()),
+    responses((status = 200, description = "The node wants requests", body = String), (status = 503, description = "The node starts, copies, drains or has a fault of its own: `detail` says which"))
+)]
+pub(crate) async fn traffic(State(node): State<Arc<Node>>) -> Result<&'static str, Problem> {
+    node.traffic_failure().map_or(Ok("ok\n"), |failure| Err(not_ready(&failure)))
+}
+
+fn not_ready(failure: &NodeFailure) -> Problem {
+    match failure {
+        NodeFailure::Ended(part) => needs_restart(*part),
+        _ => Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure.to_string()),
     }
 }
 

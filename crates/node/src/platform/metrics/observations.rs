@@ -43,6 +43,10 @@ pub(crate) enum Fact {
     Started { node: String },
     /// The node began to shut down.
     Stopped { node: String },
+    /// It was ephemeral, so it left the cluster then.
+    Left { node: String },
+    /// The node was heard, and named this zone.
+    InZone { node: String, zone: String },
     /// A node became the leader.
     TookOver(Takeover),
     /// A silent node `had` so many followers, and some have `moved` to other nodes.
@@ -51,9 +55,27 @@ pub(crate) enum Fact {
     Head { position: u64 },
     /// The store has lost events, of which the first had this position and epoch.
     Lost { position: u64, epoch: u64, events: u64 },
+    /// A node reached a promoted server of `PostgreSQL`.
+    Arrived(TimelineArrival),
     /// A fact of a later release.
     #[serde(other)]
     Unknown,
+}
+
+/// The first connection of a node to a timeline of `PostgreSQL`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct TimelineArrival {
+    pub(crate) at_ms: u64,
+    pub(crate) node: String,
+    pub(crate) timeline: u32,
+    pub(crate) server: Option<String>,
+    /// The time of the last commit that the server got from the timeline before.
+    pub(crate) replayed_ms: Option<u64>,
+    /// True if the node had a copy of an earlier timeline, which it has compared with this one.
+    pub(crate) has_earlier_copy: bool,
+    /// True if that timeline had synchronous replication when the node last observed it.
+    pub(crate) was_synchronous: Option<bool>,
 }
 
 /// A closed interval in milliseconds since 1970. It may be a single moment.
@@ -202,6 +224,25 @@ impl Observations {
         if from_ms <= interval.to_ms && fact != Fact::Unknown {
             self.facts.entry(fact).or_default().add(TimeInterval { from_ms, ..interval });
         }
+    }
+
+    /// Removes the inside of an interval from the times of a fact, and returns what was removed. That breaks the
+    /// laws of merging, so it is only for a copy that is analysed.
+    pub(crate) fn remove(&mut self, fact: &Fact, interval: TimeInterval) -> Vec<TimeInterval> {
+        let Some(IntervalSet(held)) = self.facts.get_mut(fact) else { return Vec::new() };
+        let mut removed = Vec::new();
+        for old in std::mem::take(held) {
+            if old.to_ms <= interval.from_ms || interval.to_ms <= old.from_ms {
+                held.push(old);
+                continue;
+            }
+            let before = TimeInterval::new(old.from_ms, interval.from_ms);
+            let after = TimeInterval::new(interval.to_ms, old.to_ms);
+            held.extend([before, after].into_iter().filter(|rest| 0 < rest.length_ms()));
+            let from_ms = old.from_ms.max(interval.from_ms);
+            removed.push(TimeInterval::new(from_ms, old.to_ms.min(interval.to_ms)));
+        }
+        removed
     }
 
     /// Adds the observations of another node or of an earlier run, as far as they are past.

@@ -64,7 +64,7 @@ impl RequestMetrics {
             logging::warn!(method, route, status, ms, "a request was slow");
         }
         // A probe that learns that the node is not ready has not failed.
-        if status < 400 || route == "/readyz" {
+        if status < 400 || matches!(route, "/readyz" | "/trafficz") {
             return;
         }
         self.failed.get_or_create(&[("status", status)]).inc();

@@ -1,16 +1,18 @@
 //! The metrics of a node as Prometheus reads them, with those that are looked up for each request.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use everview_protocol::wire::SourcePhase;
+use everview_protocol::wire::{ServerState, SourcePhase};
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 
+use super::now_ms;
 use crate::cluster;
 use crate::platform::metrics::Metrics;
 use crate::platform::os;
@@ -74,6 +76,7 @@ pub(crate) async fn metrics_text(services: &Arc<Services>) -> String {
     services.node.metrics.requests.register(&mut registry);
     register_budgets(services, &mut registry);
     register_cluster(services, &mut registry);
+    register_store(services, &mut registry);
     register_source(services, &mut registry);
     register_log(services, &mut registry);
     register_machine(services, &mut registry);
@@ -103,11 +106,13 @@ fn register_cluster(services: &Services, registry: &mut Registry) {
     let nodes = services.node.report().nodes;
     let lost = Counter::<u64>::default();
     let down = nodes.iter().skip(1).filter(|other| other.is_down).count();
+    let unreported = services.unreported_nodes(now_ms()).len();
     let files = services.node.folder.as_deref().map_or(0, cluster::count_lost_files);
     for (name, help, value) in [
         ("store_up", "0 while the shared log does not answer", services.node.is_in_sync().into()),
         ("nodes", "Members of the cluster, with this node", nodes.len()),
         ("nodes_down", "Other nodes that have fallen silent", down),
+        ("nodes_unreported", "Nodes whose losses in a promotion are unknown", unreported),
         ("lost_files", "Backups with events that the shared log has lost", files),
     ] {
         registry.register(name, help, gauge(value as u64));
@@ -116,6 +121,41 @@ fn register_cluster(services: &Services, registry: &mut Registry) {
     registry.register("lost_events", "Events of this node that the shared log has lost", lost);
     let help = "Other nodes whose views have another digest at the same position";
     registry.register("differing_digests", help, services.node.metrics.differing.clone());
+}
+
+/// Registers what is known through the store, unless that is silent, and so may have changed since.
+fn register_store(services: &Services, registry: &mut Registry) {
+    let Some(cluster) = services.node.cluster.as_ref().filter(|_| services.node.is_in_sync())
+    else {
+        return;
+    };
+    let store = cluster.members().store.status.clone();
+    let up = Family::<[(&str, String); 1], Gauge>::default();
+    let primary = Family::<[(&str, String); 1], Gauge>::default();
+    for server in &store.servers {
+        let label = [("server", label_value(&server.name))];
+        up.get_or_create(&label).set((server.state != ServerState::Down).into());
+        primary.get_or_create(&label).set((server.state == ServerState::Leads).into());
+    }
+    registry.register("store_server_up", "0 for each server of the store that is down", up);
+    registry.register("store_primary", "1 for the server that takes the writes", primary);
+    let running = services.node.report().nodes.into_iter().filter(|node| !node.is_down);
+    let zones: Option<BTreeSet<_>> = running.map(|node| node.zone).collect();
+    let second_copy = store.has_second_copy.map(u64::from);
+    for (name, help, value) in [
+        ("zones", "Zones in which nodes run", zones.map(|zones| zones.len() as u64)),
+        ("store_timeline", "Timeline of PostgreSQL", store.timeline.map(u64::from)),
+        ("store_second_copy", "1 if a second server has each answered write", second_copy),
+    ] {
+        if let Some(value) = value {
+            registry.register(name, help, gauge(value));
+        }
+    }
+}
+
+/// The encoder does not escape the values of labels.
+fn label_value(text: &str) -> String {
+    text.replace(['\\', '"', '\n'], "_")
 }
 
 fn register_source(services: &Services, registry: &mut Registry) {
@@ -163,9 +203,7 @@ fn register_log(services: &Services, registry: &mut Registry) {
     }
     let blocking = Family::<[(&str, String); 1], Gauge>::default();
     for view in log.blocking_views {
-        // The encoder does not escape the values of labels.
-        let view = view.replace(['\\', '"', '\n'], "_");
-        blocking.get_or_create(&[("view", view)]).set(1);
+        blocking.get_or_create(&[("view", label_value(&view))]).set(1);
     }
     registry.register(
         "compaction_blocked",

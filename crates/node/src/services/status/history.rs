@@ -8,6 +8,7 @@ use everview_protocol::session::{FailoverState, IncidentState, Phase};
 use everview_protocol::wire::{HistoryReport, Incident, IncidentReport, Period, WriteOutage};
 
 use super::incidents::{incidents, writers};
+use super::promotions::{discard_abandoned, promotions};
 use super::{MAX_GAP_MS, lock, now_ms};
 use crate::platform::metrics::{Fact, Observations, TimeInterval};
 use crate::services::Services;
@@ -44,7 +45,12 @@ impl UptimeAnalysis {
                 observations.add(Fact::Down { cause: cause.clone() }, outage);
             }
         }
-        let incidents = incidents(&observations, now_ms);
+        let promotions = promotions(&observations);
+        for promotion in &promotions {
+            discard_abandoned(&mut observations, promotion);
+        }
+        let promotions = promotions.into_iter().map(|promotion| promotion.report).collect();
+        let incidents = incidents(&observations, promotions, now_ms);
         let is_new = |incident: &&Incident| {
             stored.iter().all(|old| MAX_GAP_MS < old.failover.at_ms.abs_diff(incident.at_ms))
         };

@@ -1,17 +1,20 @@
 //! Derives incidents from observations. This is a pure function, so nodes with the same
 //! observations tell the same story.
 //!
-//! Each outage is an incident, and takes the absences, takeovers and lost events of its time. Each
-//! of those that remain is an incident of its own, in which writes went on.
+//! Each outage is an incident, and takes the absences, takeovers, promotions and lost events of its time.
+//! Each of those that remain is an incident of its own, in which writes went on.
 
 mod absences;
 #[cfg(test)]
 mod tests;
+mod zones;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use everview_protocol::wire::{AbsenceReason, Incident, NodeAbsence, Takeover, WriteOutage};
+use everview_protocol::wire::{
+    AbsenceReason, Incident, NodeAbsence, StorePromotion, Takeover, WriteOutage,
+};
 
 use super::recorder::NO_WRITES;
 use super::{MAX_GAP_MS, SINGLE_NODE};
@@ -32,11 +35,16 @@ const UNREPORTED_MARGIN_MS: u64 = 3_000;
 const SETTLING_MS: u64 = 3_000;
 
 /// Returns the incidents, the latest first.
-pub(super) fn incidents(observations: &Observations, now_ms: u64) -> Vec<Incident> {
+pub(super) fn incidents(
+    observations: &Observations,
+    promotions: Vec<StorePromotion>,
+    now_ms: u64,
+) -> Vec<Incident> {
     let mut parts = IncidentParts {
         absences: absences::find(observations, now_ms),
         takeovers: takeovers(observations),
         losses: losses(observations),
+        promotions,
     };
     let mut all = Vec::new();
     // The latest first: a new leader that is lost at once was last heard within the previous gap.
@@ -49,6 +57,15 @@ pub(super) fn incidents(observations: &Observations, now_ms: u64) -> Vec<Inciden
             all.push(incident);
         }
     }
+    for promotion in parts.promotions.drain(..) {
+        let mut incident = Incident::default();
+        incident.at_ms = promotion.at_ms;
+        incident.cause = "The log changed its primary".into();
+        let losses = parts.losses.extract_if(.., |loss| loss.timeline == Some(promotion.timeline));
+        incident.lost_events = losses.fold(0, |sum, loss| loss.events.saturating_add(sum));
+        incident.promotions.push(promotion);
+        all.push(incident);
+    }
     for loss in parts.losses.drain(..) {
         let mut incident = Incident::default();
         incident.at_ms = loss.at_ms;
@@ -56,7 +73,7 @@ pub(super) fn incidents(observations: &Observations, now_ms: u64) -> Vec<Inciden
         incident.lost_events = loss.events;
         all.push(incident);
     }
-    parts.absences.retain(absences::is_confirmed);
+    parts.absences.retain(|it| absences::is_confirmed(it) && !absences::has_left(observations, it));
     while let Some(at_ms) = parts.first_ms() {
         let mut incident = parts.take(TimeInterval::new(at_ms, at_ms + MAX_GAP_MS));
         // Handovers may follow each other at once, and a cause names only one.
@@ -65,8 +82,25 @@ pub(super) fn incidents(observations: &Observations, now_ms: u64) -> Vec<Inciden
         incident.cause = cause_without_outage(observations, &incident);
         all.push(incident);
     }
+    for incident in &mut all {
+        incident.lost_zones = zones::lost(observations, incident, now_ms);
+        add_circumstances(incident);
+    }
     all.sort_by_key(|incident| Reverse(incident.at_ms));
     all
+}
+
+/// Continues a cause with the lost zones and the promotions.
+fn add_circumstances(incident: &mut Incident) {
+    let zones = listed(incident.lost_zones.iter().map(String::as_str).collect());
+    let zones = zones.map(|names| match incident.lost_zones.len() {
+        1 => format!("; zone {names} was lost"),
+        _ => format!("; zones {names} were lost"),
+    });
+    let promotions = incident.promotions.iter().map(|promotion| {
+        format!("; {} was promoted", promotion.server.as_deref().unwrap_or("a replica"))
+    });
+    incident.cause.extend(zones.into_iter().chain(promotions));
 }
 
 /// Acknowledged events that the store has lost.
@@ -74,6 +108,8 @@ pub(super) fn incidents(observations: &Observations, now_ms: u64) -> Vec<Inciden
 pub(super) struct EventLoss {
     pub(super) at_ms: u64,
     pub(super) events: u64,
+    /// The timeline whose promotion lost them. A node may report that much later.
+    timeline: Option<u32>,
 }
 
 /// Returns each loss once, however many nodes have noticed it.
@@ -82,12 +118,23 @@ pub(super) fn losses(observations: &Observations) -> Vec<EventLoss> {
     for (fact, held) in observations.facts() {
         if let (&Fact::Lost { position, epoch, events }, [first, ..]) = (fact, held.all()) {
             let at_ms = first.from_ms;
-            let loss =
-                by_first_event.entry((position, epoch)).or_insert(EventLoss { at_ms, events });
-            *loss = EventLoss { at_ms: at_ms.min(loss.at_ms), events: events.max(loss.events) };
+            let new =
+                EventLoss { at_ms, events, timeline: timeline_reported_at(observations, at_ms) };
+            let loss = by_first_event.entry((position, epoch)).or_insert(new);
+            loss.at_ms = loss.at_ms.min(at_ms);
+            loss.events = loss.events.max(events);
+            loss.timeline = loss.timeline.or(new.timeline);
         }
     }
     by_first_event.into_values().collect()
+}
+
+/// Returns the timeline on which a node with a copy of an earlier one completed its arrival at a time.
+fn timeline_reported_at(observations: &Observations, at_ms: u64) -> Option<u32> {
+    observations.during(TimeInterval::at(at_ms).widened(MAX_GAP_MS)).find_map(|fact| match fact {
+        Fact::Arrived(arrival) if arrival.has_earlier_copy => Some(arrival.timeline),
+        _ => None,
+    })
 }
 
 fn takeovers(observations: &Observations) -> Vec<Takeover> {
@@ -103,6 +150,7 @@ struct IncidentParts {
     absences: Vec<NodeAbsence>,
     takeovers: Vec<Takeover>,
     losses: Vec<EventLoss>,
+    promotions: Vec<StorePromotion>,
 }
 
 impl IncidentParts {
@@ -126,7 +174,13 @@ impl IncidentParts {
         incident.absences = self.absences.extract_if(.., is_lost_then).collect();
         incident.takeovers =
             self.takeovers.extract_if(.., |takeover| from_start.contains(takeover.at_ms)).collect();
-        let losses = self.losses.extract_if(.., |loss| near.contains(loss.at_ms));
+        incident.promotions =
+            self.promotions.extract_if(.., |it| near.contains(it.at_ms)).collect();
+        let is_of_incident = |loss: &mut EventLoss| match loss.timeline {
+            Some(timeline) => incident.promotions.iter().any(|it| it.timeline == timeline),
+            None => near.contains(loss.at_ms),
+        };
+        let losses = self.losses.extract_if(.., is_of_incident);
         incident.lost_events = losses.fold(0, |sum, loss| loss.events.saturating_add(sum));
         incident
     }
@@ -294,8 +348,10 @@ fn cause_without_outage(observations: &Observations, incident: &Incident) -> Str
     let meanwhile = TimeInterval::at(incident.at_ms + MAX_GAP_MS).widened(HEARTBEAT_MARGIN_MS);
     let mut others = writers(observations, meanwhile);
     others.retain(|node| !lost.contains(node));
-    let verb = match &incident.absences[..] {
-        [only] if only.reason == AbsenceReason::Stopped => "was stopped",
+    let are_stopped = incident.absences.iter().all(|it| it.reason == AbsenceReason::Stopped);
+    let verb = match incident.absences.len() {
+        1 if are_stopped => "was stopped",
+        2.. if are_stopped => "were stopped",
         _ => "fell silent",
     };
     let carried_on = listed(others).map(|others| format!(", {others} carried on"));

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::{log_failure, now_ms};
+use super::{lock, log_failure, now_ms};
 use crate::cluster::{Cluster, Mode, Roster};
 use crate::log::LogError;
 use crate::log::metadata::MEMBERS;
+use crate::platform::logging::{self, printable};
 use crate::services::Services;
 use crate::writer::WriteError;
 
@@ -49,11 +50,12 @@ impl Services {
         }
     }
 
-    /// Adds this node to the list, so that it stays a member if all nodes die right after its start.
+    /// Adds this node to the list, so that it stays a member if all nodes die right after its start. If it is
+    /// leaving, this removes it.
     ///
     /// A read-only node may lack the permission to write. [`Self::keep_roster`] lists such a node,
     /// and also one that starts while the store is away.
-    pub(crate) async fn join_roster(&self) {
+    pub(crate) async fn write_own_entry(&self) {
         let Some(cluster) = &self.node.cluster else { return };
         if cluster.members().mode == Mode::ReadOnly || !self.node.is_in_sync() {
             return;
@@ -62,11 +64,40 @@ impl Services {
             // The other nodes would report a listed member without a heartbeat as down.
             // The wait cannot fail, since `cluster` owns the sender.
             let _ = cluster.has_sent_heartbeat.subscribe().wait_for(|has_sent| *has_sent).await;
-            let add = |roster: &mut Roster| cluster.members().add_own_node(roster);
-            log_failure("the list of members", self.change_roster(cluster, add).await);
+            let update = |roster: &mut Roster| cluster.members().update_own_entry(roster);
+            log_failure("the list of members", self.change_roster(cluster, update).await);
         };
         // After a timeout, `keep_roster` lists the node. The writer reports a store that fails.
         let _ = tokio::time::timeout(JOIN_TIMEOUT, joining).await;
+    }
+
+    /// Takes an ephemeral node that is stopping off the list.
+    pub(crate) async fn leave_roster(&self) {
+        if let Some(cluster) = self.node.cluster.as_ref().filter(|it| it.members().own.is_ephemeral)
+        {
+            // This has a heartbeat sent at once. Without its news, the others would list the node again.
+            cluster.has_sent_heartbeat.send_replace(false);
+            cluster.wake();
+            self.write_own_entry().await;
+        }
+    }
+
+    /// Keeps the notice current that no member has brought the definitions in force. Finding out may wait for a
+    /// release or for the writer, which a request for the status must not.
+    pub(super) async fn keep_definitions_notice(self: Arc<Self>) {
+        while self.node.cluster.is_some() {
+            let notice = self.node.definitions_notice().await;
+            let before =
+                std::mem::replace(&mut *lock(&self.status.definitions_notice), notice.clone());
+            if let (None, Some(notice)) = (before, notice) {
+                logging::warn!("{}", printable(&notice));
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    pub(crate) fn definitions_notice(&self) -> Option<String> {
+        lock(&self.status.definitions_notice).clone()
     }
 
     /// Follows the list. The node that saves the uptime also keeps it current.

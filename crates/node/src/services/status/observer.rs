@@ -110,6 +110,9 @@ impl Services {
         tokio::spawn(supervisor.watch("uptime", Arc::clone(&self).sync_observations(started_ms)));
         tokio::spawn(supervisor.watch("uptime file", Arc::clone(&self).keep_uptime_file()));
         tokio::spawn(supervisor.watch("roster", Arc::clone(&self).keep_roster()));
+        tokio::spawn(
+            supervisor.watch("own definitions", Arc::clone(&self).keep_definitions_notice()),
+        );
         tokio::spawn(supervisor.watch("log growth", Arc::clone(&self).measure_log()));
         loop {
             observer.sample(Instant::now(), now_ms());
@@ -214,6 +217,9 @@ impl StatusObserver {
                 }
                 Liveness::Running if is_trusted => {
                     facts.push((Fact::Heard { node: node.clone() }, heard_ms));
+                    if let Some(zone) = peer.status.zone.clone() {
+                        facts.push((Fact::InZone { node: node.clone(), zone }, heard_ms));
+                    }
                     if peer.accepts() {
                         facts.push((Fact::Writes { node }, heard_ms));
                     } else if peer.writes() {
@@ -236,8 +242,18 @@ impl StatusObserver {
             let cut_off = TimeInterval::new(now_ms.saturating_sub(millis(silence)), now_ms);
             observations.add(Fact::CutOff { node: self.name.clone() }, cut_off);
         }
-        for fact in facts {
+        for mut fact in facts {
             let mut at_ms = now_ms;
+            if let Fact::Arrived(arrival) = &mut fact {
+                arrival.node.clone_from(&self.name);
+                self.services.status.has_new_timeline.store(true, Ordering::Relaxed);
+                if arrival.has_earlier_copy {
+                    logging::warn!(
+                        timeline = arrival.timeline,
+                        "a replica of the log was promoted"
+                    );
+                }
+            }
             if let Fact::TookOver(takeover) = &fact {
                 at_ms = takeover.at_ms;
                 let old_leader = observations.of(&Fact::Writes { node: takeover.from.clone() });
@@ -277,6 +293,8 @@ impl StatusObserver {
         let arrived =
             |it: &ObservedPeer| (it.status.node.clone(), status.followers.come_after(it.heard));
         let views = self.services.node.views.state();
+        let own_definitions =
+            self.services.node.own_definitions.borrow().as_ref().map(|own| own.digest.clone());
         let mut gossip = StatusGossip {
             node: own.node.clone(),
             position: own.position,
@@ -296,6 +314,7 @@ impl StatusObserver {
                     source.notices.iter().take(4).map(|it| shortened(it, 200)).collect();
                 source
             }),
+            own_definitions: Some(own_definitions.unwrap_or_default()),
         };
         let mut bytes = serde_json::to_vec(&gossip).ok()?.len();
         gossip.followers = status.followers.list(&self.services.node.feed, GOSSIP_FOLLOWERS, now);

@@ -1,7 +1,7 @@
 //! The reports on a node and on the peers whose gossip it receives.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -13,6 +13,7 @@ use everview_protocol::wire::{
 use super::followers::trace;
 use super::incidents::{FollowerMoves, follower_moves, losses};
 use super::observer::SAMPLE_INTERVAL;
+use super::promotions::promotions;
 use super::{MAX_GAP, lag, lock, millis, now_ms};
 use crate::cluster::{PeerState, StatusGossip};
 use crate::node::NodeFailure;
@@ -89,9 +90,11 @@ impl Services {
             .failure()
             .or_else(|| lock(&self.status.stall).clone())
             .or_else(|| self.unfinished_transaction());
-        // These two have fields of their own.
-        let is_other =
-            |it: &&NodeFailure| !matches!(it, NodeFailure::Writes(_) | NodeFailure::OutOfTouch);
+        own.is_stopping = self.node.is_draining();
+        // These have fields of their own.
+        let is_other = |it: &&NodeFailure| {
+            !matches!(it, NodeFailure::Writes(_) | NodeFailure::OutOfTouch | NodeFailure::Draining)
+        };
         own.trouble =
             self.node.health().worst_failure().filter(is_other).map(NodeFailure::to_string);
         let mut heard = now;
@@ -100,6 +103,7 @@ impl Services {
             let members = cluster.members();
             own.role = members.role();
             own.address.clone_from(&members.own.address);
+            own.zone.clone_from(&members.own.zone);
             heard = members.touched.unwrap_or(now);
             others = members.peer_states(now);
         }
@@ -136,6 +140,8 @@ impl Services {
         status.address = report.address;
         status.role = report.role;
         status.version = report.version;
+        status.zone = report.zone;
+        status.is_stopping = report.is_stopping;
         status.state = state;
         status.silent_ms = millis(now - at);
         status.position = report.head.saturating_sub(report.lag);
@@ -287,7 +293,7 @@ impl Services {
             let members = cluster.members();
             let mut store = StoreStatus::default();
             if !is_limited {
-                store = members.store.clone();
+                store = members.store.status.clone();
                 store.name = members.facts.store.clone().unwrap_or_default();
                 let incidents = members.facts.incidents.iter();
                 let recent =
@@ -296,6 +302,7 @@ impl Services {
                 report.has_faults = members.facts.faults.is_some();
             }
             store.silent_ms = silence.map(millis);
+            store.has_second_copy = store.has_second_copy.filter(|_| silence.is_none());
             report.store = Some(store);
         }
         if is_limited {
@@ -309,6 +316,8 @@ impl Services {
         let recent = losses.iter().filter(|loss| now_ms.saturating_sub(loss.at_ms) < DAY_MS);
         // A node of an earlier release may have reported the same loss.
         report.lost = report.lost.max(recent.fold(0, |sum, loss| loss.events.saturating_add(sum)));
+        report.unreported = self.unreported_nodes(now_ms);
+        report.definitions_notice = self.definitions_notice();
         report.now_ms = now_ms;
         (report.written, report.counted_ms) = lock(&self.status.hour).last_minute();
         report.source = self.source_status();
@@ -318,6 +327,13 @@ impl Services {
         report.region = self.node.region;
         report.is_apart = self.node.exchange_problem.borrow().is_some();
         report
+    }
+
+    /// Returns the nodes that may have lost writes in a promotion of the last day, and have not reported since.
+    pub(super) fn unreported_nodes(&self, now_ms: u64) -> Vec<String> {
+        let all = promotions(&lock(&self.status.observations).all).into_iter().map(|it| it.report);
+        let recent = all.filter(|it| now_ms.saturating_sub(it.at_ms) < DAY_MS);
+        recent.flat_map(|it| it.unreported).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// Returns the followers of all nodes, with or without their names and groups.

@@ -104,8 +104,8 @@ impl RecordCursor {
         let last =
             services.node.writer.last_metadata(UPTIME).await?.map_or(0, |(number, _)| number);
         let now_ms = now_ms();
-        if last < self.0 {
-            // The store has lost its end, so this node may be the only one with those observations.
+        if services.status.has_new_timeline.swap(false, Ordering::Relaxed) || last < self.0 {
+            // The store may have lost its end, so this node may be the only one with those observations.
             self.0 = 0;
             lock(&services.status.observations).saved = Observations::default();
         }
@@ -183,8 +183,13 @@ impl Services {
 
     /// Records that the node shuts down. If the log does not take that in time, the node's file has it.
     pub(crate) async fn record_shutdown(&self) {
-        let stopped = Fact::Stopped { node: self.observed_name() };
-        lock(&self.status.observations).all.add(stopped, TimeInterval::at(now_ms()));
+        let node = self.observed_name();
+        let is_ephemeral =
+            self.node.cluster.as_ref().is_some_and(|it| it.members().own.is_ephemeral);
+        let left = is_ephemeral.then(|| Fact::Left { node: node.clone() });
+        for fact in left.into_iter().chain([Fact::Stopped { node }]) {
+            lock(&self.status.observations).all.add(fact, TimeInterval::at(now_ms()));
+        }
         let saving = async {
             self.write_uptime_file(true).await;
             if self.node.cluster.is_some() && !self.saves_uptime() {

@@ -1,4 +1,4 @@
-//! Connects to the newest primary among the hosts of an address.
+//! Connects to the newest primary among the hosts of an address, and keeps probing the others.
 //!
 //! An old primary that comes back after a promotion takes writes too, so all hosts are asked.
 
@@ -10,15 +10,19 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use everview_protocol::wire::ServerState;
 use futures_util::StreamExt as _;
-use futures_util::future::join3;
+use futures_util::future::join4;
 use futures_util::stream::FuturesUnordered;
+use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_postgres::AsyncMessage;
+use tokio_postgres::config::TargetSessionAttrs;
 
-use super::connection_string::ConnectionParameters;
+use super::connection_string::{ConnectionParameters, PostgresHost};
 use super::login::HostLogin;
+use super::servers::ServerList;
 use super::tables::StoreSchema;
 use super::{PostgresStore, pooler};
 use crate::cluster::store::{
@@ -42,12 +46,24 @@ const TIMELINE: &str = "
     SELECT system_identifier, ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int
     FROM pg_control_system()";
 
-/// How often the other hosts are asked whether one of them was promoted.
-const WATCH_INTERVAL: Duration = Duration::from_secs(5);
+const LAST_REPLAY: &str =
+    "SELECT (extract(epoch FROM pg_last_xact_replay_timestamp()) * 1000)::bigint";
+
+/// Whether a server is a replica, receives the log, and keeps up. Each heartbeat of a node is a commit.
+const PROBE: &str = "
+    SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_wal_receiver),
+        coalesce(now() - pg_last_xact_replay_timestamp() < interval '4 seconds', false)";
+
+/// The time between two probes of another host, and for each of them.
+const PROBE_INTERVAL: Duration = Duration::from_secs(3);
+
+const USUAL_PORT: u16 = 5432;
 
 /// One host of an address.
 #[derive(Clone)]
 struct CandidateHost {
+    /// Its name in the status.
+    name: String,
     login: HostLogin,
     schema: Option<String>,
     writes: bool,
@@ -72,11 +88,15 @@ pub(in crate::cluster) async fn connect(
     // A name cannot be a parameter. This one is a constant and hexadecimal digits.
     // ast-grep-ignore: sql-from-text
     primary.client.batch_execute(&listen).await.map_err(unavailable)?;
-    candidates.remove(index);
-    primary.has_other_hosts = !candidates.is_empty();
-    if let Some(timeline) = primary.timeline.filter(|_| primary.has_other_hosts) {
+    primary.servers.primary = candidates.remove(index).name;
+    primary.servers.known_replicas = Arc::clone(&address.known_replicas);
+    for other in candidates {
+        let (states, state) = watch::channel(None);
+        primary.servers.others.push((other.name.clone(), state));
+        let timeline = primary.timeline;
+        let end = end.clone();
         primary.tasks.spawn(async move {
-            wait_for_promotion(&candidates, timeline).await;
+            other.probe_until_promoted(timeline, &states).await;
             end.abort();
         });
     }
@@ -88,12 +108,16 @@ fn candidates(
     on_gossip: &GossipHandler,
 ) -> Result<Vec<CandidateHost>, LogError> {
     let parameters = ConnectionParameters::read(&address.settings.log, |name| env::var(name).ok())?;
-    let candidate = |host| {
+    let candidate = |host: &PostgresHost| {
+        let name = match host.port {
+            USUAL_PORT => host.name.clone(),
+            port => format!("{}:{port}", host.name),
+        };
         let login = HostLogin::new(address, &parameters, host)?;
         let schema = parameters.get("schema");
         let schema = schema.map(String::from);
         let writes = address.writes();
-        Ok(CandidateHost { login, schema, writes, on_gossip: Arc::clone(on_gossip) })
+        Ok(CandidateHost { name, login, schema, writes, on_gossip: Arc::clone(on_gossip) })
     };
     parameters.hosts()?.iter().map(candidate).collect()
 }
@@ -140,21 +164,57 @@ async fn responses<T>(
     if found.is_empty() { Err(LogError::Unavailable(reasons.join("; "))) } else { Ok(found) }
 }
 
-/// Returns when one of the hosts is a primary that has replaced the one with this timeline.
-async fn wait_for_promotion(others: &[CandidateHost], own: PostgresTimeline) {
-    loop {
-        sleep(WATCH_INTERVAL).await;
-        for other in others {
-            if let Ok(Ok((other, _))) = timeout(WATCH_INTERVAL, other.open()).await
-                && other.timeline.is_some_and(|other| own.is_replaced_by(other))
-            {
+impl CandidateHost {
+    /// Reports the state of this host, until it has replaced the primary with this timeline.
+    async fn probe_until_promoted(
+        &self,
+        primary: Option<PostgresTimeline>,
+        states: &watch::Sender<Option<ServerState>>,
+    ) {
+        loop {
+            let is_first = states.borrow().is_none();
+            let probed = timeout(PROBE_INTERVAL, self.probe(primary, is_first)).await;
+            let state = probed.ok().flatten().unwrap_or(ServerState::Down);
+            states.send_replace(Some(state));
+            if state == ServerState::Leads {
                 return;
             }
+            sleep(PROBE_INTERVAL).await;
         }
     }
-}
 
-impl CandidateHost {
+    /// Returns the state of this host beside the primary with this timeline, or none if it is down.
+    async fn probe(
+        &self,
+        primary: Option<PostgresTimeline>,
+        is_first: bool,
+    ) -> Option<ServerState> {
+        let mut login = self.login.clone();
+        login.config.target_session_attrs(TargetSessionAttrs::Any);
+        let (client, connection) = login.connect().await.ok()?;
+        // The connection ends in order when its client is dropped.
+        let asked = async move { client.query_typed_one(PROBE, &[]).await };
+        let found = tokio::join!(asked, connection).0.and_then(|row| {
+            Ok::<[bool; 3], _>([row.try_get(0)?, row.try_get(1)?, row.try_get(2)?])
+        });
+        let state = match found {
+            Ok([true, true, true]) => ServerState::Current,
+            // There may have been no heartbeats before this connection.
+            Ok([true, true, false]) if is_first => ServerState::Connected,
+            Ok([true, ..]) => ServerState::Behind,
+            // Hosted services may lack these functions.
+            Ok([false, ..]) | Err(_) => {
+                let own = self.open().await.ok().and_then(|(store, _)| store.timeline);
+                match primary.zip(own) {
+                    Some((primary, own)) if primary.is_replaced_by(own) => ServerState::Leads,
+                    Some((primary, own)) if own.is_replaced_by(primary) => ServerState::Behind,
+                    _ => ServerState::Connected,
+                }
+            }
+        };
+        Some(state)
+    }
+
     async fn open(&self) -> Result<PrimaryConnection, LogError> {
         let (client, mut connection) = self.login.connect().await?;
         let mut tasks = JoinSet::new();
@@ -172,10 +232,11 @@ impl CandidateHost {
                 }
             }
         });
-        let (session, schema, timeline) = join3(
+        let (session, schema, timeline, last_replay) = join4(
             client.batch_execute(SESSION),
             StoreSchema::find(&client, self.schema.as_deref()),
             client.query_typed(TIMELINE, &[]),
+            client.query_typed_one(LAST_REPLAY, &[]),
         )
         .await;
         session.map_err(unavailable)?;
@@ -192,6 +253,8 @@ impl CandidateHost {
         };
         let schema = schema?;
         let writes = self.writes;
-        Ok((PostgresStore { client, schema, writes, timeline, has_other_hosts: false, tasks }, end))
+        let replayed_ms = last_replay.and_then(|row| row.try_get(0)).ok().map(i64::unsigned_abs);
+        let servers = ServerList::default();
+        Ok((PostgresStore { client, schema, writes, timeline, replayed_ms, servers, tasks }, end))
     }
 }

@@ -198,7 +198,7 @@ impl SliceStream {
         tokio::select! {
             () = self.following.news() => {}
             () = sleep_until(self.heartbeat) => {}
-            () = self.node.stopping() => return None,
+            () = self.node.dismissing() => return None,
         }
         let is_current = || self.node.health().of_rows().is_none();
         (Instant::now() < self.heartbeat || is_current()).then_some(())?;

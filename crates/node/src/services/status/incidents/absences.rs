@@ -8,6 +8,9 @@ use everview_protocol::wire::{AbsenceReason, NodeAbsence};
 use crate::platform::metrics::{Fact, Observations, TimeInterval};
 use crate::services::status::MAX_GAP_MS;
 
+/// The longest time for which a node that shuts down is still heard.
+const MAX_STOP_MS: u64 = 60_000;
+
 /// Returns the absences of all nodes, by name and time.
 pub(super) fn find(observations: &Observations, now_ms: u64) -> Vec<NodeAbsence> {
     let mut all = Vec::new();
@@ -31,6 +34,13 @@ pub(super) fn is_confirmed(absence: &NodeAbsence) -> bool {
         AbsenceReason::Unknown => absence.noticed_by.is_some(),
         _ => !is_short,
     }
+}
+
+/// Returns true for an ephemeral node that was stopped in order, as in every rollout.
+pub(super) fn has_left(observations: &Observations, absence: &NodeAbsence) -> bool {
+    let stop = TimeInterval::at(absence.last_heard_ms).widened(MAX_STOP_MS);
+    absence.reason == AbsenceReason::Stopped
+        && observations.of(&Fact::Left { node: absence.node.clone() }).overlaps(stop)
 }
 
 fn absence_after(

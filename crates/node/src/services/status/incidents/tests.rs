@@ -1,4 +1,6 @@
 use super::*;
+use crate::platform::metrics::TimelineArrival;
+use crate::services::status::promotions::{discard_abandoned, promotions};
 use crate::services::status::recorder::{ClusterSample, ObservationRecorder, no_writes};
 
 /// A time at which every node has settled.
@@ -34,13 +36,22 @@ fn run(
     }
 }
 
+fn analysed(observations: &Observations, now_ms: u64) -> Vec<Incident> {
+    let mut valid = observations.clone();
+    let promotions = promotions(observations);
+    for promotion in &promotions {
+        discard_abandoned(&mut valid, promotion);
+    }
+    incidents(&valid, promotions.into_iter().map(|it| it.report).collect(), now_ms)
+}
+
 /// Returns each incident as its start, its cause and the bounds of its outage.
 fn stories(observations: &Observations, now_ms: u64) -> Vec<String> {
     let story = |Incident { at_ms, cause, outage, .. }| match outage {
         Some(outage) => format!("{at_ms} {cause}: {} to {}", outage.min_ms, outage.max_ms()),
         None => format!("{at_ms} {cause}"),
     };
-    incidents(observations, now_ms).into_iter().map(story).collect()
+    analysed(observations, now_ms).into_iter().map(story).collect()
 }
 
 #[test]
@@ -57,7 +68,7 @@ fn a_failover_lasts_from_the_last_heartbeat_until_another_node_leads() {
         .add(Fact::TookOver(serde_json::from_str(takeover).unwrap()), TimeInterval::at(16_390));
 
     assert_eq!(stories(&observations, 20_000), ["15000 A fell silent, B took over: 900 to 1400"]);
-    let absence = &incidents(&observations, 20_000)[0].absences[0];
+    let absence = &analysed(&observations, 20_000)[0].absences[0];
     assert_eq!((absence.noticed_by.as_deref(), absence.noticed_ms), (Some("B"), Some(16_100)));
 }
 
@@ -71,12 +82,12 @@ fn an_outage_has_no_known_start_until_the_lost_leader_reports() {
     let takeover = r#"{ "at_ms": 20890, "from": "A", "to": "B", "claimed_ms": 20850 }"#;
     observations
         .add(Fact::TookOver(serde_json::from_str(takeover).unwrap()), TimeInterval::at(20_890));
-    assert!(incidents(&observations, LATER)[0].outage.unwrap().has_unknown_start);
+    assert!(analysed(&observations, LATER)[0].outage.unwrap().has_unknown_start);
 
     run(&mut observations, "A", 100..=105, |_| writing(&["A"]));
     observations.add(no_writes(), TimeInterval::new(10_500, 30_000));
 
-    let outage = incidents(&observations, LATER)[0].outage.unwrap();
+    let outage = analysed(&observations, LATER)[0].outage.unwrap();
     assert_eq!((outage.has_unknown_start, outage.max_ms()), (false, 10_400));
 }
 
@@ -92,7 +103,7 @@ fn a_frozen_node_blames_nobody_and_learns_that_the_others_carried_on() {
     });
 
     assert_eq!(stories(&observations, LATER), ["12000 A fell silent, B carried on"]);
-    assert_eq!(incidents(&observations, LATER)[0].absences[0].reason, AbsenceReason::Frozen);
+    assert_eq!(analysed(&observations, LATER)[0].absences[0].reason, AbsenceReason::Frozen);
 }
 
 #[test]
@@ -160,7 +171,7 @@ fn a_loss_that_two_nodes_notice_counts_once() {
     observations.add(Fact::Lost { position: 8, epoch: 2, events: 10 }, TimeInterval::at(60_000));
 
     assert_eq!(stories(&observations, LATER), ["1000 The log lost its latest events"]);
-    assert_eq!(incidents(&observations, LATER)[0].lost_events, 10);
+    assert_eq!(analysed(&observations, LATER)[0].lost_events, 10);
 }
 
 #[test]
@@ -171,4 +182,90 @@ fn the_moment_between_the_first_proofs_of_two_nodes_is_no_second_outage() {
     }
 
     assert_eq!(stories(&observations, LATER), ["12000 No node ran: 3500 to 4000"]);
+}
+
+/// Returns the facts of nodes that write, each in the zone of its name.
+fn writing_in_zones(nodes: &[&str]) -> Vec<Fact> {
+    let in_zone = |node: &&str| Fact::InZone { node: (*node).into(), zone: node.to_lowercase() };
+    [writing(nodes), nodes.iter().map(in_zone).collect()].concat()
+}
+
+fn arrive(observations: &mut Observations, node: &str, at_ms: u64, replayed_ms: u64) {
+    let arrival = TimelineArrival {
+        at_ms,
+        node: node.into(),
+        timeline: 2,
+        server: Some("db2".into()),
+        replayed_ms: Some(replayed_ms),
+        has_earlier_copy: true,
+        was_synchronous: Some(false),
+    };
+    observations.add(Fact::Arrived(arrival), TimeInterval::at(at_ms));
+}
+
+#[test]
+fn a_zone_that_carries_on_with_the_old_primary_is_the_lost_one() {
+    let mut observations = Observations::default();
+    run(&mut observations, "B", 100..=400, |now_ms| match now_ms {
+        ..=12_000 | 30_100.. => writing_in_zones(&["A", "B"]),
+        12_001..25_100 => Vec::new(),
+        25_100..28_100 => writing_in_zones(&["B"]),
+        _ => [writing_in_zones(&["B"]), vec![missed("A", "B")]].concat(),
+    });
+    observations.add(Fact::CutOff { node: "B".into() }, TimeInterval::new(12_000, 25_000));
+    arrive(&mut observations, "B", 25_000, 11_800);
+    let story = ["12000 The log did not answer; zone a was lost; db2 was promoted: 12600 to 13100"];
+    let before = &analysed(&observations, 40_000)[0];
+    assert_eq!(
+        (&before.lost_zones, &before.promotions[0].unreported),
+        (&vec!["a".into()], &vec!["A".into()])
+    );
+
+    run(&mut observations, "A", 100..=400, |now_ms| match now_ms {
+        ..=12_000 | 30_100.. => writing_in_zones(&["A", "B"]),
+        12_001..29_900 => [writing_in_zones(&["A"]), vec![missed("B", "A")]].concat(),
+        _ => Vec::new(),
+    });
+    arrive(&mut observations, "A", 30_000, 11_800);
+    observations.add(Fact::Lost { position: 8, epoch: 2, events: 20 }, TimeInterval::at(30_000));
+
+    assert_eq!(stories(&observations, 40_000), story);
+    let after = &analysed(&observations, 40_000)[0];
+    assert_eq!((after.lost_events, after.promotions[0].unreported.len()), (20, 0));
+}
+
+#[test]
+fn a_promotion_keeps_the_time_in_which_only_its_first_witness_was_cut_off() {
+    let mut observations = Observations::default();
+    run(&mut observations, "B", 100..=600, |now_ms| match now_ms {
+        ..=12_000 | 55_100.. => writing(&["B"]),
+        _ => Vec::new(),
+    });
+    run(&mut observations, "A", 100..=600, |now_ms| match now_ms {
+        ..=50_000 | 55_200.. => writing(&["A"]),
+        _ => Vec::new(),
+    });
+    arrive(&mut observations, "B", 55_000, 50_000);
+    arrive(&mut observations, "A", 55_100, 50_000);
+
+    let outages: Vec<_> =
+        analysed(&observations, 60_000).iter().filter_map(|it| it.outage).collect();
+    assert_eq!((outages.len(), outages[0].from_ms, outages[0].to_ms), (1, 50_000, 55_100));
+}
+
+#[test]
+fn a_short_silence_is_no_lost_zone() {
+    let story_until = |back_ms| {
+        let mut observations = Observations::default();
+        run(&mut observations, "A", 100..=200, |now_ms| match now_ms {
+            12_001.. if now_ms < back_ms => {
+                [writing_in_zones(&["A"]), vec![missed("B", "A")]].concat()
+            }
+            _ => writing_in_zones(&["A", "B"]),
+        });
+        stories(&observations, 20_000)
+    };
+
+    assert_eq!(story_until(13_400), ["12000 B fell silent, A carried on"]);
+    assert_eq!(story_until(15_000), ["12000 B fell silent, A carried on; zone b was lost"]);
 }

@@ -1,0 +1,128 @@
+//! Observes the servers of `PostgreSQL`, and whether writes reach a second one.
+//!
+//! If the address has several hosts, these are the servers, and `hosts` probes each of them. A single host
+//! may be a proxy, so the servers are then the primary and the replicas that it has listed.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use everview_protocol::wire::{ServerState, StoreServer, StoreStatus};
+use futures_util::future::{join_all, try_join};
+use tokio::sync::watch;
+use tokio_postgres::{Client, Error, Row};
+
+use crate::cluster::store::{KnownReplicas, PostgresTimeline, StoreObservation, unavailable};
+use crate::log::LogError;
+
+const SETTINGS: &str = "
+    SELECT current_setting('fsync') <> 'off' AND current_setting('synchronous_commit') <> 'off',
+        current_setting('synchronous_standby_names') <> ''
+            AND current_setting('synchronous_commit') NOT IN ('off', 'local')";
+
+/// Only a role with `pg_monitor` is told the state of a replica, and whether it is synchronous.
+const REPLICAS: &str = "
+    SELECT coalesce(nullif(application_name, 'walreceiver'), 'replica'), state = 'streaming',
+        coalesce(sync_state IN ('sync', 'quorum'), true)
+    FROM pg_stat_replication
+    WHERE application_name <> 'pg_basebackup' AND state IS DISTINCT FROM 'backup'
+        AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')
+    ORDER BY 1 LIMIT 16";
+
+/// The time for which a new connection waits for the first probe of a host, before that counts as down.
+const FIRST_PROBE_TIMEOUT: Duration = Duration::from_millis(700);
+
+/// The settings and replicas of a primary that decide whether an answered write can be lost.
+pub(super) struct Durability {
+    is_flushed: bool,
+    is_synchronous: bool,
+    has_synchronous_replica: bool,
+    replicas: Vec<StoreServer>,
+}
+
+impl Durability {
+    pub(super) async fn read(client: &Client) -> Result<Self, LogError> {
+        let found =
+            try_join(client.query_typed_one(SETTINGS, &[]), client.query_typed(REPLICAS, &[]));
+        let found = found.await.and_then(|(settings, rows)| Self::of_rows(&settings, &rows));
+        found.map_err(unavailable)
+    }
+
+    fn of_rows(settings: &Row, rows: &[Row]) -> Result<Self, Error> {
+        let mut replicas = Vec::new();
+        let mut has_synchronous_replica = false;
+        for row in rows {
+            let state = match row.try_get(1)? {
+                Some(true) => ServerState::Current,
+                Some(false) => ServerState::Behind,
+                None => ServerState::Connected,
+            };
+            replicas.push(StoreServer { name: row.try_get(0)?, state });
+            has_synchronous_replica |= row.try_get::<_, bool>(2)?;
+        }
+        let is_flushed = settings.try_get(0)?;
+        let is_synchronous = settings.try_get(1)?;
+        Ok(Self { is_flushed, is_synchronous, has_synchronous_replica, replicas })
+    }
+
+    pub(super) fn caveats(&self) -> Vec<String> {
+        let caveats = [
+            (
+                !self.is_flushed,
+                "A crash loses answered writes, since fsync or synchronous_commit is off",
+            ),
+            (
+                !self.is_synchronous,
+                "No replica is synchronous: promoting one may lose answered writes",
+            ),
+            (
+                self.is_synchronous && !self.has_synchronous_replica,
+                "No synchronous replica is connected: writes wait for one",
+            ),
+        ];
+        caveats.into_iter().filter(|(holds, _)| *holds).map(|(_, it)| it.into()).collect()
+    }
+}
+
+/// The servers beside the primary of a connection.
+#[derive(Default)]
+pub(super) struct ServerList {
+    /// The name of the primary's host.
+    pub(super) primary: String,
+    /// The other hosts, each with the result of its latest probe.
+    pub(super) others: Vec<(String, watch::Receiver<Option<ServerState>>)>,
+    pub(super) known_replicas: Arc<Mutex<KnownReplicas>>,
+}
+
+impl ServerList {
+    pub(super) fn has_other_hosts(&self) -> bool {
+        !self.others.is_empty()
+    }
+
+    pub(super) async fn observe(
+        &self,
+        client: &Client,
+        timeline: Option<PostgresTimeline>,
+    ) -> Result<StoreObservation, LogError> {
+        let durability = Durability::read(client).await?;
+        let caveats = durability.caveats();
+        let mut status = StoreStatus::default();
+        status.timeline = timeline.map(PostgresTimeline::number);
+        status.has_second_copy =
+            Some(durability.is_synchronous && durability.has_synchronous_replica);
+        status.servers.push(StoreServer { name: self.primary.clone(), state: ServerState::Leads });
+        if self.has_other_hosts() {
+            status.servers.extend(join_all(self.others.iter().cloned().map(probed)).await);
+            status.servers.sort_by(|one, other| one.name.cmp(&other.name));
+        } else {
+            let mut known = self.known_replicas.lock().unwrap_or_else(PoisonError::into_inner);
+            status.servers.extend(known.complete(status.timeline, durability.replicas));
+        }
+        Ok(StoreObservation { status, is_synchronous: Some(durability.is_synchronous), caveats })
+    }
+}
+
+async fn probed((name, mut state): (String, watch::Receiver<Option<ServerState>>)) -> StoreServer {
+    let first = async { state.wait_for(Option::is_some).await.ok().and_then(|state| *state) };
+    let state = tokio::time::timeout(FIRST_PROBE_TIMEOUT, first).await.ok().flatten();
+    StoreServer { name, state: state.unwrap_or(ServerState::Down) }
+}
