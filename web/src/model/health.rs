@@ -6,6 +6,7 @@ use everview_protocol::wire::{
 };
 
 use super::format::{counted, duration, rough};
+use super::nodes::zones;
 
 #[cfg(test)]
 mod tests;
@@ -160,6 +161,7 @@ impl Health {
         } else {
             health.state = vec![running(report), writes(report)];
             health.problems.extend(down(report));
+            health.problems.extend(lost_zones(report));
             health.problems.extend(unheard.map(|names| {
                 HealthClause::new(Severity::Unknown, "The state of ", &names, " is unknown")
                     .about(HealthSubject::Nodes)
@@ -173,6 +175,12 @@ impl Health {
                 HealthClause::new(Severity::Warning, "", &lost, "").about(HealthSubject::Failovers),
             );
         }
+        health.problems.extend(unreported(report));
+        health.problems.extend(report.definitions_notice.as_ref().map(|_| {
+            let after = " brought the application in force";
+            HealthClause::new(Severity::Warning, "", "No running node", after)
+                .about(HealthSubject::Nodes)
+        }));
         health.problems.extend(report.nodes.iter().filter_map(|node| of_node(node, report)));
         health.problems.extend(report.source.as_ref().and_then(of_database));
         health.problems.extend(of_work(report));
@@ -309,6 +317,30 @@ fn down(report: &StatusReport) -> Option<HealthClause> {
     }))
 }
 
+fn lost_zones(report: &StatusReport) -> Option<HealthClause> {
+    let zones = zones(report);
+    let lost: Vec<_> = zones.iter().filter(|it| it.is_lost()).filter_map(|it| it.name).collect();
+    let names = listed(&lost)?;
+    let (key, after) = match lost.len() {
+        1 => (format!("Zone {names}"), " is lost"),
+        _ => (format!("Zones {names}"), " are lost"),
+    };
+    Some(HealthClause::new(Severity::Warning, "", &key, after).about(HealthSubject::Nodes))
+}
+
+fn unreported(report: &StatusReport) -> Option<HealthClause> {
+    let after = format!(": {}", unreported_text(&report.unreported)?);
+    let clause = HealthClause::new(Severity::Warning, "Writes ", "may have been lost", &after);
+    Some(clause.about(HealthSubject::Failovers))
+}
+
+/// Says that nodes have not reported since a promotion, if there are any.
+pub(crate) fn unreported_text(nodes: &[String]) -> Option<String> {
+    let names = listed(&nodes.iter().map(String::as_str).collect::<Vec<_>>())?;
+    let verb = if nodes.len() == 1 { "has" } else { "have" };
+    Some(format!("{names} {verb} not reported since the promotion"))
+}
+
 fn of_store(report: &StatusReport) -> Option<HealthClause> {
     let servers = &report.store.as_ref()?.servers;
     let down = servers.iter().filter(|server| server.state == ServerState::Down).count();
@@ -415,11 +447,12 @@ fn notes(report: &StatusReport) -> Vec<HealthClause> {
         return vec![note(Severity::Unknown, "It runs alone: if it fails, nobody takes over")];
     }
     let is_degraded = having(report, Liveness::Down).next().is_some();
-    if is_degraded && report.lost == 0 {
+    if is_degraded && report.lost == 0 && report.unreported.is_empty() {
         all.push(note(Severity::Fine, "No write was lost"));
     }
     let with = |role| {
-        let able = |node: &&NodeStatus| node.role == role && node.write_trouble.is_none();
+        let able =
+            |it: &&NodeStatus| it.role == role && it.write_trouble.is_none() && !it.is_stopping;
         let nodes = having(report, Liveness::Running).filter(able);
         nodes.map(|node| node.node.as_str()).collect::<Vec<_>>()
     };
@@ -438,6 +471,19 @@ fn notes(report: &StatusReport) -> Vec<HealthClause> {
             Some(note(Severity::Fine, &format!("If {leader} fails{too}, {heirs} takes over")))
         }
         _ => Some(note(Severity::Fine, &format!("If a node fails{too}, the rest carry on"))),
+    });
+    let zone = &report.nodes[0].zone;
+    if let Some(name) = zone
+        && having(report, Liveness::Running).all(|node| node.zone == *zone)
+    {
+        all.push(note(Severity::Warning, &format!("All running nodes are in zone {name}")));
+    }
+    all.extend(match report.store.as_ref().and_then(|store| store.has_second_copy) {
+        Some(true) => Some(note(Severity::Fine, "Writes have a second copy")),
+        Some(false) => {
+            Some(note(Severity::Warning, "Writes have no second copy when they are answered"))
+        }
+        None => None,
     });
     all
 }

@@ -10,6 +10,38 @@ use super::health::{is_behind, listed};
 #[cfg(test)]
 mod tests;
 
+/// The silence after which a node counts towards a lost zone, as in incidents. A slow store causes shorter ones.
+const LOST_AFTER_MS: u64 = 3_000;
+
+/// The nodes that have named one zone, or none.
+pub(crate) struct NodeZone<'a> {
+    pub(crate) name: Option<&'a str>,
+    pub(crate) nodes: Vec<&'a NodeStatus>,
+}
+
+impl NodeZone<'_> {
+    /// Returns true if all its nodes are down, and not all of them because they were told to stop.
+    pub(crate) fn is_lost(&self) -> bool {
+        self.nodes.iter().all(|it| it.state == Liveness::Down && LOST_AFTER_MS <= it.silent_ms)
+            && self.nodes.iter().any(|node| !node.is_stopping)
+    }
+}
+
+/// Returns the zones by name, each with its nodes by name. So the order is the same whichever node has answered.
+pub(crate) fn zones(status: &StatusReport) -> Vec<NodeZone<'_>> {
+    let mut zones: Vec<NodeZone<'_>> = Vec::new();
+    for node in &status.nodes {
+        let name = node.zone.as_deref();
+        let place = zones.partition_point(|zone| zone.name < name);
+        if zones.get(place).is_none_or(|zone| zone.name != name) {
+            zones.insert(place, NodeZone { name, nodes: Vec::new() });
+        }
+        let nodes = &mut zones[place].nodes;
+        nodes.insert(nodes.partition_point(|other| other.node < node.node), node);
+    }
+    zones
+}
+
 /// Returns the engine of the store, and how many of its servers run.
 pub(crate) fn store_text(store: &StoreStatus) -> String {
     let all = store.servers.len();
@@ -22,7 +54,11 @@ pub(crate) fn store_text(store: &StoreStatus) -> String {
         _ if store.needs_majority => {
             format!("{running} of {all} servers run, {} are needed", all / 2 + 1)
         }
-        _ => format!("{} connected", counted(all as u64 - 1, "replica")),
+        _ => format!("{running} of {all} servers run"),
+    };
+    let state = match store.timeline.filter(|_| store.silent_ms.is_none()) {
+        Some(timeline) => format!("{state}, timeline {timeline}"),
+        None => state,
     };
     if store.name.is_empty() { format!("It {state}") } else { format!("{}: {state}", store.name) }
 }

@@ -3,7 +3,7 @@
 use everview_protocol::wire::{AbsenceReason, Incident, NodeAbsence, WriteOutage};
 
 use super::format::{counted, duration, grouped};
-use super::health::listed;
+use super::health::{listed, unreported_text};
 
 #[cfg(test)]
 mod tests;
@@ -52,6 +52,12 @@ pub(crate) fn summary(incident: &Incident) -> Vec<(String, bool)> {
         words.push((". The log lost ".into(), false));
         words.push((counted(incident.lost_events, "acknowledged event"), true));
     }
+    for unreported in incident.promotions.iter().filter_map(|it| unreported_text(&it.unreported)) {
+        let losses =
+            if 0 < incident.lost_events { ". Further losses are " } else { ". Losses are " };
+        words.extend([(losses.into(), false), ("unknown".into(), true)]);
+        words.push((format!(": {unreported}"), false));
+    }
     words.push((".".into(), false));
     words
 }
@@ -77,6 +83,12 @@ pub(crate) fn timeline(incident: &Incident) -> Vec<(u64, String)> {
     }
     for takeover in &incident.takeovers {
         steps.push((takeover.at_ms, format!("{} took over from {}", takeover.to, takeover.from)));
+    }
+    for promotion in &incident.promotions {
+        let server = promotion.server.as_deref().unwrap_or("A replica");
+        let words =
+            format!("{server} was reached as the primary, on timeline {}", promotion.timeline);
+        steps.push((promotion.at_ms, words));
     }
     if let Some(outage) = incident.outage {
         if !outage.has_unknown_start {

@@ -220,3 +220,26 @@ fn a_refused_compaction_names_its_view() {
     let health = alone(|it| it.log = Some(log));
     assert_eq!(health.headline(), "The last compaction failed: the view totals would change");
 }
+
+#[test]
+fn a_lost_zone_is_named_and_no_loss_is_denied_before_its_nodes_report() {
+    let health = cluster(|it| {
+        for (node, zone) in it.nodes.iter_mut().zip(["a", "a", "b"]) {
+            node.zone = Some(zone.into());
+        }
+        kill(&mut it.nodes[2], 9_000);
+        it.unreported = vec!["C".into()];
+        it.store.as_mut().unwrap().has_second_copy = Some(false);
+    });
+
+    assert_eq!(
+        texts(&health.problems),
+        "C has been down for 9 s. Zone b is lost. Writes may have been lost: C has not reported \
+         since the promotion"
+    );
+    assert_eq!(
+        texts(&health.notes),
+        "If A fails too, B takes over. All running nodes are in zone a. Writes have no second \
+         copy when they are answered"
+    );
+}

@@ -150,6 +150,7 @@ fn Nodes(status: Memo<StatusReport>) -> impl IntoView {
         <HealthFacts />
         <Moment status />
         <WatchFailover />
+        <DefinitionsNotice status />
         <Database status />
         <div class="call-upper">
             <NodeMap status />
@@ -163,6 +164,25 @@ fn Nodes(status: Memo<StatusReport>) -> impl IntoView {
         </When>
         <Details status cluster />
     }
+}
+
+/// The remedy, if no running node has brought the application in force.
+#[component]
+fn DefinitionsNotice(status: Memo<StatusReport>) -> impl IntoView {
+    // Behind a balancer, each node names its own URL. The first text stays, so that it can be selected.
+    let notice = Memo::new(move |before: Option<&Option<String>>| {
+        let now = status.with(|status| status.definitions_notice.clone())?;
+        before.cloned().flatten().or(Some(now))
+    });
+    let section = |notice: String| {
+        view! {
+            <section class="stop call-database" aria-label="Application">
+                <h2>"The application"</h2>
+                <p><code>{notice}</code></p>
+            </section>
+        }
+    };
+    part(move || notice.get().map(section))
 }
 
 /// The followed node with the terms that experts compare, and the promises of the log.

@@ -1,5 +1,6 @@
 //! The log with its servers, and the nodes that write and read it.
 
+use everview_protocol::session::Condition;
 use everview_protocol::wire::{
     Liveness, MemberRole, NodeStatus, ServerState, StatusReport, StoreServer,
 };
@@ -14,7 +15,7 @@ use crate::component::health::mark;
 use crate::model::format::{counted, grouped, host};
 use crate::model::health::{age, is_behind, is_writer, lag_text};
 use crate::model::hour::{per_second, rate_text};
-use crate::model::nodes::{moved_text, store_text};
+use crate::model::nodes::{NodeZone, moved_text, store_text, zones};
 use crate::model::route::ClusterSection;
 use crate::reactive::{When, part};
 use crate::store::Store;
@@ -31,22 +32,39 @@ pub(super) fn NodeMap(status: Memo<StatusReport>) -> impl IntoView {
     let heir = RwSignal::new(None::<String>);
     let cards = move || {
         status.with(|status| {
-            let mut nodes: Vec<_> = status.nodes.iter().collect();
-            // The others come by name, so only the first one has to be moved to its place.
-            let place = nodes.iter().filter(|node| node.node <= nodes[0].node).count();
-            nodes[..place].rotate_left(place.min(1));
-            nodes.into_iter().map(|node| card(node, status, store, zone, heir)).collect_view()
+            let group = |group: NodeZone<'_>| {
+                let cards = group.nodes.iter().map(|node| card(node, status, store, zone, heir));
+                in_zone(
+                    &group,
+                    view! { <ul class="call-nodes">{cards.collect_view()}</ul> }.into_any(),
+                )
+            };
+            zones(status).into_iter().map(group).collect_view()
         })
     };
     view! {
         <When is_true=move || status.with(|status| !status.nodes.is_empty())>
             <section class="call-map" class:call-old=move || store.with_status(|_| ()).is_none() aria-label="Map">
                 {part(move || status.with(log))}
-                <ul class="call-nodes" id="nodes">{part(cards)}</ul>
+                <div class="call-zones" id="nodes">{part(cards)}</div>
             </section>
         </When>
         <HandOver heir />
     }
+}
+
+/// Draws a frame around the nodes of a zone, if they have named one.
+fn in_zone(zone: &NodeZone<'_>, nodes: AnyView) -> AnyView {
+    let Some(name) = zone.name else { return nodes };
+    let is_lost = zone.is_lost();
+    let title = format!("Zone {name}{}", if is_lost { " is lost" } else { "" });
+    view! {
+        <section class="call-zone" class:zone-down=is_lost style=("--nodes", zone.nodes.len().to_string()) aria-label=format!("Zone {name}")>
+            {nodes}
+            <p class="call-zone-name">{is_lost.then(|| mark(Tone::Crit))}{title}</p>
+        </section>
+    }
+    .into_any()
 }
 
 fn log(status: &StatusReport) -> AnyView {
@@ -81,6 +99,7 @@ fn state(node: &NodeStatus, status: &StatusReport) -> (Tone, &'static str, &'sta
     let is_waiting = status.is_log_silent();
     match (node.state, node.role) {
         (Liveness::Down, _) => (Tone::Crit, "is down", "call-node call-off"),
+        (Liveness::Running, _) if node.is_stopping => (Tone::Idle, "is stopping", "call-node"),
         (Liveness::Unknown, _) => (Tone::Idle, "is not heard", "call-node call-unheard"),
         _ if is_waiting => (Tone::Ok, "runs", "call-node"),
         _ if node.write_trouble.is_some() => (Tone::Warn, "cannot write", "call-node"),
@@ -175,6 +194,11 @@ fn card(
         (_, Some(heard_ms)) => format!("last heard {}", time_text(heard_ms, zone)),
         (_, None) => format!("silent for {} at least", age(node.silent_ms)),
     };
+    // Behind a balancer, each status comes from another node than the one that the page follows.
+    let is_followed = store.connection().with_untracked(|now| {
+        let live = now.as_ref().filter(|now| now.condition == Condition::Live);
+        live.and_then(|now| now.node.as_ref()).is_some_and(|own| own.name == node.node)
+    });
     let failure = node.write_trouble.as_ref().or(node.trouble.as_ref());
     let said = match (node.state, failure) {
         (Liveness::Down, _) if has_figures => Some(
@@ -182,7 +206,7 @@ fn card(
                 .into_any(),
         ),
         (Liveness::Running, Some(failure)) => Some(format!("It says: {failure}.").into_any()),
-        _ => is_own.then(|| "This page is connected to it.".into_any()),
+        _ => is_followed.then(|| "This page is connected to it.".into_any()),
     };
     let may_lead =
         does == "stands by" && store.may_operate() && store.with_status(|_| ()).is_some();
