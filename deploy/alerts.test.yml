@@ -60,12 +60,64 @@ tests:
     input_series:
       - { series: 'everview_epoch{job="everview-well",instance="a"}', values: 3x10 4x30 }
       - { series: 'everview_epoch{job="everview-ill",instance="a"}', values: 3+1x40 }
+      - { series: 'everview_epoch{job="everview-scaled",instance="a"}', values: 3+1x40 }
+      - { series: 'everview_nodes{job="everview-scaled",instance="a"}', values: 3+1x40 }
     alert_rule_test:
       - eval_time: 30m
         alertname: EverviewFrequentFailovers
         exp_alerts:
           - exp_labels: { severity: warning, job: everview-ill }
             exp_annotations: { summary: "The epoch of everview-ill keeps changing" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_zones{job="everview-well",instance="a"}', values: 2x40 }
+      - { series: 'everview_zones{job="everview-ill",instance="a"}', values: 1x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewOneZone
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill }
+            exp_annotations: { summary: "All running nodes of everview-ill are in one zone" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_store_server_up{job="everview-well",instance="a",server="db2"}', values: 1x40 }
+      - { series: 'everview_store_server_up{job="everview-ill",instance="a",server="db2"}', values: 0x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewStoreServerDown
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, server: db2 }
+            exp_annotations: { summary: "The server db2 of the log of everview-ill is down" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_store_second_copy{job="everview-well",instance="a"}', values: 1x40 }
+      - { series: 'everview_store_second_copy{job="everview-ill",instance="a"}', values: 0x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewNoSecondCopy
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill }
+            exp_annotations: { summary: "Writes to everview-ill have no second copy" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_store_timeline{job="everview-well",instance="a"}', values: 2x40 }
+      - { series: 'everview_store_timeline{job="everview-ill",instance="a"}', values: 1x25 2x15 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewStorePromoted
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill }
+            exp_annotations: { summary: "A replica of the log of everview-ill was promoted" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_nodes_unreported{job="everview-well",instance="a"}', values: 0x40 }
+      - { series: 'everview_nodes_unreported{job="everview-ill",instance="a"}', values: 1x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewLossesUnknown
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill }
+            exp_annotations: { summary: "everview-ill may have lost writes in a promotion" }
   - interval: 1m
     input_series:
       - { series: 'everview_lost_files{job="everview-well",instance="a"}', values: 0x40 }

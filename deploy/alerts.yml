@@ -28,9 +28,34 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "Nodes of {{ $labels.job }} have fallen silent" }
       - alert: EverviewFrequentFailovers
-        expr: max by (job) (changes(everview_epoch[15m])) > 5
+        # Each node that joins raises the epoch too.
+        expr: >-
+          max by (job) (changes(everview_epoch[15m])) > 5
+          unless max by (job) (changes(everview_nodes[15m])) > 0
         labels: { severity: warning }
         annotations: { summary: "The epoch of {{ $labels.job }} keeps changing" }
+      - alert: EverviewOneZone
+        expr: max by (job) (everview_zones) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "All running nodes of {{ $labels.job }} are in one zone" }
+      - alert: EverviewStoreServerDown
+        expr: max by (job, server) (everview_store_server_up) == 0
+        labels: { severity: warning }
+        annotations: { summary: "The server {{ $labels.server }} of the log of {{ $labels.job }} is down" }
+      - alert: EverviewNoSecondCopy
+        expr: max by (job) (everview_store_second_copy) == 0
+        labels: { severity: warning }
+        annotations: { summary: "Writes to {{ $labels.job }} have no second copy" }
+      - alert: EverviewStorePromoted
+        expr: max by (job) (changes(everview_store_timeline[15m])) > 0
+        labels: { severity: warning }
+        annotations: { summary: "A replica of the log of {{ $labels.job }} was promoted" }
+      - alert: EverviewLossesUnknown
+        expr: max by (job) (everview_nodes_unreported) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.job }} may have lost writes in a promotion" }
       - alert: EverviewEventsLost
         expr: everview_lost_files > 0
         labels: { severity: critical }

@@ -1,5 +1,5 @@
-# Three nodes over three servers of NATS JetStream, on one machine: docker compose up --build
-# They have neither TLS nor keys, so only this machine reaches them, at the ports 4301 to 4303.
+# Three nodes behind HAProxy, over three servers of NATS JetStream, on one machine: docker compose up --build
+# They have neither TLS nor keys, so only this machine reaches them, at http://localhost:4300.
 name: everview
 
 x-nats: &nats
@@ -11,8 +11,7 @@ x-nats: &nats
 
 x-node: &node
   build: { context: .., dockerfile: deploy/Containerfile }
-  network_mode: service:nodes
-  depends_on: [nodes, nats-1, nats-2, nats-3]
+  depends_on: [nats-1, nats-2, nats-3]
   init: true
   restart: unless-stopped
   stop_grace_period: 1m
@@ -22,14 +21,15 @@ x-node: &node
       - CMD
       - bash
       - -c
-      - exec 3<>/dev/tcp/127.0.0.1/$${EVERVIEW_LISTEN##*:} && printf 'GET /readyz HTTP/1.0\r\nhost:localhost\r\n\r\n' >&3 && grep -q '^HTTP/1.. 200' <&3
+      - exec 3<>/dev/tcp/127.0.0.1/4300 && printf 'GET /trafficz HTTP/1.0\r\n\r\n' >&3 && grep -q '^HTTP/1.. 200' <&3
     interval: 5s
     start_period: 30s
 
 x-settings: &settings
   EVERVIEW_LOG: nats://nats-1:4222,nats-2:4222,nats-3:4222/everview
   EVERVIEW_UNGUARDED: "true"
-  EVERVIEW_ALLOW_HOST: nodes
+  EVERVIEW_ALLOW_HOST: a,b,c
+  EVERVIEW_DRAIN: "6"
   EVERVIEW_LOG_FORMAT: json
 
 services:
@@ -46,37 +46,33 @@ services:
     environment: { NAME: nats-3 }
     volumes: ["nats-3:/data"]
 
-  # Browsers and the other nodes both reach a node at its advertised URL, so the nodes must share one `localhost`.
-  # This container only holds their network, so that each of them can stop on its own.
-  nodes:
-    image: docker.io/library/debian:bookworm-slim
-    command: [sleep, infinity]
-    init: true
-    ports: ["127.0.0.1:4301-4303:4301-4303"]
+  balancer:
+    image: docker.io/library/haproxy:2.6-alpine
+    configs:
+      - { source: haproxy, target: /usr/local/etc/haproxy/haproxy.cfg }
+    depends_on: [a, b, c]
+    ports: ["127.0.0.1:4300:4300"]
     restart: unless-stopped
   a:
     <<: *node
     environment:
       <<: *settings
       EVERVIEW_NAME: A
-      EVERVIEW_LISTEN: 0.0.0.0:4301
-      EVERVIEW_ADVERTISE: http://localhost:4301
+      EVERVIEW_ADVERTISE: http://a:4300
     volumes: ["node-a:/data"]
   b:
     <<: *node
     environment:
       <<: *settings
       EVERVIEW_NAME: B
-      EVERVIEW_LISTEN: 0.0.0.0:4302
-      EVERVIEW_ADVERTISE: http://localhost:4302
+      EVERVIEW_ADVERTISE: http://b:4300
     volumes: ["node-b:/data"]
   c:
     <<: *node
     environment:
       <<: *settings
       EVERVIEW_NAME: C
-      EVERVIEW_LISTEN: 0.0.0.0:4303
-      EVERVIEW_ADVERTISE: http://localhost:4303
+      EVERVIEW_ADVERTISE: http://c:4300
     volumes: ["node-c:/data"]
 
   # With --profile monitoring
@@ -90,6 +86,7 @@ services:
     restart: unless-stopped
 
 configs:
+  haproxy: { file: haproxy.cfg }
   nats: { file: nats.conf }
   prometheus: { file: prometheus.yml }
   alerts: { file: alerts.yml }

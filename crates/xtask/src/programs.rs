@@ -36,6 +36,7 @@ pub(crate) const REDIS: Program = Program::new(
 );
 pub(crate) const PGBOUNCER: Program = Program::new("pgbouncer", &[Unpacked("pgbouncer")]);
 pub(crate) const NGINX: Program = Program::new("nginx", &[Unpacked("nginx")]);
+pub(crate) const HAPROXY: Program = Program::new("haproxy", &[Unpacked("haproxy")]);
 pub(crate) const PGREP: Program = Program::new("pgrep", &[Installed(&["procps"])]);
 pub(crate) const FAKETIME: Program = Program::new("faketime", &[Installed(&["faketime"])]);
 pub(crate) const OPENSSL: Program = Program::new("openssl", &[Installed(&["openssl"])]);

@@ -4,15 +4,19 @@ use std::{env, fs};
 
 use anyhow::{Result, ensure};
 
+use super::count::Runner;
 use super::gate::Gate;
 use crate::programs::Origin::{Conda, Unstable};
 use crate::programs::{self, Program};
-use crate::{project, shell};
+use crate::{cluster, project, shell};
 
 pub(super) const PROMTOOL: Program =
     Program::new("promtool", &[Unstable { package: "promtool", folder: "usr/bin" }]);
 pub(super) const COMPOSE: Program =
     Program::new("docker-compose", &[Conda { package: "docker-compose", version: "5.5.1" }]);
+pub(super) const KUBERNETES: Program =
+    Program::new("kube-apiserver", &[Conda { package: "kubernetes-server", version: "1.34" }]);
+pub(super) const ETCD: Program = Program::new("etcd", &[Conda { package: "etcd", version: "3.4" }]);
 pub(super) const SYSTEMD: Program = Program::new("systemd-analyze", &[]);
 
 pub(super) fn alerts(_: &mut Gate) -> Result<()> {
@@ -31,6 +35,13 @@ pub(super) fn compose(_: &mut Gate) -> Result<()> {
     shell::run(compose.args(["config", "--quiet"]))?;
     let mut nats = shell::command(&programs::nats()?.display().to_string());
     shell::run(nats.env("NAME", "nats-1").args(["-t", "--config", "deploy/nats.conf"]))
+}
+
+pub(super) fn kubernetes(gate: &mut Gate) -> Result<()> {
+    let mut test = cluster::script()?;
+    test.args(["--test", "--test-reporter=spec", "kubernetes.mjs"]);
+    test.env("KUBE_APISERVER", KUBERNETES.require()?).env("ETCD", ETCD.require()?);
+    gate.run(Runner::Node, &mut test)
 }
 
 pub(super) fn unit(_: &mut Gate) -> Result<()> {

@@ -33,6 +33,7 @@ fn run_some(gate: &mut Gate, options: &[&str]) -> Result<()> {
         .args(options)
         .env("CHROMIUM", chromium::browser()?)
         .env("NATS", programs::nats()?)
+        .env("HAPROXY", programs::HAPROXY.require()?)
         .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
         .env("DASHBOARD_PORT", http::free_address()?.port().to_string())

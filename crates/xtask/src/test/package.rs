@@ -184,6 +184,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     test.args(TESTS)
         .args(test_files(&project::path(cluster::SCRIPTS), &excluded)?)
         .env("NGINX", programs::NGINX.require()?)
+        .env("HAPROXY", programs::HAPROXY.require()?)
         .env("REDIS", programs::REDIS.require()?)
         .env("PGBOUNCER", programs::pgbouncer()?)
         .env("POSTGRES", programs::postgres()?)

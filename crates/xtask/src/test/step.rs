@@ -11,8 +11,8 @@ use super::{
 };
 use crate::chromium::{self, CHROMIUM};
 use crate::programs::{
-    FAKETIME, FIREFOX, NATS, NGINX, OPENSSL, PGBOUNCER, PGREP, POSTGRES, Program, REDIS, WEBKIT,
-    XVFB,
+    FAKETIME, FIREFOX, HAPROXY, NATS, NGINX, OPENSSL, PGBOUNCER, PGREP, POSTGRES, Program, REDIS,
+    WEBKIT, XVFB,
 };
 use crate::python::PYTHON;
 use crate::{api, bench, simulate};
@@ -108,12 +108,12 @@ pub(super) const SLOW: &[Step] = &[
         .needs(&[CHROMIUM]),
     step("promises", "programs of earlier releases; package managers", package::promises),
     step("cluster", "clusters on NATS and PostgreSQL; disks of releases", package::in_cluster)
-        .needs(&[POSTGRES, NATS, REDIS, PGBOUNCER, NGINX, PGREP])
+        .needs(&[POSTGRES, NATS, REDIS, PGBOUNCER, NGINX, HAPROXY, PGREP])
         .needs_if_full(&[FAKETIME, OPENSSL]),
     step("together", "one application with all features, under faults", package::together)
         .needs(&[POSTGRES, NATS, PGREP]),
     step("e2e", "the dashboard, in Chromium", e2e::run)
-        .needs(&[CHROMIUM, POSTGRES, NATS])
+        .needs(&[CHROMIUM, POSTGRES, NATS, HAPROXY])
         .needs_if_full(&[NGINX]),
     step("tracker", "the example application: its types, and in Chromium", e2e::tracker)
         .needs(&[CHROMIUM]),
@@ -152,6 +152,8 @@ pub(super) const FULL: &[Step] = &[
         .needs(&[deploy::PROMTOOL]),
     step("compose", "the Compose file and its settings for NATS are valid", deploy::compose)
         .needs(&[deploy::COMPOSE, NATS]),
+    step("kubernetes", "an API server accepts the manifests", deploy::kubernetes)
+        .needs(&[deploy::KUBERNETES, deploy::ETCD]),
     step("unit", "the systemd unit is valid", deploy::unit).needs(&[deploy::SYSTEMD]),
     step("trunk", "the dashboard alone, by trunk serve", readme::trunk),
     step("install", "the README's command installs the dashboard from git", readme::install),

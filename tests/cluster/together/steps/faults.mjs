@@ -79,6 +79,9 @@ export const failingDisk = {
     node.fillDisk();
     dice.pick(world.devices).send("Deposit", SHARED, { cents: 1 });
     await eventually("the node is not ready", async () => (await node.ask("/readyz")).status === 503);
+    // It still serves reads, so it turns requests away only if another node can do more.
+    const traffic = world.bank.nodes.length > 1 ? 503 : 200;
+    await eventually("a balancer is told", async () => (await node.ask("/trafficz")).status === traffic);
     await node.mend();
   },
 };

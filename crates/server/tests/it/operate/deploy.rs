@@ -49,6 +49,10 @@ fn every_metric_that_the_alerts_the_board_and_the_docs_name_exists() {
     known.insert("everview_compaction_blocked".into());
     known.insert("everview_log_compacted_timestamp_seconds".into());
     known.insert("everview_log_complete_since_timestamp_seconds".into());
+    // These come only with a shared log, and `tests/cluster/zones.test.mjs` looks for them.
+    let of_store = ["server_up", "primary", "timeline", "second_copy"];
+    known.extend(of_store.map(|name| format!("everview_store_{name}")));
+    known.insert("everview_zones".into());
     for file in [
         "deploy/alerts.yml",
         "deploy/grafana.json",
@@ -78,7 +82,9 @@ fn every_alert_has_a_test_and_a_row_in_the_runbook() {
 fn the_files_set_only_options_that_exist_and_arguments_replace_those_of_the_image() {
     let machine = Machine::new();
     let known = names(&machine.run("serve --help").1, "EVERVIEW_");
-    assert!(names(&read("deploy/compose.yaml"), "EVERVIEW_").is_subset(&known));
+    for file in ["deploy/compose.yaml", "deploy/kubernetes.yaml"] {
+        assert!(names(&read(file), "EVERVIEW_").is_subset(&known), "{file}");
+    }
     let example = read("deploy/everview.toml");
     let options = example.lines().filter(|line| line.contains(" = "));
     for name in options.map(|line| line.trim_start_matches("# ").split(' ').next().unwrap()) {
