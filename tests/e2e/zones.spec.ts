@@ -5,7 +5,9 @@ import { expect } from "@playwright/test";
 
 import { test } from "./dashboard.js";
 
-test("the page follows one node, and shows the loss of a zone with its primary", async ({ page }) => {
+test("the page follows one node, and shows the loss of a zone with its primary", { tag: "@quick" }, async ({
+  page,
+}) => {
   test.setTimeout(180_000);
   // This module handles signals, which the other specs must not get.
   const { Zones, failoverDelay } = await import("../cluster/balancer.mjs");

@@ -92,7 +92,7 @@ fn every_address_needs_a_key_with_the_right_role() {
                 continue;
             }
             let status = |key: &str| node.send(method, &address, key).0;
-            if matches!(&**path, "/healthz" | "/readyz") {
+            if matches!(&**path, "/healthz" | "/readyz" | "/trafficz") {
                 assert_eq!(status("none"), 200, "{path}");
                 continue;
             }

@@ -222,6 +222,7 @@ fn only_a_key_that_is_not_limited_is_told_why_a_node_fails() {
 
     for (request, headers, body) in [
         ("GET /readyz", "", ""),
+        ("GET /trafficz", "", ""),
         ("GET /streams/mine/events", "accept: text/event-stream\r\n", ""),
         ("POST /streams/mine/events", "", r#"{"id":"1","source":"/notes","type":"Noted"}"#),
     ] {
