@@ -232,7 +232,7 @@ export class Everview<Types extends AppTypes = any> {
     events: EventInput<EventName<Types>> | readonly EventInput<EventName<Types>>[] | Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>,
     options?: ReadOptions,
   ): Promise<Added> {
-    const added = await this.#inputs.send(this.#engine, events, jsonCodecOf(this.#app), options, this.#pageSide?.hasPlainTime);
+    const added = await this.#inputs.send(this.#engine, () => this.#pageSide, events, jsonCodecOf(this.#app), options);
     this.#queries.loaded();
     return added;
   }

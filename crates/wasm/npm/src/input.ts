@@ -7,12 +7,12 @@ import type { InputForm } from "./host/input-reader.js";
 export type Bytes = Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>;
 
 /** The most events that are written as JSON at a time, so that the page can go on in between. */
-const AT_ONCE = 2_000;
+export const AT_ONCE = 2_000;
 
 /** An input as one part, or as several that follow each other. */
 export interface Parts {
   first: string | Uint8Array;
-  rest?: AsyncIterable<string | Uint8Array>;
+  rest?: ReadableStream<Uint8Array> | readonly EventInput[];
   form: InputForm;
 }
 
@@ -21,13 +21,13 @@ export function partsOf(input: EventInput | readonly EventInput[] | Bytes, json:
   const form = options && { ...options };
   if (isBuffer(input)) return { first: new Uint8Array(input), form };
   if (ArrayBuffer.isView(input)) return { first: input as Uint8Array, form };
-  if (input instanceof ReadableStream) return { first: "", rest: chunksOf(input), form };
+  if (input instanceof ReadableStream) return { first: "", rest: input, form };
   if (input instanceof Blob) return partsOf(input.stream(), json, options);
   const events = isList(input) ? input : [input];
   const ofLines = !options && isPlain && events.every(isPlain) ? "plain" : ({ format: "ndjson", ...options } as const);
   if (events.length <= AT_ONCE) return { first: linesOf(events, json), form: ofLines };
   events.forEach(requireType);
-  return { first: "", rest: slicesOf([...events], json), form: ofLines };
+  return { first: "", rest: [...events], form: ofLines };
 }
 
 /** In jsdom, a buffer from `fetch` or a file is no instance of the global class. */
@@ -37,15 +37,4 @@ function isBuffer(input: unknown): input is ArrayBuffer {
 
 function isList(input: EventInput | readonly EventInput[]): input is readonly EventInput[] {
   return Array.isArray(input);
-}
-
-async function* chunksOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const reader = stream.getReader();
-  for (let read = await reader.read(); !read.done; read = await reader.read()) yield read.value;
-}
-
-async function* slicesOf(events: readonly EventInput[], json: JsonCodec): AsyncGenerator<string> {
-  for (let from = 0; from < events.length; from += AT_ONCE) {
-    yield `${linesOf(events.slice(from, from + AT_ONCE), json)}\n`;
-  }
 }

@@ -5,6 +5,7 @@ export { withOutdated } from "./app/outdated.js";
 export { versionNotices } from "./app/version-ambiguities.js";
 export { hasPlainTime } from "./events.js";
 export { BackendCaller } from "./host/backend-caller.js";
+export { sendChunks } from "./host/input-chunks.js";
 export { tokenOrError } from "./host/login.js";
 export { postCommand } from "./host/posted-command.js";
 export { deleteFolder, openFolder } from "./keep/folder.js";

@@ -1,8 +1,10 @@
-// Passes the inputs of `add` to an engine in chunks, one input after the other.
+// Passes the inputs of `add` to an engine one after the other.
 
+import type { JsonCodec } from "../app/exact-json.js";
+import type { ReadOptions } from "../exports.js";
 import type { Added } from "../host.js";
 import { partsOf } from "../input.js";
-import type { Running } from "../start.js";
+import type { PageSide, Running } from "../start.js";
 
 export class InputSender {
   /** Settles when an input that is read in chunks is complete. */
@@ -11,35 +13,25 @@ export class InputSender {
   #closed: Error | undefined;
   #lastNumber = 0;
 
-  async send({ call }: Running, ...input: Parameters<typeof partsOf>): Promise<Added> {
+  async send(
+    { call }: Running,
+    pageSide: () => PageSide,
+    input: Parameters<typeof partsOf>[0],
+    json: JsonCodec,
+    options?: ReadOptions,
+  ): Promise<Added> {
     // The program may change its objects while they wait.
-    const { first, rest, form } = partsOf(...input);
+    const { first, rest, form } = partsOf(input, json, options, pageSide()?.hasPlainTime);
     while (this.#reading) await this.#reading;
     if (this.#closed) throw this.#closed;
     const number = ++this.#lastNumber;
     if (!rest) return call("readLast", number, first, form);
-    const read = async () => {
-      // The page prepares the next part while the worker reads the last one.
-      let last: Promise<void> | undefined;
-      try {
-        for await (const part of rest) {
-          await last;
-          last = call("read", number, part, form);
-          // A stream may fill the same buffer again.
-          if (typeof part === "string") last.catch(() => undefined);
-          else await last;
-        }
-        await last;
-      } catch (error) {
-        // Its answer brings the rows of the events so far.
-        if (last) await call("dropInput", number);
-        throw error;
-      }
-      return call("readLast", number, "", form);
-    };
     const reading = new Promise<Added>((resolve, reject) => {
       this.#abort = reject;
-      read().then(resolve, reject);
+      // The empty chunk waits for the engine, with which the rest of the code loads.
+      call("read", number, first, form)
+        .then(() => pageSide().sendChunks(call, number, rest, form, json))
+        .then(resolve, reject);
     });
     const next = () => (this.#reading = undefined);
     this.#reading = reading.then(next, next);
