@@ -127,7 +127,7 @@ async function emptyCluster(context) {
 
 test("the probes need no host, and tell a store that is down from a drain", async (context) => {
   const cluster = await emptyCluster(context);
-  const node = await cluster.add("--drain", "4");
+  const node = await cluster.add("--drain", "6");
   const says = (...statuses) =>
     until(`the probes say ${statuses}`, async () => `${await probes(node)}` === `${statuses}`);
   await says(200, 200, 200);

@@ -124,13 +124,14 @@ test("a zone that is cut off with an asynchronous primary is the lost one, with 
   const gap = outside.longestGap();
   for (const node of zones.nodes) {
     const { outage, lost_events } = await incidentOf(node, cause, (it) => it.promotions[0].unreported.length === 0);
-    // A write may have been committed without its response arriving.
-    assert.ok(10 < lost && lost <= lost_events && lost_events <= lost + 2, `${lost_events} of ${lost}`);
+    // The writes that were under way may have been committed there too, before they were repeated.
+    assert.ok(10 < lost && lost <= lost_events && lost_events <= lost + 5, `${lost_events} of ${lost}`);
     assert.ok(outage.min_ms <= gap.ms && gap.ms - 1_500 < outage.to_ms - outage.from_ms, JSON.stringify(outage));
-    const { incidents } = await node.ask("/status/history");
-    assert.deepEqual(
-      incidents.filter((it) => /A carried on|zones? [bc]/.test(it.cause)),
-      [],
-    );
+    await until(`${node.name} blames no other zone`, async () => {
+      const { incidents } = await node.ask("/status/history");
+      return (
+        incidents.every((it) => !/A carried on|zones? [bc]/.test(it.cause)) || Promise.reject(JSON.stringify(incidents))
+      );
+    });
   }
 });

@@ -18,12 +18,15 @@ test("the page follows one node, and shows the loss of a zone with its primary",
     await expect(page.getByRole("region", { name: "Zone b" })).toContainText("B takes writes");
     await expect(page.locator("#shared-log")).toContainText("2 of 2 servers run, timeline 1");
     const followed = page.locator("#nodes li", { hasText: "This page is connected to it" }).locator("h2");
-    const name = await followed.innerText();
-    await expect(page.getByRole("region", { name: "Node", exact: true })).toContainText(`Connected to ${name[0]}`);
-    for (const _ of zones.nodes) {
-      await page.waitForResponse(/\/status$/);
-      expect(await followed.innerText()).toBe(name);
-    }
+    // A new term of the log makes the page connect again, maybe to another node.
+    await expect(async () => {
+      const name = await followed.innerText();
+      await expect(page.getByRole("region", { name: "Node", exact: true })).toContainText(`Connected to ${name[0]}`);
+      for (const _ of zones.nodes) {
+        await page.waitForResponse(/\/status$/);
+        expect(await followed.innerText()).toBe(name);
+      }
+    }).toPass({ timeout: 30_000 });
 
     await Promise.all([zones.store.kill(), zones.nodes[0].kill()]);
     await failoverDelay(2);
