@@ -1,4 +1,4 @@
-// What nodes report about the servers of PostgreSQL and about zones, compared with what was done to these.
+// The nodes' reports on the servers of PostgreSQL and on zones must match the faults that each test causes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

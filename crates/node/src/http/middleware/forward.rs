@@ -150,9 +150,8 @@ fn came_through_proxy(request: &Request, cluster: &Cluster) -> bool {
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let host = host.or_else(|| request.uri().authority().map(Authority::as_str));
     let own = cluster.members().own.address.as_deref().and_then(|url| Url::parse(url).ok());
-    let is_for_other = |(host, own): (&str, Url)| !host.eq_ignore_ascii_case(own.authority());
     OF_PROXIES.iter().any(|name| headers.contains_key(*name))
-        || host.zip(own).is_some_and(is_for_other)
+        || matches!((host, own), (Some(host), Some(own)) if !host.eq_ignore_ascii_case(own.authority()))
 }
 
 /// Waits until the node at a URL has fallen silent, and another one takes the writes.

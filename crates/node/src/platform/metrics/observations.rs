@@ -43,9 +43,9 @@ pub(crate) enum Fact {
     Started { node: String },
     /// The node began to shut down.
     Stopped { node: String },
-    /// It was ephemeral, so it left the cluster then.
+    /// The node was ephemeral, and left the cluster as it shut down.
     Left { node: String },
-    /// The node was heard, and named this zone.
+    /// The node's heartbeats named this zone.
     InZone { node: String, zone: String },
     /// A node became the leader.
     TookOver(Takeover),

@@ -22,7 +22,7 @@ use tokio_postgres::config::TargetSessionAttrs;
 
 use super::connection_string::{ConnectionParameters, PostgresHost};
 use super::login::HostLogin;
-use super::servers::ServerList;
+use super::servers::{ProbedHost, ServerList};
 use super::tables::StoreSchema;
 use super::{PostgresStore, pooler};
 use crate::cluster::store::{
@@ -92,7 +92,7 @@ pub(in crate::cluster) async fn connect(
     primary.servers.known_replicas = Arc::clone(&address.known_replicas);
     for other in candidates {
         let (states, state) = watch::channel(None);
-        primary.servers.others.push((other.name.clone(), state));
+        primary.servers.others.push(ProbedHost { name: other.name.clone(), state });
         let timeline = primary.timeline;
         let end = end.clone();
         primary.tasks.spawn(async move {

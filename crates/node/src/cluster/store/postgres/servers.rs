@@ -89,7 +89,7 @@ pub(super) struct ServerList {
     /// The name of the primary's host.
     pub(super) primary: String,
     /// The other hosts, each with the result of its latest probe.
-    pub(super) others: Vec<(String, watch::Receiver<Option<ServerState>>)>,
+    pub(super) others: Vec<ProbedHost>,
     pub(super) known_replicas: Arc<Mutex<KnownReplicas>>,
 }
 
@@ -111,7 +111,7 @@ impl ServerList {
             Some(durability.is_synchronous && durability.has_synchronous_replica);
         status.servers.push(StoreServer { name: self.primary.clone(), state: ServerState::Leads });
         if self.has_other_hosts() {
-            status.servers.extend(join_all(self.others.iter().cloned().map(probed)).await);
+            status.servers.extend(join_all(self.others.iter().map(ProbedHost::server)).await);
             status.servers.sort_by(|one, other| one.name.cmp(&other.name));
         } else {
             let mut known = self.known_replicas.lock().unwrap_or_else(PoisonError::into_inner);
@@ -121,8 +121,18 @@ impl ServerList {
     }
 }
 
-async fn probed((name, mut state): (String, watch::Receiver<Option<ServerState>>)) -> StoreServer {
-    let first = async { state.wait_for(Option::is_some).await.ok().and_then(|state| *state) };
-    let state = tokio::time::timeout(FIRST_PROBE_TIMEOUT, first).await.ok().flatten();
-    StoreServer { name, state: state.unwrap_or(ServerState::Down) }
+/// Another host of the address.
+pub(super) struct ProbedHost {
+    pub(super) name: String,
+    /// None until its first probe has ended.
+    pub(super) state: watch::Receiver<Option<ServerState>>,
+}
+
+impl ProbedHost {
+    async fn server(&self) -> StoreServer {
+        let mut state = self.state.clone();
+        let first = async { state.wait_for(Option::is_some).await.ok().and_then(|state| *state) };
+        let state = tokio::time::timeout(FIRST_PROBE_TIMEOUT, first).await.ok().flatten();
+        StoreServer { name: self.name.clone(), state: state.unwrap_or(ServerState::Down) }
+    }
 }

@@ -8,7 +8,7 @@ use everview_protocol::wire::{AbsenceReason, NodeAbsence};
 use crate::platform::metrics::{Fact, Observations, TimeInterval};
 use crate::services::status::MAX_GAP_MS;
 
-/// The longest time for which a node that shuts down is still heard.
+/// The longest time for which a node that shuts down still sends heartbeats.
 const MAX_STOP_MS: u64 = 60_000;
 
 /// Returns the absences of all nodes, by name and time.
