@@ -79,7 +79,9 @@ test("the log, filters and slices get their share of a batch at once", async (co
   await context.test("without waiting for a heartbeat", async () => {
     for (const { network } of all) {
       network.asked = [];
-      network.change = (bytes) => Buffer.from(`${bytes}`.replaceAll(/event: heartbeat\n.*\n/g, ": alive\n"));
+      // A heartbeat that is due goes out with the events, and then ends their batch. Only later ones are removed.
+      network.change = (bytes) =>
+        bytes.includes(NOTE) ? bytes : Buffer.from(`${bytes}`.replaceAll(/event: heartbeat\n.*\n/g, ": alive\n"));
     }
     await write();
     assert.deepEqual(
