@@ -89,6 +89,8 @@ pub use time_travel::diff::Diff;
 pub use time_travel::fork::{CompareError, Edit, ForkError};
 pub use time_travel::fork_tree::{Fork, ForkPlan, Forks};
 pub use time_travel::row_history::{RowHistory, Written};
+#[doc(hidden)]
+pub use time_travel::row_writes::RowWrite;
 use time_travel::timeline::Timeline;
 pub use time_travel::why::{Cause, Contribution, SourceRow, Why, WhyError};
 

@@ -46,6 +46,8 @@ pub use encoding::digest::Digest;
 pub use encoding::json;
 #[expect(deprecated, reason = "a release offered it")]
 pub use engine::Doubt;
+#[doc(hidden)]
+pub use engine::RowWrite;
 pub use engine::{
     Breakage, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Contribution, Dependencies,
     Diff, Divergence, Edit, Engine, FoldStage, Fork, ForkError, ForkPlan, Forks, IngestStage,

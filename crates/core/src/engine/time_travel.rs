@@ -25,6 +25,7 @@ pub(super) mod diff;
 pub(super) mod fork;
 pub(super) mod fork_tree;
 pub(super) mod row_history;
+pub(super) mod row_writes;
 mod scoped_seek;
 mod search;
 pub(super) mod timeline;

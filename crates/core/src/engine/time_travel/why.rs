@@ -392,7 +392,7 @@ impl ViewSet {
 
     /// Calls `fold` with a declared view, its plan for the event at a position, and that event. Returns
     /// nothing if the view has no clauses for it.
-    fn with_event<T>(
+    pub(super) fn with_event<T>(
         &mut self,
         log: &Log,
         position: Position,

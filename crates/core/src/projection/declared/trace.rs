@@ -105,6 +105,14 @@ pub struct ClauseOutcome {
     pub has_applied: bool,
 }
 
+/// A row to which clauses applied for an event.
+pub(crate) struct TracedWrite {
+    pub(crate) key: Vec<Cell>,
+    /// The cells after these clauses.
+    pub(crate) row: Vec<Cell>,
+    pub(crate) clauses: Vec<usize>,
+}
+
 /// Copies of the rows that an event has come to, by their keys.
 type CopiedRows = HashMap<Vec<Cell>, Vec<Cell>, FixedState>;
 
@@ -119,25 +127,67 @@ impl DeclaredProjection {
         let plan = self.plans.get(plan).map_or(&self.any, |(_, plan)| plan);
         let mut outcomes: Vec<_> =
             plan.iter().map(|&index| ClauseOutcome { index, has_applied: false }).collect();
+        let rows = self.try_event(plan, event, table, &mut |_, place| {
+            outcomes[place].has_applied = true;
+        });
+        if self.each.is_some() && rows.is_empty() { Vec::new() } else { outcomes }
+    }
+
+    /// Does the same, and returns each row to which a clause applied, in the order of its first clause.
+    pub(crate) fn writes(
+        &self,
+        plan: usize,
+        event: &mut EventScope<'_>,
+        table: &Table,
+    ) -> Vec<TracedWrite> {
+        let plan = self.plans.get(plan).map_or(&self.any, |(_, plan)| plan);
+        let mut writes: Vec<TracedWrite> = Vec::new();
+        let mut places = HashMap::<_, _, FixedState>::default();
+        let mut rows = self.try_event(plan, event, table, &mut |key, place| {
+            let at = *places.entry(key.to_vec()).or_insert(writes.len());
+            if at == writes.len() {
+                writes.push(TracedWrite {
+                    key: key.to_vec(),
+                    row: Vec::new(),
+                    clauses: Vec::new(),
+                });
+            }
+            writes[at].clauses.push(plan[place]);
+        });
+        for write in &mut writes {
+            write.row = rows.remove(&write.key).unwrap_or_default();
+        }
+        writes
+    }
+
+    /// Calls `applied` with the key of a row and the place in `plan` of each clause that applies.
+    fn try_event(
+        &self,
+        plan: &[usize],
+        event: &mut EventScope<'_>,
+        table: &Table,
+        applied: &mut dyn FnMut(&[Cell], usize),
+    ) -> CopiedRows {
         let mut rows = CopiedRows::default();
         let Some(each) = &self.each else {
-            self.try_clauses(ClauseScope::new(event, None), table, &mut rows, &mut outcomes);
-            return outcomes;
+            self.try_clauses(plan, ClauseScope::new(event, None), table, &mut rows, applied);
+            return rows;
         };
         let elements = item::elements(event.json(each.slot)).ok().flatten();
         for (index, element) in elements.into_iter().flatten().enumerate() {
             let item = ArrayItem { index, element, paths: &each.paths };
-            self.try_clauses(ClauseScope::new(event, Some(item)), table, &mut rows, &mut outcomes);
+            self.try_clauses(plan, ClauseScope::new(event, Some(item)), table, &mut rows, applied);
         }
-        if rows.is_empty() { Vec::new() } else { outcomes }
+        rows
     }
 
     fn try_clauses(
         &self,
+        plan: &[usize],
         scope: ClauseScope<'_, '_>,
         table: &Table,
         rows: &mut CopiedRows,
-        outcomes: &mut [ClauseOutcome],
+        applied: &mut dyn FnMut(&[Cell], usize),
     ) {
         let mut scope = scope;
         let mut key = Vec::new();
@@ -148,13 +198,13 @@ impl DeclaredProjection {
         let copy = || before.map_or_else(|| self.new_row(&key), <[Cell]>::to_vec);
         scope.row = rows.entry(key.clone()).or_insert_with(copy);
         scope.previous = before;
-        for outcome in outcomes {
-            match self.changes[outcome.index].apply(&mut scope, &mut Vec::new()) {
+        for (place, &index) in plan.iter().enumerate() {
+            match self.changes[index].apply(&mut scope, &mut Vec::new()) {
                 Ok(RowEffect::None) | Err(_) => continue,
                 Ok(RowEffect::Kept) => {}
                 Ok(RowEffect::Deleted) => self.begin_row(&key, scope.row),
             }
-            outcome.has_applied = true;
+            applied(&key, place);
         }
     }
 }
