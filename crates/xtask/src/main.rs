@@ -72,6 +72,8 @@ enum Task {
     Fuzz(fuzz::FuzzOptions),
     Simulate(simulate::SimulateOptions),
     Api(api::ApiOptions),
+    /// Install trunk, wasm-bindgen and wasm-opt from package registries, for `trunk serve`.
+    Tools,
     /// Build the npm package and the command of the last release, and print their paths.
     LastRelease,
 }
@@ -95,6 +97,7 @@ fn run(task: Task) -> ExitCode {
         Task::Fuzz(options) => fuzz::run(&options),
         Task::Simulate(options) => simulate::run(&options),
         Task::Api(options) => api::run(&options),
+        Task::Tools => tool::require_for_trunk(),
         Task::LastRelease => last_release::run(),
     };
     match done {

@@ -96,6 +96,11 @@ pub(crate) fn require(tools: &[Tool]) -> Result<()> {
     Ok(())
 }
 
+/// Installs trunk, and the tools that it would otherwise download from GitHub.
+pub(crate) fn require_for_trunk() -> Result<()> {
+    require(&[Tool::Trunk, Tool::WasmBindgen, Tool::WasmOpt])
+}
+
 /// Installs the standard library of a target if it is missing.
 pub(crate) fn require_target(target: &str) -> Result<()> {
     let library = shell::output(shell::command("rustc").args([

@@ -15,8 +15,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 
 use super::gate::Gate;
 use super::packaged;
-use crate::tool::{self, Tool};
-use crate::{dashboard, http, project, shell, tracker};
+use crate::{dashboard, http, project, shell, tool, tracker};
 
 /// The longest time to build the dashboard on a slow machine.
 const PATIENCE: Duration = Duration::from_mins(20);
@@ -60,7 +59,7 @@ fn blocks(markdown: &str) -> Vec<&str> {
 /// Checks that plain `trunk serve` shows the dashboard. It needs no server, and rebuilds the page
 /// when it changes.
 pub(super) fn trunk(_: &mut Gate) -> Result<()> {
-    tool::require(&[Tool::Trunk, Tool::WasmBindgen, Tool::WasmOpt])?;
+    tool::require_for_trunk()?;
     serve_until_it_answers("trunk serve")
 }
 
