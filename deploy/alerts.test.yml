@@ -306,6 +306,36 @@ tests:
             exp_annotations: { summary: "a gets no events of the other region" }
   - interval: 1m
     input_series:
+      - { series: 'everview_regions_differ{job="everview-well",instance="a"}', values: 1x5 0x34 }
+      - { series: 'everview_regions_differ{job="everview-ill",instance="a"}', values: 1x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewRegionsDiffer
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, instance: a }
+            exp_annotations: { summary: "a has other definitions or rows than the other region" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_open_conflicts{job="everview-well",instance="a"}', values: 1x5 0x34 }
+      - { series: 'everview_open_conflicts{job="everview-ill",instance="a"}', values: 1x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewConflictsOpen
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill }
+            exp_annotations: { summary: "Conflicts between the regions are open" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_region_unerased_streams{job="everview-well",instance="a"}', values: 1x5 0x34 }
+      - { series: 'everview_region_unerased_streams{job="everview-ill",instance="a"}', values: 1x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewErasureNotInOtherRegion
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, instance: a }
+            exp_annotations: { summary: "The other region still has streams that a has erased" }
+  - interval: 1m
+    input_series:
       - { series: 'everview_certificate_expiry_timestamp_seconds{job="everview-well",instance="a"}', values: 1300000x40 }
       - { series: 'everview_certificate_expiry_timestamp_seconds{job="everview-ill",instance="a"}', values: 1200000x40 }
     alert_rule_test:

@@ -172,6 +172,21 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} gets no events of the other region" }
+      - alert: EverviewRegionsDiffer
+        expr: everview_regions_differ == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} has other definitions or rows than the other region" }
+      - alert: EverviewConflictsOpen
+        expr: max by (job) (everview_open_conflicts) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "Conflicts between the regions are open" }
+      - alert: EverviewErasureNotInOtherRegion
+        expr: everview_region_unerased_streams > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "The other region still has streams that {{ $labels.instance }} has erased" }
       - alert: EverviewCertificateEnds
         expr: everview_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: { severity: warning }

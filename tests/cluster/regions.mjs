@@ -1,11 +1,11 @@
 // Two regions with a store each, and a link between them that can be cut.
 
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { Cluster } from "./cluster.mjs";
+import { Cluster, everview } from "./cluster.mjs";
 import { Link, freePort } from "./machine.mjs";
-import { JetStream } from "./stores.mjs";
+import { Disk, JetStream } from "./stores.mjs";
 
 const VIEWS = `
 [views.orders]
@@ -16,17 +16,26 @@ on.OrderPlaced = { set = { city = "data.city" }, add = { changes = "1" } }
 export class Regions {
   both = [new Cluster(), new Cluster()];
 
-  /** Starts `count` nodes in each region. */
-  async start(count) {
+  /**
+   * Starts `count` nodes in each region, or one with a log of its own if `count` is 0. `app` is the text of a module.
+   * With `isApart`, the regions begin without a link.
+   */
+  async start(count, { app, options = [], isEncrypted = false, isApart = false, hasClocks = false } = {}) {
     const ports = [await freePort(), await freePort()];
     this.links = await Promise.all(ports.map((port) => new Link().open(port)));
-    for (const [index, cluster] of this.both.entries()) {
-      const views = join(cluster.folder, "views.toml");
-      writeFileSync(views, VIEWS);
+    this.unplug(isApart);
+    const started = this.both.map((cluster, index) => {
+      const [file, keys] = [app ? "app.js" : "views.toml", "log.keys"].map((name) => join(cluster.folder, name));
+      writeFileSync(file, app ?? VIEWS);
+      if (isEncrypted) everview("log-key", keys);
       cluster.ports.push(ports[index]);
-      const options = ["--views", views, "--region", index + 1, "--peer", `http://127.0.0.1:${this.links[1 - index].port}`];
-      await cluster.start(new JetStream({ servers: 1 }), { count, options, rate: 0 });
-    }
+      const peer = `http://127.0.0.1:${this.links[1 - index].port}`;
+      const own = [app ? "--app" : "--views", file, "--region", index + 1, "--peer", peer];
+      const all = [...own, ...(isEncrypted ? ["--log-keys", keys] : []), ...options];
+      const store = count ? new JetStream({ servers: 1 }) : new Disk();
+      return cluster.start(store, { count: count || 1, options: all, rate: 0, hasClocks });
+    });
+    await Promise.all(started);
     this.nodes = this.both.flatMap(({ nodes }) => nodes);
     return this;
   }
@@ -36,6 +45,19 @@ export class Regions {
     this.links.forEach((link) => link.cut(true));
     await task();
     this.links.forEach((link) => link.cut(false));
+  }
+
+  /** Refuses the requests of both regions at once, or lets them pass again. */
+  unplug(isUnplugged) {
+    for (const link of this.links) link.unplug(isUnplugged);
+  }
+
+  /** Starts a region with a log of its own again, without its data. */
+  async rebuild(index) {
+    const { folder, nodes } = this.both[index];
+    await nodes[0].kill();
+    for (const part of ["A", "log.keys.subjects"]) rmSync(join(folder, part), { recursive: true, force: true });
+    await nodes[0].start();
   }
 
   agree = Cluster.prototype.agree;

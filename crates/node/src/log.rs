@@ -104,6 +104,9 @@ const PAGE_BYTES: usize = 8 << 20;
 /// The source of the events that a node makes itself.
 pub(crate) const OWN_SOURCE: &str = "$everview";
 
+/// The type of the event that keeps one whose id or key the other region had accepted earlier.
+pub(crate) const SUPERSEDED_TYPE: &str = "everview.Superseded";
+
 /// The beginning of the name that an erased stream gets. A number follows.
 pub(crate) const ERASED_STREAM: &str = "$erased-";
 
@@ -312,6 +315,13 @@ pub trait EventLog: Send + fmt::Debug {
     fn open_erasable(&mut self, record: &str) -> Result<Option<String>, LogError> {
         Ok(erasable::ErasableRecord::parse(record)
             .and_then(|it| it.open(&erasable::ErasableKey::Plain)))
+    }
+
+    /// Returns the positions at which another event is read than was appended, in the order of their
+    /// replacement and without the first `known` ones.
+    #[doc(hidden)]
+    fn replaced_events(&self, _known: usize) -> Vec<Position> {
+        Vec::new()
     }
 
     /// Returns the log itself if it is one that a node can compact.

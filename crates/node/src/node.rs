@@ -65,7 +65,7 @@ use crate::reads::slice::replay::ReplayBudget;
 use crate::reads::slice::snapshot::SnapshotPermits;
 use crate::views::{LogStreams, MemoryBudget, SourceMarks, ViewArchive, ViewsHandle};
 use crate::writer::{NodeLog, RecentCommands, Writer, WriterSetup};
-pub(crate) use audit::{AuditAction, AuditLog, RefusedRequest};
+pub(crate) use audit::{AuditAction, AuditLog, PeerEvent, RefusedRequest};
 pub use clock_skew::TimeAhead;
 pub(crate) use definitions::{
     DefinitionsFileError, DefinitionsText, ReplaceError, check_for_regions, for_viewers,
@@ -90,9 +90,8 @@ use supervisor::Supervisor;
 pub(crate) struct Node {
     /// None for a node on its own.
     pub(crate) cluster: Option<Arc<Cluster>>,
-    /// The number of its region, if there are two, and why events of the other one do not arrive.
+    /// The number of its region, if there are two.
     pub(crate) region: Option<u8>,
-    pub(crate) exchange_problem: watch::Sender<Option<String>>,
     pub(crate) audit: AuditLog,
     pub(crate) feed: Arc<CommitFeed>,
     pub(crate) writer: Writer,
@@ -187,6 +186,7 @@ impl Node {
             budget,
         );
         let stale_record = StaleTablesRecord::of(log);
+        let replacements = log.replaced_events(0).len();
         archive.source =
             SourceMarks::new(Arc::clone(&definitions.parsed), stale_record.gaps(), guards_tables);
         archive.ahead = vec![log.reader()?, log.reader()?];
@@ -202,7 +202,7 @@ impl Node {
         let metrics = Metrics::default();
         let recent = Arc::default();
         let publisher = publisher(hold, Arc::clone(&feed), views.clone(), Arc::clone(&recent))
-            .after(stale_record);
+            .after(stale_record, replacements);
         let writing = WriterSetup {
             recent,
             metrics: metrics.clone(),
@@ -218,7 +218,6 @@ impl Node {
             supervisor: Supervisor::new(cluster.clone()),
             cluster,
             region,
-            exchange_problem: watch::Sender::new(None),
             audit: AuditLog::new(is_audited.then(|| writer.clone())),
             feed,
             writer,

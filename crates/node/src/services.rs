@@ -4,11 +4,11 @@
 //! - `sources` turns the changes of a database's tables into events.
 //! - `status` measures health, followers, uptime and incidents.
 //! - `compaction` replaces the log by one that has only what is still wanted.
-//! - `region` exchanges events with the log of another region.
+//! - `region` exchanges events with the log of another region, and finds their conflicts.
 //! - `example` sends the commands of a made-up shop.
 //!
-//! `Services` owns the `Node` and the state that the first four share with requests. Their tasks
-//! start when the node listens. The other two need only the node.
+//! `Services` owns the `Node` and the state that the first five share with requests. Their tasks
+//! start when the node listens. The example needs only the node.
 //!
 //! The node does not import its services, since that would be a dependency cycle. Where a service
 //! must take part in a change of definitions, an erasure or a health check, the node calls
@@ -32,6 +32,7 @@ use crate::node::{Node, NodeHooks, NodeSetup, NodeThreads, ReplaceError};
 use crate::writer::{NodeLog, WriteError};
 use compaction::{CompactionSchedule, CompactionState};
 use reactions::{ReactionSettings, Reactions};
+use region::RegionState;
 use sources::{Source, SourceWatch};
 use status::StatusState;
 
@@ -40,6 +41,7 @@ pub(crate) struct Services {
     pub(crate) node: Arc<Node>,
     pub(crate) reactions: Reactions,
     pub(crate) compaction: CompactionState,
+    region: RegionState,
     source: SourceWatch,
     status: StatusState,
 }
@@ -65,8 +67,8 @@ impl Services {
         let (node, threads) = Node::start(folder, log, setup, source.owns_tables())?;
         let reactions = Reactions::new(settings.reactions, &node, &definitions);
         let compaction = CompactionState::new(settings.compaction, node.folder.as_deref());
-        let services =
-            Arc::new(Self { node, reactions, compaction, source, status: StatusState::default() });
+        let (region, status) = (RegionState::default(), StatusState::default());
+        let services = Arc::new(Self { node, reactions, compaction, region, source, status });
         services.node.set_hooks(Arc::<Self>::downgrade(&services));
         Ok((services, threads))
     }

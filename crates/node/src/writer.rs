@@ -496,7 +496,7 @@ impl Writer {
         self.read_only(|bus, _| task(bus)).await
     }
 
-    async fn read_only<T: Send + 'static>(
+    pub(crate) async fn read_only<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut CommandBus, &mut dyn EventLog) -> T + Send + 'static,
     ) -> Result<T, WriteError> {

@@ -155,6 +155,7 @@ impl RequiredPermission {
                 | "/cluster/leader"
                 | "/cluster/remove"
                 | "/compactions/dry-run"
+                | "/conflicts/resolve"
                 | "/reactions/pause"
                 | "/reactions/resume"
                 | "/reactions/retry"

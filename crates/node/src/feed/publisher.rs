@@ -91,6 +91,8 @@ pub(crate) struct CommitPublisher {
     gaps: LogGaps,
     /// True while these may still have the gaps of an earlier record.
     has_new_record: bool,
+    /// The number of replaced events that views and followers know of.
+    replacements: usize,
 }
 
 impl CommitPublisher {
@@ -101,12 +103,13 @@ impl CommitPublisher {
             stale_record: StaleTablesRecord::default(),
             gaps: LogGaps::default(),
             has_new_record: false,
+            replacements: 0,
         }
     }
 
-    /// Begins with the record that the views have begun with.
-    pub(crate) fn after(self, stale_record: StaleTablesRecord) -> Self {
-        Self { gaps: stale_record.gaps(), stale_record, ..self }
+    /// Begins with the record and the number of replacements that the views have begun with.
+    pub(crate) fn after(self, stale_record: StaleTablesRecord, replacements: usize) -> Self {
+        Self { gaps: stale_record.gaps(), stale_record, replacements, ..self }
     }
 
     /// A table is stale before the events that come with its record.
@@ -139,6 +142,9 @@ impl CommitPublisher {
 
     /// Takes the group that the log ends with.
     pub(crate) fn appended(&mut self, log: &mut dyn EventLog, events: Vec<Draft>, spans: Spans) {
+        if !log.replaced_events(self.replacements).is_empty() {
+            return self.rewritten(log, []);
+        }
         if let Some(record) = successors(self.stale_record.next(log), |it| it.next(log)).last() {
             self.add_stale_tables(record);
         }
@@ -179,6 +185,7 @@ impl CommitPublisher {
         log: &mut dyn EventLog,
         erased: impl IntoIterator<Item = String>,
     ) {
+        self.replacements = log.replaced_events(0).len();
         self.add_stale_tables(StaleTablesRecord::of(log));
         let hold = TransactionHold::of(log);
         (self.send)(LogChange::Rewritten {

@@ -9,6 +9,7 @@ mod boards;
 mod changes;
 mod commands;
 mod compaction;
+mod conflicts;
 pub(crate) mod dashboard;
 mod definitions;
 mod definitions_versions;
@@ -94,7 +95,8 @@ pub(super) fn interface() -> OpenApiRouter<RouteState> {
         .routes(routes!(status::status))
         .routes(routes!(status::followers))
         .routes(routes!(status::history))
-        .routes(routes!(state::conflicts))
+        .routes(routes!(conflicts::conflicts))
+        .routes(routes!(conflicts::resolve_conflict))
         .routes(routes!(state::health))
         .routes(routes!(state::readiness))
         .routes(routes!(state::traffic))

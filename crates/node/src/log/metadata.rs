@@ -49,6 +49,9 @@ pub(crate) const RESTORES: MetadataSeries = MetadataSeries("restores");
 /// The beginnings and the ends of transactions that are written in parts.
 pub(crate) const PARTS: MetadataSeries = MetadataSeries("parts");
 
+/// The events that are read in the place of those which the other region has superseded.
+pub(crate) const REPLACEMENTS: MetadataSeries = MetadataSeries("replacements");
+
 /// The cursors of the source.
 pub(crate) const SOURCE_CURSORS: MetadataSeries = MetadataSeries("sources");
 

@@ -47,6 +47,7 @@ mod reader;
 mod reader_registry;
 mod receipts;
 mod recovery;
+mod replacements;
 mod restores;
 mod rows;
 mod salvage;
@@ -103,7 +104,7 @@ pub struct SqliteLog {
     connection: Option<Connection>,
     /// The terms in the file.
     stored: History,
-    /// The terms as clients see them, with other lineages after each erasure.
+    /// The terms as clients see them, with other lineages after each erasure or replacement.
     history: History,
     /// The term that this process began.
     term: Option<Term>,
@@ -203,6 +204,7 @@ impl SqliteLog {
         let indexer = recovery::read_latest(&file, &connection, &shared)?;
         recovery::check_receipts(&connection)?;
         recovery::check_index(&connection, &shared, indexer.indexed)?;
+        shared.replacements.catch_up(shared.metadata(&connection));
         Ok(Self {
             checkpointer: Checkpointer::new(&file),
             readers: ReaderRegistry::new(&file, Arc::clone(&shared)),
@@ -522,6 +524,9 @@ impl EventLog for SqliteLog {
 
     fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError> {
         let name = self.shared.hide(event::identity_of(source, id));
+        if let Some(position) = self.shared.replacements.find(name) {
+            return Ok(Some(position));
+        }
         let last =
             self.look_up(|log, connection| log.last(connection, IndexColumn::Identity, name));
         Ok(last?.map(|(position, _)| position))
@@ -542,6 +547,10 @@ impl EventLog for SqliteLog {
 
     fn open_erasable(&mut self, record: &str) -> Result<Option<String>, LogError> {
         self.with_metadata(|_, source| source.open_erasable(record))
+    }
+
+    fn replaced_events(&self, known: usize) -> Vec<Position> {
+        self.shared.replacements.positions(known)
     }
 
     fn as_sqlite(&mut self) -> Option<&mut SqliteLog> {

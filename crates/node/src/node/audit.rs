@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use everview_core::NewEvent;
 use everview_protocol::wire::{AUDIT_STREAM, AUDIT_TYPE};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::log::OWN_SOURCE;
@@ -65,6 +65,10 @@ pub(crate) enum AuditAction {
         /// The effects of all streams that were erased together. None if they are unknown.
         views: Option<Vec<ErasureEffect>>,
     },
+    /// The other region still has these events of streams that are erased here.
+    ErasureAsked {
+        events: Vec<PeerEvent>,
+    },
     LogCompacted {
         by: Option<String>,
         dropped_events: u64,
@@ -96,6 +100,14 @@ pub(crate) enum AuditAction {
         request: RefusedRequest,
         count: u64,
     },
+}
+
+/// An event in the log of the other region, without anything that its erasure removes.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PeerEvent {
+    pub(crate) position: u64,
+    /// Tells it from another event at that position, as after a restore.
+    pub(crate) mark: String,
 }
 
 /// A kind of refused request. A stranger chooses none of its texts.

@@ -118,7 +118,7 @@ impl Server {
             running.spawn("module file", app.watch(Arc::clone(&node), self.folder));
         }
         running.spawn("compaction", Arc::clone(running.everview().services()).compact_regularly());
-        exchange.map(|it| it.start(&node)).transpose().map_err(ServeError::System)?;
+        exchange.map(|it| join_regions(it, &running)).transpose()?;
         if let Some(rate) = self.example {
             running.spawn("example", example::run(Arc::clone(&node), rate, self.example_past));
         }
@@ -255,6 +255,13 @@ impl Server {
     fn open_site(&self, _: &Path) -> std::io::Result<SiteLayer> {
         Err(std::io::Error::other(crate::platform::missing_feature("static-files")))
     }
+}
+
+fn join_regions(exchange: RegionExchange, running: &Running) -> Result<(), ServeError> {
+    let services = Arc::clone(running.everview().services());
+    exchange.start(&services).map_err(ServeError::System)?;
+    running.spawn("regions", services.watch_regions());
+    Ok(())
 }
 
 /// Records the views in Rust that a node has started with. A cluster's store may be away, so it is not waited for.

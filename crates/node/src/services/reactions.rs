@@ -68,6 +68,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::node::Node;
 use crate::services::Services;
+use crate::services::region::ACCEPT_COMMAND;
 use crate::views::NodeStopped;
 use crate::writer::WriteError;
 use columns::ReactionColumns;
@@ -201,6 +202,7 @@ impl Reactions {
         if let Some(known) = &*self.declared().commands.borrow()
             && let Some(name) =
                 action::commands_of(reaction).into_iter().find(|it| !known.contains(it))
+            && (name != ACCEPT_COMMAND || self.settings.regions.is_none())
         {
             return Some(ReactionProblem::UnknownCommand(name.clone()));
         }

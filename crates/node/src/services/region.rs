@@ -7,19 +7,35 @@
 //! The two logs thus have their events in different orders. A region stamps its events with a
 //! hybrid time, and engines fold them in the order of the stamps
 //! ([`Merger`](everview_protocol::wire::Merger)), so regions with the same events have equal views.
-//! Concurrent writes are not prevented: `conflicts` finds the cells that both have set.
+//!
+//! - `duplicates` decides which event counts if both regions have accepted one id or key.
+//! - `concurrency` finds the events that did not know of each other, and `conflicts` keeps track of them.
+//! - `conflict_events` writes the events by which views get conflicts as rows, and by which these end.
+//! - `erasures` carries an erasure to the other region.
+//! - `comparison` tells how far the regions are apart, and whether they agree.
+//! - `watch` runs these on every node, and `listing` reports them.
 //!
 //! # Invariants
 //!
 //! - Fetching is idempotent, since the log drops events that it already has. So the cursor is not
 //!   stored: after a start, or if either log may have lost events, all are fetched again, including
 //!   this region's own.
+//! - Conflicts follow from the stamps and the definitions alone, so both regions find the same ones
+//!   without asking each other. Only their resolution has to be an event.
 //! - An event that is more than five minutes ahead of the local clock holds up the exchange.
 //! - An event that the log can never accept, such as one of an erased subject, is left out and
 //!   counted, so that it does not block those after it.
 
+mod comparison;
+mod concurrency;
+mod conflict_events;
 mod conflicts;
+mod duplicates;
+mod erasures;
 mod exchange;
+mod listing;
+mod stamps;
+mod watch;
 
 use std::path::PathBuf;
 
@@ -28,8 +44,12 @@ use everview_protocol::wire::EventStamp;
 use crate::log::EventLog;
 use crate::platform::logging;
 use crate::writer::NodeLog;
-pub(crate) use conflicts::conflicts;
+pub(crate) use conflict_events::{ACCEPT_COMMAND, CONFLICT_COLUMN, Resolution, ResolveError};
+#[doc(hidden)]
+pub use erasures::OTHER_REGION;
 pub(crate) use exchange::RegionExchange;
+pub(crate) use listing::ConflictList;
+pub(crate) use watch::{RegionState, RegionSummary};
 
 /// The settings of a node in one of two regions, for [`Server::region`](crate::Server::region).
 #[derive(Debug, Clone)]

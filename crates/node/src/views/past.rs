@@ -1,10 +1,13 @@
 //! Takes the views back to a position of the log and on from there, for a task that must see each event.
 
 use everview_core::{Engine, NewEvent, Position};
-use everview_protocol::wire::transaction;
+use everview_protocol::wire::{EventStamp, transaction};
 
 use super::{FoldError, LogEngine};
 use crate::log::LogReader;
+
+/// The number of later events of a stream among which a concurrent one is sought.
+const MAX_SEARCHED: usize = 64;
 
 /// The views while a task moves them. They return to the head before anybody else sees them.
 pub(crate) struct RewoundViews<'a> {
@@ -43,6 +46,21 @@ impl RewoundViews<'_> {
             })
         };
         event.ok_or(FoldError::UnreadableEvent(position))
+    }
+
+    /// Returns the first event of the same stream and type that the other region wrote without knowing
+    /// the one at a position, and that arrived after it. The other region had these two in the other order.
+    pub(crate) fn concurrent_twin(&mut self, position: Position) -> Option<NewEvent> {
+        let record =
+            self.is_merged.then(|| self.log.read(position.previous(), 1).ok()?.pop())??;
+        let (event, stamp) = (record.event().ok()?, EventStamp::of(&record.json)?);
+        let later = self.log.stream(&event.subject, position, MAX_SEARCHED).ok()?;
+        let concurrent = later.iter().filter(|record| {
+            EventStamp::of(&record.json).is_some_and(|other| {
+                other.region != stamp.region && other.seen < stamp.time && stamp.seen < other.time
+            })
+        });
+        concurrent.filter_map(|it| it.event().ok()).find(|it| it.event_type == event.event_type)
     }
 
     /// Shows the views as they were when the log ended at a position.

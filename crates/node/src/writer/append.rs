@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use everview_core::json::Json;
 use everview_core::{NewEvent, Position};
+use everview_protocol::wire::EventStamp;
 
 use super::{AppendReceipt, AppendRequest, CommitBatch, WriteError, WriterThread};
 use crate::log::{EventLog, LogError};
@@ -27,6 +28,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Stamps the events of a group that are this region's own, if there are regions.
     pub(super) fn stamp(&mut self, group: &mut CommitBatch) -> Result<(), LogError> {
         let Some(clock) = &mut self.clock else { return Ok(()) };
+        clock.observe_replacements(self.log.as_mut(), &mut *self.reader)?;
         clock.stamp(&mut *self.reader, group.after, &mut group.drafts)
     }
 
@@ -84,7 +86,11 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         json: &str,
     ) -> Result<Option<(Position, u64)>, WriteError> {
         let is_same = |known: &NewEvent, known_json: &str| {
-            known == event && (known_json == json || bytes_of(known_json) == bytes_of(json))
+            // An equal event of the other region may belong before the known one.
+            let stamp = EventStamp::of(json);
+            known == event
+                && (known_json == json || bytes_of(known_json) == bytes_of(json))
+                && (stamp.is_none() || stamp == EventStamp::of(known_json))
         };
         let known = match group.find(&event.source, &event.id) {
             Some((position, draft)) => {

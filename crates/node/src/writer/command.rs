@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use super::commit_batch::CommitBatch;
 use super::permissions::{WritePermission, remember_refusal, with_cause};
+use super::region_clock::RegionClock;
 use super::rows::{NotYet, WriterViews};
 use super::{DispatchRequest, WriteError, WriterThread, as_line, with_user};
 use crate::log::{EventLog, LogError, LogReader, Record};
@@ -151,7 +152,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             user: envelope.identity(),
             is_limited: patterns.is_some(),
             permission,
-            has_regions: clock.is_some(),
+            region: clock.as_ref().map(RegionClock::region),
             streams: ReadStreams::default(),
             failure: RefCell::default(),
         };
@@ -250,7 +251,7 @@ struct DecisionLog<'a> {
     user: Option<&'a str>,
     is_limited: bool,
     permission: WritePermission<'a>,
-    has_regions: bool,
+    region: Option<u8>,
     streams: ReadStreams,
     /// An error that is not passed to the bus. Nothing that was decided after it may be written.
     failure: RefCell<Option<CommandHalt>>,
@@ -282,7 +283,14 @@ impl DecisionLog<'_> {
     /// command caused it.
     fn with_free_id<'e>(&self, event: &'e NewEvent) -> Cow<'e, NewEvent> {
         let mut free = Cow::Borrowed(event);
-        while self.has(&free.source, &free.id) {
+        if let Some(region) = self.region.filter(|_| self.command.idempotency_key.is_none()) {
+            // The other region counts the same versions, and so does this one after it was rebuilt.
+            let random = getrandom::u64().unwrap_or_else(|_| clock::now().micros().unsigned_abs());
+            free.to_mut().id = format!("{}~{region}-{random:016x}", event.id);
+        }
+        // The other region may take the key of a limited sender for another stream meanwhile.
+        let mut may_be_taken = self.is_limited && self.region.is_some() && free.id == event.id;
+        while std::mem::take(&mut may_be_taken) || self.has(&free.source, &free.id) {
             let ending = blake3::hash(format!("{}\n{}", free.id, event.subject).as_bytes());
             free.to_mut().id = format!("{}~{}", event.id, &ending.to_hex()[..16]);
         }
@@ -299,7 +307,7 @@ impl DecisionLog<'_> {
         let streams = events.iter().map(|event| &event.subject);
         let others: BTreeSet<_> =
             streams.filter(|stream| **stream != self.command.stream).collect();
-        if self.has_regions && !others.is_empty() {
+        if self.region.is_some() && !others.is_empty() {
             return Err(WriteError::TwoRegions("write to other streams than its own").into());
         }
         let LogAndGroup { log, group, .. } = self.log_and_group.get_mut();
@@ -344,7 +352,8 @@ impl EventStore for DecisionLog<'_> {
         first: Option<(&str, &str)>,
     ) -> Option<Vec<Event<'_>>> {
         // A late event of another region may belong before those that are left out.
-        let is_whole = self.has_regions || first.is_some_and(|(source, id)| self.has(source, id));
+        let is_whole =
+            self.region.is_some() || first.is_some_and(|(source, id)| self.has(source, id));
         (!is_whole).then(|| self.events(stream, version))
     }
 
@@ -357,7 +366,7 @@ impl EventStore for DecisionLog<'_> {
     }
 
     fn rows(&self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
-        let rows = if self.has_regions {
+        let rows = if self.region.is_some() {
             Err(WriteError::TwoRegions("read the rows of a range").into())
         } else {
             self.views

@@ -3,7 +3,7 @@
 use everview_core::Position;
 use everview_protocol::wire::EventStamp;
 
-use crate::log::{Draft, LogError, LogReader};
+use crate::log::{Draft, EventLog, LogError, LogReader, SUPERSEDED_TYPE};
 use crate::platform::clock;
 
 /// The hybrid clock of a region. It follows the log, since any node of the region may write.
@@ -12,11 +12,32 @@ pub(super) struct RegionClock {
     latest: EventStamp,
     /// The position up to which it knows the log.
     known: Position,
+    /// The number of replaced events that it knows.
+    replacements: usize,
 }
 
 impl RegionClock {
     pub(super) fn new(region: u8) -> Self {
-        Self { latest: EventStamp { region, ..EventStamp::default() }, known: Position::START }
+        let latest = EventStamp { region, ..EventStamp::default() };
+        Self { latest, known: Position::START, replacements: 0 }
+    }
+
+    pub(super) const fn region(&self) -> u8 {
+        self.latest.region
+    }
+
+    /// Takes in the events of the other region that have come in the place of own ones.
+    pub(super) fn observe_replacements(
+        &mut self,
+        log: &dyn EventLog,
+        reader: &mut dyn LogReader,
+    ) -> Result<(), LogError> {
+        for position in log.replaced_events(self.replacements) {
+            let record = reader.read(position.previous(), 1)?.pop();
+            record.and_then(|it| EventStamp::of(&it.json)).inspect(|stamp| self.observe(*stamp));
+            self.replacements += 1;
+        }
+        Ok(())
     }
 
     /// Stamps the drafts that have no stamp. They follow the event at `head`.
@@ -27,12 +48,12 @@ impl RegionClock {
         drafts: &mut [Draft],
     ) -> Result<(), LogError> {
         for before in (self.known.get()..head.get()).rev() {
-            let found = log.read(Position::new(before), 1)?.pop();
-            let stamp = found.and_then(|record| EventStamp::of(&record.json));
-            // An own event sums up all before it.
-            if stamp
-                .inspect(|stamp| self.observe(*stamp))
-                .is_some_and(|stamp| stamp.region == self.latest.region)
+            let Some(record) = log.read(Position::new(before), 1)?.pop() else { continue };
+            let Some(stamp) = EventStamp::of(&record.json) else { continue };
+            self.observe(stamp);
+            // An own event sums up all before it, unless it has the stamp of an earlier one.
+            if stamp.region == self.latest.region
+                && record.event().is_ok_and(|event| event.event_type != SUPERSEDED_TYPE)
             {
                 break;
             }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use everview_node::platform::http_client::{self, ProxyPolicy};
 use everview_node::platform::logging::{eprint_line, printable};
 use everview_node::platform::tls::CertificateError;
+use everview_node::services::region::OTHER_REGION;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
@@ -115,10 +116,14 @@ impl EraseOptions {
         for node in
             response_json["unreached"].as_array().into_iter().flatten().filter_map(Value::as_str)
         {
-            eprint_line(&format!(
-                "everview: the node {} could not be reached, and has the data until it reaches the shared log",
-                printable(node)
-            ));
+            eprint_line(&if node == OTHER_REGION {
+                format!("everview: {node} has not confirmed the erasure: repeat this until it does")
+            } else {
+                format!(
+                    "everview: the node {} could not be reached, and has the data until it reaches the shared log",
+                    printable(node)
+                )
+            });
         }
         Ok(())
     }

@@ -48,6 +48,11 @@ pub struct StatusReport {
     pub region: Option<u8>,
     /// True while the events of the other region do not arrive.
     pub is_apart: bool,
+    /// `definitions` if those of the two regions differ, or `rows` if these do after the same events.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub region_difference: Option<String>,
+    /// The number of conflicts between regions that nobody has resolved.
+    pub open_conflicts: u64,
     /// True if `cargo xtask cluster` takes faults for these nodes.
     pub has_faults: bool,
     /// The database whose tables the nodes read, if there is one.

@@ -12,6 +12,7 @@ use crate::http::middleware::authorization::{CallerName, IsLimited};
 use crate::http::{Problem, to_its_end};
 use crate::log::{Erasure, LogError};
 use crate::node::{ErasureError, ErasureReport, MAX_ERASED_STREAMS, Node};
+use crate::services::Services;
 use crate::views::ErasureEffect;
 
 /// A stream that is erased.
@@ -44,16 +45,18 @@ pub(crate) struct ErasedStream {
     )
 )]
 pub(crate) async fn erase(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     Path(stream): Path<String>,
     CallerName(by): CallerName,
     IsLimited(is_limited): IsLimited,
     RawQuery(query): RawQuery,
 ) -> Result<Json<ErasedStream>, Problem> {
     refuse_dry_run(query.as_deref())?;
-    let erased = to_its_end(async move { node.erase(vec![stream], by).await });
+    // An operator may erase in both regions, and must not fail because the other one was faster.
+    let by_other = services.node.region.map(|_| Erasure { events: 0, stream: "$erased".into() });
+    let erased = to_its_end(async move { services.erase(vec![stream], by).await });
     let ErasureReport { mut streams, unreached, views } = erased.await??;
-    let Some(Erasure { events, stream }) = streams.pop().flatten() else {
+    let Some(Erasure { events, stream }) = streams.pop().flatten().or(by_other) else {
         return Err(Problem::from(LogError::Erased).with("unreached", unreached));
     };
     Ok(Json(ErasedStream { events, stream, unreached, views: views.filter(|_| !is_limited) }))
@@ -118,14 +121,14 @@ pub(super) struct ErasedBatch {
     )
 )]
 pub(crate) async fn erase_all(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     CallerName(by): CallerName,
     RawQuery(query): RawQuery,
     Json(body): Json<ErasureBody>,
 ) -> Result<Json<ErasedBatch>, Problem> {
     refuse_dry_run(query.as_deref())?;
     let streams = body.checked_streams()?;
-    let erased = to_its_end(async move { node.erase(streams, by).await });
+    let erased = to_its_end(async move { services.erase(streams, by).await });
     let ErasureReport { streams, unreached, views } = erased.await??;
     let events: u64 = streams.iter().flatten().map(|it| it.events).sum();
     let names: Vec<_> = streams.into_iter().map(|it| Some(it?.stream)).collect();

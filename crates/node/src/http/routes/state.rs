@@ -8,7 +8,7 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Digest;
-use everview_protocol::wire::{ClusterReport, MemberReport, MemberRole, RegionReport};
+use everview_protocol::wire::{ClusterReport, MemberReport, MemberRole};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
@@ -16,8 +16,8 @@ use crate::feed::cursor_at;
 use crate::http::Problem;
 use crate::http::middleware::authorization::{CallerName, IsLimited};
 use crate::node::{AuditAction, EndedPart, Node, NodeFailure};
+use crate::services::Services;
 use crate::services::status::metrics_text;
-use crate::services::{Services, region};
 use crate::writer::ClusterJob;
 
 /// Returns 200 unless a thread of the node has ended.
@@ -94,24 +94,6 @@ pub(super) async fn cluster(
         cluster_report.nodes.push(member);
     }
     Json(cluster_report)
-}
-
-/// Returns the cells that two regions have set without knowing of each other.
-#[utoipa::path(
-    get,
-    path = "/conflicts",
-    responses((status = 200, description = "The latest conflicts, with their versions", body = RegionReport))
-)]
-pub(crate) async fn conflicts(
-    State(node): State<Arc<Node>>,
-) -> Result<Json<RegionReport>, Problem> {
-    let mut report = RegionReport::default();
-    if node.region.is_some() {
-        report.conflicts = node.views.run(region::conflicts).await?;
-        report.region = node.region;
-        report.problem.clone_from(&node.exchange_problem.borrow());
-    }
-    Ok(Json(report))
 }
 
 /// The query of the route that changes the leader.

@@ -12,6 +12,8 @@ use super::encryption::LogKeys;
 use super::event::{self, StoredEvent, stream_of};
 use super::fingerprint::Fingerprint;
 use super::index::RecentEntries;
+use super::point_in_time::MetadataSource;
+use super::replacements::Replacements;
 use super::tombstones::Tombstones;
 use super::{backup, copy, file, index, receipts, recovery, terms};
 use crate::log::{LogError, LogReader, PAGE_BYTES, Record, whole_stream};
@@ -26,6 +28,7 @@ pub(super) struct SharedReadState {
     /// The position of the first event that is known to be damaged, or `u64::MAX`.
     damaged: AtomicU64,
     pub(super) recent: RecentEntries,
+    pub(super) replacements: Replacements,
     /// The keys of an encrypted log. A backup needs none.
     pub(super) keys: Option<Arc<LogKeys>>,
 }
@@ -37,6 +40,7 @@ impl SharedReadState {
             head: AtomicU64::new(head.get()),
             damaged: AtomicU64::new(u64::MAX),
             recent: RecentEntries::default(),
+            replacements: Replacements::default(),
             keys,
         }
     }
@@ -46,6 +50,11 @@ impl SharedReadState {
         self.set_head(Position::START);
         self.damaged.store(u64::MAX, Ordering::Release);
         self.recent.clear();
+        self.replacements.clear();
+    }
+
+    pub(super) fn metadata<'a>(&'a self, log: &'a Connection) -> MetadataSource<'a> {
+        MetadataSource { log, keys: self.keys.as_deref() }
     }
 
     /// Returns the fingerprint by which this log finds a name.
@@ -55,7 +64,9 @@ impl SharedReadState {
 
     /// Returns the stored history as clients see it.
     pub(super) fn shown(&self, history: &History) -> History {
-        self.keys.as_ref().map_or_else(|| history.clone(), |keys| keys.after_erasures(history))
+        let keys = self.keys.as_ref();
+        self.replacements
+            .shown(keys.map_or_else(|| history.clone(), |keys| keys.after_erasures(history)))
     }
 
     /// Returns the last event that readers may read.
@@ -108,7 +119,12 @@ impl SqliteReader {
         let (_, end) = terms::read(&connection)?;
         let shared = SharedReadState::new(end.position, None);
         recovery::read_latest(file, &connection, &shared)?;
+        shared.replacements.catch_up(shared.metadata(&connection));
         Ok(Self { connection, shared: Arc::new(shared) })
+    }
+
+    fn record_of(&self, event: StoredEvent) -> Result<Record, LogError> {
+        self.shared.replacements.apply(event.into_record()?, self.shared.metadata(&self.connection))
     }
 
     /// Returns the last event of a stream before a position.
@@ -160,7 +176,7 @@ impl SqliteReader {
 impl LogReader for SqliteReader {
     fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
         let events = self.shared.read(&self.connection, after, most)?;
-        events.into_iter().map(StoredEvent::into_record).collect()
+        events.into_iter().map(|event| self.record_of(event)).collect()
     }
 
     fn stream(
@@ -188,7 +204,7 @@ impl LogReader for SqliteReader {
                     read => read?.pop().filter(|event| event.stream == name),
                 };
                 let Some(event) = event else { continue };
-                let record = event.into_record()?;
+                let record = self.record_of(event)?;
                 let before = version.replace(record.version);
                 // The index may lack a damaged event, which is reported as such.
                 if before.is_some_and(|it| it + 1 < record.version)
@@ -218,7 +234,7 @@ impl LogReader for SqliteReader {
             before = event.record.position;
             let found = event.record.version;
             if version < found {
-                records.push(event.into_record()?);
+                records.push(self.record_of(event)?);
             }
             if found <= version + 1 {
                 break;
@@ -231,7 +247,7 @@ impl LogReader for SqliteReader {
     fn last_of_stream(&mut self, stream: &str) -> Result<Option<Record>, LogError> {
         let last =
             self.last_before(self.shared.hide(stream_of(stream)), self.shared.head().next())?;
-        last.map(StoredEvent::into_record).transpose()
+        last.map(|event| self.record_of(event)).transpose()
     }
 
     fn positions(

@@ -44,6 +44,7 @@ pub(super) struct WrittenBatch {
     step: SweepStep,
     /// The key of its last receipt.
     last_receipt: Option<Fingerprint>,
+    has_receipts: bool,
 }
 
 /// Returns the slot for the secret of a new subject.
@@ -137,7 +138,7 @@ impl SqliteLog {
         self.check_whole()?;
         let before = self.end.position;
         self.resume_writing()?;
-        let WrittenBatch { events, end, step, last_receipt } =
+        let WrittenBatch { events, end, step, last_receipt, has_receipts } =
             self.with_connection(|log, connection| log.commit(connection, make))?;
         self.end = end;
         self.advance_watermark(last_receipt);
@@ -152,6 +153,9 @@ impl SqliteLog {
         self.shared.set_head(end.position);
         self.keep_up_erasures(before);
         if let Some(connection) = &self.connection {
+            if has_receipts && self.shared.replacements.catch_up(self.shared.metadata(connection)) {
+                self.history = self.shared.shown(&self.stored);
+            }
             self.checkpointer.after_commit(connection);
             if let Some(events) = self.wear.check(connection, end.position) {
                 crate::platform::logging::warn!(
@@ -183,6 +187,7 @@ impl SqliteLog {
             event::insert(&transaction, &events)?;
             terms::write(&transaction, term, end)?;
         }
+        let has_receipts = !rows.answers.is_empty() || !rows.appended.is_empty();
         let mut last_receipt = None;
         for receipt in rows.answers {
             let receipt = receipt.at(end.position);
@@ -199,7 +204,7 @@ impl SqliteLog {
             self.indexer.write(&transaction, &self.shared.recent, most)?
         };
         transaction.commit()?;
-        Ok(WrittenBatch { events, end, step, last_receipt })
+        Ok(WrittenBatch { events, end, step, last_receipt, has_receipts })
     }
 
     /// Returns the events of rows that follow the head, decrypted.

@@ -210,7 +210,10 @@ impl SourceLog {
     pub fn records(&self, after: Position) -> Result<Vec<Record>, LogError> {
         let stored =
             event::read(&self.reader.connection, after, self.head, PAGE, self.keys.as_ref());
-        stored?.into_iter().map(StoredEvent::into_record).collect()
+        let replacements = &self.reader.shared.replacements;
+        let metadata = self.metadata_records();
+        replacements.catch_up(metadata);
+        stored?.into_iter().map(|it| replacements.apply(it.into_record()?, metadata)).collect()
     }
 
     /// Returns true if a restore without the keys has yet to pause its reactions.

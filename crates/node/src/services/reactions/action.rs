@@ -23,6 +23,7 @@ use crate::log::LogError;
 use crate::platform::clock;
 use crate::platform::quoting::quoted;
 use crate::services::Services;
+use crate::services::region::{ACCEPT_COMMAND, CONFLICT_COLUMN, Resolution, ResolveError};
 use crate::writer::{DispatchRequest, NeededRow, Precondition, WriteError};
 
 /// The name that the events of a reaction's command have as their cause.
@@ -129,6 +130,9 @@ pub(super) fn commands_of(reaction: &Reaction) -> Vec<&String> {
 impl DueJob {
     pub(super) async fn run(&mut self, sender: &JobSender) -> AttemptResult {
         let mut result = self.attempt(sender).await;
+        if matches!(result, AttemptResult::Done) && sender.services.node.region.is_some() {
+            result = self.resolve_conflict(&sender.services).await;
+        }
         if let AttemptResult::Rejected(reason)
         | AttemptResult::Gone(reason)
         | AttemptResult::Throttled { reason, .. }
@@ -145,6 +149,9 @@ impl DueJob {
         let ReactionAction::Command { command_type, .. } = self.reaction.action.clone() else {
             return self.deliver(sender).await.unwrap_or_else(|ended| ended);
         };
+        if command_type == ACCEPT_COMMAND && sender.services.node.region.is_some() {
+            return AttemptResult::Done;
+        }
         let row = Some(self.needed_row());
         self.send(&sender.services, &command_type, self.stream(), self.row_json.clone(), row).await
     }
@@ -182,6 +189,28 @@ impl DueJob {
             }
             (sent, _) => sent,
         })
+    }
+
+    /// Resolves the conflict between regions that the row names, now that its job is done.
+    async fn resolve_conflict(&self, services: &Services) -> AttemptResult {
+        let command = match &self.reaction.action {
+            ReactionAction::Command { command_type, .. } => Some(command_type),
+            ReactionAction::Post(_) => self.reaction.webhook.on_response.as_ref(),
+        };
+        let accepts = command.is_some_and(|it| it == ACCEPT_COMMAND);
+        let Some(at) = self.columns.all.names().iter().position(|it| it == CONFLICT_COLUMN) else {
+            let lacks = format!(
+                "expected the id of a conflict in a column `{CONFLICT_COLUMN}`, found no such column"
+            );
+            return if accepts { failed(&lacks, false) } else { AttemptResult::Done };
+        };
+        let by = Some(format!("{IDENTITY} {}", self.reaction.name));
+        let resolution = Resolution::new(command.filter(|_| !accepts).cloned(), by);
+        match services.resolve_conflict(&self.row[at].to_string(), resolution).await {
+            Ok(()) => AttemptResult::Done,
+            Err(ResolveError::Write(error)) => error.into(),
+            Err(error) => failed(&error, true),
+        }
     }
 
     /// Returns the stream that the row at the head has for commands.

@@ -7,6 +7,10 @@ use base64::prelude::BASE64_STANDARD;
 use base64::{DecodeError, Engine as _};
 use serde::{Deserialize, Serialize};
 
+/// Makes the ids of jobs in both regions, so that one which takes over repeats the other's. They have no
+/// secret in common, and may never have reached each other.
+pub(super) const SALT_OF_REGIONS: [u8; 32] = *b"everview jobs of regions, form 1";
+
 /// A keyed hash: the name of a job, or of a row's key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]

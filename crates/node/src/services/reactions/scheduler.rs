@@ -37,6 +37,8 @@ pub(super) struct SchedulerContext<'a> {
     pub(super) chains: &'a mut ChainCounts,
     pub(super) lanes: &'a mut DeliveryLanes,
     pub(super) salt: [u8; 32],
+    /// The salt of the ids of new jobs. It is the log's own, unless there are two regions.
+    pub(super) salt_of_ids: [u8; 32],
     /// The digest of the definitions of the views.
     pub(super) definitions: [u8; 32],
     /// The lineage of the first term, which each erasure changes.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_core::{
-    Delta, Digest, Engine, Key, Position, Read, ReadError, Row, Stale, Timestamp, Value,
+    Delta, Digest, Engine, Key, NewEvent, Position, Read, ReadError, Row, Stale, Timestamp, Value,
 };
 use everview_protocol::definitions::reactions::Reaction;
 
@@ -86,8 +86,7 @@ pub(super) struct CausingEvent {
     pub(super) stream: Option<Digest>,
     /// Names its source and id.
     pub(super) event: HashedId,
-    /// True if its command had no key, so that its id only counts the events of its stream.
-    is_numbered: bool,
+    name: EventName,
     /// True if a transaction ends with it.
     is_end: bool,
 }
@@ -100,8 +99,22 @@ impl CausingEvent {
 
     /// Returns a name that it has at any position, and that no other event gets after a restore.
     pub(super) fn name(self) -> String {
-        let time = self.time.filter(|_| self.is_numbered).map_or(0, Timestamp::millis);
-        format!("{}@{time}", self.event)
+        format!("{}@{}", self.name.id, self.name.millis)
+    }
+}
+
+/// The part of a job's id that comes from its event.
+#[derive(Debug, Clone, Copy, Default)]
+struct EventName {
+    id: HashedId,
+    /// Its time if its command had no key, so that its id only counts the events of its stream.
+    millis: i64,
+}
+
+impl EventName {
+    fn of(event: &NewEvent) -> Self {
+        let time = event.time.filter(|_| event.id.starts_with("stream/"));
+        Self { id: event_id(&event.source, &event.id), millis: time.map_or(0, Timestamp::millis) }
     }
 }
 
@@ -255,6 +268,13 @@ impl ViewSubscriptions {
                 past.go_to(Position::new(cursor))?;
                 for view in &views {
                     let deltas = self.poll(past.engine(), view)?;
+                    let mut cause = cause;
+                    // If the other region has run this job, its row appeared there by that event.
+                    if deltas.iter().any(|delta| delta.before.is_none())
+                        && let Some(twin) = past.concurrent_twin(Position::new(cursor))
+                    {
+                        cause.name = EventName::of(&twin);
+                    }
                     for view_poll in
                         polls.iter_mut().filter(|view_poll| view_poll.reaction.view == *view)
                     {
@@ -341,7 +361,7 @@ pub(super) fn cause_at(
         is_erased: event.subject.starts_with(ERASED_STREAM),
         stream: Some(Digest::of(event.subject.as_bytes())),
         event: event_id(&event.source, &event.id),
-        is_numbered: event.id.starts_with("stream/"),
+        name: EventName::of(&event),
         is_end,
     };
     Ok((event.event_type, cause))

@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 use super::DeclaredReactions;
 use super::action::{AttemptResult, DueJob, JobSender, commands_of};
 use super::chain::ChainCounts;
-use super::id::HashedId;
+use super::id::{HashedId, SALT_OF_REGIONS};
 use super::journal::ReactionJournal;
 use super::ledger::{JobLedger, LedgerChange};
 use super::ordering::DeliveryLanes;
@@ -394,6 +394,7 @@ impl ReactionWorker {
             chains: &mut chains,
             lanes: &mut lanes,
             salt,
+            salt_of_ids: services.node.region.map_or(salt, |_| SALT_OF_REGIONS),
             definitions: declared.digest,
             lineage: self.history.terms().first().map(|term| HashedId(term.lineage.get())),
             now: clock::now().millis(),

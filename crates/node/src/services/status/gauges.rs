@@ -17,6 +17,7 @@ use crate::cluster;
 use crate::platform::metrics::Metrics;
 use crate::platform::os;
 use crate::services::Services;
+use crate::services::region::RegionSummary;
 use crate::views::ViewsState;
 
 /// How long the metrics wait for views that are busy.
@@ -56,11 +57,6 @@ pub(crate) async fn metrics_text(services: &Arc<Services>) -> String {
             "1 if this node takes writes",
             u64::from(services.node.node_heartbeat().role == everview_cluster::Role::Leader),
         ),
-        (
-            "region_apart",
-            "1 while events of the other region do not arrive",
-            services.node.exchange_problem.borrow().is_some().into(),
-        ),
         ("quarantined_events", "Events in quarantine", quarantined),
         (
             "slices_closed",
@@ -77,6 +73,7 @@ pub(crate) async fn metrics_text(services: &Arc<Services>) -> String {
     register_budgets(services, &mut registry);
     register_cluster(services, &mut registry);
     register_store(services, &mut registry);
+    register_regions(services, &mut registry);
     register_source(services, &mut registry);
     register_log(services, &mut registry);
     register_machine(services, &mut registry);
@@ -85,6 +82,38 @@ pub(crate) async fn metrics_text(services: &Arc<Services>) -> String {
     // Writing to a `String` cannot fail.
     let _ = encode(&mut text, &registry);
     text
+}
+
+fn register_regions(services: &Services, registry: &mut Registry) {
+    let RegionSummary { problem, open, peer, unerased, .. } = services.region_summary();
+    let help = "1 while events of the other region do not arrive";
+    registry.register("region_apart", help, gauge(problem.is_some().into()));
+    if services.node.region.is_none() {
+        return;
+    }
+    registry.register("open_conflicts", "Conflicts that nobody has resolved", gauge(open));
+    let help = "Streams that are erased here and that the other region still has";
+    registry.register("region_unerased_streams", help, gauge(unerased));
+    let Some(peer) = peer else { return };
+    for (name, help, value) in [
+        (
+            "regions_differ",
+            "1 if the other region has other definitions or rows",
+            peer.difference().is_some().into(),
+        ),
+        (
+            "region_events_to_fetch",
+            "Events of the other region that this one lacks",
+            peer.events_to_fetch,
+        ),
+        (
+            "region_events_to_send",
+            "Events of this region that the other one lacks",
+            peer.events_to_send,
+        ),
+    ] {
+        registry.register(name, help, gauge(value));
+    }
 }
 
 fn gauge(value: u64) -> Gauge<u64, AtomicU64> {

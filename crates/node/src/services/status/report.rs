@@ -325,7 +325,10 @@ impl Services {
         report.failed_views = self.node.views.state().failed;
         report.reactions = self.reactions.summary().statuses();
         report.region = self.node.region;
-        report.is_apart = self.node.exchange_problem.borrow().is_some();
+        let regions = self.region_summary();
+        report.is_apart = regions.problem.is_some();
+        report.region_difference = regions.peer.and_then(|peer| peer.difference().map(Into::into));
+        report.open_conflicts = regions.open;
         report
     }
 

@@ -45,6 +45,10 @@ fn every_metric_that_the_alerts_the_board_and_the_docs_name_exists() {
 
     let mut known = names(&metrics, "everview_");
     known.insert("everview_commit_seconds".into());
+    // These come only with a second region, and `tests/cluster/regions.test.mjs` looks for them.
+    let of_regions = ["s_differ", "_events_to_fetch", "_events_to_send", "_unerased_streams"];
+    known.extend(of_regions.map(|name| format!("everview_region{name}")));
+    known.insert("everview_open_conflicts".into());
     // These come only with a compaction, and `tests/cluster/compacted.test.mjs` looks for them.
     known.insert("everview_compaction_blocked".into());
     known.insert("everview_log_compacted_timestamp_seconds".into());

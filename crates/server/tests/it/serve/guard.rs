@@ -103,7 +103,7 @@ fn every_address_needs_a_key_with_the_right_role() {
                 || method == "PUT"
                 || method == "POST" && path == "/boards"
                 || path.starts_with("/reactions")
-                || path == "/compactions/dry-run"
+                || matches!(&**path, "/compactions/dry-run" | "/conflicts/resolve")
                 || matches!(&**path, "/metrics" | "/cluster/leader" | "/cluster/remove")
                 || path.starts_with("/app");
             // The commands of a batch are refused one by one.

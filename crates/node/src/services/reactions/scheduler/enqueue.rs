@@ -7,7 +7,7 @@ use everview_core::{Key, Row, Timestamp, Value};
 
 use super::{Scheduler, SchedulerContext, SchedulerStage};
 use crate::services::reactions::chain::{CausationChain, ChainLink, JobTiming};
-use crate::services::reactions::id::{HashedId, ShortIds};
+use crate::services::reactions::id::{HashedId, SALT_OF_REGIONS, ShortIds};
 use crate::services::reactions::ledger::{
     JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState,
 };
@@ -159,17 +159,22 @@ impl Scheduler {
 
     fn note(&mut self, ctx: &mut SchedulerContext<'_>, cause: CausingEvent, key: Key, row: &Row) {
         let name = key_id(&ctx.salt, &key);
-        let skipped_count = ctx.journal.ledger(&self.name).skipped_count.unwrap_or_default();
+        let ledger = ctx.journal.ledger(&self.name);
+        let skipped_count = ledger.skipped_count.unwrap_or_default();
+        let salt = ctx.salt_of_ids;
         let origin = match cause.position {
+            // Each region has a cursor of its own.
+            0 if ledger.wants_old && salt == SALT_OF_REGIONS => key_id(&salt, row).to_string(),
             // No event is known. The cells keep a restored log from giving the id to another row.
-            0 => format!("{} {}", self.cursor, key_id(&ctx.salt, row)),
+            0 => format!("{} {}", self.cursor, key_id(&salt, row)),
             position if position <= skipped_count.named_by_position => position.to_string(),
             _ => cause.name(),
         };
         let identity = self.columns.identity_id(&ctx.salt, row);
         // One event may bring several rows of one identity.
-        let id = self.id_of(ctx, identity.unwrap_or(name), &origin);
-        let id = if self.work(ctx, id).is_some() { self.id_of(ctx, name, &origin) } else { id };
+        let by_key = self.id_of(ctx, key_id(&salt, &key), &origin);
+        let id = self.columns.identity_id(&salt, row).map(|it| self.id_of(ctx, it, &origin));
+        let id = id.filter(|id| self.work(ctx, *id).is_none()).unwrap_or(by_key);
         let mut work = ReactionJob { identity, ..self.new_work(ctx, id, name, cause, row) };
         let due = self.columns.due(row).ok().flatten().map(Timestamp::millis);
         let timing = due.map(|due| JobTiming { due, wait: due.saturating_sub(work.time) });
@@ -192,7 +197,7 @@ impl Scheduler {
     }
 
     fn id_of(&self, ctx: &SchedulerContext<'_>, key: HashedId, origin: &str) -> HashedId {
-        HashedId::of(&ctx.salt, format!("{key} {origin} {}", self.name).as_bytes())
+        HashedId::of(&ctx.salt_of_ids, format!("{key} {origin} {}", self.name).as_bytes())
     }
 
     fn new_work(
@@ -228,7 +233,7 @@ impl Scheduler {
             let key = key_id(&ctx.salt, &row.key);
             let is_history = self.imported_at(ctx, cause).is_some();
             if !is_history && self.open_work(ctx, key).is_none() {
-                let id = self.id_of(ctx, key, &cause.name());
+                let id = self.id_of(ctx, key_id(&ctx.salt_of_ids, &row.key), &cause.name());
                 let work = ReactionJob {
                     position: 0,
                     rank: Some(cause.position),

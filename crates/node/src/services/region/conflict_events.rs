@@ -1,0 +1,195 @@
+//! The events that say that a conflict was found, and that it is resolved.
+//!
+//! With them, a view of conflicts is an ordinary view, which every client can fold and a reaction can
+//! read. The first kind is written only while a view names it, since it would otherwise change the rows
+//! of views that read every event. Both regions write it, because either may be lost.
+//!
+//! These events quote the data of other streams. So each conflict has a stream of its own, which is erased
+//! with either of those.
+
+use everview_core::json::Json;
+use everview_core::{Definitions, Engine, NewEvent, Timestamp, ViewDefinition};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::concurrency::{ConflictEffect, ConflictOutcome};
+use super::conflicts::{ConflictId, ConflictTracker};
+use super::listing::ConflictFacts;
+use crate::log::OWN_SOURCE;
+use crate::platform::clock;
+use crate::services::Services;
+use crate::views::PastError;
+use crate::writer::{AppendRequest, WriteError, as_line};
+
+pub(super) const FOUND_TYPE: &str = "everview.ConflictFound";
+pub(super) const RESOLVED_TYPE: &str = "everview.ConflictResolved";
+
+/// The column in which the row of a reaction names the conflict that its job resolves.
+pub(crate) const CONFLICT_COLUMN: &str = "resolves_conflict";
+
+/// The command of a reaction that only accepts the outcome of that conflict.
+pub(crate) const ACCEPT_COMMAND: &str = "everview.AcceptConflict";
+
+/// The bytes of JSON after which the events of found conflicts are written.
+const BATCH_BYTES: usize = 256 << 10;
+
+/// The end of a conflict.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub(crate) struct Resolution {
+    /// `accepted`, `corrected`, or `void` if one of its events was replaced by an earlier one with its id.
+    #[serde(rename = "resolution")]
+    pub(super) kind: String,
+    /// The type of the command that has corrected it.
+    pub(super) command: Option<String>,
+    /// The name of the operator's key, or of the reaction.
+    pub(super) by: Option<String>,
+}
+
+impl Resolution {
+    pub(crate) fn new(command: Option<String>, by: Option<String>) -> Self {
+        let kind = if command.is_some() { "corrected" } else { "accepted" };
+        Self { kind: kind.into(), command, by }
+    }
+
+    pub(super) fn void() -> Self {
+        Self { kind: "void".into(), command: None, by: None }
+    }
+}
+
+/// Why a conflict was not resolved.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ResolveError {
+    #[error("expected the id of a conflict that /conflicts lists, found `{0}`")]
+    Unknown(String),
+    #[error(transparent)]
+    Views(#[from] PastError),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+}
+
+/// What an event of [`FOUND_TYPE`] says, as far as a node reads it back.
+pub(super) struct FoundConflict {
+    pub(super) effect: ConflictEffect,
+    pub(super) streams: [String; 2],
+}
+
+impl FoundConflict {
+    pub(super) fn read(data: Json<'_>) -> Self {
+        let text = |of: Json<'_>, name: &str| of.get(name)?.as_str().map(String::from);
+        let of_events = |name| {
+            ["earlier", "later"]
+                .map(|it| data.get(it).and_then(|it| text(it, name)).unwrap_or_default())
+        };
+        let outcome = match (text(data, "outcome").as_deref(), text(data, "column")) {
+            (_, Some(column)) => {
+                ConflictOutcome::Overwritten { column, values: of_events("value") }
+            }
+            (Some("deleted"), _) => ConflictOutcome::Deleted,
+            (Some("recreated"), _) => ConflictOutcome::Recreated,
+            (Some("superseded"), _) => ConflictOutcome::Superseded,
+            _ => ConflictOutcome::BothCount,
+        };
+        let effect = ConflictEffect { row: text(data, "view").zip(text(data, "key")), outcome };
+        Self { effect, streams: of_events("stream") }
+    }
+}
+
+pub(super) fn stream_of(id: ConflictId) -> String {
+    format!("$conflict-{id}")
+}
+
+fn is_read_by_a_view(definitions: &Definitions) -> bool {
+    definitions.views.iter().any(|(_, view)| {
+        matches!(view, ViewDefinition::Table(table)
+            if table.on.iter().flat_map(|(types, _)| types.split(',')).any(|it| it.trim() == FOUND_TYPE))
+    })
+}
+
+/// The data of these events.
+#[derive(Serialize)]
+struct AboutConflict<T> {
+    conflict: String,
+    #[serde(flatten)]
+    rest: T,
+}
+
+fn event_about(
+    id: ConflictId,
+    region: u8,
+    event_type: &str,
+    time: Timestamp,
+    rest: impl Serialize,
+) -> NewEvent {
+    let data = AboutConflict { conflict: id.to_string(), rest };
+    NewEvent {
+        // With one id for both regions, one of them would have to replace its event.
+        id: format!("{event_type}/{id}/{region}"),
+        source: OWN_SOURCE.into(),
+        event_type: event_type.into(),
+        subject: stream_of(id),
+        time: Some(time),
+        data: serde_json::to_string(&data).unwrap_or_default(),
+    }
+}
+
+/// Returns the events for some open conflicts that the views do not have yet.
+pub(super) fn unpublished(tracker: &ConflictTracker, engine: &Engine, region: u8) -> AppendRequest {
+    let mut events = Vec::new();
+    let mut bytes = 0;
+    let conflicts = is_read_by_a_view(engine.definitions()).then_some(&tracker.conflicts);
+    for (&id, conflict) in conflicts.into_iter().flatten() {
+        if BATCH_BYTES < bytes {
+            break;
+        }
+        if conflict.is_published || tracker.resolution(id).is_some() {
+            continue;
+        }
+        let stamped = tracker.stamped(engine.log());
+        let Some(mut facts) = ConflictFacts::new(id, &conflict.effect, stamped) else { continue };
+        // Another node of this region makes the same event.
+        let time = Timestamp::from_micros(id.later.time.cast_signed());
+        let line =
+            |facts: &ConflictFacts| as_line(&event_about(id, region, FOUND_TYPE, time, facts));
+        let whole = line(&facts).ok().filter(|(_, json)| json.len() <= BATCH_BYTES);
+        let event = whole.or_else(|| line(facts.without_data()).ok());
+        bytes += event.as_ref().map_or(0, |(_, json)| json.len());
+        events.extend(event);
+    }
+    AppendRequest { events, expected: None }
+}
+
+impl Services {
+    /// Resolves a conflict, unless somebody has done so.
+    pub(crate) async fn resolve_conflict(
+        &self,
+        id: &str,
+        resolution: Resolution,
+    ) -> Result<(), ResolveError> {
+        let unknown = || ResolveError::Unknown(id.into());
+        let id: ConflictId =
+            id.parse().ok().filter(|_| self.node.region.is_some()).ok_or_else(unknown)?;
+        let is_open = self.with_conflicts(move |tracker, _| {
+            let is_known = tracker.conflicts.contains_key(&id) || tracker.void.contains_key(&id);
+            is_known.then(|| tracker.resolution(id).is_none())
+        });
+        if is_open.await?.ok_or_else(unknown)? {
+            self.write_resolution(id, resolution).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn write_resolution(
+        &self,
+        id: ConflictId,
+        resolution: Resolution,
+    ) -> Result<(), WriteError> {
+        let region = self.node.region.unwrap_or_default();
+        let event = event_about(id, region, RESOLVED_TYPE, clock::now(), resolution);
+        let append = AppendRequest { events: vec![as_line(&event)?], expected: None };
+        match self.node.writer.append_own(append).await {
+            // Somebody else in this region was faster.
+            Ok(_) | Err(WriteError::OtherEvent { .. }) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+}
