@@ -27,19 +27,44 @@ test("the page outlives the node that served it, and tells the failover", { tag:
   }
 });
 
-test("a conflict between real regions shows both versions and the rule", async ({ page }) => {
+test("an operator accepts one conflict between real regions, and corrects another", { tag: "@quick" }, async ({
+  page,
+}) => {
   const { Regions } = await import("../cluster/regions.mjs");
+  const { BANK, command } = await import("../cluster/regions/bank.mjs");
   const regions = new Regions();
   try {
-    const [one, two] = (await regions.start(1)).nodes;
+    const [one, two] = (await regions.start(0, { app: BANK })).nodes;
+    await command(one, "Deposit", "account-1", { cents: 100 });
+    await regions.agree();
     await page.goto(`${one.url}/#/cluster/conflicts`);
-    await expect(page.getByText("among the latest events of region 1")).toBeVisible();
-    await regions.apart(async () => {
-      await two.append("o-1", "1", { city: "Bern" });
-      await one.append("o-1", "2", { city: "Basel" });
-    });
+    await expect(page.getByText("0 open conflicts in region 1")).toBeVisible();
+    regions.unplug(true);
+    for (const node of [one, two]) await command(node, "Withdraw", "account-1", { cents: 80 });
+    await command(one, "Book", "booking-1", { seat: 7 });
+    await command(two, "Book", "booking-2", { seat: 7 });
+    const facts = page.locator("#region-facts");
+    await expect(facts).toContainText("It has not confirmed 2 events of region 1");
+    regions.unplug(false);
 
-    await expect(page.locator("#conflicts")).toContainText(/Region 2 wrote Bern; region 1 wrote Basel later and won\.\s*last writer wins/);
+    const row = (name: string) => page.locator("#conflicts tbody tr", { hasText: name });
+    await expect(row("seats: 7")).toContainText("In holder, booking-2 has overwritten booking-1.");
+    await expect(row("account-1")).toContainText(/Withdrawn.*region 1.*Withdrawn.*region 2.*Both events count/);
+    await row("account-1").getByRole("button", { name: "Correct…" }).click();
+    await page.getByLabel("Command", { exact: true }).selectOption("Withdraw");
+    await page.getByLabel("Data, as JSON").fill('{"cents": 60}');
+    await page.getByRole("button", { name: "Send and resolve" }).click();
+    await expect(page.getByText(/The command was not accepted: .*too little/)).toBeVisible();
+    expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
+    await page.getByLabel("Command", { exact: true }).selectOption("Deposit");
+    await page.getByRole("button", { name: "Send and resolve" }).click();
+    await row("seats: 7").getByRole("button", { name: "Accept" }).click();
+
+    await expect(page.getByText("0 open conflicts in region 1, and 2 resolved")).toBeVisible();
+    await page.getByRole("button", { name: "All", exact: true }).click();
+    await expect(row("account-1")).toContainText("corrected with Deposit");
+    await expect(facts).toContainText(/Neither region is behind.*equal rows after 8 events/);
+    expect((await two.ask("/views/accounts")).rows).toEqual([{ subject: "account-1", cents: 0 }]);
     await page.getByRole("link", { name: "Nodes", exact: true }).click();
     await expect(page.locator("#server-check")).toHaveText(/Views are right/);
   } finally {

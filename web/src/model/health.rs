@@ -418,6 +418,11 @@ fn of_work(report: &StatusReport) -> Vec<HealthClause> {
         " is not heard",
         HealthSubject::Conflicts,
     );
+    if let Some(what) = &report.region_difference {
+        add(1, "The regions".into(), &format!(" have different {what}"), HealthSubject::Conflicts);
+    }
+    let open = report.open_conflicts;
+    add(open, counted(open, "open conflict"), " between the regions", HealthSubject::Conflicts);
     let failed = report.failed_views;
     add(failed, format!("{} failed", counted(failed, "view")), "", HealthSubject::Views);
     let stopped = report.reactions.iter().filter(|reaction| reaction.is_stopped).count() as u64;

@@ -44,6 +44,16 @@ impl Store {
         interval_ms: u32,
         is_wanted: Signal<bool>,
     ) -> RwSignal<T> {
+        self.report_at(Signal::stored(path.to_owned()), interval_ms, is_wanted)
+    }
+
+    /// Does the same for a path that may change.
+    pub(crate) fn report_at<T: Default + DeserializeOwned + Send + Sync + 'static>(
+        self,
+        path: Signal<String>,
+        interval_ms: u32,
+        is_wanted: Signal<bool>,
+    ) -> RwSignal<T> {
         let report = RwSignal::new(T::default());
         let listener = move |result: Result<NodeResponse, _>| {
             if let Ok(found) = result.and_then(|result| result.json()) {
@@ -85,8 +95,13 @@ impl Store {
         self.with_status(StatusReport::is_log_silent) == Some(true)
     }
 
-    fn poll(self, path: &str, interval_ms: u32, is_wanted: Signal<bool>, listener: StatusListener) {
-        let path = path.to_owned();
+    fn poll(
+        self,
+        path: Signal<String>,
+        interval_ms: u32,
+        is_wanted: Signal<bool>,
+        listener: StatusListener,
+    ) {
         let asked = Memo::new(move |_| {
             self.node().filter(|_| is_wanted.get()).map(|node| (node, self.login.get()))
         });
@@ -102,7 +117,7 @@ impl Store {
                     listener(result);
                 }
             };
-            let path = path.clone();
+            let path = path.get();
             spawn_local(async move {
                 while !asking.is_disposed() {
                     let late = notify.clone();
@@ -142,7 +157,7 @@ impl Store {
         });
         let listener = move |result| contact.set(self.contact_after(result, last_response_ms));
         self.poll(
-            "/status",
+            Signal::stored("/status".into()),
             POLL_INTERVAL_MS,
             Signal::derive(move || self.is_server()),
             Rc::new(listener),

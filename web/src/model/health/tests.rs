@@ -174,12 +174,15 @@ fn every_problem_is_named_or_counted() {
         it.first_refused = Some(7);
         it.failed_views = 1;
         it.is_apart = true;
+        it.region_difference = Some("rows".into());
+        it.open_conflicts = 2;
     });
 
     assert_eq!(
         texts(&health.problems),
         "1 of the log's 3 servers is down. 2 answered writes were lost. The views of B are 9.0 s \
-         behind. C is not ready. The other region is not heard. 1 view failed. Reaction notify is \
+         behind. C is not ready. The other region is not heard. The regions have different \
+         rows. 2 open conflicts between the regions. 1 view failed. Reaction notify is \
          failing. 1 event was refused by a view"
     );
     assert_eq!(health.problems[7].subject, Some(HealthSubject::Refused(Some(7))));
