@@ -274,7 +274,7 @@ test("regions take writes while they are apart, then agree and name their confli
   await lost.end();
   for (const part of ["A", "B", "nats-0"]) rmSync(join(lost.folder, part), { recursive: true });
   await lost.mend();
-  await until("the lost region has every event again", async () => (await regions.agree()).position === 404);
+  await until("the lost region has every event again", async () => (await regions.agree(followers)).position === 404);
   const [body] = (await two.ask("/events")).text.split("\n");
   assert.equal((await one.ask("/events", { body, headers: { "content-type": "application/json" } })).code, "name-reserved");
 });

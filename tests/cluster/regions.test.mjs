@@ -123,7 +123,14 @@ for (const seed of IS_FULL ? [1, 2, 3, 4] : [1]) {
     const model = new RegionsModel();
     for (const [round, fault] of dice.shuffled(["none", "kill", "one way", "rebuild", "skew", "one way"]).entries()) {
       const at = dice.below(2);
-      if (fault === "rebuild") await regions.rebuild(at).then(() => converged(regions));
+      if (fault === "rebuild") {
+        // After a restart, the region's follower knows a higher epoch than that of a new log.
+        await nodes[at].kill().then(() => nodes[at].start());
+        await write(dice, nodes[at], at, model, "restart");
+        await converged(regions, followers);
+        model.fetched(1 - at);
+        await regions.rebuild(at).then(() => converged(regions, followers));
+      }
       if (fault === "skew" && IS_FULL) nodes[at].skew(dice.pick([-0.03, 0.03]));
       regions.unplug(true);
       for (let step = 0; step < 20; step += 1) {
@@ -223,6 +230,8 @@ async function bookTwice(regions, seat) {
   regions.unplug(false);
 }
 
+const holders = async (node) => (await rowsOf(node, "bookings")).map((row) => `${row.subject} ${row.person}`);
+
 test("the manual's reaction cancels the later booking, and an erasure takes the conflict with it", async (context) => {
   const regions = await started(context, 0, { app: SEATS, options: ["--reactions-in", 1], isEncrypted: true });
   const [one, two] = regions.nodes;
@@ -232,13 +241,20 @@ test("the manual's reaction cancels the later booking, and an erasure takes the 
 
   await until("the conflict is resolved", async () => (await conflictsOf(two)).conflicts[0].resolved);
   await converged(regions, [live]);
-  assert.deepEqual(await rowsOf(two, "bookings"), [{ subject: "seat-7", person: "Ann" }]);
+  assert.deepEqual(await holders(two), ["seat-7 Ann"]);
   const { conflicts, open } = await conflictsOf(two);
   const resolved = { resolution: "corrected", command: "CancelBooking", by: "$reaction cancel_later" };
   assert.deepEqual([open, conflicts.map((it) => it.resolved)], [0, [resolved]]);
+  const [{ id }] = conflicts;
+  assert.deepEqual(await rowsOf(one, "conflicts"), [{ conflict: id, stream: "seat-7", is_open: false }]);
+  const forged = [
+    await post(one, "everview.ConflictFound", "seat-8", "1"),
+    await post(one, "Noted", `$conflict-${id}`, "2"),
+    await one.ask(`/streams/$conflict-${id}`, { method: "DELETE" }),
+  ];
   assert.deepEqual(
-    (await rowsOf(one, "conflicts")).map(({ person, is_open }) => [person, is_open]),
-    [["Ben", false]],
+    forged.map(({ code }) => code),
+    Array(3).fill("name-reserved"),
   );
 
   const erased = await one.ask("/streams/seat-7", { method: "DELETE" });
@@ -250,6 +266,32 @@ test("the manual's reaction cancels the later booking, and an erasure takes the 
     }
   }
   assert.equal((await two.ask("/streams/seat-7", { method: "DELETE" })).status, 200);
+});
+
+test("the manual's reaction goes by who holds a seat in the end", async (context) => {
+  const regions = await started(context, 0, { app: SEATS, options: ["--reactions-in", 1] });
+  const [one, two] = regions.nodes;
+  const book = (node, seat, person) => command(node, "BookSeat", seat, { person });
+  const cancel = (node, seat, person) => command(node, "CancelBooking", seat, { person });
+  await book(one, "rebooked", "Cem");
+  await converged(regions);
+
+  regions.unplug(true);
+  await book(one, "freed", "Ann");
+  await cancel(one, "freed", "Ann");
+  await book(two, "freed", "Ben");
+  for (const [node, person] of [
+    [one, "Ann"],
+    [two, "Ben"],
+  ]) {
+    await cancel(node, "rebooked", "Cem");
+    await book(node, "rebooked", person);
+  }
+  regions.unplug(false);
+
+  await until("a conflict is resolved", async () => (await conflictsOf(two)).conflicts.some((it) => it.resolved));
+  await converged(regions);
+  assert.deepEqual(await holders(two), ["freed Ben", "rebooked Ann"]);
 });
 
 test("a reaction accepts an outcome", async (context) => {
@@ -283,8 +325,10 @@ test("an erasure reaches a region that was away, restored or rebuilt", async (co
   regions.unplug(true);
   await command(two, "Deposit", "secret", { cents: 2 });
   assert.deepEqual((await one.ask("/streams/secret", { method: "DELETE" })).unreached, ["the other region"]);
+  assert.equal(await metric(one, "region_unerased_streams"), 1);
   regions.unplug(false);
   await forgets(two);
+  await until("the erasure is confirmed", async () => (await metric(one, "region_unerased_streams")) === 0);
 
   await two.kill();
   rmSync(folder, { recursive: true });
@@ -400,4 +444,43 @@ test("a region tells when an event has changed on its way, so that its rows diff
 
   await until("the rows differ", async () => (await two.ask("/status")).region_difference === "rows");
   assert.deepEqual([await metric(two, "regions_differ"), (await two.ask("/readyz")).status], [1, 200]);
+});
+
+const skip = !process.env.RELEASED_EVERVIEW && "RELEASED_EVERVIEW is not set";
+
+test("an upgrade brings the commands that the last release dropped, and keeps open jobs' ids", {
+  skip,
+}, async (context) => {
+  const ids = new Set();
+  let isUp = false;
+  const [receiver, close] = await listen((asked, answer) => {
+    ids.add(asked.headers["webhook-id"]);
+    answer.writeHead(isUp ? 200 : 500).end();
+  });
+  context.after(close);
+  const app = BANK.replace("deciders:", `reactions: { mail: { view: "seats", post: "${receiver}" } }, deciders:`);
+  const regions = new Regions();
+  context.after(() => regions.end());
+  for (const cluster of regions.both) cluster.program = process.env.RELEASED_EVERVIEW;
+  const options = ["--allow-webhook", receiver.slice(7), "--reactions-in", 1];
+  const [one, two] = (await regions.start(0, { app, options, isApart: true })).nodes;
+  const balances = () => Promise.all([one, two].map(async (node) => (await rowsOf(node, "accounts"))[0].cents));
+  await command(one, "Deposit", "account-1", { cents: 10 });
+  await command(two, "Deposit", "account-1", { cents: 20 });
+  await command(two, "Book", "booking-1", { seat: 1 });
+  regions.unplug(false);
+  await until("the webhook has failed", () => ids.size > 0);
+  assert.deepEqual(await balances(), [10, 20]);
+
+  for (const node of [one, two]) {
+    await node.kill("SIGTERM");
+    node.command[0] = process.env.EVERVIEW;
+    await node.start();
+  }
+  isUp = true;
+
+  await until("the job is done", async () => (await one.ask("/reactions")).reactions[0].done === 1);
+  await converged(regions);
+  await regions.rebuild(1).then(() => converged(regions));
+  assert.deepEqual([await balances(), ids.size, (await conflictsOf(two)).total], [[30, 30], 1, 1]);
 });

@@ -292,6 +292,11 @@ impl Replica {
         self.cluster.members().own.node.clone()
     }
 
+    /// Lets [`Replica::keep_up`] begin a term above an epoch, unless the log has reached it.
+    pub(crate) fn raise_epoch(&mut self, epoch: Epoch) {
+        self.highest = self.highest.max(epoch);
+    }
+
     /// Begins a term with this leader. Returns false if another entry came first.
     pub(crate) fn begin_term(&mut self, leader: Option<String>) -> Result<bool, LogError> {
         let term = new_term(self.highest, self.copy.head())?;

@@ -44,7 +44,9 @@ use everview_protocol::wire::EventStamp;
 use crate::log::EventLog;
 use crate::platform::logging;
 use crate::writer::NodeLog;
-pub(crate) use conflict_events::{ACCEPT_COMMAND, CONFLICT_COLUMN, Resolution, ResolveError};
+pub(crate) use conflict_events::{
+    ACCEPT_COMMAND, CONFLICT_COLUMN, Resolution, ResolveError, check_not_of_conflicts,
+};
 #[doc(hidden)]
 pub use erasures::OTHER_REGION;
 pub(crate) use exchange::RegionExchange;

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use everview_core::Position;
+use everview_core::{Epoch, Position};
 
 use super::commit_batch::{BatchParts, CommitBatch};
 use super::trial::OWN_TRIAL_TIME;
@@ -13,7 +13,7 @@ use super::{
     WriterJob, WriterRequest, WriterThread,
 };
 use crate::feed::CommitPublisher;
-use crate::log::EventLog;
+use crate::log::{EventLog, LogError, new_term};
 
 /// How often a log that refused events is tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -21,6 +21,16 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct OwnLog {
     pub(super) log: Box<dyn EventLog>,
     pub(super) publisher: CommitPublisher,
+}
+
+impl OwnLog {
+    fn raise_epoch(&mut self, epoch: Epoch) -> Result<(), LogError> {
+        if let Some(log) = self.log.as_sqlite().filter(|log| log.history().epoch() < epoch) {
+            log.begin(new_term(epoch, log.head())?)?;
+            self.publisher.begin_term(log);
+        }
+        Ok(())
+    }
 }
 
 impl AsMut<dyn EventLog> for OwnLog {
@@ -145,6 +155,10 @@ impl WriterThread<OwnLog> {
             ) => {
                 self.define_text(&text);
                 drop(reply.send(Ok(())));
+            }
+            WriterJob::Cluster(ClusterJob::RaiseEpoch(epoch), reply) => {
+                self.begin_anew(group);
+                drop(reply.send(self.log.raise_epoch(epoch).map_err(Into::into)));
             }
             // A node on its own leads, has every event, and has nobody to notify.
             WriterJob::Cluster(_, reply) => drop(reply.send(Ok(()))),

@@ -9,6 +9,7 @@ use std::sync::mpsc::{Receiver, TryRecvError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use everview_core::Epoch;
 use everview_core::command::Outcome;
 use everview_protocol::wire::MemberRole;
 use opentelemetry::Context;
@@ -38,6 +39,8 @@ pub(crate) enum ClusterJob {
     Lead(String),
     /// If this node leads, make a standby the leader.
     HandOver,
+    /// Begin a term with at least this epoch, unless the log has it.
+    RaiseEpoch(Epoch),
     /// Give all nodes these definitions.
     Define(String),
     /// Do the same if the log still has these definitions, and lacks the metadata record of the next version.
@@ -187,6 +190,10 @@ impl WriterThread<Replica> {
                     return Ok(vec![Err(WriteError::Precondition { stream, found: 1 })]);
                 }
                 (EntryChange::Definitions(text.clone()), JobResult::Cluster)
+            }
+            WriterJob::Cluster(ClusterJob::RaiseEpoch(epoch), _) => {
+                self.log.raise_epoch(*epoch);
+                return Ok(vec![Ok(JobResult::Cluster)]);
             }
             WriterJob::Cluster(job, _) => return self.change_leader(job),
             WriterJob::Source(..) => return self.write_group(&jobs[..1]),

@@ -25,6 +25,7 @@ use crate::http::routes::status::NewFollower;
 use crate::http::{Problem, cloudevents, event_stream};
 use crate::log::LogError;
 use crate::node::{Node, Pager};
+use crate::services::region::check_not_of_conflicts;
 use crate::slices::Slice;
 use crate::writer::{AppendReceipt, AppendRequest, ClusterJob, Precondition};
 
@@ -329,7 +330,7 @@ pub(crate) async fn append(
         // There is no stream whose version could be told.
         return Ok(axum::Json(AppendedEvents::default()).into_response());
     }
-    node.check_times(&events)?;
+    check_events(&node, &events)?;
     Ok(done(&node.writer.append(AppendRequest { events, expected: None }).await?))
 }
 
@@ -379,7 +380,7 @@ pub(crate) async fn append_to(
     if is_limited {
         check_ids(&node, &events).await?;
     }
-    node.check_times(&events)?;
+    check_events(&node, &events)?;
     let append = AppendRequest { events, expected: Some((stream, precondition)) };
     let appended = if is_limited {
         node.writer.append_limited(append, user.as_deref()).await
@@ -387,6 +388,14 @@ pub(crate) async fn append_to(
         node.writer.append(append).await
     };
     Ok(done(&appended?))
+}
+
+/// Makes the checks that hold for the events of every caller.
+fn check_events(node: &Node, events: &[(NewEvent, String)]) -> Result<(), Problem> {
+    if node.region.is_some() {
+        check_not_of_conflicts(events)?;
+    }
+    Ok(node.check_times(events)?)
 }
 
 /// Refuses the ids that the node gives to the events of commands, which may be those of others.

@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 use super::concurrency::{ConflictEffect, ConflictOutcome};
 use super::conflicts::{ConflictId, ConflictTracker};
 use super::listing::ConflictFacts;
-use crate::log::OWN_SOURCE;
+use crate::log::{OWN_SOURCE, SUPERSEDED_TYPE};
 use crate::platform::clock;
 use crate::services::Services;
 use crate::views::PastError;
@@ -23,6 +23,9 @@ use crate::writer::{AppendRequest, WriteError, as_line};
 
 pub(super) const FOUND_TYPE: &str = "everview.ConflictFound";
 pub(super) const RESOLVED_TYPE: &str = "everview.ConflictResolved";
+
+/// The beginning of the name of a conflict's stream. Its id follows.
+const CONFLICT_STREAM: &str = "$conflict-";
 
 /// The column in which the row of a reaction names the conflict that its job resolves.
 pub(crate) const CONFLICT_COLUMN: &str = "resolves_conflict";
@@ -95,7 +98,27 @@ impl FoundConflict {
 }
 
 pub(super) fn stream_of(id: ConflictId) -> String {
-    format!("$conflict-{id}")
+    format!("{CONFLICT_STREAM}{id}")
+}
+
+/// Refuses a client's events that views would take for the node's word about a conflict.
+pub(crate) fn check_not_of_conflicts(events: &[(NewEvent, String)]) -> Result<(), WriteError> {
+    for (NewEvent { event_type, subject, .. }, _) in events {
+        if [FOUND_TYPE, RESOLVED_TYPE, SUPERSEDED_TYPE].contains(&event_type.as_str()) {
+            return Err(WriteError::Reserved(event_type.clone()));
+        }
+        check_not_of_conflict(subject)?;
+    }
+    Ok(())
+}
+
+/// Refuses the stream of a conflict. If a client erased it, the conflict could not be published again.
+pub(super) fn check_not_of_conflict(stream: &str) -> Result<(), WriteError> {
+    if stream.starts_with(CONFLICT_STREAM) {
+        Err(WriteError::Reserved(stream.into()))
+    } else {
+        Ok(())
+    }
 }
 
 fn is_read_by_a_view(definitions: &Definitions) -> bool {

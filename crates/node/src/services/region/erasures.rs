@@ -12,7 +12,7 @@ use everview_core::{NewEvent, Position, Timestamp};
 use everview_protocol::wire::{AUDIT_TYPE, EventStamp};
 use serde::Deserialize;
 
-use super::conflict_events::{Resolution, stream_of};
+use super::conflict_events::{Resolution, check_not_of_conflict, stream_of};
 use super::duplicates::StampedEvent;
 use super::stamps::StampId;
 use crate::log::{LogError, OWN_SOURCE, is_reserved};
@@ -49,15 +49,19 @@ impl Services {
         streams: Vec<String>,
         by: Option<String>,
     ) -> Result<ErasureReport, ErasureError> {
+        if self.node.region.is_none() {
+            return self.node.erase(streams, by).await;
+        }
+        streams.iter().try_for_each(|stream| check_not_of_conflict(stream))?;
         let mut report = self.node.erase(streams, by).await?;
-        if self.node.region.is_some() {
-            let rewrites = self.node.feed.rewrites();
-            let mut clean = self.region.peer_clean_since.subscribe();
-            self.end_void_conflicts().await?;
-            let is_clean = clean.wait_for(|since| since.is_some_and(|since| rewrites <= since));
-            if tokio::time::timeout(PEER_TIMEOUT, is_clean).await.is_err() {
-                report.unreached.push(OTHER_REGION.into());
-            }
+        let rewrites = self.node.feed.rewrites();
+        let mut clean = self.region.peer_clean_since.subscribe();
+        // They count until the exchange has read the other log again.
+        self.region.summary().unerased += report.streams.iter().flatten().count() as u64;
+        self.end_void_conflicts().await?;
+        let is_clean = clean.wait_for(|since| since.is_some_and(|since| rewrites <= since));
+        if tokio::time::timeout(PEER_TIMEOUT, is_clean).await.is_err() {
+            report.unreached.push(OTHER_REGION.into());
         }
         Ok(report)
     }

@@ -12,7 +12,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use everview_cluster::Role;
-use everview_core::{Limits, NewEvent, Position};
+use everview_core::{Epoch, Limits, NewEvent, Position};
 use everview_protocol::wire::{EventStamp, Resume};
 use futures_executor::block_on;
 use reqwest::Url;
@@ -24,15 +24,15 @@ use super::Region;
 use super::comparison::RegionDigests;
 use super::duplicates::{MergePlan, StampedEvent, replacement_records};
 use super::watch::PeerAnswer;
-use crate::log::LogError;
 use crate::log::transaction::{halves, may_end_batch};
+use crate::log::{LogError, SUPERSEDED_TYPE, epoch_of_clock};
 use crate::node::{EndedPart, Node};
 use crate::platform::http_client::{self, ProxyPolicy};
 use crate::platform::logging::printable;
 use crate::platform::tls::CertificateError;
 use crate::platform::{clock, logging};
 use crate::services::Services;
-use crate::writer::{AppendRequest, WriteError};
+use crate::writer::{AppendRequest, ClusterJob, WriteError};
 
 /// The time between two requests, as in the simulation.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -68,6 +68,8 @@ pub(crate) struct RegionExchange {
     /// The erased streams that the other log has before the cursor.
     unerased: BTreeSet<String>,
     state_fetched: Option<Instant>,
+    /// An epoch above those of any log that this region had before the node started.
+    fresh_epoch: Epoch,
 }
 
 /// The part of a peer's `/conflicts` that is read. An earlier release has no digests.
@@ -103,6 +105,7 @@ impl RegionExchange {
             cursor,
             unerased,
             state_fetched,
+            fresh_epoch: epoch_of_clock(),
         })
     }
 
@@ -145,9 +148,9 @@ impl RegionExchange {
         if std::mem::replace(&mut self.own_state, (rewrites, is_leader)) != self.own_state {
             self.begin_again();
         }
-        // A standby only looks for erased streams, while the response to an erasure waits for that.
-        if !is_leader && held()?.region.peer_clean_since.receiver_count() == 0 {
-            held()?.region.summary().unerased = 0;
+        // A standby only looks for erased streams, until the other region has confirmed its erasures.
+        let is_awaited = 0 < held()?.region.peer_clean_since.receiver_count();
+        if !is_leader && !is_awaited && held()?.region.summary().unerased == 0 {
             return Ok(());
         }
         let cursor = self.cursor.clone();
@@ -207,12 +210,12 @@ impl RegionExchange {
             block_on(services.note_asked_erasures(event))?;
         }
         for _ in 1..MAX_PLANS {
-            match merge(&services.node, events.clone()) {
+            match merge(&services.node, self.fresh_epoch, events.clone()) {
                 Err(WriteError::OtherEvent { .. }) => {}
                 merged => return merged,
             }
         }
-        merge(&services.node, events)
+        merge(&services.node, self.fresh_epoch, events)
     }
 
     /// Asks the peer for its digests. On a standby, only this shows whether the peer can be reached.
@@ -273,12 +276,20 @@ fn check_clock(json: &str) -> Result<(), &'static str> {
 }
 
 /// Merges fetched events into the log.
-fn merge(node: &Node, events: Vec<StampedEvent>) -> Result<(), WriteError> {
+fn merge(node: &Node, fresh_epoch: Epoch, events: Vec<StampedEvent>) -> Result<(), WriteError> {
     if events.is_empty() {
         return Ok(());
     }
     let MergePlan { appended, replaced } =
         block_on(node.writer.read_only(move |_, log| MergePlan::new(log, events)))??;
+    let was_lost = |it: &StampedEvent| {
+        EventStamp::of(&it.json).map(|stamp| stamp.region) == node.region
+            && it.event.event_type != SUPERSEDED_TYPE
+    };
+    // The region was rebuilt, and the clients of its former log refuse a lower epoch.
+    if appended.iter().any(was_lost) {
+        block_on(node.writer.in_cluster(ClusterJob::RaiseEpoch(fresh_epoch)))?;
+    }
     append(node, &appended)?;
     if !replaced.is_empty() {
         let count = replaced.len();

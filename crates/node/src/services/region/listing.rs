@@ -34,7 +34,7 @@ pub(crate) struct ConflictList {
     total: u64,
     /// The number of those that nobody has resolved.
     open: u64,
-    /// The number of streams that are erased here, and that the other region still has.
+    /// The number of streams that are erased here, and that the other region may still have.
     unerased: u64,
     /// The other region, once it has answered.
     peer: Option<PeerReport>,
