@@ -183,11 +183,19 @@ fn region_facts(list: &ConflictList) -> Vec<(Tone, String)> {
     let to_send_text = counted(to_send, "event");
     facts.push(if list.problem.is_some() {
         let heard = Zone::of_page().moment(peer.heard_ms);
-        (Tone::Warn, format!("Region {other} last answered at {heard}. It has not confirmed {to_send_text} of region {own}."))
+        let unconfirmed = format!(" It has not confirmed {to_send_text} of region {own}.");
+        let unconfirmed = if to_send == 0 { "" } else { &unconfirmed };
+        (Tone::Warn, format!("Region {other} last answered at {heard}.{unconfirmed}"))
     } else if to_fetch + to_send == 0 {
         (Tone::Ok, "Neither region is behind.".into())
     } else {
-        (Tone::Idle, format!("Region {own} is {} behind, and region {other} {to_send_text}.", counted(to_fetch, "event")))
+        (
+            Tone::Idle,
+            format!(
+                "Region {own} is {} behind, and region {other} {to_send_text}.",
+                counted(to_fetch, "event")
+            ),
+        )
     });
     facts.push(match peer.rows {
         _ if peer.definitions_differ => {
