@@ -185,8 +185,8 @@ fn every_problem_is_named_or_counted() {
          rows. 2 open conflicts between the regions. 1 view failed. Reaction notify is \
          failing. 1 event was refused by a view"
     );
-    assert_eq!(health.problems[7].subject, Some(HealthSubject::Refused(Some(7))));
-    assert!(said(&health).1.ends_with("servers is down. There are 7 more problems"));
+    assert_eq!(health.problems[9].subject, Some(HealthSubject::Refused(Some(7))));
+    assert!(said(&health).1.ends_with("servers is down. There are 9 more problems"));
 }
 
 #[test]

@@ -63,11 +63,14 @@ fn every_example_of_the_openapi_document_gets_a_documented_status() {
             let status = send_example(&node, method, path, operation);
             let documented = operation["responses"].as_object().unwrap();
             assert!(documented.contains_key(&status.to_string()), "{method} {path}: {status}");
-            // This log is not encrypted.
-            assert!(
-                status < 400 || (path.starts_with("/erasures") && status == 409),
-                "{method} {path}: {status}"
-            );
+            let is_expected = match status {
+                // This log is not encrypted.
+                409 => path.starts_with("/erasures"),
+                // Only regions have conflicts.
+                404 => *path == "/conflicts/resolve",
+                _ => status < 400,
+            };
+            assert!(is_expected, "{method} {path}: {status}");
         }
     }
 }
