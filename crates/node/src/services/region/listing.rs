@@ -23,6 +23,8 @@ const MAX_DATA_BYTES: usize = 8 << 20;
 
 /// The conflicts between two regions, and how the regions compare.
 #[derive(Default, Serialize, ToSchema)]
+// Clients that were generated from an earlier release's document have this name.
+#[schema(as = RegionReport)]
 pub(crate) struct ConflictList {
     /// The number of the node's region; null if there are no regions.
     region: Option<u8>,
