@@ -81,7 +81,8 @@ struct Version {
 
 #[derive(Clone, PartialEq, Deserialize)]
 struct Resolution {
-    resolution: String,
+    #[serde(rename = "resolution")]
+    kind: String,
     command: Option<String>,
     by: Option<String>,
 }
@@ -261,10 +262,10 @@ fn resolution_cell(
     correcting: RwSignal<Option<Correction>>,
     store: Store,
 ) -> AnyView {
-    if let Some(Resolution { resolution, command, by }) = &conflict.resolved {
+    if let Some(Resolution { kind, command, by }) = &conflict.resolved {
         let with = command.as_ref().map(|command| format!(" with {command}")).unwrap_or_default();
         let by = by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
-        return format!("{resolution}{with}{by}").into_any();
+        return format!("{kind}{with}{by}").into_any();
     }
     if !store.may_operate() {
         return "open".into_any();
