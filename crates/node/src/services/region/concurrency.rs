@@ -4,6 +4,9 @@
 //! A partition may leave thousands of events on each side of one stream, and all pairs would be
 //! millions. So each event is paired only with the first one of the other region that it had not seen.
 //! Every concurrent event is then in a conflict, and events that arrive later change no pair.
+//!
+//! Only declared table views have conflicts of rows. The code of a projector or reducer may add or
+//! overwrite, and nothing says which.
 
 use std::collections::BTreeMap;
 
