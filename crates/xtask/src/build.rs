@@ -9,8 +9,11 @@ use crate::{project, shell};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
-/// The option of cargo for the shortest build, without the assertions that tests want.
-pub(crate) const DEMO_PROFILES: &str = "--config crates/xtask/demo-profiles.toml";
+/// The crates of a quick build. With one selection, their dependencies have one set of features, and
+/// are built once for the demo and the tests.
+pub(crate) const WASM_PACKAGES: &str = "--package everview-wasm --package everview-simulator \
+    --package everview-dashboard --package everview-tests \
+    --package seats-page --package pantry-page --package pantry-js";
 
 /// The compiler's flags that keep one copy of each loop. The hot loops take many bytes at a time by themselves.
 const SHORT_LOOPS: [&str; 4] = [

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 
-use crate::build::{Build, DEMO_PROFILES};
+use crate::build::{Build, WASM_PACKAGES};
 use crate::{http, shell};
 pub(crate) use bundle::{EDITOR, bundle};
 pub(crate) use embed::{copy_embedded, embed, pack_into};
@@ -18,8 +18,9 @@ pub(crate) use embed::{copy_embedded, embed, pack_into};
 pub(crate) fn build(build: Build) -> Result<PathBuf> {
     // Node.js is only needed at the end. Without it, the build would fail after minutes.
     shell::find("node").context("Node.js is missing: install it (README.md names versions)")?;
-    let options = if build == Build::Quick { DEMO_PROFILES } else { "" };
-    build.compile(&format!("--package everview-dashboard --bins {options}"))?;
+    let packages =
+        if build == Build::Quick { WASM_PACKAGES } else { "--package everview-dashboard" };
+    build.compile(&format!("{packages} --bin everview-dashboard --bin everview-worker"))?;
     bundle(build)
 }
 

@@ -9,7 +9,7 @@ use std::thread;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 
-use crate::build::{Build, DEMO_PROFILES};
+use crate::build::Build;
 use crate::server::{self, ServerBuild};
 use crate::{dashboard, project, shell};
 
@@ -53,9 +53,9 @@ fn start_quick(address: SocketAddr, data: &Path) -> Result<DemoNode> {
     eprintln!("   The first time, this takes up to 12 minutes on two slow cores.\n");
     thread::scope(|scope| {
         let node = scope.spawn(|| {
-            let build =
-                format!("build --quiet --package everview-node --features demo {DEMO_PROFILES}");
-            shell::run(&mut shell::cargo(&build))?;
+            // This profile optimises the engine, and the tests need not build it again.
+            let build = "build --quiet --package everview-node --features demo --profile test";
+            shell::run(&mut shell::cargo(build))?;
             let mut node = Command::new(project::target("debug/everview-demo"));
             DemoNode::start(node.current_dir(&page).arg(address.to_string()).arg(data))
         });

@@ -4,24 +4,18 @@ use anyhow::Result;
 
 use super::count::Runner;
 use super::gate::Gate;
-use crate::build::Build;
+use crate::build::{Build, WASM_PACKAGES};
 use crate::tool::{self, Tool};
 use crate::{chromium, project, shell};
 
-/// The crates for WebAssembly. With one selection, their dependencies have one set of features, and
-/// are built once.
-const PACKAGES: &str = "--package everview-wasm --package everview-simulator \
-    --package everview-dashboard --package everview-tests \
-    --package seats-page --package pantry-page --package pantry-js";
-
-/// Returns the arguments of cargo that select these crates as [`compile`] does.
+/// Returns the arguments of cargo that select the crates as [`compile`] does.
 pub(super) fn selection() -> String {
-    format!("{PACKAGES} --target wasm32-unknown-unknown --profile {}", Build::Quick.profile())
+    format!("{WASM_PACKAGES} --target wasm32-unknown-unknown --profile {}", Build::Quick.profile())
 }
 
 /// Compiles the dashboard, the modules of the package and the tests.
 pub(super) fn compile() -> Result<()> {
-    Build::Quick.compile(&format!("{PACKAGES} --lib --bins --test=* --example=faulty-*"))
+    Build::Quick.compile(&format!("{WASM_PACKAGES} --lib --bins --test=* --example=faulty-*"))
 }
 
 pub(super) fn node(gate: &mut Gate) -> Result<()> {
