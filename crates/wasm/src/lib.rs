@@ -50,7 +50,7 @@ pub use live::{
 pub use local_log::{draft_command, draft_input, event_lines};
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
-pub use noticed::{app_notices, view_exceptions};
+pub use noticed::{app_notices, quarantine_notices};
 pub use projector::Definition;
 pub use reader::{Reader, end_input, plain_reader, read_part};
 use wasm_bindgen::prelude::wasm_bindgen;

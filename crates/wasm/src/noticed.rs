@@ -1,6 +1,6 @@
 //! Notices about inputs, and sorting events by time.
 
-use everview_core::Quarantined;
+use everview_core::{ProjectError, Quarantined};
 use everview_sync::definitions::sources;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -8,8 +8,8 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use crate::engine::Engine;
 use crate::error::{Code, with_code};
 
-/// The maximum number of exceptions that are quoted for one view.
-const MAX_EXCEPTIONS: usize = 10;
+/// The maximum number of quarantined events that are quoted for one view.
+const MAX_QUOTED: usize = 10;
 
 #[wasm_bindgen]
 impl Engine {
@@ -53,20 +53,29 @@ pub fn app_notices(engine: &mut Engine, has_event_schemas: bool) -> Result<Vec<S
     })
 }
 
-/// Returns a sentence for each of the first exceptions of a function view.
-#[wasm_bindgen(js_name = viewExceptions, skip_typescript)]
-pub fn view_exceptions(engine: &mut Engine, view: &str) -> Vec<String> {
+/// Returns a sentence for each of the first events that each view has quarantined.
+#[wasm_bindgen(js_name = quarantineNotices, skip_typescript)]
+pub fn quarantine_notices(engine: &mut Engine) -> Vec<String> {
     let engine = &*engine.engine();
-    let sentence = |Quarantined { position, error, .. }: &Quarantined| {
-        let event = engine.log().get(*position)?;
-        Some(format!(
-            "the view `{view}` has thrown at the event `{}` of `{}` (id {}, position {}), and holds back the rest of that stream: {error}",
+    let (mut views, mut sentences) = (Vec::new(), Vec::new());
+    for Quarantined { position, view, error } in engine.quarantine() {
+        let quoted = views.iter().filter(|it| **it == view).count();
+        if error.behind().is_some() || quoted == MAX_QUOTED {
+            continue;
+        }
+        let Some(event) = engine.log().get(*position) else { continue };
+        let (verb, effect) = match error {
+            ProjectError::Refused(_) => ("thrown at", ", and holds back the rest of that stream"),
+            _ => ("quarantined", ""),
+        };
+        views.push(view);
+        sentences.push(format!(
+            "the view `{view}` has {verb} the event `{}` of `{}` (id {}, position {}){effect}: {error}",
             event.event_type,
             event.subject,
             event.id,
             position.get()
-        ))
-    };
-    let thrown = engine.quarantine().filter(|it| it.view == view && it.behind().is_none());
-    thrown.filter_map(sentence).take(MAX_EXCEPTIONS).collect()
+        ));
+    }
+    sentences
 }

@@ -12,7 +12,7 @@ export function notePosted(engine: object, key: string, stage: number): boolean;
 export function predictedRejections(engine: object): string;
 export function appNotices(engine: object, hasEventSchemas: boolean): string[];
 export function ruleExceptions(engine: object): string[];
-export function viewExceptions(engine: object, view: string): string[];
+export function quarantineNotices(engine: object): string[];
 export function findRows(engine: object, query: object, position?: number, aggregates?: string): import("./query/table.js").Table;
 export function pollList(engine: object, number: number, query: object): import("./query/change.js").Change | undefined;
 export function closeList(engine: object, number: number): void;

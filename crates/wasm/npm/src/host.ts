@@ -7,7 +7,7 @@ import { BackendProxy } from "./host/backend-proxy.js";
 import { ConnectionLimit } from "./host/connection-limit.js";
 import { DataParsers } from "./host/data-parsers.js";
 import type { Definitions } from "./definitions.js";
-import { appNotices, definitionsText, eventLines, findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted, viewExceptions } from "./everview_bg.js";
+import { appNotices, definitionsText, eventLines, findRows, followWith, forgetUser, notePosted, predictedRejections, quarantineNotices, ruleExceptions, showPosted } from "./everview_bg.js";
 import { Engine } from "./exports.js";
 import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome } from "./exports.js";
 import type { FollowingEngine } from "./host/following-engine.js";
@@ -402,8 +402,7 @@ export class Host {
     const unread = types.map((type) => `no view reads events of the type \`${type}\``);
     const notices = appNotices(this.#engine, this.#definitions.hasEventSchemas ?? false);
     notices.push(...(this.#node?.__connection.notices() ?? []));
-    const thrown = this.#definitions.projectors.flatMap(([name]) => viewExceptions(this.#engine, name));
-    return [...ruleExceptions(this.#engine), ...thrown, ...this.#parsers.notices(), ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
+    return [...ruleExceptions(this.#engine), ...quarantineNotices(this.#engine), ...this.#parsers.notices(), ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */

@@ -85,6 +85,7 @@ test("single queries, first rows and the engine tell of stale rows", async (cont
   await db.add(bad);
   await db.aggregate({ view: "sums" }, { n: "SUM(n)" });
   assert.match((await db.ignored()).join(), /a query of `sums` has 1 stale source row/);
+  assert.match((await db.ignored())[0], /`sums` has quarantined the event `Added` of `b` \(id 3, position 1\): .*CAST/);
   assert.equal((await db.page(TOTAL)).stale, 1);
 
   const rows = new Rows(server.url, { rows: await fetchRows(server.url, [TOTAL]) });
