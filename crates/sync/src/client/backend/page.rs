@@ -71,7 +71,10 @@ pub(super) enum PageProblem {
          events, and `hasMore` must be false if it ends with the last one"
     )]
     NoProgress,
-    #[error("expected an event with a new id and at most 16 MiB, found that with the id `{id}`")]
+    #[error(
+        "the event with the id `{id}` repeats an earlier id, or exceeds 16 MiB: \
+         if it is stored twice, let `pull` return only the first"
+    )]
     NotLogged { id: String },
 }
 

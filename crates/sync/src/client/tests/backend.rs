@@ -171,7 +171,7 @@ fn a_faulty_page_is_explained_and_changes_nothing() {
         (ending(event(4).replace("cursor", "offset")), "a `cursor`"),
         (ending(event(4).replace("\"id", "\"uuid")), "cursor `4` cannot be read: no `id`"),
         (ending(with(&event(4), r#""time":"soon""#)), "cursor `4` cannot be read: `time`"),
-        (ending(event(4).replace("e4", "e1")), "found that with the id `e1`"),
+        (ending(event(4).replace("e4", "e1")), "`e1` repeats an earlier id"),
         (ending(event(3).replace("e3", "e4")), "beyond the cursor `3`"),
         (page(&[event(1), event(2)], true), "beyond the cursor `1`"),
         (page(&[event(2)], true), "room for two events"),
