@@ -65,7 +65,7 @@ pub enum LogError {
         position: Position,
     },
     /// The log is damaged, but not in a single event.
-    #[error("the log is damaged: {detail}. Restore it from a backup")]
+    #[error("the log is damaged: {detail}. Restore it from an intact backup")]
     Corrupt {
         /// The damage.
         detail: String,

@@ -153,9 +153,9 @@ pub fn restore(
             fs::remove_dir_all(left).map_err(naming(left))?;
         }
     }
+    let from = SqliteReader::open(backup)?;
     create_folder_for_owner(&new)?;
     let new_file = new.join(file::NAME);
-    let from = SqliteReader::open(backup)?;
     let known_seal = file::seal_of(&from.connection)?;
     let own_keys = keys.filter(|_| known_seal.is_some());
     let new_keys = keys.filter(|_| known_seal.is_none());
