@@ -54,7 +54,7 @@ pub(crate) async fn metrics_text(services: &Arc<Services>) -> String {
         ("epoch", "Leadership term of the log", services.node.feed.history().epoch().get()),
         (
             "leader",
-            "1 if this node takes writes",
+            "1 if this node is a leader, also while its store is away",
             u64::from(services.node.node_heartbeat().role == everview_cluster::Role::Leader),
         ),
         ("quarantined_events", "Events in quarantine", quarantined),
