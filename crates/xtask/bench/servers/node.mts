@@ -212,13 +212,14 @@ function measureReplay(size: number) {
 }
 
 await measureNewNode(1);
-let head = 0;
+// The rounds of writes go to copies of the nodes' log, but to the only table of PostgreSQL, which is then ahead.
+let [head, postgresHead] = [0, 0];
 for (const size of [1, 10]) {
   const node = await start(everview, "log", ORDERS);
   for (; head < size * EVENTS; head += WRITTEN) {
     const bodies = batches(head, WRITTEN);
     appendFileSync(FILE, bodies.join(""));
-    await Promise.all([node.write(bodies, "orders"), postgres.write(bodies)]);
+    await Promise.all([node.write(bodies, "orders"), head >= postgresHead && postgres.write(bodies)]);
   }
   note("memory-filled", size, "everview", node.megabytes());
   if (size === 1) await measureClient(size, node);
@@ -228,6 +229,7 @@ for (const size of [1, 10]) {
   // Otherwise the copies would be written to the disk during the measurements.
   execFileSync("sync");
   await measureNodes(size, head);
+  postgresHead = head + ROUNDS * WRITTEN;
   await measureUpdate(size);
   await measureSmallView(size, head + ROUNDS * WRITTEN);
   for (const [who] of PROGRAMS) rmSync(join(folder, who), { recursive: true });
