@@ -57,9 +57,10 @@ pub fn app_notices(engine: &mut Engine, has_event_schemas: bool) -> Result<Vec<S
 #[wasm_bindgen(js_name = quarantineNotices, skip_typescript)]
 pub fn quarantine_notices(engine: &mut Engine) -> Vec<String> {
     let engine = &*engine.engine();
-    let (mut views, mut sentences) = (Vec::new(), Vec::new());
+    let mut quoted_views = Vec::new();
+    let mut sentences = Vec::new();
     for Quarantined { position, view, error } in engine.quarantine() {
-        let quoted = views.iter().filter(|it| **it == view).count();
+        let quoted = quoted_views.iter().filter(|it| **it == view).count();
         if error.behind().is_some() || quoted == MAX_QUOTED {
             continue;
         }
@@ -68,7 +69,7 @@ pub fn quarantine_notices(engine: &mut Engine) -> Vec<String> {
             ProjectError::Refused(_) => ("thrown at", ", and holds back the rest of that stream"),
             _ => ("quarantined", ""),
         };
-        views.push(view);
+        quoted_views.push(view);
         sentences.push(format!(
             "the view `{view}` has {verb} the event `{}` of `{}` (id {}, position {}){effect}: {error}",
             event.event_type,

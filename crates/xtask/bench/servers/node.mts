@@ -213,7 +213,8 @@ function measureReplay(size: number) {
 
 await measureNewNode(1);
 // The rounds of writes go to copies of the nodes' log, but to the only table of PostgreSQL, which is then ahead.
-let [head, postgresHead] = [0, 0];
+let postgresHead = 0;
+let head = 0;
 for (const size of [1, 10]) {
   const node = await start(everview, "log", ORDERS);
   for (; head < size * EVENTS; head += WRITTEN) {
