@@ -66,8 +66,9 @@ for (const store of [new Disk(), new JetStream({ servers: 1 })]) {
 test("endless rules depose no leader, and the next leader has the module", async (context) => {
   const cluster = await start(context, "active-passive");
   const leader = await cluster.leader();
-  const epoch = async () => (await leader.ask("/cluster")).nodes[0].epoch;
-  const before = await epoch();
+  const other = cluster.nodes.find((node) => node !== leader);
+  // The epoch would not tell: the standby's first write begins a term too, with the same leader.
+  const takeover = /the leader has changed/;
 
   let ended = 0;
   const loops = Array.from({ length: ENDLESS }, () => send(leader, "Loop", "s").finally(() => ended++));
@@ -75,11 +76,11 @@ test("endless rules depose no leader, and the next leader has the module", async
   assert.equal((await send(leader, "Count", "s")).status, 200);
   assert.ok(ended < ENDLESS);
   for (const { detail } of await Promise.all(loops)) assert.match(detail, /app\.js:7: the rules ran for more/);
-  assert.equal(await epoch(), before);
+  assert.doesNotMatch(other.said, takeover);
 
   await leader.kill();
-  const other = cluster.nodes.find((node) => node !== leader);
   await until("the other node decides", async () => (await send(other, "Tell", "s")).reason === "first");
+  await until("it tells of the takeover", () => takeover.test(other.said));
 });
 
 test("active nodes decide alike under races, and change their module together", async (context) => {
