@@ -17,6 +17,8 @@ use super::conflicts::{ConflictTracker, event_digest};
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub(crate) struct RegionDigests {
     /// The number of events that it has of each region.
+    // The names of JSON's members are texts, so no object would fit a schema with numbers for them.
+    #[schema(value_type = BTreeMap<String, u64>)]
     pub(super) counts: BTreeMap<u8, u64>,
     /// The digest of its views, reactions and module.
     definitions: String,
