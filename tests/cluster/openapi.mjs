@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 
 import { startNode } from "./openapi/shop.mjs";
+import { TROUBLE_OPERATIONS, TROUBLES } from "./openapi/troubles.mjs";
 import { token } from "./users.mjs";
 
 const ADMIN = token("root", { role: "admin" });
@@ -20,18 +21,21 @@ const operationsOf = ({ paths }) =>
   );
 
 /** Returns the document of a node, made stricter and with examples that fit its data. */
-async function documentOf(node, examples) {
+async function documentOf(node, examples = {}) {
   // Clients have to expect new fields, but this node must send none that it does not describe.
   const closed = (_, part) => (part?.properties ? { additionalProperties: false, ...part } : part);
   const document = JSON.parse((await node.ask("/openapi.json")).text, closed);
   // Each closed part of an `allOf` would refuse the fields of the other.
   const { schemas } = document.components;
-  const parts = schemas.AppDryRun.allOf.map((part) => (part.$ref ? schemas[part.$ref.split("/").pop()] : part));
-  schemas.AppDryRun = {
-    ...parts[0],
-    properties: Object.assign({}, ...parts.map(({ properties }) => properties)),
-    required: parts.flatMap(({ required }) => required),
-  };
+  for (const [name, { allOf }] of Object.entries(schemas)) {
+    if (!allOf) continue;
+    const parts = allOf.map((part) => (part.$ref ? schemas[part.$ref.split("/").pop()] : part));
+    schemas[name] = {
+      ...parts[0],
+      properties: Object.assign({}, ...parts.map(({ properties }) => properties)),
+      required: parts.flatMap(({ required = [] }) => required),
+    };
+  }
   for (const { name, parameters = [], requestBody, responses } of operationsOf(document)) {
     const [[kind, body] = []] = Object.entries(requestBody?.content ?? {});
     // Schemathesis writes neither TOML nor JavaScript, and would apply the schema of a stream to each of its events.
@@ -100,6 +104,13 @@ test("every response is as the document says", async (context) => {
     ...(await run(ADMIN, "--phases=examples,coverage,fuzzing", "--exclude-method=PUT")),
     ...(await run(ADMIN, "--phases=examples,coverage,fuzzing", "--include-method=PUT")),
   ];
+  for (const cause of TROUBLES) {
+    await context.test(cause.name, async (context) => {
+      const { node, examples } = await cause(context);
+      const options = ["--phases=examples,coverage", ...TROUBLE_OPERATIONS.map((name) => `--include-name=${name}`)];
+      entries.push(...(await schemathesis(node, await documentOf(node, examples), ADMIN, ...options)));
+    });
+  }
 
   context.diagnostic(`${entries.length} requests`);
   assert.deepEqual(unseen(document, entries), []);

@@ -16,6 +16,7 @@ const views = {
     },
   },
   regions: { sql: "SELECT region, SUM(items) AS items FROM orders GROUP BY region" },
+  last_team: { public: true, sql: "SELECT subject FROM members ORDER BY subject DESC LIMIT 1" },
   overflows: { sql: "SELECT subject, items * 9223372036854775807 AS huge FROM orders" },
 };
 const slices = { members: "SELECT user, subject FROM members", streams: "SELECT subject, region FROM orders" };
@@ -46,6 +47,7 @@ const events = [
   ["04", "OrderPlaced", "order-7", { region: "south" }],
   ["05", "OrderPlaced", "order-8", { region: "north" }],
   ["07", "OrderPlaced", "order-9", { region: "north" }],
+  ["08", "Joined", "south", { user: "ben" }],
   // This one is late, and its view refuses it.
   ["01", "ItemAdded", "order-7", { quantity: "many" }],
 ].map(([day, type, subject, data], id) => {
@@ -97,6 +99,7 @@ const questions = [
   { later: { from: 1, milliseconds: 1 } },
   { export: { from: 1, to: 2 } },
   "fields",
+  { changes: 3 },
 ];
 
 /** The values of parameters and bodies that replace the examples of an operation. Those at one index go together. */
@@ -131,6 +134,17 @@ const EXAMPLES = {
       { changes: { measure, group: "north", positions: [0, 9] } },
       { sources: { sql, row: 0, column: "items" } },
       { sources: { sql: "SELECT", row: 0, column: "items" } },
+    ],
+  },
+  // Without the last team, visitors would see the one before it.
+  "POST /compactions/dry-run": {
+    body: [
+      {
+        before: "2025-03-09",
+        drop: ["south"],
+        keep: "SELECT subject FROM orders",
+        may_change: ["members", "slices.members", "last_team"],
+      },
     ],
   },
   "DELETE /streams/{stream}": { stream: ["order-8"] },

@@ -142,7 +142,7 @@ pub(super) const FULL: &[Step] = &[
     step("sizes", "the downloads are as large as the docs say", |_| bench::check_sizes()),
     step("simulate", "10,000 seeds, a million resumes, controls", |_| simulate::gate()),
     step("openapi", "a node responds as /openapi.json says, by Schemathesis", openapi::run)
-        .needs(&[PYTHON]),
+        .needs(&[PYTHON, POSTGRES, HAPROXY]),
     step("windows", "the command for Windows, under Wine", windows::run)
         .needs(&[windows::MINGW, windows::WINE]),
     step("readme", "the commands in README.md, with the packaged crates", readme::run),

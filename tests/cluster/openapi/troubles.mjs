@@ -1,0 +1,64 @@
+// Some operations succeed, and some fields are sent, only while a cluster or a region has trouble.
+
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { VIEWS, Zones } from "../balancer.mjs";
+import { Cluster } from "../cluster.mjs";
+import { until } from "../machine.mjs";
+import { Regions } from "../regions.mjs";
+import { Postgres } from "../stores.mjs";
+
+const untilStatusHas = (node, field) =>
+  until(`the status has ${field}`, async () => (await node.ask("/status"))[field]);
+
+/** Two regions have a conflict, and then get different definitions. */
+async function regionsDisagree(context) {
+  const regions = new Regions();
+  context.after(() => regions.end());
+  const { nodes } = await regions.start(0, { isApart: true });
+  const [node, other] = nodes;
+  await node.append("order-1", "1", { city: "Bern" });
+  await other.append("order-1", "2", { city: "Graz" });
+  regions.unplug(false);
+  const { id } = await until("the conflict is found", async () => (await node.ask("/conflicts")).conflicts[0]);
+  const { text } = await other.ask("/definitions");
+  await other.ask("/definitions", { method: "PUT", body: text.replace('"1"', '"2"') });
+  await untilStatusHas(node, "region_difference");
+  return { node, examples: { "POST /conflicts/resolve": { conflict: [id] } } };
+}
+
+/** The node that has brought the definitions in force is gone. */
+async function releaseIsRolledBack(context) {
+  const cluster = new Cluster();
+  context.after(() => cluster.end());
+  await cluster.start(new Postgres(), { count: 0, rate: 0 });
+  const release = async (name, text, version) => {
+    writeFileSync(join(cluster.folder, name), text);
+    const node = await cluster.add("--ephemeral", "--views", join(cluster.folder, name));
+    await until(`${name} is in force`, async () => (await node.ask("/definitions/versions")).in_use === version);
+    return node;
+  };
+  const node = await release("good.toml", VIEWS, 1);
+  const faulty = await release("bad.toml", VIEWS.replace("data.n", "data.n * 100"), 2);
+  await faulty.kill("SIGTERM");
+  await untilStatusHas(node, "definitions_notice");
+  return { node };
+}
+
+/** A node is cut off together with an asynchronous primary, whose replica is promoted. */
+async function zoneIsLost(context) {
+  const zones = new Zones();
+  context.after(() => zones.end());
+  const [a, b, c] = (await zones.open({ isSynchronous: false })).nodes;
+  for (const link of [zones.link(a, 1), zones.link(b, 0), zones.link(c, 0), zones.store.replication]) link.unplug(true);
+  zones.promote();
+  await untilStatusHas(b, "unreported");
+  return { node: b };
+}
+
+/** Each function returns a node that has such trouble, and the examples that fit it. */
+export const TROUBLES = [regionsDisagree, releaseIsRolledBack, zoneIsLost];
+
+/** The operations that show it. */
+export const TROUBLE_OPERATIONS = ["GET /status", "GET /cluster", "GET /conflicts", "POST /conflicts/resolve"];
