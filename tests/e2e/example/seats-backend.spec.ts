@@ -140,6 +140,28 @@ test("a rejection is listed if its component has gone, or if another has displac
   await expect(first.locator("#rejected")).toHaveText("A1 is takenA2 is taken");
 });
 
+test("a command that has ended stays away, although a reload comes before IndexedDB has removed it", async () => {
+  const [first, second] = tabs;
+  await second.close();
+  tabs = [first, first];
+  office.book("A1", { guest: "bob" }, "of bob");
+  office.gate = once(office.server, "decide");
+  await click(first, "A1");
+  await expect(first.locator("#kept")).toHaveText("1");
+  await first.evaluate("IDBFactory.prototype.open = () => { throw new Error('blocked') }");
+  office.server.emit("decide");
+  await expect(first.locator("#result")).toContainText("A1 is taken");
+
+  await first.reload();
+  // Commands are sent in their order, so the first one would come again before this one.
+  await click(first, "A2");
+
+  await expectAll("Live 0", "A1 1;A2 1;");
+  expect(office.pushed).toEqual(["A1", "A2"]);
+  await expect(first.locator("#rejected")).toHaveText("");
+  await expect.poll(() => first.evaluate("Object.keys(localStorage)")).toEqual(["everview-commands-revision"]);
+});
+
 test("commands move from localStorage to IndexedDB, and outlive the loss of the first", async () => {
   const [first, second] = tabs;
   await second.close();

@@ -2,7 +2,8 @@
 //!
 //! `localStorage` takes a record at once, but may write it to disk a minute later. A transaction of IndexedDB is on
 //! disk when it ends, but a reload may come before that. So a record is staged in the first, and then moved to the
-//! second. A page that opens moves all staged records, and with them those of earlier releases.
+//! second. A page that opens moves all staged records, and with them those of earlier releases. A removal is staged
+//! too, or a reload would bring back a command that has ended.
 //!
 //! A tab that has changed the database sets a new revision in `localStorage`, and the others then read it again.
 
@@ -19,6 +20,7 @@ use super::indexed_db::{self, RecordChanges, Records};
 use crate::follow::store::WITHDRAWN;
 
 const PREFIX: &str = "everview-commands/";
+const REMOVED_PREFIX: &str = "everview-commands-removed/";
 const REVISION: &str = "everview-commands-revision";
 
 #[derive(Clone)]
@@ -59,8 +61,9 @@ impl RecordStorage {
     pub(crate) fn open(on_change: Box<dyn Fn()>) -> Option<Self> {
         let staging = web_sys::window()?.local_storage().ok()??;
         let storage = Self(SharedStorage { staging, cache: RefCell::default(), on_change }.into());
-        let staged = storage.staged().map(|(name, text)| (name, Some(text))).collect();
-        storage.0.cache.borrow_mut().changes = staged;
+        let removed = storage.staged(REMOVED_PREFIX).map(|(name, _)| (name, None));
+        let written = storage.staged(PREFIX).map(|(name, text)| (name, Some(text)));
+        storage.0.cache.borrow_mut().changes = removed.chain(written).collect();
         storage.synchronize();
         Some(storage)
     }
@@ -82,7 +85,7 @@ impl RecordStorage {
     #[expect(clippy::unnecessary_wraps, reason = "listing a folder can fail")]
     pub(crate) fn names(&self) -> io::Result<Vec<String>> {
         let mut cache = self.0.cache.borrow_mut();
-        for (name, text) in self.staged() {
+        for (name, text) in self.staged(PREFIX) {
             cache.records.entry(name).or_insert(text);
         }
         let names = cache.records.keys().cloned().collect();
@@ -101,6 +104,7 @@ impl RecordStorage {
     }
 
     pub(crate) fn write(&self, name: &str, text: &str) -> io::Result<()> {
+        let _ = self.unstage(REMOVED_PREFIX, name);
         // A full `localStorage` matters only if the database fails too.
         if let Err(exception) = self.0.staging.set_item(&[PREFIX, name].concat(), text)
             && self.failure().is_some()
@@ -113,8 +117,16 @@ impl RecordStorage {
     }
 
     pub(crate) fn remove(&self, name: &str) -> io::Result<()> {
+        // Without a database that works, nothing would ever take staged removals away.
+        let may_be_durable = self.is_durable(name)
+            || self.failure().is_none() && self.0.cache.borrow().records.contains_key(name);
         self.change(name, None);
-        self.unstage(name).map_err(|exception| io::Error::other(message(exception)))
+        self.unstage(PREFIX, name).map_err(|exception| io::Error::other(message(exception)))?;
+        if may_be_durable {
+            // If this fails, the transaction still removes the record.
+            let _ = self.0.staging.set_item(&[REMOVED_PREFIX, name].concat(), "");
+        }
+        Ok(())
     }
 
     fn change(&self, name: &str, text: Option<String>) {
@@ -125,15 +137,15 @@ impl RecordStorage {
         self.synchronize();
     }
 
-    fn staged(&self) -> impl Iterator<Item = (String, String)> {
-        Object::keys::<JsValue>(&self.0.staging).into_iter().filter_map(|key| {
+    fn staged(&self, prefix: &'static str) -> impl Iterator<Item = (String, String)> {
+        Object::keys::<JsValue>(&self.0.staging).into_iter().filter_map(move |key| {
             let key = key.as_string()?;
-            Some((key.strip_prefix(PREFIX)?.into(), self.0.staging.get_item(&key).ok()??))
+            Some((key.strip_prefix(prefix)?.into(), self.0.staging.get_item(&key).ok()??))
         })
     }
 
-    fn unstage(&self, name: &str) -> Result<(), JsValue> {
-        self.0.staging.remove_item(&[PREFIX, name].concat())
+    fn unstage(&self, prefix: &str, name: &str) -> Result<(), JsValue> {
+        self.0.staging.remove_item(&[prefix, name].concat())
     }
 
     fn revision(&self) -> Option<String> {
@@ -186,11 +198,13 @@ impl RecordStorage {
         if !written.is_empty() {
             let _ = self.0.staging.set_item(REVISION, &Math::random().to_string());
         }
-        // A withdrawal stays, since a tab that wakes up sends its commands before it has read the database.
-        for name in
-            written.keys().filter(|it| !cache.changes.contains_key(*it) && !it.ends_with(WITHDRAWN))
-        {
-            let _ = self.unstage(name);
+        for (name, text) in written.iter().filter(|(name, _)| !cache.changes.contains_key(*name)) {
+            let _ = match text {
+                // A withdrawal stays, since a tab that wakes up sends its commands before it has read the database.
+                Some(_) if name.ends_with(WITHDRAWN) => continue,
+                Some(_) => self.unstage(PREFIX, name),
+                None => self.unstage(REMOVED_PREFIX, name),
+            };
         }
     }
 }
