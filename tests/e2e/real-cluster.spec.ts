@@ -39,11 +39,12 @@ test("an operator accepts one conflict between real regions, and corrects anothe
     await regions.agree();
     await page.goto(`${one.url}/#/cluster/conflicts`);
     await expect(page.getByText("0 open conflicts in region 1")).toBeVisible();
+    const facts = page.locator("#region-facts");
+    await expect(facts).toContainText("Neither region is behind");
     regions.unplug(true);
     for (const node of [one, two]) await command(node, "Withdraw", "account-1", { cents: 80 });
     await command(one, "Book", "booking-1", { seat: 7 });
     await command(two, "Book", "booking-2", { seat: 7 });
-    const facts = page.locator("#region-facts");
     await expect(facts).toContainText("It has not confirmed 2 events of region 1");
     regions.unplug(false);
 
