@@ -142,6 +142,21 @@ test("a long table loses no row whose type or id is empty after the sample", asy
   await expect(page.getByRole("dialog", { name: "Notices" })).toContainText("line 9002: 3 events read with a default");
 });
 
+test("the board is drawn once, and not again when its file is saved", { tag: "@quick" }, async ({ page }) => {
+  await expect(source(page)).toHaveText("A made-up shop");
+  await page.evaluate(`{
+    globalThis.boards = new Set();
+    const note = () => document.querySelectorAll(".board-page").forEach((board) => boards.add(board));
+    new MutationObserver(note).observe(document.body, { childList: true, subtree: true });
+  }`);
+
+  await pick(page, "orders.ndjson", fixture("orders.ndjson"));
+
+  await expect(page.getByRole("main").getByText("Saved in this browser")).toBeVisible();
+  await expect(page.locator(".tile").first()).toContainText(/\d/);
+  expect(await page.evaluate("boards.size")).toBe(1);
+});
+
 test("a file without a readable record opens the dialog with its lines", { tag: "@quick" }, async ({ page }) => {
   await pick(page, "python.ndjson", Buffer.from("{'type': 'Sold'}\n{'type': '<b>Paid'}\n"));
   const dialog = page.getByRole("dialog", { name: "Which field is which?" });

@@ -49,7 +49,7 @@ use crate::page::settings::SettingsPage;
 use crate::page::streams::StreamsPage;
 use crate::page::view::{OpenView, ViewPage};
 use crate::page::views::ViewsPage;
-use crate::reactive::{When, part, react};
+use crate::reactive::{When, depend_on, part, react};
 use crate::store::Store;
 use crate::zone::Zone;
 use connection::ConnectionBar;
@@ -164,7 +164,7 @@ fn CurrentPage() -> impl IntoView {
     part(move || {
         // The builder and a board keep what they have learned about their source.
         if !is_simulation.get() {
-            source.track();
+            depend_on(source);
         }
         if !is_open.get() {
             return view! { <NothingOpen /> }.into_any();

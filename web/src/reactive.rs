@@ -25,6 +25,13 @@ pub(crate) fn react(act: impl Fn() + 'static) {
     run_effect(Box::new(act));
 }
 
+/// Makes the running closure depend on a memo whose value it does not need.
+///
+/// Leptos' `track` would not compute the memo. It would then miss changes, or count its first value as one.
+pub(crate) fn depend_on<T: Send + Sync + 'static>(memo: Memo<T>) {
+    memo.with(|_| ());
+}
+
 /// Shows its children while a condition is true.
 #[component]
 pub(crate) fn When(

@@ -8,7 +8,7 @@ use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::reactive::{part, react};
+use crate::reactive::{depend_on, part, react};
 use crate::store::Store;
 
 const ID: &str = "definitions-text";
@@ -108,7 +108,7 @@ pub(crate) fn CodeEditor(
         store.session.with(|open| open.as_ref().map(|open| (open.generation, open.types.len())))
     });
     react(move || {
-        kinds.track();
+        depend_on(kinds);
         store.ask(Request::Fields, move |reply| {
             let Reply::Fields(all) = reply else { return };
             let mut lines = String::new();

@@ -19,7 +19,7 @@ use crate::component::icon::Icon;
 use crate::dom::{focus, save};
 use crate::model::release::{changed_lines, spoken};
 use crate::model::route::Page;
-use crate::reactive::{When, part};
+use crate::reactive::{When, depend_on, part};
 use crate::store::Store;
 use drafting::DraftEditor;
 
@@ -30,7 +30,7 @@ pub(crate) fn DefinitionsPage() -> impl IntoView {
         store.session.with(|open| open.as_ref().map(|open| open.source.clone()))
     });
     part(move || {
-        source.track();
+        depend_on(source);
         untrack(|| {
             let drafting = DraftEditor::begin(store);
             view! {

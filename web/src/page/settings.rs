@@ -8,7 +8,7 @@ use leptos::prelude::*;
 use crate::component::badge::{Badge, Tone};
 use crate::model::format::{bytes, counted, grouped, percent};
 use crate::model::route::{Route, SourceLink};
-use crate::reactive::{part, react};
+use crate::reactive::{depend_on, part, react};
 use crate::store::Store;
 use crate::zone::Zone;
 
@@ -39,7 +39,7 @@ pub(crate) fn SettingsPage() -> impl IntoView {
         });
     };
     react(move || {
-        keeping.track();
+        depend_on(keeping);
         refresh();
     });
     let forget = Callback::new(move |name: String| {

@@ -16,7 +16,7 @@ use crate::dom::now_ms;
 use crate::model::format::host;
 use crate::model::health::{Health, LastContact};
 use crate::model::route::Page;
-use crate::reactive::react;
+use crate::reactive::{depend_on, react};
 
 /// The time between two requests for the status, in milliseconds.
 const POLL_INTERVAL_MS: u32 = 700;
@@ -143,7 +143,7 @@ impl Store {
         let source = Memo::new(move |_| self.source());
         let last_response_ms = StoredValue::new(None);
         react(move || {
-            source.track();
+            depend_on(source);
             last_response_ms.set_value(None);
             contact.set(LastContact::Asking);
             has_faults.set(false);

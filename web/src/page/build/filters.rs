@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use super::ViewBuilder;
 use super::choices::options;
 use crate::dom::focus;
-use crate::reactive::{When, part, react};
+use crate::reactive::{When, depend_on, part, react};
 
 /// The filters so far, and a form for another one.
 #[component]
@@ -17,7 +17,7 @@ pub(super) fn Filters(building: ViewBuilder, of_type: Memo<TypeFields>) -> impl 
     let value = RwSignal::new(String::new());
     let problem = RwSignal::new(None::<String>);
     react(move || {
-        of_type.track();
+        depend_on(of_type);
         field.set(0);
     });
     let chosen = move || of_type.with(|known| known.fields.get(field.get()).cloned());

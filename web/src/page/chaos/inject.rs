@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use super::ChaosDrafts;
 use crate::model::fault::{FaultArguments, FaultDraft, FaultKind, kinds};
 use crate::page::cluster::regions::{names_of, regions_of};
-use crate::reactive::part;
+use crate::reactive::{depend_on, part};
 use crate::store::Store;
 
 /// Common faults, each with the text of its button and its step.
@@ -77,7 +77,7 @@ pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     });
     let kind = Memo::new(move |_| drafts.fault.with(|draft| draft.kind.clone()));
     let fields = move || {
-        kind.track();
+        depend_on(kind);
         let targets =
             FaultTargets { nodes: nodes.get(), servers: servers.get(), sites: sites.get() };
         fields(drafts, &targets, drafts.fault.with_untracked(FaultDraft::kind))
