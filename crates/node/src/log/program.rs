@@ -17,7 +17,7 @@ use super::{LogError, LogKeys, StoredDefinitions};
 /// The `via` of definitions that a program has brought, instead of a file or a request.
 pub(crate) const AT_START: &str = "start";
 
-/// The last of the records [`PROGRAMS`], with the definitions that the program has brought.
+/// The last of the records `programs/N`, with the definitions that the program has brought.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct RustProgram {
     /// The code with which a node was last started.
