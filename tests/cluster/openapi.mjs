@@ -6,9 +6,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-
+import { FAILURE_OPERATIONS, FAILURES } from "./openapi/failures.mjs";
 import { startNode } from "./openapi/shop.mjs";
-import { TROUBLE_OPERATIONS, TROUBLES } from "./openapi/troubles.mjs";
 import { token } from "./users.mjs";
 
 const ADMIN = token("root", { role: "admin" });
@@ -104,10 +103,10 @@ test("every response is as the document says", async (context) => {
     ...(await run(ADMIN, "--phases=examples,coverage,fuzzing", "--exclude-method=PUT")),
     ...(await run(ADMIN, "--phases=examples,coverage,fuzzing", "--include-method=PUT")),
   ];
-  for (const cause of TROUBLES) {
+  for (const cause of FAILURES) {
     await context.test(cause.name, async (context) => {
       const { node, examples } = await cause(context);
-      const options = ["--phases=examples,coverage", ...TROUBLE_OPERATIONS.map((name) => `--include-name=${name}`)];
+      const options = ["--phases=examples,coverage", ...FAILURE_OPERATIONS.map((name) => `--include-name=${name}`)];
       entries.push(...(await schemathesis(node, await documentOf(node, examples), ADMIN, ...options)));
     });
   }

@@ -104,6 +104,7 @@ impl RecordStorage {
     }
 
     pub(crate) fn write(&self, name: &str, text: &str) -> io::Result<()> {
+        // The next page must not remove the new record. Taking an item away works even in a full `localStorage`.
         let _ = self.unstage(REMOVED_PREFIX, name);
         // A full `localStorage` matters only if the database fails too.
         if let Err(exception) = self.0.staging.set_item(&[PREFIX, name].concat(), text)

@@ -1,4 +1,4 @@
-// Some operations succeed, and some fields are sent, only while a cluster or a region has trouble.
+// Some operations succeed, and some fields are sent, only during a failure of a cluster or a region.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -57,8 +57,8 @@ async function zoneIsLost(context) {
   return { node: b };
 }
 
-/** Each function returns a node that has such trouble, and the examples that fit it. */
-export const TROUBLES = [regionsDisagree, releaseIsRolledBack, zoneIsLost];
+/** Each function causes a failure, and returns a node that reports it with the examples that fit. */
+export const FAILURES = [regionsDisagree, releaseIsRolledBack, zoneIsLost];
 
-/** The operations that show it. */
-export const TROUBLE_OPERATIONS = ["GET /status", "GET /cluster", "GET /conflicts", "POST /conflicts/resolve"];
+/** The operations that report or resolve these failures. */
+export const FAILURE_OPERATIONS = ["GET /status", "GET /cluster", "GET /conflicts", "POST /conflicts/resolve"];
