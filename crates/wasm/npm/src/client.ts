@@ -37,7 +37,7 @@ import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, Co
 import type { EventName, Found, Opened, RowOf, RowsOf, Sent, SqlRowOf, ViewName } from "./app/typing.js";
 import { jsonCodecOf } from "./app/exact-json.js";
 import { upcastersOf } from "./app/versions.js";
-import { Warnings } from "./warnings.js";
+import { developmentWarnings } from "./warnings.js";
 
 type AnyQuery = RowQuery<AnyRow, Condition> | SelectQuery;
 type PostOptions = SendOptions & { post?: (command: SentCommand) => Promise<unknown> };
@@ -70,7 +70,7 @@ export class Everview<Types extends AppTypes = any> {
   #seeking: Promise<void> | undefined;
   #token: Token | undefined;
   #backend: FollowedBackend | undefined;
-  #warnings = new Warnings(() => this.ignored());
+  #warnings = developmentWarnings(() => this.ignored());
   #notePage = (change: PageChange) => void this.#engine.call("notePage", change).catch(() => undefined);
 
   private constructor() {}
@@ -471,7 +471,7 @@ export class Everview<Types extends AppTypes = any> {
   async #send({ type, stream, data, key }: SentCommand, { expect, post, signal }: PostOptions): Promise<unknown> {
     const expected = expect && jsonCodecOf(this.#app).stringify([expect].flat());
     const submitted = { ...submittedOf(this.#app, { type, stream, data: jsonCodecOf(this.#app).stringify(data), key }), expected };
-    this.#warnings.expect();
+    this.#warnings?.expect();
     if (!post) this.#backend?.requirePush();
     if (!post) return this.#decide(type, submitted, signal);
     const reason = await this.#engine.call("show", submitted.command, expected);
@@ -491,7 +491,7 @@ export class Everview<Types extends AppTypes = any> {
 
   /** Ends the engine and its connection. Rows stay as they are. */
   close(): void {
-    this.#warnings.end();
+    this.#warnings?.end();
     this.#unwatchPage?.();
     this.#backend?.close();
     this.#closeStore?.().catch(() => undefined);
@@ -552,7 +552,7 @@ export class Everview<Types extends AppTypes = any> {
     this.#usage.noteQuery(query);
     const { call } = this.#engine;
     const table = await (position === undefined ? call("find", query, position, aggregates) : call("findAt", query, position));
-    if (table.leftOut || table.stale) this.#warnings.expect();
+    if (table.leftOut || table.stale) this.#warnings?.expect();
     return table;
   }
 
@@ -590,7 +590,7 @@ export class Everview<Types extends AppTypes = any> {
     if (JSON.stringify(one) === JSON.stringify(other)) state.connection = one;
     this.#state = state;
     const tell = this.#queries.take(queries, state);
-    if (before.head !== state.head || queries.length > 0) this.#warnings.expect();
+    if (before.head !== state.head || queries.length > 0) this.#warnings?.expect();
     const isSame = before.position === state.position && before.head === state.head && before.reloads === state.reloads && one === state.connection;
     if (!state.connection?.past) this.#queueCallbacks.take(this.#keeping);
     if (!isSame || keeping) this.#listeners.call();

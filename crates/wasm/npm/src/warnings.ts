@@ -3,8 +3,8 @@ declare const process: { env: { NODE_ENV?: string } };
 /** The pause after the last events before the console is told, in milliseconds. */
 const PAUSE = 1_000;
 
-/** Tells the console what is ignored, once and only in development. */
-export class Warnings {
+/** Tells the console what is ignored, once. */
+class Warnings {
   #ask: () => Promise<string[]>;
   #told = new Set<string>();
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -15,7 +15,6 @@ export class Warnings {
 
   /** Events have come, which may show mistakes. */
   expect(): void {
-    if (!isDevelopment()) return;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => void this.#tell(), PAUSE);
   }
@@ -31,11 +30,12 @@ export class Warnings {
   }
 }
 
-function isDevelopment(): boolean {
+/** Returns undefined unless in development. With the condition in place, a build for production drops the class. */
+export function developmentWarnings(ask: () => Promise<string[]>): Warnings | undefined {
   try {
     // Bundlers put the value here. On a page without one, there is no `process`.
-    return process.env.NODE_ENV === "development";
+    return process.env.NODE_ENV === "development" ? new Warnings(ask) : undefined;
   } catch {
-    return false;
+    return undefined;
   }
 }
