@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { open as openFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -262,9 +263,9 @@ test("a start after a kill at each step of the switch finds the old log or the n
 });
 
 test("a second run of the command adds the rest, or starts over for a dropped stream", async (context) => {
-  for (const [late, expected] of [
-    ["ticket-3", ["ticket-2", "ticket-3"]],
-    ["ticket-1", ["ticket-1", "ticket-1", "ticket-2", "ticket-1"]],
+  for (const [late, expected, isResumed] of [
+    ["ticket-3", ["ticket-2", "ticket-3"], true],
+    ["ticket-1", ["ticket-1", "ticket-1", "ticket-2", "ticket-1"], false],
   ]) {
     const node = await desk(context, { isEncrypted: true });
     const target = `${node.data}.new`;
@@ -275,8 +276,12 @@ test("a second run of the command adds the rest, or starts over for a dropped st
       node.ask(`/commands/Open?stream=${late}`, { headers: { ...AS_JSON, "idempotency-key": "k" }, body: { size: 2 } });
     const first = await open();
     await assert.rejects(serve(node, target), /unfinished compaction/);
+    // While the file is open, no other one can get its inode.
+    const prepared = await openFile(join(target, "compacting/log/log.sqlite"));
+    context.after(() => prepared.close());
 
     everview(...words);
+    assert.equal(statSync(join(target, "log/log.sqlite")).ino === (await prepared.stat()).ino, isResumed);
     await serve(node, target);
 
     assert.equal((await open()).version, first.version);

@@ -67,6 +67,8 @@ impl NewLog {
 
     /// Closes the log, and stores what [`NewLog::resume`] needs, with a note of the caller.
     pub(crate) fn suspend(self, note: &impl Serialize) -> Result<(), LogError> {
+        // The note has types of the HTTP API, whose optional fields postcard would not read back.
+        let note = serde_json::to_string(note).map_err(|error| LogError::Other(error.into()))?;
         let state = postcard::to_allocvec(&(&self.plan, self.copied.get(), note));
         let mut bytes = state.map_err(|error| LogError::Other(error.to_string().into()))?;
         bytes.extend(blake3::hash(&bytes).as_bytes());
@@ -87,8 +89,10 @@ impl NewLog {
         let state = bytes
             .split_last_chunk()
             .filter(|(state, hash)| blake3::hash(state).as_bytes() == *hash);
-        let state =
-            state.and_then(|(state, _)| postcard::from_bytes::<(CopyPlan, u64, T)>(state).ok());
+        let state = state.and_then(|(state, _)| {
+            let (plan, copied, note) = postcard::from_bytes::<(CopyPlan, u64, &str)>(state).ok()?;
+            Some((plan, copied, serde_json::from_str::<T>(note).ok()?))
+        });
         let state = state.filter(|(_, copied, note)| fits(note, Position::new(*copied)));
         let Some((plan, copied, note)) = state else { return Ok(None) };
         Ok(Some((Self::open(folder, old, plan, Position::new(copied))?, note)))
