@@ -39,7 +39,8 @@ export async function assertEqualsTwin({ bank, devices, ledger }, twin) {
     devices.some((device) => device.user === user) && ["accepted", "rejected"].includes(outcome);
   for (const { type, stream, data, user, key } of ledger.commands.filter(isDecided).slice(-REPEATED_COMMANDS)) {
     const request = { body: data, headers: { ...as(user), "idempotency-key": key } };
-    await assertSame(`/commands/${type}?stream=${stream}`, request, ({ version, reason }) => [version, reason]);
+    const path = `/commands/${type}?stream=${encodeURIComponent(stream)}`;
+    await assertSame(path, request, ({ version, reason }) => [version, reason]);
   }
   await bank.settle();
   for (const { name } of (await bank.demand("/views")).views) {
@@ -48,7 +49,9 @@ export async function assertEqualsTwin({ bank, devices, ledger }, twin) {
   const { rows: accounts } = await bank.demand("/views/accounts?limit=20");
   const idsOf = ({ text }) => text.match(/"id":"[^"]*"/g);
   for (const { user } of devices) {
-    for (const { subject } of accounts) await assertSame(`/streams/${subject}/events`, { headers: as(user) }, idsOf);
+    for (const { subject } of accounts) {
+      await assertSame(`/streams/${encodeURIComponent(subject)}/events`, { headers: as(user) }, idsOf);
+    }
   }
   const jobsOf = ({ reactions }) => reactions.flatMap(({ work }) => work.map((it) => it.request_id ?? it.id)).sort();
   await eventually("the twin has the same jobs", () => assertSame("/reactions", {}, jobsOf));

@@ -51,9 +51,12 @@ async function waitForMiddle(task, file, dice) {
 
 /** Gives the test's records the positions of the new log. Only leaflets and replaced rows may be missing there. */
 async function renumber({ bank, ledger, wiretaps }) {
-  const mayGo = ({ subject }) => /^(leaflet-|branches\/)/.test(subject);
+  const mayGo = ({ subject }) => /^(leaflet-|branches\/|loans\/)/.test(subject);
   const left = (await bank.log()).filter(mayGo);
-  assert.deepEqual(left.map(({ subject }) => subject).sort(), ["branches/-1", "branches/1"]);
+  const rows = await bank.sql(
+    "SELECT 'branches/' || id AS subject FROM branches UNION SELECT 'loans/' || id FROM loans",
+  );
+  assert.deepEqual(...[left, rows].map((all) => all.map(({ subject }) => subject).sort()));
   ledger.compact((event) => mayGo(event) && !left.some(({ id }) => id === event.id));
   for (const wiretap of wiretaps.values()) wiretap.forgetPositions();
 }
