@@ -48,9 +48,13 @@ describe("a client", { concurrency: true }, () => {
   });
 
   test("stops waiting when it is aborted, with the cause", async (context) => {
-    const { network, own } = await started(context, "--example", "0.01");
+    const { server, network, own } = await started(context, "--example", "0.01");
     const [live, shop] = [await own(connect(network.url)), await own(Everview.open())];
-    network.answers = () => true;
+    // After a late heartbeat, `live` must be able to follow again, or that problem would hide the one of its command.
+    network.answers = (line) => line.startsWith("POST");
+    const silent = await new Network().open(server.url);
+    context.after(silent.close);
+    silent.answers = () => true;
     const abort = new AbortController();
     const { signal } = abort;
     let state;
@@ -58,9 +62,9 @@ describe("a client", { concurrency: true }, () => {
       state = now;
     };
     const waits = [
-      connect(network.url, { signal, watch }),
+      connect(silent.url, { signal, watch }),
       live.send(place("a"), { signal }),
-      shop.follow(network.url, { signal }),
+      shop.follow(silent.url, { signal }),
     ];
     await until(
       () => state.problem && /command waits/.test(live.state.problem) && /is silent/.test(shop.connection?.problem),
