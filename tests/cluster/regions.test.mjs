@@ -177,6 +177,32 @@ test("all deposits count with a healthy link, and the regions find that their ro
   }
 });
 
+test("a command is recognised in the other region, whatever was written there meanwhile", async (context) => {
+  const regions = await started(context, 0);
+  const [one, two] = regions.nodes;
+  await command(one, "Deposit", "account-1", { cents: 10 });
+  await converged(regions);
+  regions.unplug(true);
+  const withdraw = (node, key, cents) => command(node, "Withdraw", "account-1", { cents }, key);
+  // Each region gets the other's event after its own, and in the agreed order the second would be rejected.
+  await withdraw(one, "first", 7);
+  await withdraw(two, "second", 8);
+  await command(one, "Deposit", "account-1", { cents: 1 });
+  regions.unplug(false);
+  await converged(regions);
+
+  for (const node of regions.nodes) {
+    const repeated = [await withdraw(node, "first", 7), await withdraw(node, "second", 8)];
+    assert.deepEqual(
+      repeated.map(({ status }) => status),
+      [200, 200],
+      repeated.map(({ text }) => text).join(),
+    );
+    for (const key of ["first", "second"]) assert.equal((await withdraw(node, key, 2)).code, "key-reused");
+    assert.deepEqual(await rowsOf(node, "accounts"), [{ subject: "account-1", cents: -4 }]);
+  }
+});
+
 test("a long list says how many conflicts there are, and a resolution reaches both regions", async (context) => {
   const regions = await started(context, 0, { isApart: true });
   const [one, two] = regions.nodes;

@@ -77,7 +77,8 @@ impl Dispatcher<'_> {
             is_off_thread: Some(&row_reads.is_off_thread),
         };
         if let Some(key) = key
-            && let Some(outcome) = first_outcome(decider, key, command, &context, version, known)?
+            && let Some(outcome) =
+                first_outcome(&*self.log, decider, key, command, &context, version, known)?
         {
             return Ok(outcome);
         }
@@ -225,6 +226,7 @@ impl Dispatcher<'_> {
 
 /// Returns the first outcome of a command with this key, if there was one.
 fn first_outcome(
+    log: &dyn EventStore,
     decider: &dyn AnyDecider,
     key: &str,
     command: &Command,
@@ -241,7 +243,18 @@ fn first_outcome(
         (None, KeyUse::Receipt(receipt)) => return Ok(Some(receipt.outcome)),
         (None, KeyUse::Nothing) => return Ok(None),
         (Some((first, outcome)), KeyUse::Events | KeyUse::Nothing) => {
-            is_cause(decider, key, command, context, first)?.then_some(outcome)
+            let (before, after) = stream.split_at(first);
+            let is_cause_after = |events: &[Event<'_>]| {
+                is_cause(decider, key, command, &Context { events, ..*context }, after)
+            };
+            let is_its = if let Some(seen) = log.stream_seen_by(&after[0]) {
+                // An event that its region had seen may since be replaced by the other region's equal one.
+                is_cause_after(&seen)? || is_cause_after(before)?
+            } else {
+                check_whole(&command.stream, before, after[0].version.saturating_sub(1))?;
+                is_cause_after(before)?
+            };
+            is_its.then_some(outcome)
         }
         (None, KeyUse::Events) => {
             // The key's events may be among those of the stream that the log lacks.
@@ -317,20 +330,17 @@ fn outcome_of(
     Some((first, Outcome::Accepted { positions, version }))
 }
 
-/// Returns true if the command would cause the key's events, the first of which has the index
-/// `first`. Fields that only one side has are ignored, because rules gain fields over time.
+/// Returns true if the command would, in a context, cause the key's events, with the first of which
+/// `after` begins. Fields that only one side has are ignored, because rules gain fields over time.
 fn is_cause(
     decider: &dyn AnyDecider,
     key: &str,
     command: &Command,
     context: &Context<'_>,
-    first: usize,
+    after: &[Event<'_>],
 ) -> Result<bool, DispatchError> {
-    let (before, after) = context.events.split_at(first);
-    let version = after.first().map_or(0, |event| event.version.saturating_sub(1));
-    check_whole(&command.stream, before, version)?;
     let time = after.first().and_then(|event| event.time).unwrap_or(context.time);
-    let then = Context { time, events: before, ..*context };
+    let then = Context { time, ..*context };
     let decision = decide(decider, &then, command);
     // The rows of that time are gone, so only the key identifies the command.
     if context.row_reads().is_some_and(|row_reads| row_reads.has_read.get()) {

@@ -36,6 +36,14 @@ pub trait EventStore {
         None
     }
 
+    /// Returns the events that the stream of an event had where that event was written. None means
+    /// that they are those before it, as always in a log with one writer.
+    #[doc(hidden)]
+    fn stream_seen_by(&self, event: &Event<'_>) -> Option<Vec<Event<'_>>> {
+        let _ = event;
+        None
+    }
+
     /// Returns the row of a view that has this key, after all events of the log.
     ///
     /// # Errors

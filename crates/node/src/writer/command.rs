@@ -357,6 +357,17 @@ impl EventStore for DecisionLog<'_> {
         (!is_whole).then(|| self.events(stream, version))
     }
 
+    fn stream_seen_by(&self, event: &Event<'_>) -> Option<Vec<Event<'_>>> {
+        let EventStamp { region, seen, .. } = EventStamp::of(&event.raw)?;
+        let mut events = self.stream(event.subject);
+        // Events without a stamp are older than the regions if they come before it.
+        events.truncate(events.iter().position(|it| it.position == event.position)?);
+        events.retain(|it| {
+            EventStamp::of(&it.raw).is_none_or(|it| it.region == region || it.time <= seen)
+        });
+        Some(events)
+    }
+
     fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
         let row = self.views.borrow_mut().row(self.log_and_group.borrow().group, view, key);
         row.unwrap_or_else(|reason| {
