@@ -38,7 +38,8 @@ test("one choice leads from a killed node to who is affected", async ({ page }) 
         signal: ended.signal,
       });
     const open = [await follow(b.url, "depot"), await follow(b.url, "till")];
-    await expect.poll(async () => (await a.ask("/status/followers")).total).toBe(2);
+    // Their number comes with a heartbeat, and their names up to a second later.
+    await expect.poll(async () => (await a.ask("/status/followers")).followers.length).toBe(2);
     await page.addInitScript(() =>
       addEventListener("click", () => Reflect.set(window, "clicks", (Reflect.get(window, "clicks") ?? 0) + 1), true),
     );
