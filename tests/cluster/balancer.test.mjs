@@ -87,7 +87,8 @@ for (const balancer of ["HAProxy", "nginx"]) {
           const cause = new RegExp(`^The log did not answer${zone}; \\S+ was promoted$`);
           return incidents.find((incident) => cause.test(incident.cause)) ?? Promise.reject(JSON.stringify(incidents));
         });
-        assert.ok(outage.min_ms <= gap.ms && gap.ms - 1_500 < outage.to_ms - outage.from_ms, JSON.stringify(outage));
+        const both = JSON.stringify({ outage, gap });
+        assert.ok(outage.min_ms <= gap.ms && gap.ms - 1_500 < outage.to_ms - outage.from_ms, both);
         // The replica was synchronous, so no report is needed.
         assert.deepEqual([promotions[0].timeline, promotions[0].unreported], [2, []]);
       });

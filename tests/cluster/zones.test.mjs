@@ -126,7 +126,8 @@ test("a zone that is cut off with an asynchronous primary is the lost one, with 
     const { outage, lost_events } = await incidentOf(node, cause, (it) => it.promotions[0].unreported.length === 0);
     // The writes that were under way may have been committed there too, before they were repeated.
     assert.ok(10 < lost && lost <= lost_events && lost_events <= lost + 5, `${lost_events} of ${lost}`);
-    assert.ok(outage.min_ms <= gap.ms && gap.ms - 1_500 < outage.to_ms - outage.from_ms, JSON.stringify(outage));
+    const both = JSON.stringify({ outage, gap });
+    assert.ok(outage.min_ms <= gap.ms && gap.ms - 1_500 < outage.to_ms - outage.from_ms, both);
     await until(`${node.name} blames no other zone`, async () => {
       const { incidents } = await node.ask("/status/history");
       return (
