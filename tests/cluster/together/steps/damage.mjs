@@ -34,7 +34,8 @@ async function appendTarget(world, dice) {
   const stored = logFiles(world.bank).map((file) => readFileSync(file));
   for (let end = later.length; end > 0; end -= 2_048) {
     const bytes = later.subarray(end - 2_048, end);
-    const isNew = new Set(bytes).size >= 64 && !bytes.includes("\0\0\0") && !earlier.includes(bytes.subarray(0, 64));
+    // The page of a long record begins with the number of the next, which is new even if the record is old.
+    const isNew = new Set(bytes).size >= 64 && !bytes.includes("\0\0\0") && !earlier.includes(bytes.subarray(4, 68));
     if (isNew && stored.some((file) => file.includes(bytes))) return { backup, bytes };
   }
   assert.fail("the event is not in the files");
