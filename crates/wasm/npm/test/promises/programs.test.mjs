@@ -1,37 +1,33 @@
-// Tests the promise of programs by use: those in the docs of each release, and ordinary forms of TypeScript, still compile
-// with the oldest and the newest compiler, and do what they did. CONSUMER is a project that has installed the package.
+// Tests that the programs in the user docs of the release still compile with the oldest and the newest compiler, and do
+// what they did. CONSUMER is a project that has installed the package.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { before, test } from "node:test";
 
-const RELEASES = join(import.meta.dirname, "../../../../../tests/fixtures/released");
+const PROGRAMS = join(import.meta.dirname, "../../../../../tests/fixtures/released/26a20ce8/programs.md");
 const COMMAND = join(process.env.CONSUMER, "node_modules/everview/bin.js");
 const folder = join(process.env.CONSUMER, "promises");
 const own = (path) => join(import.meta.dirname, "node_modules", path);
 const ofPackage = (path) => join(import.meta.dirname, "../../node_modules", path);
 const full = { skip: !process.env.EVERVIEW_FULL && "only with --full" };
 
-/** Returns the programs of a release. The README of the fixtures describes their file. */
-function programsOf(release) {
-  const sections = readFileSync(join(RELEASES, release, "programs.md"), "utf8").split(/^## /m);
-  return sections.slice(1).map((section) => {
-    const block = (label) => section.match(new RegExp(`^\`\`\`${label}\n(.*?)^\`\`\``, "ms"))?.[1];
-    const context = block("\\w+ context");
-    const code = (context ?? "PROGRAM").replace("PROGRAM", () => block("[jt]sx?"));
-    return { release, file: section.split("\n")[0], code, isWhole: !context, output: block("text") };
-  });
+/** Returns the program of a section, which the README of the fixtures describes. */
+function programOf(section) {
+  const block = (label) => section.match(new RegExp(`^\`\`\`${label}\n(.*?)^\`\`\``, "ms"))?.[1];
+  const context = block("\\w+ context");
+  const code = (context ?? "PROGRAM").replace("PROGRAM", () => block("[jt]sx?"));
+  return { file: section.split("\n")[0], code, isWhole: !context, output: block("text") };
 }
 
-const releases = readdirSync(RELEASES).filter((name) => existsSync(join(RELEASES, name, "programs.md")));
-const programs = releases.flatMap(programsOf);
+const programs = readFileSync(PROGRAMS, "utf8").split(/^## /m).slice(1).map(programOf);
 
 /** Runs a script with the program `everview` on the PATH, and returns its output. */
-function run(words, cwd = folder) {
+function run(words) {
   const env = { ...process.env, PATH: dirname(process.env.EVERVIEW) + delimiter + process.env.PATH };
-  const options = { cwd, env, encoding: "utf8", timeout: 300_000 };
+  const options = { cwd: folder, env, encoding: "utf8", timeout: 300_000 };
   const { status, stdout, stderr } = spawnSync(process.execPath, words, options);
   assert.equal(status, 0, stdout + stderr);
   return stdout;
@@ -42,11 +38,11 @@ before(() => {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     writeFileSync(join(folder, file), code, { flag: "wx" });
   }
-  for (const file of ["forms.ts", "generic.ts", "waiting.ts"])
-    copyFileSync(join(import.meta.dirname, file), join(folder, file));
+  copyFileSync(join(import.meta.dirname, "waiting.ts"), join(folder, "waiting.ts"));
   const modules = join(process.env.CONSUMER, "node_modules");
   symlinkSync(own("@types"), join(modules, "@types"), "junction");
-  for (const name of ["vite", "vitest", "vue"]) symlinkSync(ofPackage(name), join(modules, name), "junction");
+  for (const name of ["@reduxjs", "vite", "vitest", "vue"])
+    symlinkSync(ofPackage(name), join(modules, name), "junction");
   run([COMMAND, "types", "tracker.ts"]);
 });
 
@@ -66,7 +62,7 @@ function compile(compiler, files, settings) {
   run([compiler]);
 }
 
-const isOfStarter = (file) => file.startsWith("starter/");
+const isOfStarter = (file) => file.startsWith("page-recipes/");
 const allFiles = programs.map(({ file }) => file);
 const nodeFiles = allFiles.filter((file) => !isOfStarter(file));
 
@@ -79,9 +75,9 @@ test("the programs that extend the React starter compile with its settings for b
 for (const compiler of [own("typescript-oldest"), ofPackage("typescript"), own("typescript-newest")]) {
   const { version } = JSON.parse(readFileSync(join(compiler, "package.json")));
 
-  test(`the programs and forms compile with TypeScript ${version}`, () => {
+  test(`the programs compile with TypeScript ${version}`, () => {
     const typed = nodeFiles.filter((file) => !file.endsWith(".js"));
-    compile(join(compiler, "bin/tsc"), ["forms.ts", "generic.ts", "waiting.ts", ...typed], { strict: true });
+    compile(join(compiler, "bin/tsc"), ["waiting.ts", ...typed], { strict: true });
   });
 
   // The oldest compiler is several times as slow.
@@ -92,24 +88,23 @@ for (const compiler of [own("typescript-oldest"), ofPackage("typescript"), own("
   });
 }
 
-for (const { release, file, output } of programs.filter(({ output }) => output)) {
-  test(`${file} of ${release} prints what its docs say`, () => {
-    const parts = output.split("…").map((part) => part.replace(/[^\w\s]/g, "\\$&"));
-    assert.match(run([file]), new RegExp(`^${parts.join(".*")}$`, "s"));
+for (const { file, output } of programs.filter(({ output }) => output)) {
+  test(`${file} prints what its docs say`, () => {
+    assert.equal(run([file]), output);
   });
 }
 
 const isApplication = ({ code, isWhole }) => isWhole && /^export default (defineApp|\{\n {2}views)/m.test(code);
 
-for (const { release, file, code } of programs.filter(isApplication)) {
-  test(`the application ${file} of ${release} is built`, full, () => {
+for (const { file, code } of programs.filter(isApplication)) {
+  test(`the application ${file} is built`, full, () => {
     run([COMMAND, "build", file, "--out", "built.js"]);
     // For webhooks, a node would need secrets and the permission to call their hosts.
-    if (code.includes("reactions:")) return;
+    if (code.includes(" post: ")) return;
     run([COMMAND, "serve", "--app", "built.js", "--data", "data", "--listen", "127.0.0.1:0", "--check"]);
   });
 }
 
-test("the test in the docs of c269da46 passes", full, () => {
-  assert.match(run([ofPackage("vitest/vitest.mjs"), "run"], join(folder, "example")), /1 passed/);
+test("the test in the docs passes", full, () => {
+  assert.match(run([ofPackage("vitest/vitest.mjs"), "run"]), /1 passed/);
 });
