@@ -24,7 +24,6 @@ import { type LiveQuery, waitingQuery } from "./live.js";
 import { type Token, currentLogin } from "./host/login.js";
 import type { FollowOptions, OpenOptions, SendOptions, SentCommand } from "./host/options.js";
 import { AppUsage } from "./app/outdated.js";
-import type { Called, Forwarded, NoQuery, OnlyInCalls } from "./query/overloads.js";
 import { type PageChange, watchPage } from "./host/page.js";
 import { planOf } from "./host/engine-plan.js";
 import { LiveQueries } from "./query/live-queries.js";
@@ -254,13 +253,10 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /** Returns the rows of a `SELECT`, which follow the events until its `close` is called. */
-  live<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Key extends string = Called>(query: OnlyInCalls<SelectQuery<Row>, Name> | NoQuery<Key>): LiveQuery<Row>;
+  live<Row extends object = AnyRow>(query: SelectQuery<Row> | null | undefined): LiveQuery<Row>;
   /** Returns the rows of a query, which follow the events until its `close` is called. For `null`, they stay loading. */
-  live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Key extends string = Called>(
-    query: Forwarded<Types, Row, Name, Dates, Order> | NoQuery<Key>,
-  ): LiveQuery<Found<Types, Row, Name, Dates>>;
-  live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Key extends string = Called>(
-    query: Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>,
+  live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
+    query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined,
   ): LiveQuery<Found<Types, Row, Name, Dates>>;
   live(given: AnyQuery | null | undefined): LiveQuery<unknown> {
     if (!given) return waitingQuery();
@@ -275,17 +271,14 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /** Returns the rows of a `SELECT` once. */
-  query<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string>(query: OnlyInCalls<SelectQuery<Row>, Name>): Promise<Row[]>;
+  query<Row extends object = AnyRow>(query: SelectQuery<Row>): Promise<Row[]>;
   /**
    * Returns the rows of a query once.
    *
    * Throws `view-unknown` and `query-invalid`.
    */
   query<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
-    query: Forwarded<Types, Row, Name, Dates, Order>,
-  ): Promise<Found<Types, Row, Name, Dates>[]>;
-  query<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
-    query: Checked<Types, Row, Name, Dates, Order>,
+    query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row>,
   ): Promise<Found<Types, Row, Name, Dates>[]>;
   async query(query: AnyQuery): Promise<unknown[]> {
     return (await this.#page(requireQuery(query))).rows;
@@ -302,15 +295,11 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /** Returns the rows of a `SELECT` as they were at a position. */
-  queryAt<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string>(position: number, query: OnlyInCalls<SelectQuery<Row>, Name>): Promise<Row[]>;
+  queryAt<Row extends object = AnyRow>(position: number, query: SelectQuery<Row>): Promise<Row[]>;
   /** Returns the rows of a query as they were at a position. Live rows stay where they are. */
   queryAt<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
     position: number,
-    query: Forwarded<Types, Row, Name, Dates, Order>,
-  ): Promise<Found<Types, Row, Name, Dates>[]>;
-  queryAt<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
-    position: number,
-    query: Checked<Types, Row, Name, Dates, Order>,
+    query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row>,
   ): Promise<Found<Types, Row, Name, Dates>[]>;
   async queryAt(position: number, query: AnyQuery): Promise<unknown[]> {
     return (await this.#page(requireQuery(query), counted(position ?? Number.NaN, "position"))).rows;

@@ -3,7 +3,6 @@ import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import { shapeOf, standingIn } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
 import type { LiveResult } from "./query/initial-rows.js";
-import type { Called, Forwarded, NoQuery, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { type Shared, shared } from "./shared.js";
@@ -15,15 +14,14 @@ import type { Timeline } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
 /** Returns the rows of a `SELECT`. */
-export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row>, Name> | NoQuery<Key>): readonly Row[];
+export function useLive<Row extends object = AnyRow>(
+  source: Everview,
+  query: SelectQuery<Row> | null | undefined,
+): readonly Row[];
 /** Returns the rows of a query, and renders again when they have changed. Its errors are thrown during rendering. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
-  query: Forwarded<Types, Row, Name, Dates, Order> | NoQuery<Key>,
-): readonly Found<Types, Row, Name, Dates>[];
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
-  source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>,
+  query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined,
 ): readonly Found<Types, Row, Name, Dates>[];
 export function useLive(source: Source, query: OptionalQuery): readonly unknown[] {
   const { subscribe, rows, rendered } = useShown(source, query).shown;
@@ -31,15 +29,14 @@ export function useLive(source: Source, query: OptionalQuery): readonly unknown[
 }
 
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row>, Name> | NoQuery<Key>): LiveResult<Row>;
+export function useLiveQuery<Row extends object = AnyRow>(
+  source: Everview,
+  query: SelectQuery<Row> | null | undefined,
+): LiveResult<Row>;
 /** Returns the rows of a query with `isLoading` and `isCurrent`. Its errors are thrown during rendering. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
-  query: Forwarded<Types, Row, Name, Dates, Order> | NoQuery<Key>,
-): LiveResult<Found<Types, Row, Name, Dates>>;
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
-  source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>,
+  query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined,
 ): LiveResult<Found<Types, Row, Name, Dates>>;
 export function useLiveQuery(source: Source, query: OptionalQuery): LiveResult<unknown> {
   const { shown, isStandIn } = useShown(source, query);

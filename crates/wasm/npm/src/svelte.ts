@@ -2,7 +2,6 @@ import { ChangingQuery } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
 import type { LiveResult } from "./query/initial-rows.js";
 import { Listeners } from "./listeners.js";
-import type { Called, NoQuery, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { type ConnectionState, type Source, connectionOf } from "./query/source.js";
@@ -17,33 +16,33 @@ export interface Readable<Value> {
   subscribe(run: (value: Value) => void): () => void;
 }
 
+type MaybeReadable<Value> = Value | Readable<Value>;
+
 /** Returns the rows of a `SELECT`. */
-export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row> | null | undefined>, Name> | NoQuery<Key>): Readable<readonly Row[]>;
+export function useLive<Row extends object = AnyRow>(
+  source: Everview,
+  query: MaybeReadable<SelectQuery<Row> | null | undefined>,
+): Readable<readonly Row[]>;
 /** Returns a store with the rows of a query. A query that changes is a store too. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order> | OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row> | null | undefined>, Name> | OnlyInCalls<Readable<Checked<Types, Row, Name, Dates, Order> | null | undefined>, Key> | NoQuery<Key>,
+  query: MaybeReadable<Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined>,
 ): Readable<readonly Found<Types, Row, Name, Dates>[]>;
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
-  source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order>,
-): Readable<readonly Found<Types, Row, Name, Dates>[]>;
-export function useLive(source: Source, query: OptionalQuery | Readable<OptionalQuery>): Readable<readonly unknown[]> {
+export function useLive(source: Source, query: MaybeReadable<OptionalQuery>): Readable<readonly unknown[]> {
   return storeOf(source, query, ({ rows }) => rows);
 }
 
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row> | null | undefined>, Name> | NoQuery<Key>): Readable<LiveResult<Row>>;
+export function useLiveQuery<Row extends object = AnyRow>(
+  source: Everview,
+  query: MaybeReadable<SelectQuery<Row> | null | undefined>,
+): Readable<LiveResult<Row>>;
 /** Returns a store with the rows of a query, `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order> | OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row> | null | undefined>, Name> | OnlyInCalls<Readable<Checked<Types, Row, Name, Dates, Order> | null | undefined>, Key> | NoQuery<Key>,
+  query: MaybeReadable<Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined>,
 ): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
-  source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order>,
-): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
-export function useLiveQuery(source: Source, query: OptionalQuery | Readable<OptionalQuery>): Readable<LiveResult<unknown>> {
+export function useLiveQuery(source: Source, query: MaybeReadable<OptionalQuery>): Readable<LiveResult<unknown>> {
   return storeOf(source, query, ({ result }) => result);
 }
 
@@ -68,7 +67,7 @@ export function useTimeline(everview: Everview): Readable<Timeline> {
   };
 }
 
-function storeOf<Value>(source: Source, query: OptionalQuery | Readable<OptionalQuery>, read: (live: ChangingQuery) => Value): Readable<Value> {
+function storeOf<Value>(source: Source, query: MaybeReadable<OptionalQuery>, read: (live: ChangingQuery) => Value): Readable<Value> {
   const listeners = new Listeners();
   // The subscribers share one query, so that `get` finds the rows of the others.
   let open: { live: ChangingQuery; unfollow: (() => void) | undefined; stops: Set<() => void> } | undefined;

@@ -4,7 +4,6 @@ import { computed, getCurrentInstance, onMounted, shallowRef, toValue, watchEffe
 import { ChangingQuery } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
 import { LOADING, type LiveResult } from "./query/initial-rows.js";
-import type { Called, NoQuery, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
@@ -16,33 +15,29 @@ import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
 // The overload for views comes first, since TypeScript widens the names in a getter for the first overload that it
 // tries. It also comes last, since `Parameters` and `ReturnType` read the last one.
-/** Returns a ref with the rows of a query. The query may be a ref or a getter. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
-  source: Everview<Types> | Rows<Types>,
-  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>>,
-): Readonly<ShallowRef<readonly Found<Types, Row, Name, Dates>[]>>;
 /** Returns the rows of a `SELECT`. */
-export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: MaybeRefOrGetter<OnlyInCalls<SelectQuery<Row>, Name> | NoQuery<Key>>): Readonly<ShallowRef<readonly Row[]>>;
+export function useLive<Row extends object = AnyRow>(
+  source: Everview,
+  query: MaybeRefOrGetter<SelectQuery<Row> | null | undefined>,
+): Readonly<ShallowRef<readonly Row[]>>;
 /** Returns a ref with the rows of a query. The query may be a ref or a getter. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
-  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>>,
+  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined>,
 ): Readonly<ShallowRef<readonly Found<Types, Row, Name, Dates>[]>>;
 export function useLive(source: Source, query: MaybeRefOrGetter<OptionalQuery>): Readonly<ShallowRef<readonly unknown[]>> {
   return refOf(source, query, ({ rows }) => rows);
 }
 
-/** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
-  source: Everview<Types> | Rows<Types>,
-  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>>,
-): Readonly<ShallowRef<LiveResult<Found<Types, Row, Name, Dates>>>>;
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: MaybeRefOrGetter<OnlyInCalls<SelectQuery<Row>, Name> | NoQuery<Key>>): Readonly<ShallowRef<LiveResult<Row>>>;
+export function useLiveQuery<Row extends object = AnyRow>(
+  source: Everview,
+  query: MaybeRefOrGetter<SelectQuery<Row> | null | undefined>,
+): Readonly<ShallowRef<LiveResult<Row>>>;
 /** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
-  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>>,
+  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined>,
 ): Readonly<ShallowRef<LiveResult<Found<Types, Row, Name, Dates>>>>;
 export function useLiveQuery(source: Source, query: MaybeRefOrGetter<OptionalQuery>): Readonly<ShallowRef<LiveResult<unknown>>> {
   return refOf(source, query, (result) => result);

@@ -7,7 +7,6 @@ import type { Connection } from "../host.js";
 import { Listeners } from "../listeners.js";
 import { type LiveQuery, LiveRows, waitingQuery } from "../live.js";
 import { type InitialRows, initialRowsOf, type SavedRows } from "../query/initial-rows.js";
-import type { Called, NoQuery } from "../query/overloads.js";
 import type { RowQuery } from "../query/query.js";
 import { keyOf } from "../query/table.js";
 import type { Watch } from "../watched.js";
@@ -69,8 +68,7 @@ export class Rows<Types extends AppTypes = any> {
     Name extends string = string,
     Dates extends string = string,
     Order extends string = string,
-    Key extends string = Called,
-  >(query: Checked<Types, Row, Name, Dates, Order> | NoQuery<Key>): LiveQuery<Found<Types, Row, Name, Dates>>;
+  >(query: Checked<Types, Row, Name, Dates, Order> | null | undefined): LiveQuery<Found<Types, Row, Name, Dates>>;
   live<Row extends object>(given: RowQuery<Row, Condition> | null | undefined): LiveQuery<Row> {
     if (this.#connection?.status === "closed") throw coded("closed", "these Rows were closed");
     if (!given) return waitingQuery();

@@ -4,7 +4,6 @@ import { coded } from "../border.js";
 import type { Signal } from "../exports.js";
 import { summaryOf } from "../query/change.js";
 import type { SavedRows } from "../query/initial-rows.js";
-import type { Called, OnlyInCalls } from "../query/overloads.js";
 import { requireQuery } from "../query/query.js";
 import { type Asked, type JsonCell, keyOf } from "../query/table.js";
 import { checkView, currentToken, type Nodes, nodeUrls, streamRows, type Token } from "./request.js";
@@ -17,9 +16,9 @@ const TIMEOUT_MS = 5_000;
  *
  * Throws `server-unreachable`, `view-unknown`, `query-invalid`, `aborted`, or the code of the node's response.
  */
-export async function fetchRows<Key extends string = Called>(
+export async function fetchRows(
   nodes: Nodes,
-  queries: readonly ((Asked & { view: string }) | OnlyInCalls<Asked, Key>)[],
+  queries: readonly Asked[],
   { token, signal }: { token?: Token | undefined; signal?: Signal | undefined } = {},
 ): Promise<SavedRows[]> {
   queries.map(requireQuery).forEach(checkView);
