@@ -38,7 +38,7 @@ spec:
       containers:
         - name: everview
           # Built from deploy/Containerfile.
-          image: registry.example/everview:0.1.1
+          image: registry.example/everview:0.2.0
           # A pod has the label of its zone only if the cluster copies it there, and an empty option is refused.
           command: [sh, -c, 'exec everview serve ${ZONE:+--zone "$ZONE"}']
           env:

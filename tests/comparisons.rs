@@ -2,7 +2,7 @@
 //! warning.
 
 use everview_core::{Engine, Epoch, Limits, NewEvent, Position, Read, WarningKind};
-use everview_protocol::definitions::parse;
+use everview_sync::definitions::parse;
 
 const TABLE: &str = r#"
 [views.t]

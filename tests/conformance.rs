@@ -5,7 +5,7 @@
 
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{Engine, Epoch, Format, Limits, Mapping, Position, Reader};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 pub(crate) const DIGEST: &str = include_str!("fixtures/conformance.digest");
 

@@ -1,7 +1,7 @@
 //! The definitions in the documentation can be defined.
 
 use everview_core::{Engine, Format, Limits, Mapping, Reader, Row};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 /// Returns the text of each code block with this name.
 fn blocks<'a>(markdown: &'a str, name: &str) -> Vec<&'a str> {

@@ -6,7 +6,7 @@ use everview_core::{
     Definitions, Delta, Engine, Epoch, Format, Key, Limits, Mapping, NewEvent, Position, Reader,
     Row, Timestamp,
 };
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use proptest::prelude::*;
 #[cfg(target_family = "wasm")]
 use wasm_bindgen_test::wasm_bindgen_test as test;

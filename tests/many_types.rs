@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use everview_core::{Engine, Epoch, NewEvent};
-use everview_protocol::definitions::parse;
+use everview_sync::definitions::parse;
 
 /// Reading is the yardstick, so that the speed of the machine does not count. A search that compares
 /// each type with each other one takes many times as long.

@@ -17,7 +17,7 @@ mod world;
 
 use std::env;
 
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use sqlparser::dialect::GenericDialect;
 use sqlparser::parser::Parser;
 use world::World;

@@ -1,7 +1,7 @@
 //! The forms of `PostgreSQL` give its results, or a warning.
 
 use everview_core::{Engine, Limits, Read, WarningKind};
-use everview_protocol::definitions::parse;
+use everview_sync::definitions::parse;
 
 use crate::comparisons::{definitions, engine, query, rows, select};
 

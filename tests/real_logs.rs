@@ -7,7 +7,7 @@ use std::io::{Read as _, Write as _};
 use std::path::PathBuf;
 
 use everview_core::{Engine, Format, Limits, Mapping, Position, Reader, Value};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use flate2::read::MultiGzDecoder;
 use serde_json::Value as Json;
 

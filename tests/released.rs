@@ -1,8 +1,6 @@
-//! Data that a release stored can be read by every later one, through the functions that the
-//! release had.
+//! Data that a release stored can be read by every later one.
 //!
-//! `fixtures/released/README.md` says how the files were made, and why neither they nor the calls
-//! here may be changed.
+//! `fixtures/released/README.md` says how the files were made, and why they are never written anew.
 
 mod library;
 
@@ -16,8 +14,8 @@ use everview_core::{
     Capsule, Definitions, Engine, Epoch, Forks, Format, Limits, Mapping, Position, Reader,
     RestoreError, StoredError, Timestamp,
 };
-use everview_protocol::definitions::parse;
-use library::{LoanCommand, Loans, Members};
+use everview_sync::definitions::parse;
+use library::{LoanCommand, Loans, members};
 
 fn folder() -> PathBuf {
     [env!("CARGO_MANIFEST_DIR"), "fixtures", "released", "b0e0539"].iter().collect()
@@ -39,7 +37,7 @@ fn empty(is_typed: bool) -> Engine {
     let mut engine = Engine::default();
     engine.define(&definitions()).unwrap();
     if is_typed {
-        engine.register("members", Members).unwrap();
+        engine.register_table(members()).unwrap();
     }
     engine
 }

@@ -4,7 +4,7 @@ mod interpreter;
 mod world;
 
 use everview_core::{Engine, Epoch, Limits, Position, Value};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use interpreter::{State, Table, fold};
 use proptest::prelude::*;
 use world::{COLUMNS, V, event, view};

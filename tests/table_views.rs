@@ -1,7 +1,7 @@
 //! The features of table views, and their errors.
 
 use everview_core::{Engine, Epoch, NewEvent, Position};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 fn define(text: &str) -> Engine {
     let mut engine = Engine::default();

@@ -13,12 +13,11 @@ mod why;
 
 use everview_core::command::{Fields, Message, MessageError, ObjectWriter};
 use everview_core::json::Json;
-use everview_core::{
-    Definitions, Engine, Epoch, Event, Key, Limits, NewEvent, Position, ProjectError, Projector,
-    Row, Rows, Value,
-};
-use everview_protocol::definitions;
+use everview_core::typed::{EventContext, Projected, TableRows, TableView, ViewRow};
+use everview_core::{Definitions, Engine, Epoch, Key, Limits, NewEvent, Position, Row, Value};
+use everview_sync::definitions;
 use proptest::prelude::*;
+use serde::{Deserialize, Serialize};
 
 use crate::laws::{Followed, VIEWS};
 
@@ -37,6 +36,7 @@ sql = "SELECT b.label, COUNT(*) AS n, SUM(p.n) AS total FROM both AS b JOIN pair
 sql = "SELECT c.subject, c.times + r.n AS times FROM counted AS c JOIN recent AS r ON c.subject = r.subject"
 "#;
 
+#[derive(Clone, Copy)]
 struct Counted(bool);
 
 impl Message for Counted {
@@ -57,32 +57,28 @@ impl Message for Counted {
 }
 
 /// A view that is written in Rust. It refuses events without a label.
-#[derive(Debug)]
-struct Counter;
+#[derive(Default, Serialize, Deserialize)]
+struct Counter {
+    subject: String,
+    times: i64,
+}
 
-impl Projector for Counter {
-    type Event = Counted;
-
+impl ViewRow for Counter {
+    const VIEW: &'static str = "counted";
     const KEY: &'static [&'static str] = &["subject"];
-    const COLUMNS: &'static [&'static str] = &["times"];
+    type Key = (String,);
 
-    fn project(
-        &self,
-        counted: Counted,
-        event: &Event<'_>,
-        rows: &mut Rows<'_>,
-    ) -> Result<(), ProjectError> {
-        let key = [Value::text(event.subject)];
-        let times = match rows.get(&key).as_deref() {
-            Some([_, Value::Int(times)]) => *times,
-            _ => 0,
-        };
-        if counted.0 {
-            rows.remove(&key);
-            return Ok(());
-        }
-        rows.put(&key, &[Value::Int(times + 1)])
+    fn row_key(&self) -> Self::Key {
+        (self.subject.clone(),)
     }
+
+    fn set_row_key(&mut self, key: Self::Key) {
+        (self.subject,) = key;
+    }
+}
+
+fn count(rows: &mut TableRows<'_, Counter>, event: Counted, at: &EventContext<'_>) -> Projected {
+    if event.0 { rows.remove(at.stream) } else { rows.update(at.stream, |row| row.times += 1) }
 }
 
 fn views() -> Definitions {
@@ -92,7 +88,7 @@ fn views() -> Definitions {
 fn empty() -> Engine {
     let limits = Limits { checkpoint_events: 4, ..Limits::default() };
     let mut engine = Engine::new(limits);
-    engine.register("counted", Counter).unwrap();
+    engine.register_table(TableView::new(count)).unwrap();
     engine.define(&views()).unwrap();
     engine
 }

@@ -1,7 +1,7 @@
 //! Events on trial leave no trace, and their errors are those that appending them gives.
 
 use everview_core::{Engine, Epoch, Limits, NewEvent, Position, Read, Rng, Timestamp};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 const VIEWS: &str = r#"
 [views.sums]

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use everview_core::{Engine, Format, Limits, Mapping, Reader, TableDumpReader};
-use everview_protocol::definitions::{parse, sources};
+use everview_sync::definitions::{parse, sources};
 
 const VIEWS: &str = r#"
 [views.orders]

@@ -13,7 +13,7 @@ use everview_core::{
     Digest, Engine, Epoch, Format, Limits, Mapping, NewEvent, Notice, NoticeKind, Position, Reader,
     Rng,
 };
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 use self::records::Generator;
 

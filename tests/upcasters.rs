@@ -1,7 +1,7 @@
 //! Snapshots whose rows an earlier release upcast wrongly are not trusted.
 
 use everview_core::{Engine, Limits, Read, Value, WarningKind};
-use everview_protocol::definitions::parse;
+use everview_sync::definitions::parse;
 
 /// Resumes a snapshot that `fixtures/corrected/upcasters/make.mjs` made before the correction.
 fn resumed(snapshot: &[u8]) -> Engine {

@@ -169,7 +169,7 @@ fn local_times_on_the_way_take_none_of_the_budget() {
     let fails = |key: &str| {
         let mut engine = Engine::default();
         let view = format!("[views.d]\nkey = \"{key}\"\non.T.add = {{ n = \"1\" }}\n");
-        engine.define(&everview_protocol::definitions::parse(&view).unwrap()).unwrap();
+        engine.define(&everview_sync::definitions::parse(&view).unwrap()).unwrap();
         engine.set_view_budget(100_000);
         for data in hours(4_000) {
             append(&mut engine, "s", &data);

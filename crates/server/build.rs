@@ -20,7 +20,7 @@ const OF_THIS_BUILD: [&str; 5] = [
 ];
 
 /// The sources of the dashboard.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 8] = [
     "index.html",
     "web",
     "crates/core",
@@ -29,7 +29,6 @@ const SOURCES: [&str; 9] = [
     "crates/heap",
     "crates/protocol",
     "crates/sync",
-    "crates/thread",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {

@@ -1,7 +1,6 @@
 // Views over the columns of a source, against what PostgreSQL answers to the same SQL.
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -198,7 +197,7 @@ test("only rows that meet `where` reach the log, and a slice names them by a col
   assert.match(team.check(views("size > 3", "stream")).stdout, /failed.*`where`.*size/);
 });
 
-test("with `enum_fallback`, early clients lack only the views that need the order", async (context) => {
+test("clients have the order of enums, and `enum_fallback` changes nothing", async (context) => {
   const team = await new Team().open(
     context,
     `CREATE TYPE rating AS ENUM ('G', 'PG-13', 'R', 'NC-17');
@@ -211,49 +210,18 @@ test("with `enum_fallback`, early clients lack only the views that need the orde
   const views = Object.fromEntries(ENUM_QUERIES.map((sql, at) => [`q${at}`, { sql }]));
   views.rated = { sql: "SELECT * FROM films WHERE v IS NOT NULL" };
   views.reader = { sql: "SELECT count(*) AS n FROM q1" };
-  const unordered = ["films", "rated", "q0", "q6", "q7", "q8", "q9", "q12"];
-  const ordered = Object.keys(views).filter((name) => !unordered.includes(name));
   const node = await team.serve(JSON.stringify({ tables: { films }, views }));
   await team.synced();
 
-  const follow = async (folder, options) => {
-    const { Everview } = await import(pathToFileURL(join(folder, "everview.js")).href);
+  const { Everview } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);
+  for (const options of [{}, { app: { tables: { films }, views } }]) {
     const page = await Everview.open({ worker: false, ...options });
     context.after(() => page.close());
     await page.follow(node.url);
-    return page;
-  };
-  const assertRows = async (page, names) => {
-    for (const view of names) assert.deepEqual(await page.query({ view }), await team.rows(view), view);
-  };
-  for (const options of [{}, { app: { tables: { films }, views } }]) {
-    const page = await follow(process.env.PACKAGE, options);
-    await assertRows(page, [...unordered, ...ordered]);
+    for (const view of ["films", ...Object.keys(views)]) {
+      assert.deepEqual(await page.query({ view }), await team.rows(view), view);
+    }
     assert.equal(page.connection.outdated, undefined);
   }
-
-  // An early client takes the first line for a comment. Without that line, this package reads the same.
-  const earlyText = (await node.ask("/definitions")).text.replace(/^#.*\n/, "");
-  assert.doesNotMatch(earlyText, /enum\(/);
-  const { RELEASED_PACKAGE, PACKAGE } = process.env;
-  const isEarly =
-    RELEASED_PACKAGE && JSON.parse(readFileSync(join(RELEASED_PACKAGE, "package.json"))).version === "0.1.0";
-  const earlyPackage = isEarly ? RELEASED_PACKAGE : PACKAGE;
-  if (!isEarly) {
-    const real = fetch;
-    const early = async (url, init) => (/\/definitions$/.test(url) ? new Response(earlyText) : real(url, init));
-    context.mock.method(globalThis, "fetch", early);
-  }
-  const withoutViews = await follow(earlyPackage);
-  await assertRows(withoutViews, unordered);
-  for (const view of ordered) await assert.rejects(withoutViews.query({ view }), /needs Rust code/, view);
-
-  const withApp = await follow(earlyPackage, { app: { tables: { films: plain }, views } });
-  await assertRows(withApp, unordered);
-  assert.equal(withApp.connection.outdated, undefined);
-  for (const view of ordered) await withApp.query({ view });
-  await team.sql("INSERT INTO films VALUES (5, 'G', 'G')");
-  await until("the ordered views are outdated", () =>
-    isDeepStrictEqual(withApp.connection.outdated?.views.toSorted(), ordered.toSorted()),
-  );
+  assert.doesNotMatch((await node.ask("/definitions")).text, /enum_fallback/);
 });

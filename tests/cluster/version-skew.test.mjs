@@ -149,9 +149,9 @@ test("in a cluster of mixed releases", async (context) => {
     };
     const module = (version) => `// Built with Everview ${version}\nexport default { views: {} };`;
     await warns("/definitions", READABLE, []);
-    await versionOfB(undefined);
+    await versionOfB("0.1.1");
     await warns("/definitions", READABLE, ["B"]);
-    await until("A has logged it", () => a.said.includes("the node `B` runs Everview 0.1.0"));
+    await until("A has logged it", () => a.said.includes("the node `B` runs Everview 0.1.1"));
 
     await versionOfB("9.0.0");
     await warns("/app", module(VERSION), []);

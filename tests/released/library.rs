@@ -5,7 +5,8 @@ use std::fmt;
 
 use everview_core::command::{Decider, Fields, Message, MessageError, ObjectWriter};
 use everview_core::json::Json;
-use everview_core::{Event, ProjectError, Projector, Rows, Value};
+use everview_core::typed::{TableView, ViewRow};
+use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum LoanCommand {
@@ -155,31 +156,36 @@ impl Decider for Loans {
     }
 }
 
-/// The number of books that each member has, and of those returned late.
-#[derive(Debug)]
-pub(super) struct Members;
+/// The number of books that a member has, and of those returned late.
+#[derive(Default, Serialize, Deserialize)]
+#[expect(clippy::struct_field_names, reason = "the stored view has this column")]
+pub(super) struct Member {
+    member: String,
+    on_loan: i64,
+    late: i64,
+}
 
-impl Projector for Members {
-    type Event = LoanEvent;
+impl ViewRow for Member {
+    const VIEW: &'static str = "members";
     const KEY: &'static [&'static str] = &["member"];
-    const COLUMNS: &'static [&'static str] = &["on_loan", "late"];
+    type Key = (String,);
 
-    fn project(
-        &self,
-        event: LoanEvent,
-        _: &Event<'_>,
-        rows: &mut Rows<'_>,
-    ) -> Result<(), ProjectError> {
-        let (member, loans, lates) = match event {
-            LoanEvent::Acquired { .. } => return Ok(()),
-            LoanEvent::Borrowed { member, .. } => (member, 1, 0),
-            LoanEvent::Returned { member, late } => (member, -1, i64::from(late)),
-        };
-        let key = [Value::text(&member)];
-        let (on_loan, late) = match rows.get(&key).as_deref() {
-            Some([_, Value::Int(on_loan), Value::Int(late)]) => (*on_loan, *late),
-            _ => (0, 0),
-        };
-        rows.put(&key, &[Value::Int(on_loan + loans), Value::Int(late + lates)])
+    fn row_key(&self) -> Self::Key {
+        (self.member.clone(),)
     }
+
+    fn set_row_key(&mut self, key: Self::Key) {
+        (self.member,) = key;
+    }
+}
+
+pub(super) fn members() -> TableView<Member> {
+    TableView::<Member>::new(|rows, event: LoanEvent, _| match event {
+        LoanEvent::Acquired { .. } => Ok(()),
+        LoanEvent::Borrowed { member, .. } => rows.update(&member, |row| row.on_loan += 1),
+        LoanEvent::Returned { member, late } => rows.update(&member, |row| {
+            row.on_loan -= 1;
+            row.late += i64::from(late);
+        }),
+    })
 }

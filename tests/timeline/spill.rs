@@ -8,7 +8,7 @@ use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{
     ColdError, ColdFile, ColdStorage, Digest, Edit, Engine, Epoch, Key, Limits, NewEvent, Position,
 };
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use proptest::prelude::*;
 #[cfg(target_family = "wasm")]
 use wasm_bindgen_test::wasm_bindgen_test as test;

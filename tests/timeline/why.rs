@@ -1,7 +1,7 @@
 //! The explanation of a cell has the events that wrote it.
 
 use everview_core::{Cause, Decimal, Engine, Epoch, NewEvent, Position, Value, Why};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use proptest::prelude::*;
 #[cfg(target_family = "wasm")]
 use wasm_bindgen_test::wasm_bindgen_test as test;

@@ -116,7 +116,7 @@ pub(crate) fn App() -> impl IntoView {
         <Opener
             is_open=is_opener_open
             on_files=move |files| store.open_files(&files)
-            on_sort=move |is_sorted| store.sort_files(is_sorted)
+            on_sort=move |is_sorted| store.send(Request::SortFiles(is_sorted))
             on_url=move |url: String| store.open_url(&url)
             on_connect=move |url: String| store.connect(&url)
             on_simulate=move |seed| store.simulate(seed)
@@ -124,8 +124,10 @@ pub(crate) fn App() -> impl IntoView {
         <MappingDialog
             question=store.mapping
             problem=store.notice
-            on_preview=Callback::new(move |(request, on_reply)| store.preview_mapping(request, on_reply))
-            on_confirm=move |request| store.confirm_mapping(request)
+            on_preview=Callback::new(move |(chosen, on_reply): (_, Callback<Reply>)| {
+                store.ask(Request::PreviewMapping(chosen), move |reply| on_reply.run(reply));
+            })
+            on_confirm=move |chosen| store.confirm_mapping(chosen)
             on_cancel=move |()| store.cancel_opening()
         />
         <FindDialog is_open=is_finder_open />

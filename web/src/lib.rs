@@ -38,7 +38,6 @@ mod page;
 mod preference;
 #[cfg(target_family = "wasm")]
 mod reactive;
-mod replay;
 #[cfg(target_family = "wasm")]
 mod store;
 #[cfg(target_family = "wasm")]

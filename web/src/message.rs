@@ -11,29 +11,20 @@ use wasm_bindgen::prelude::*;
 use web_sys::{Event, MessageEvent};
 
 use crate::model::inspected::PageReport;
-use crate::replay::{ReplayReply, ReplayRequest};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum ToWorker {
-    /// A request. One that opens files has them attached, and `keeps_order` if they are not to be sorted.
-    Request { asked: Asked, keeps_order: bool },
-    /// A request to confirm a mapping, which is only tried. The reply has the first events.
-    DryRun(Asked),
-    /// A request of the replay screen, with its number.
-    Replay(u32, ReplayRequest),
+    /// A request. One that opens files has them attached.
+    Request(Asked),
     /// A question about tiles is attached, as the object that a node takes too.
     Tiles,
     /// A message of the inspected page at this origin is attached.
     Inspected { origin: String },
-    /// The page is left (false), or runs again.
-    Running(bool),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum ToPage {
     Session(WorkerMessage),
-    /// The reply to the request of the replay screen with this number.
-    Replay(u32, ReplayReply),
     /// The answer to the oldest open question about tiles is attached.
     Tiles,
     /// The state of the copy of an inspected page.

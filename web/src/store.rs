@@ -45,7 +45,7 @@ use everview_protocol::session::{
 };
 use leptos::prelude::*;
 
-use crate::backend::{Backend, WorkerRequest};
+use crate::backend::Backend;
 use crate::model::line::LogRange;
 use crate::model::route::{Route, SourceLink};
 use crate::model::seek::SeekQueue;
@@ -268,13 +268,9 @@ impl Store {
     }
 
     /// Sends a request, and calls `on_reply` with its reply.
-    pub(crate) fn ask<R: WorkerRequest>(
-        self,
-        request: R,
-        on_reply: impl FnOnce(R::Reply) + 'static,
-    ) {
+    pub(crate) fn ask(self, request: Request, on_reply: impl FnOnce(Reply) + 'static) {
         if let Some(backend) = self.backend.get_value() {
-            request.send(&backend, Box::new(on_reply));
+            backend.ask(request, &[], Box::new(on_reply));
         }
     }
 
@@ -285,11 +281,10 @@ impl Store {
 
     /// Sends the request that `want` returns, unless the previous one is under way. In that case,
     /// calls `want` again after its reply.
-    pub(crate) fn ask_serially<R, W, A>(self, turn: StoredValue<SerialRequests>, want: W)
+    pub(crate) fn ask_serially<W, A>(self, turn: StoredValue<SerialRequests>, want: W)
     where
-        R: WorkerRequest,
-        W: Fn() -> (R, A) + 'static,
-        A: FnOnce(R::Reply) + 'static,
+        W: Fn() -> (Request, A) + 'static,
+        A: FnOnce(Reply) + 'static,
     {
         if turn.get_value() != SerialRequests::Free {
             return turn.set_value(SerialRequests::AskAgain);
@@ -377,7 +372,7 @@ impl Store {
 
     /// Begins to compare designs.
     pub(crate) fn begin_study(self) {
-        self.ask(Request::StudyWith(self.simulated().wanted_study.get_untracked()), move |reply| {
+        self.ask(Request::Study(self.simulated().wanted_study.get_untracked()), move |reply| {
             if let Reply::Impossible(reason) = reply {
                 self.notice.set(Some(format!("The designs cannot be compared now: {reason}.")));
             }

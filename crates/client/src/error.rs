@@ -1,5 +1,8 @@
 //! The error of all calls.
 
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+mod of_node;
+
 use alloc::boxed::Box;
 use alloc::string::String;
 use core::fmt;
@@ -11,6 +14,9 @@ use everview_core::{
 };
 use everview_sync::client::ClientError;
 use everview_sync::definitions::DefinitionsError;
+
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+pub use of_node::SharedError;
 
 /// A result whose error is [`Error`], unless another one is named.
 pub type Result<T, E = Error> = core::result::Result<T, E>;
@@ -56,6 +62,11 @@ pub enum Error {
     /// The idempotency key of a command does not fit into a header.
     #[error("expected an idempotency key of visible ASCII characters, found `{0}`")]
     Key(String),
+    /// A command for a follower has metadata with this name, which neither a node nor a backend would get.
+    #[error(
+        "expected a command without metadata, found `{0}`: a follower sends none, so put it into the data"
+    )]
+    Metadata(String),
     /// The stream of a command does not fit into a URL.
     #[error("expected a stream and a type of at most {limit} bytes, found {found}")]
     LongStream {
@@ -100,6 +111,33 @@ pub enum Error {
     /// A text is not a decimal.
     #[error(transparent)]
     Decimal(#[from] DecimalError),
+    /// [`Everview::serve`](crate::Everview::serve) was called on a log in memory.
+    #[cfg(all(feature = "node", not(target_family = "wasm")))]
+    #[error(
+        "expected a log with a node, found `Everview::in_memory()`: serve `Everview::open(folder)` or \
+         `Everview::with_log(MemoryLog::default())`"
+    )]
+    NoNode,
+    /// A node refused events.
+    #[cfg(all(feature = "node", not(target_family = "wasm")))]
+    #[error(transparent)]
+    Write(SharedError<everview_node::WriteError>),
+    /// An event is dated too far ahead.
+    #[cfg(all(feature = "node", not(target_family = "wasm")))]
+    #[error(transparent)]
+    Ahead(SharedError<everview_node::TimeAhead>),
+    /// A time is before the complete history of a compacted log.
+    #[cfg(all(feature = "node", not(target_family = "wasm")))]
+    #[error(transparent)]
+    Compacted(SharedError<everview_node::log::TimeBeforeCut>),
+    /// The log or an address cannot be opened.
+    #[cfg(all(feature = "node", not(target_family = "wasm")))]
+    #[error(transparent)]
+    Start(SharedError<everview_node::ServeError>),
+    /// The operating system refused something.
+    #[cfg(all(feature = "node", not(target_family = "wasm")))]
+    #[error(transparent)]
+    System(SharedError<std::io::Error>),
 }
 
 /// Shows the message, since that is what `main` and `unwrap` print.

@@ -1,42 +1,41 @@
-//! A log in memory with its commands and views.
+//! A log with its commands and views.
 
-use alloc::boxed::Box;
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+mod on_node;
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome, RejectionReason};
+use everview_core::command::{AnyDecider, Command, Context, Decision, Outcome, RejectionReason};
 use everview_core::typed::{AsKey, Rejection, RowKey as _, RowPage, TableView, ViewRow, handler};
 use everview_core::{
-    AtTime, BatchProjector, Domain, Engine, Epoch, NewEvent, Position, Read, Selection, Timestamp,
+    AtTime, BatchProjector, Domain, Engine, NewEvent, Position, Read, Selection, Timestamp,
 };
-use everview_sync::definitions;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::handle::Handle;
-use crate::state::ClientState;
-use crate::{Error, NamedView, Result, notices};
+use crate::host::{AnyHost, Host as _, MemoryHost, on_host};
+use crate::{Error, NamedView, Result};
 
-/// A log in memory has one writer for good.
-pub(crate) const EPOCH: Epoch = Epoch::new(1);
-
-/// A log in memory with its commands and views. It has the calls of the server's `Everview`, except those
-/// for disks and ports.
-///
-/// Clones share the log, and each seeks on its own.
+/// Clones share the log, and each seeks on its own. Calls block until they are done. With the
+/// feature `follow` or `node`, a native program can send clones to other threads.
 #[derive(Clone)]
 pub struct Everview {
-    pub(crate) handle: Handle,
-    /// The position at which views are read; none for that of the engine.
+    pub(crate) host: AnyHost,
+    /// The position at which views are read; none for the latest.
     playhead: Option<Position>,
 }
 
 impl Everview {
     /// Creates a log that ends with the program.
     pub fn in_memory() -> Self {
-        Self { handle: Handle::default(), playhead: None }
+        Self::of_host(AnyHost::Memory(MemoryHost::default()))
+    }
+
+    pub(crate) const fn of_host(host: AnyHost) -> Self {
+        Self { host, playhead: None }
     }
 
     /// Returns the settings for following the node at a URL.
@@ -54,18 +53,20 @@ impl Everview {
         crate::follow::Follow::of_backend(name.into(), backend)
     }
 
-    /// Sets the clock that dates commands, for targets that have none.
+    /// Sets the clock that dates commands, in place of the system's.
     pub fn set_clock(&mut self, clock: impl Fn() -> Timestamp + Send + 'static) -> Result<()> {
-        self.with(|state| {
-            state.clock = Some(Box::new(clock));
-            Ok(())
-        })
+        on_host!(self.set_clock(clock))
     }
 
-    /// Replaces the declared views by those of a definitions file, and folds the log into them.
+    /// Replaces the declared views by those of a definitions file, and folds the log into them. A folder keeps
+    /// them, and they then count before those of a domain.
+    ///
+    /// # Errors
+    ///
+    /// When the definitions are invalid, a view outgrows its budget, or they cannot be stored beside
+    /// the log.
     pub fn define_toml(&mut self, text: &str) -> Result<()> {
-        let definitions = definitions::parse(text)?;
-        self.change(move |state| Ok(state.engine.define(&definitions).map_err(Box::new)?))
+        on_host!(self.define(text))
     }
 
     /// Adds a view that is written in Rust, such as a [`Projection`](everview_core::typed::Projection).
@@ -74,10 +75,7 @@ impl Everview {
         name: &str,
         projector: impl BatchProjector + Send + 'static,
     ) -> Result<()> {
-        let name = String::from(name);
-        self.change(move |state| {
-            Ok(state.engine.register_batched(&name, projector).map_err(Box::new)?)
-        })
+        self.add_domain(Domain::new().project(name, projector))
     }
 
     /// Adds a view with typed rows and keys.
@@ -89,22 +87,21 @@ impl Everview {
         self.add_domain(Domain::new().table(view))
     }
 
-    /// Adds the deciders, views and upcasters of a domain. If it has definitions, they replace the declared views.
+    /// Adds the deciders, views and upcasters of a domain. If it has definitions, they replace the declared
+    /// views, unless a folder keeps others.
     ///
     /// # Errors
     ///
     /// When one of them is refused. Those before it stay.
     pub fn add_domain(&mut self, mut domain: Domain) -> Result<()> {
-        self.change(move |state| {
-            let add_deciders = domain.take_deciders();
-            domain.add_views(&mut state.engine).map_err(Box::new)?;
-            Ok(add_deciders(&mut state.bus)?)
-        })
+        let add_deciders = domain.take_deciders();
+        on_host!(self.add_views(domain))?;
+        on_host!(self.add_deciders(add_deciders))
     }
 
     /// Registers a decider for all its types of commands.
     pub fn register(&mut self, decider: impl AnyDecider + Send + 'static) -> Result<()> {
-        self.with(|state| Ok(state.bus.register(decider)?))
+        on_host!(self.add_deciders(|bus| bus.register(decider)))
     }
 
     /// Registers a function that decides one type of command from its data.
@@ -116,20 +113,17 @@ impl Everview {
         self.register(handler(command_type, decide))
     }
 
-    /// Decides a command, and returns the positions of its events.
+    /// Decides a command, and returns the positions of its events when they are in the log.
     ///
     /// # Errors
     ///
     /// [`Error::Rejected`] when the rules do not allow it, others when it could not be decided.
-    pub fn dispatch(&self, command: impl Into<Envelope>) -> Result<Vec<Position>> {
-        positions(self.decide(command.into())?)
+    pub fn dispatch(&self, command: Command) -> Result<Vec<Position>> {
+        positions(self.decide(command)?)
     }
 
-    pub(crate) fn decide(&self, envelope: Envelope) -> Result<Outcome> {
-        self.change(move |state| {
-            let now = state.now()?;
-            Ok(state.bus.dispatch_checked(&mut state.engine, EPOCH, now, &envelope)?)
-        })
+    pub(crate) fn decide(&self, command: Command) -> Result<Outcome> {
+        on_host!(self.dispatch(command))
     }
 
     /// Decides a command like [`Everview::dispatch`], and returns a rejection of the type `E` as that type.
@@ -137,19 +131,18 @@ impl Everview {
     /// # Errors
     ///
     /// [`Error::Rejected`] for any other rejection, others when the command could not be decided.
-    pub fn try_dispatch<E: Rejection>(
-        &self,
-        command: impl Into<Envelope>,
-    ) -> Result<Result<Vec<Position>, E>> {
-        typed_outcome(self.decide(command.into())?)
+    pub fn try_dispatch<E: Rejection>(&self, command: Command) -> Result<Result<Vec<Position>, E>> {
+        typed_outcome(self.decide(command)?)
     }
 
     /// Appends events that need no decision, all or none. Returns their positions. An event that
-    /// the log has is not appended again. Nor is a different one with its source and id, which the
-    /// [notices](Everview::notices) report.
+    /// the log has is not appended again.
+    ///
+    /// # Errors
+    ///
+    /// When an event is invalid, or the log refuses it, as when a different one has its source and id.
     pub fn append(&self, events: impl IntoIterator<Item = NewEvent>) -> Result<Vec<Position>> {
-        let events = Vec::from_iter(events);
-        self.change(move |state| Ok(state.engine.append_missing(EPOCH, &events)?))
+        on_host!(self.append(Vec::from_iter(events)))
     }
 
     /// Returns the row with a key, if its view has one.
@@ -159,7 +152,7 @@ impl Everview {
     /// When there is no such view, or the row is no `R`.
     pub fn find<R: ViewRow>(&self, key: impl AsKey<R::Key>) -> Result<Option<R>> {
         let key = key.to_key().to_values();
-        let row = self.ask(move |engine| {
+        let row = self.read(move |engine| {
             engine.check_key::<R>().map(|()| engine.named_row(R::VIEW, &key))
         })???;
         Ok(row.map(|row| row.to()).transpose()?)
@@ -187,9 +180,7 @@ impl Everview {
     /// Returns the rows of a selection with the cursor of the next page, and with the numbers of rows that
     /// are left out or stale.
     pub fn page<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<RowPage<T>> {
-        let selection = selection.into();
-        let found = self.ask(move |engine| engine.find(&selection, None))??;
-        Ok(RowPage::try_from(found)?)
+        Ok(RowPage::try_from(on_host!(self.find(self.playhead, selection.into()))?)?)
     }
 
     /// Returns the rows of a selection, each as a `T`, and keeps them current until the result is dropped.
@@ -201,20 +192,17 @@ impl Everview {
         &self,
         selection: impl Into<Selection>,
     ) -> crate::follow::Live<crate::follow::LiveRows<T>> {
-        crate::follow::own_log::live_rows(self, self.playhead, selection.into())
+        self.live_at(self.playhead, selection.into())
     }
 
     /// Returns a sentence for each thing that is wrong with the deciders, the views or the events, or may be.
     pub fn notices(&self) -> Result<Vec<String>> {
-        self.with(|ClientState { engine, bus, .. }| {
-            engine.seek(engine.head());
-            Ok(notices::of_domain(engine, bus).chain(notices::of_quarantine(engine)).collect())
-        })
+        on_host!(self.notices())
     }
 
     /// Returns the position of the last event.
     pub fn head(&self) -> Position {
-        self.with(|state| Ok(state.engine.head())).unwrap_or_default()
+        on_host!(self.head())
     }
 
     /// Shows the views as they were after the event at a position. Commands are still decided from
@@ -225,6 +213,10 @@ impl Everview {
 
     /// Shows the views as they were at a time, without any event from after it. Returns their
     /// position, and the number of earlier events that they lack because these came late.
+    ///
+    /// # Errors
+    ///
+    /// When the views cannot follow the log, or a compaction has dropped events of that time.
     pub fn seek_time(&mut self, time: Timestamp) -> Result<AtTime> {
         let at = self.at_time(time)?;
         self.seek(at.position);
@@ -232,7 +224,7 @@ impl Everview {
     }
 
     pub(crate) fn at_time(&self, time: Timestamp) -> Result<AtTime> {
-        let at = self.ask(move |engine| engine.log().at_time(time))?;
+        let at = on_host!(self.at_time(time))?;
         at.ok_or_else(|| Error::Views(format!("the events up to {time} are not kept")))
     }
 
@@ -243,43 +235,26 @@ impl Everview {
 
     /// Runs a function with the engine, for diffs, histories, the quarantine and the like. The function
     /// must not add or remove events, nor use an `Everview`.
+    ///
+    /// The engine has all events. If a long log on disk was not asked so in the last minute, it is folded
+    /// again first.
+    ///
+    /// # Errors
+    ///
+    /// When the views cannot follow the log, or the memory has no room for all events.
     pub fn ask<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T> {
-        let playhead = self.playhead;
-        self.with(move |state| {
-            // A follower's engine shows its live rows. Any other stays where it is, for the next read.
-            let shown = state.is_follower().then(|| state.engine.position());
-            let ClientState { engine, unready, .. } = state;
-            unready.clone().map_or(Ok(()), Err)?;
-            engine.seek(playhead.or(shown).unwrap_or(engine.head()));
-            let result = task(engine);
-            if let Some(shown) = shown {
-                engine.seek(shown);
-            }
-            Ok(result)
-        })
+        on_host!(self.ask(self.playhead, task))
     }
 
-    /// Runs a task that may change rows, and then updates the live ones.
-    fn change<T: Send + 'static>(
+    /// Reads rows, which needs only the events near the playhead.
+    pub(crate) fn read<T: Send + 'static>(
         &self,
-        task: impl FnOnce(&mut ClientState) -> Result<T> + Send + 'static,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T> {
-        self.with(|state| {
-            let result = task(state);
-            #[cfg(feature = "follow")]
-            state.refresh_lists();
-            result
-        })
-    }
-
-    pub(crate) fn with<T: Send + 'static>(
-        &self,
-        task: impl FnOnce(&mut ClientState) -> Result<T> + Send + 'static,
-    ) -> Result<T> {
-        self.handle.run(|state| task(&mut state.borrow_mut()))
+        on_host!(self.read(self.playhead, task))
     }
 }
 
@@ -290,7 +265,7 @@ impl fmt::Debug for Everview {
 }
 
 /// Returns what `try_dispatch` gives for an outcome.
-pub fn typed_outcome<E: Rejection>(outcome: Outcome) -> Result<Result<Vec<Position>, E>> {
+pub(crate) fn typed_outcome<E: Rejection>(outcome: Outcome) -> Result<Result<Vec<Position>, E>> {
     match &outcome {
         Outcome::Rejected(reason) if let Some(typed) = E::from_reason(reason) => Ok(Err(typed)),
         _ => positions(outcome).map(Ok),
@@ -298,7 +273,7 @@ pub fn typed_outcome<E: Rejection>(outcome: Outcome) -> Result<Result<Vec<Positi
 }
 
 /// Returns what `dispatch` gives for an outcome.
-pub fn positions(outcome: Outcome) -> Result<Vec<Position>> {
+pub(crate) fn positions(outcome: Outcome) -> Result<Vec<Position>> {
     match outcome {
         Outcome::Accepted { positions, .. } => Ok(positions),
         Outcome::Rejected(reason) => {

@@ -25,8 +25,7 @@
 mod delivery;
 mod list;
 mod live;
-#[doc(hidden)]
-pub mod own_log;
+mod own_log;
 mod owner;
 mod panic;
 mod queue;
@@ -34,7 +33,7 @@ mod session;
 mod storage;
 mod store;
 
-use std::fmt::Display;
+use std::fmt::{self, Display};
 use std::time::Duration;
 
 use everview_core::typed::{AsKey, Rejection, RowPage, ViewRow};
@@ -47,10 +46,14 @@ pub use everview_sync::client::{
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
+use crate::everview::{positions, typed_outcome};
+use crate::handle::Handle;
+use crate::host::{AnyHost, MemoryHost};
 use crate::state::SharedState;
-pub use crate::{Error, NamedView, Result};
-use crate::{Everview, positions, typed_outcome};
+pub use crate::{Error, Result};
+use crate::{Everview, NamedView};
 pub(crate) use delivery::Delivery;
+pub(crate) use list::BoxedList;
 use list::TypedList;
 pub use list::{LiveRow, LiveRows};
 pub use live::{Connection, Live, Outdated};
@@ -172,19 +175,27 @@ impl Follow {
             let message = "expected a backend to make its own requests, found `or` or a token";
             return Err(ClientError::new("argument-invalid", message.into()).into());
         }
-        let everview = Everview::in_memory();
-        let connection = everview.handle.run(|state| FollowerSession::start(state, self))?;
-        Ok(Follower { everview, connection })
+        let handle = Handle::default();
+        let connection = handle.run(|state| FollowerSession::start(state, self))?;
+        let everview = Everview::of_host(AnyHost::Memory(MemoryHost(handle.clone())));
+        Ok(Follower { everview, handle, connection })
     }
 }
 
 /// A copy of a node's or a backend's log, or of a user's slice, with its views.
 ///
 /// Clones share it, with its playhead. The connection ends with the last one.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Follower {
     everview: Everview,
+    handle: Handle,
     connection: Live<Connection>,
+}
+
+impl fmt::Debug for Follower {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Follower").field("connection", &self.connection).finish_non_exhaustive()
+    }
 }
 
 impl Follower {
@@ -205,7 +216,7 @@ impl Follower {
     /// Follows with the token that its function returns now, as after a login or a change of groups. Commands
     /// belong to the [user of the connection](Connection::user), so wait for that to change.
     pub fn renew_token(&self) -> Result<()> {
-        self.everview.handle.run(FollowerSession::renew_token)
+        self.handle.run(FollowerSession::renew_token)
     }
 
     /// Returns the state of the connection.
@@ -388,6 +399,6 @@ impl Follower {
         &self,
         update: impl FnOnce(&mut FollowerSession, &mut Engine) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.everview.handle.run(|state: &SharedState| FollowerSession::update(state, update))
+        self.handle.run(|state: &SharedState| FollowerSession::update(state, update))
     }
 }

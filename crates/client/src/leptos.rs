@@ -5,8 +5,6 @@
 mod action;
 mod for_rows;
 
-use std::rc::Rc;
-
 use everview_core::typed::Rejection;
 use everview_core::{Command, Position, Selection};
 // For the prelude of `everview`.
@@ -16,9 +14,9 @@ use leptos::prelude::*;
 use leptos::task::spawn_local_scoped_with_cancellation;
 use serde::de::DeserializeOwned;
 
-use crate::follow::own_log::{OwnLog, live_connection, live_rows};
+use crate::Everview;
+use crate::everview::{positions, typed_outcome};
 use crate::follow::{Connection, Error, Follower, Live, LiveRows, PendingCommand, RejectedCommand};
-use crate::{positions, typed_outcome};
 use action::command_action;
 pub use for_rows::*;
 
@@ -27,17 +25,14 @@ pub use for_rows::*;
 enum PageSource {
     Follower(Follower),
     /// A log of its own, and the position that the page shows, if that is in the past.
-    Own(Rc<dyn OwnLog>, RwSignal<Option<Position>>),
+    Own(Everview, RwSignal<Option<Position>>),
 }
 
 type SourceContext = StoredValue<PageSource, LocalStorage>;
 
 /// Gives an `Everview` to this component and to all within it. The hooks panic without this or a follower.
-pub fn provide_everview(everview: impl OwnLog) {
-    provide_context(SourceContext::new_local(PageSource::Own(
-        Rc::new(everview),
-        RwSignal::new(None),
-    )));
+pub fn provide_everview(everview: Everview) {
+    provide_context(SourceContext::new_local(PageSource::Own(everview, RwSignal::new(None))));
 }
 
 /// Gives a follower to this component and to all within it.
@@ -74,7 +69,7 @@ where
     Effect::new(move || {
         let live = match &source {
             PageSource::Follower(follower) => follower.live(selection()),
-            PageSource::Own(log, playhead) => live_rows(&**log, playhead.get(), selection().into()),
+            PageSource::Own(log, playhead) => log.live_at(playhead.get(), selection().into()),
         };
         forward(live, set_rows);
     });
@@ -92,7 +87,7 @@ pub fn use_seek() -> impl Fn(Position) + Copy + Send + Sync + 'static {
         }
         Some(PageSource::Follower(follower)) => drop(follower.seek_live()),
         Some(PageSource::Own(log, playhead)) => {
-            playhead.set(Some(position).filter(|it| *it < log.last_position()));
+            playhead.set(Some(position).filter(|it| *it < log.head()));
         }
         None => {}
     }
@@ -102,7 +97,7 @@ pub fn use_seek() -> impl Fn(Position) + Copy + Send + Sync + 'static {
 pub fn use_connection() -> ReadSignal<Connection> {
     let (latest, playhead) = match use_source().get_value() {
         PageSource::Follower(follower) => return signal_of(follower.connection()),
-        PageSource::Own(log, playhead) => (signal_of(live_connection(&*log)), playhead),
+        PageSource::Own(log, playhead) => (signal_of(log.live_connection()), playhead),
     };
     let shown = move || {
         let mut now = latest.get();

@@ -1,12 +1,13 @@
 #![doc = include_str!("../README.md")]
 //!
-//! An `Everview` is a handle to an engine and its deciders, which its clones share. Its log is in
-//! memory, and it needs no std. The feature `follow` adds `Follower`, whose log is a copy of a
-//! node's, and `leptos` wraps either in signals. [`testkit`] tests rules and views.
+//! An `Everview` is a handle to a log with its deciders and views, which its clones share. In memory,
+//! it needs no std. [`testkit`] tests rules and views. A feature only adds constructors, methods and
+//! variants of [`Error`]:
 //!
-//! There are two types `Everview` with the same calls: this one, and that of the server. They are
-//! separate because the server's is a node, whose errors need std. `tests/lending/src/portable.rs`
-//! compares them. `Follower` is a third type, since its commands are async and it cannot append.
+//! - `follow` adds `Follower`, whose log is a copy of a node's or a backend's. It is a type of its
+//!   own, since its commands are async and it cannot append.
+//! - `leptos` wraps an `Everview` or a `Follower` in signals.
+//! - `node` adds logs on disk and `Server`.
 #![cfg_attr(not(feature = "follow"), no_std)]
 
 extern crate alloc;
@@ -18,17 +19,20 @@ mod everview;
 #[cfg(feature = "follow")]
 pub mod follow;
 mod handle;
+mod host;
 #[cfg(feature = "leptos")]
 pub mod leptos;
 mod notices;
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+mod server;
 mod state;
 pub mod testkit;
 mod view;
 
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+pub use error::SharedError;
 pub use error::{Error, Result};
 pub use everview::Everview;
-#[doc(hidden)]
-pub use everview::{positions, typed_outcome};
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+pub use server::{Running, Server};
 pub use view::NamedView;
-#[doc(hidden)]
-pub use view::missing_row;

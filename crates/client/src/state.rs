@@ -21,7 +21,7 @@ pub(crate) struct ClientState {
     pub(crate) session: Option<crate::follow::FollowerSession>,
     /// The live lists of an `Everview` in memory.
     #[cfg(feature = "follow")]
-    pub(crate) lists: Vec<Box<dyn crate::follow::own_log::AnyList + Send>>,
+    pub(crate) lists: Vec<crate::follow::BoxedList>,
 }
 
 impl ClientState {

@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use core::fmt::{Debug, Display};
 use core::time::Duration;
 
-use everview_core::command::{Aggregate, Envelope, Message, RejectionReason};
+use everview_core::command::{Aggregate, Message, RejectionReason};
 use everview_core::typed::{AsKey, RowKey as _, ViewRow, message};
 use everview_core::{
     Command, CommandBus, DispatchError, Domain, Engine, NewEvent, Outcome, Position, Timestamp,
@@ -22,7 +22,7 @@ use everview_core::{
 use everview_sync::definitions;
 use serde::Serialize;
 
-use crate::everview::EPOCH;
+use crate::host::EPOCH;
 use crate::notices;
 use permissions::UserPermissions;
 
@@ -183,17 +183,17 @@ impl Scenario {
 
     /// Dispatches any command, such as one with an idempotency key.
     #[track_caller]
-    pub fn when_command(mut self, command: Command) -> Dispatched {
-        let add =
-            |envelope: Envelope, (name, value): (&&str, &String)| envelope.metadata(*name, value);
-        let envelope = self.metadata.iter().fold(command.into(), add);
+    pub fn when_command(mut self, mut command: Command) -> Dispatched {
+        // The command's own metadata comes last, so it counts.
+        let of_scenario = self.metadata.iter().map(|(name, value)| ((*name).into(), value.clone()));
+        command.metadata.splice(..0, of_scenario);
         let before = self.engine.head();
-        let is_user = self.metadata.get("role").is_some_and(|role| role == "user");
+        let is_user = command.metadata_value("role") == Some("user");
         let outcome = if self.checks_permissions && is_user {
-            self.dispatch_as_user(envelope)
+            self.dispatch_as_user(command)
         } else {
             self.bus
-                .dispatch_checked(&mut self.engine, EPOCH, self.now, &envelope)
+                .dispatch_checked(&mut self.engine, EPOCH, self.now, &command)
                 .map_err(Into::into)
         };
         Dispatched { scenario: self, before, outcome }

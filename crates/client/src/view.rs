@@ -23,20 +23,20 @@ pub struct NamedView {
 impl NamedView {
     pub(crate) fn new(everview: Everview, name: &str) -> Result<Self> {
         let view = Self { everview, name: name.into() };
-        view.ask(|engine, name| engine.readable_view(name).map(drop))?;
+        view.read(|engine, name| engine.readable_view(name).map(drop))?;
         Ok(view)
     }
 
     /// Returns the row with a key, if there is one.
     pub fn find(&self, key: impl IntoKey) -> Result<Option<NamedRow>> {
         let key = key.into_key();
-        self.ask(move |engine, name| engine.named_row(name, &key))
+        self.read(move |engine, name| engine.named_row(name, &key))
     }
 
     /// Returns the row with a key, or [`Error::NoRow`].
     pub fn get(&self, key: impl IntoKey) -> Result<NamedRow> {
         let key = key.into_key();
-        self.ask(move |engine, name| {
+        self.read(move |engine, name| {
             engine.named_row(name, &key)?.ok_or_else(|| missing_row(engine, name, &key))
         })
     }
@@ -44,7 +44,7 @@ impl NamedView {
     /// Returns all rows in order, each as a struct whose fields are named like columns.
     pub fn rows<T: DeserializeOwned>(&self) -> Result<Vec<T>> {
         // A query would link SQL into programs that have none.
-        let rows = self.ask(|engine, name| -> Result<Vec<_>, ReadError> {
+        let rows = self.read(|engine, name| -> Result<Vec<_>, ReadError> {
             Ok(engine.readable_view(name)?.named_rows().collect())
         })?;
         Ok(rows.iter().map(NamedRow::to).collect::<Result<_, _>>()?)
@@ -53,27 +53,29 @@ impl NamedView {
     /// Returns the number of its [stale source rows](Engine::count_stale). Above 0, its rows may be wrong.
     pub fn stale(&self) -> Result<usize> {
         let selection = Selection::new(&self.name);
-        self.everview.ask(move |engine| engine.count_stale(&selection))
+        self.everview.read(move |engine| engine.count_stale(&selection))
     }
 
     /// Returns the events that made a cell.
     pub fn why(&self, key: impl IntoKey, column: &str) -> Result<Why> {
         let key = key.into_key();
         let column = String::from(column);
-        self.ask(move |engine, name| engine.why(name, &key, &column, MAX_CONTRIBUTIONS))
+        let name = self.name.clone();
+        let why = move |engine: &mut Engine| engine.why(&name, &key, &column, MAX_CONTRIBUTIONS);
+        Ok(self.everview.ask(why)??)
     }
 
-    fn ask<T: Send + 'static, E: Into<Error>>(
+    fn read<T: Send + 'static, E: Into<Error>>(
         &self,
         task: impl FnOnce(&mut Engine, &str) -> Result<T, E> + Send + 'static,
     ) -> Result<T> {
         let name = self.name.clone();
-        self.everview.ask(move |engine| task(engine, &name).map_err(Into::into))?
+        self.everview.read(move |engine| task(engine, &name).map_err(Into::into))?
     }
 }
 
 /// Returns the error for a row that a view lacks.
-pub fn missing_row(engine: &Engine, view: &str, key: &[Value]) -> Error {
+pub(crate) fn missing_row(engine: &Engine, view: &str, key: &[Value]) -> Error {
     let refused = engine.quarantine().find(|refused| refused.view == view);
     let hint = refused
         .map(|refused| format!(". It refused event {}: {}", refused.position, refused.error));

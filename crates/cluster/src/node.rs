@@ -113,13 +113,14 @@ impl Place {
 }
 
 /// The role of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Role {
     /// Accepts commands and replicates the log.
     Leader,
     /// Has the lease, and completes its log before it leads.
     Candidate,
     /// Keeps a copy of the leader's log.
+    #[default]
     Standby,
 }
 

@@ -6,8 +6,8 @@
 //! brings an [`EventStore`] and the time, so the same code runs on a node and in a browser.
 //!
 //! ```text
-//! command ─► middleware ─► idempotency key ─► expected version ─► decider ─► events, receipt
-//!                                 └─► a retry gets its first outcome
+//! command ─► idempotency key ─► expected version ─► decider ─► events, receipt
+//!                   └─► a retry gets its first outcome
 //! ```
 //!
 //! A client need not wait for the server. Its [`Outbox`] decides a command locally, and appends the
@@ -33,7 +33,6 @@ mod dispatcher;
 mod event_usage;
 mod fingerprint;
 mod local;
-mod middleware;
 mod outbox;
 mod past;
 mod reason;
@@ -44,7 +43,6 @@ mod store;
 mod tests;
 
 use alloc::borrow::Cow;
-use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -62,11 +60,10 @@ pub use crate::engine::query::row_range::RowRange;
 pub use crate::log::message::{Fields, Message, MessageError, ObjectWriter};
 pub use crate::log::receipt::{Outcome, Receipt};
 pub use aggregate::{Aggregate, Decided};
-pub use context::{Context, Envelope};
+pub use context::Context;
 pub use decider::{AnyDecider, Decider, Decision, DecisionAcross, Draft, StreamDraft};
 #[doc(hidden)]
 pub use event_usage::{DeciderEvents, EventUsage};
-pub use middleware::{Middleware, Next};
 pub use outbox::{Outbox, Pending};
 pub use past::Past;
 pub use reason::RejectionReason;
@@ -91,17 +88,30 @@ pub struct Command {
     pub idempotency_key: Option<String>,
     /// The version that the stream must have, so that the command fails if another one came first.
     pub expected_version: Option<u64>,
+    /// Names and values for its decider, such as who sent it. Only `identity` is stored, with the
+    /// events. Of several values with one name, the last counts.
+    pub metadata: Vec<(String, String)>,
 }
 
 impl Command {
     /// Creates a command for a stream, without a key or an expected version.
     pub fn new<M: Message>(stream: impl Into<String>, command: &M) -> Self {
+        Self::from_json(stream, command.type_name(), command.data())
+    }
+
+    /// Creates a command from the name of its type and its data as JSON text.
+    pub fn from_json(
+        stream: impl Into<String>,
+        command_type: impl Into<String>,
+        data: impl Into<String>,
+    ) -> Self {
         Self {
-            command_type: command.type_name().into(),
+            command_type: command_type.into(),
             stream: stream.into(),
-            data: command.data(),
+            data: data.into(),
             idempotency_key: None,
             expected_version: None,
+            metadata: Vec::new(),
         }
     }
 
@@ -122,10 +132,25 @@ impl Command {
         self
     }
 
-    /// Returns the command with a value of metadata for its decider.
-    pub fn metadata(self, name: impl Into<String>, value: impl Into<String>) -> Envelope {
-        Envelope::from(self).metadata(name, value)
+    /// Returns the same command with a value of metadata for its decider.
+    pub fn metadata(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        self.metadata.push((name.into(), value.into()));
+        self
     }
+
+    /// Returns the metadata `identity`: the name of the sender's key or token.
+    pub fn identity(&self) -> Option<&str> {
+        self.metadata_value("identity")
+    }
+
+    /// Returns the value of the metadata with this name.
+    pub fn metadata_value(&self, name: &str) -> Option<&str> {
+        last_value(&self.metadata, name)
+    }
+}
+
+fn last_value<'a>(metadata: &'a [(String, String)], name: &str) -> Option<&'a str> {
+    metadata.iter().rfind(|(known, _)| known == name).map(|(_, value)| value.as_str())
 }
 
 /// A command that could not be decided. Nothing was appended.
@@ -212,12 +237,6 @@ pub enum DispatchError {
         /// The decider's message.
         problem: String,
     },
-    /// A middleware refused the command.
-    #[error("refused: {reason}")]
-    Refused {
-        /// The reason.
-        reason: String,
-    },
     /// The log refuses the events.
     #[error(transparent)]
     Append(#[from] AppendError),
@@ -241,7 +260,6 @@ type DeciderRegistry = VecMap<Cow<'static, str>, Rc<dyn AnyDecider>>;
 #[derive(Default)]
 pub struct CommandBus {
     deciders: DeciderRegistry,
-    middleware: Vec<Box<dyn Middleware>>,
     /// The receipts that the logs do not keep.
     receipts: ReceiptCache,
 }
@@ -306,11 +324,6 @@ impl CommandBus {
         self.deciders.values().for_each(|decider| decider.forget_after(position));
     }
 
-    /// Adds a middleware. The first one added sees a command first and its outcome last.
-    pub fn wrap(&mut self, middleware: impl Middleware + 'static) {
-        self.middleware.push(Box::new(middleware));
-    }
-
     /// Decides a command and appends its events to `log` with the time `now`.
     ///
     /// # Errors
@@ -324,39 +337,9 @@ impl CommandBus {
         now: Timestamp,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
-        self.run(log, epoch, now, command, &[])
-    }
-
-    /// Decides a command with metadata like [`CommandBus::dispatch`].
-    ///
-    /// # Errors
-    ///
-    /// Returns the errors of [`CommandBus::dispatch`].
-    pub fn dispatch_envelope(
-        &mut self,
-        log: &mut dyn EventStore,
-        epoch: Epoch,
-        now: Timestamp,
-        envelope: &Envelope,
-    ) -> Result<Outcome, DispatchError> {
-        self.run(log, epoch, now, &envelope.command, &envelope.metadata)
-    }
-
-    fn run(
-        &mut self,
-        log: &mut dyn EventStore,
-        epoch: Epoch,
-        now: Timestamp,
-        command: &Command,
-        metadata: &[(String, String)],
-    ) -> Result<Outcome, DispatchError> {
-        let Self { deciders, middleware, receipts } = self;
-        let mut decide = |command: &Command| {
-            let receipts = Some(&mut *receipts);
-            Dispatcher { log: &mut *log, epoch, now, metadata, receipts }
-                .dispatch(deciders, command)
-        };
-        Next { rest: middleware, now, decide: &mut decide }.run_catching(command)
+        let receipts = Some(&mut self.receipts);
+        Dispatcher { log, epoch, now, metadata: &command.metadata, receipts }
+            .dispatch(&self.deciders, command)
     }
 
     /// Decides a command like [`CommandBus::dispatch`], but leaves no receipt. Use it to decide on
@@ -382,37 +365,28 @@ impl CommandBus {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn decide(
-        &mut self,
+        &self,
         log: &mut dyn EventStore,
         epoch: Epoch,
         now: Timestamp,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
-        self.predict(log, epoch, now, command, &[]).1
+        self.predict(log, epoch, now, command, &command.metadata)
     }
 
-    /// Decides a command ahead of the server, without using up its key. Also returns the command as
-    /// middleware passed it on, if it did.
+    /// Decides a command ahead of the server, with the metadata that the server is expected to give it.
     fn predict(
-        &mut self,
+        &self,
         log: &mut dyn EventStore,
         epoch: Epoch,
         now: Timestamp,
         command: &Command,
         metadata: &[(String, String)],
-    ) -> (Option<Command>, Result<Outcome, DispatchError>) {
-        let Self { deciders, middleware, .. } = self;
-        let mut passed = None;
-        let mut decide = |command: &Command| {
-            passed = Some(command.clone());
-            Dispatcher { log: &mut *log, epoch, now, metadata, receipts: None }
-                .dispatch(deciders, command)
-        };
-        let outcome = Next { rest: middleware, now, decide: &mut decide }.run_catching(command);
-        (passed, outcome)
+    ) -> Result<Outcome, DispatchError> {
+        Dispatcher { log, epoch, now, metadata, receipts: None }.dispatch(&self.deciders, command)
     }
 
-    /// Decides once more a command that was sent and that middleware has already passed.
+    /// Decides once more a command that was sent.
     fn decide_again(
         &self,
         log: &mut dyn EventStore,

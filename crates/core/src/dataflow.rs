@@ -84,8 +84,6 @@ pub(crate) struct Dataflow {
     pub(crate) nesting: Vec<JsonNesting>,
     /// The labels of each column that is an enum.
     pub(crate) enums: Vec<Option<EnumLabels>>,
-    /// True if it sorts or compares by the order of an enum.
-    pub(crate) uses_enum_order: bool,
     /// See [`SourceShape::identity`].
     pub(crate) identity: u64,
     result: ResultRows,
@@ -123,7 +121,6 @@ struct SelectBranch {
     key_width: usize,
     /// The number of its first stage, under which errors are noted.
     stage: u16,
-    uses_enum_order: bool,
 }
 
 #[derive(Debug, Clone)]

@@ -54,13 +54,10 @@ use crate::upcast::{RustUpcaster, Upcasters};
 use crate::value::cell::Dictionary;
 use crate::{
     DefineError, Definitions, Digest, IndexDefinition, Limits, Log, Notice, OverBudget, Position,
-    Projector,
 };
 use define::build::ViewBuild;
 pub use define::build::{Progress, Rehearsal};
 pub use define::dependencies::Dependencies;
-#[expect(deprecated, reason = "a release offered it")]
-pub use diagnostics::doubt::Doubt;
 pub use diagnostics::stale::StreamReader;
 pub use diagnostics::unmatched_names::Unmatched;
 pub use diagnostics::warning::{Warning, WarningKind};
@@ -152,8 +149,6 @@ pub struct Engine {
     limits: Limits,
     intake: Intake,
     notices: Vec<Notice>,
-    /// The events whose source and id a different event has had too.
-    other_events: Vec<Position>,
     definitions: Definitions,
     rust_code: RustCode,
     views: ViewSet,
@@ -298,7 +293,6 @@ impl Engine {
             limits,
             intake: Intake::default(),
             notices: Vec::new(),
-            other_events: Vec::new(),
             definitions: Definitions::default(),
             rust_code: RustCode::default(),
             views: ViewSet::new(limits),

@@ -6,7 +6,6 @@ extern crate alloc;
 mod budget;
 mod collections;
 pub mod command;
-mod compat;
 mod dataflow;
 mod definition;
 mod domain;
@@ -27,8 +26,6 @@ mod sql;
 mod stale;
 mod suggest;
 mod table;
-#[cfg(feature = "testkit")]
-pub mod testkit;
 #[cfg(feature = "serde")]
 pub mod typed;
 mod unwind;
@@ -44,8 +41,6 @@ pub use definition::{
 pub use domain::{DefinitionsFile, Domain};
 pub use encoding::digest::Digest;
 pub use encoding::json;
-#[expect(deprecated, reason = "a release offered it")]
-pub use engine::Doubt;
 #[doc(hidden)]
 pub use engine::RowWrite;
 pub use engine::{
@@ -73,7 +68,7 @@ pub use log::{
 pub use position::{Epoch, Position};
 #[doc(hidden)]
 pub use projection::DirectProjector;
-pub use projection::{BatchProjector, ClauseOutcome, ProjectError, Projector, RowChange, Rows};
+pub use projection::{BatchProjector, ClauseOutcome, ProjectError, RowChange};
 pub use query::{
     Access, Answer, AsOf, Batch, Columns, ConditionOutline, CursorError, Explain, Found, LeftOut,
     Read, ReadError, Selection, Since, Violation, contains_in_any_case, is_safe_integer, write_csv,
@@ -94,14 +89,7 @@ pub use upcast::{UpcastError, UpcastProblem};
 pub use value::decimal::{Decimal, DecimalError};
 pub(crate) use value::time::CivilTime;
 pub use value::time::zone::TimeZone;
-#[expect(deprecated, reason = "a release offered it")]
-pub use value::time::zone::missing_zones;
 pub use value::time::{
     Date, DateError, TimeFormat, TimeFormatError, TimeProblem, Timestamp, TimestampError,
 };
 pub use value::{Key, Row, Value};
-
-#[doc(hidden)]
-pub use compat::{
-    Basis, Changeover, Concern, ImageReader, ImageWriter, LogHalf, Remark, ViewsHalf,
-};

@@ -125,8 +125,6 @@ pub(crate) const ERASED_STREAM: &str = "$erased-";
 pub struct Log {
     /// Shared by all copies of this log, and by no other log.
     origin: Rc<LogIdentity>,
-    /// Lets a `const fn` bind a reference to the thread of the log.
-    pub(crate) thread: everview_thread::CurrentThread,
     /// The position before the first event kept. A restored log begins after its snapshot.
     base: Position,
     /// True if the log has evicted the streams of the events before `base`.
@@ -247,6 +245,19 @@ pub enum AppendError {
         source_name: String,
         /// The id of the event.
         id: String,
+    },
+    /// The log has a different event with the same source and id.
+    #[error(
+        "the event at {position} also has the source `{source_name}` and the id `{id}`, but other \
+         content: give every event an id of its own"
+    )]
+    OtherEvent {
+        /// The source of both.
+        source_name: String,
+        /// The id of both.
+        id: String,
+        /// The position of the event that the log has.
+        position: Position,
     },
     /// The sequence number is lower than the previous one of the source.
     #[error("expected sequence {expected} or later from `{source_name}`, found {found}")]

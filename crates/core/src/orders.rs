@@ -30,7 +30,6 @@
 mod catalogue;
 mod generator;
 mod message;
-mod projector;
 #[cfg(test)]
 mod tests;
 
@@ -42,7 +41,6 @@ use crate::command::Decider;
 
 pub use generator::{Generated, OrderEvents, OrderStream};
 pub use message::{OrderCommand, OrderEvent};
-pub use projector::{MinuteRows, OrderRows};
 
 /// The views of the domain, as the text of a definitions file: `orders`, `revenue_by_region`,
 /// `top_customers` and `orders_per_minute`.

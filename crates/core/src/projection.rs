@@ -3,7 +3,7 @@
 //! A table view has one of three forms:
 //!
 //! - A [`crate::TableDefinition`] is data. `declared` compiles its clauses and runs them.
-//! - A [`Projector`] is Rust code that gets one event at a time.
+//! - An [`AnyProjector`] is Rust code that gets one event at a time, such as a `TableView`.
 //! - A [`BatchProjector`] gets many events in one call, for code that is costly to call, such as
 //!   JavaScript.
 //!
@@ -52,9 +52,11 @@ pub(crate) use declared::{
 pub(crate) use field::PathTree;
 pub(crate) use input::ProjectorInput;
 pub(crate) use projector::AnyProjector;
+pub use projector::DirectProjector;
+#[cfg(any(test, feature = "serde"))]
+pub(crate) use projector::Rows;
 #[cfg(feature = "serde")]
 pub(crate) use projector::aliases_of;
-pub use projector::{DirectProjector, Projector, Rows};
 pub(crate) use scope::{EventScope, StreamCells};
 pub(crate) use streams::StreamPatterns;
 

@@ -43,16 +43,16 @@ pub fn rejection(input: TokenStream) -> TokenStream {
         let name = ident.unraw().to_string();
         Ok(quote! {
             #[automatically_derived]
-            impl #parameters ::everview::typed::Rejection for #ident #arguments #bounds {
+            impl #parameters ::everview::command::Rejection for #ident #arguments #bounds {
                 const TYPE: &'static str = #name;
             }
 
             #[automatically_derived]
             impl #parameters ::core::convert::From<#ident #arguments>
-                for ::everview::typed::message::String #bounds
+                for ::everview::derive_support::String #bounds
             {
                 fn from(rejection: #ident #arguments) -> Self {
-                    ::everview::typed::Rejection::to_reason(&rejection)
+                    ::everview::command::Rejection::to_reason(&rejection)
                 }
             }
         })

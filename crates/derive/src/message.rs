@@ -28,7 +28,7 @@ struct TypeCode {
 }
 
 pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
-    let serde = quote!(::everview::typed::message);
+    let serde = quote!(::everview::derive_support);
     let mut all: Vec<TypeCode> = Vec::new();
     for message_type in types(input)? {
         let code = message_type.code(input)?;
@@ -83,7 +83,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
 
             fn read(
                 name: &str,
-                data: ::everview::json::Json<'_>,
+                data: ::everview::values::json::Json<'_>,
             ) -> ::core::result::Result<Self, ::everview::command::MessageError> {
                 match name {
                     #(#name_patterns => #serde::read_derived(#indexes, &[#(#needed),*], data),)*
@@ -107,7 +107,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
 impl MessageType<'_> {
     fn code(&self, input: &DeriveInput) -> Result<TypeCode> {
         let Self { ident, index, attributes, fields } = *self;
-        let serde = quote!(::everview::typed::message);
+        let serde = quote!(::everview::derive_support);
         let (name, version) = name_and_version(ident, attributes)?;
         let name = name + &version;
         let by_rule = serde_texts(&input.attrs, "rename_all").filter(|_| index.is_some());

@@ -21,10 +21,10 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     let (parameters, arguments, bounds) = input.generics.split_for_impl();
     Ok(quote! {
         #[automatically_derived]
-        impl #parameters ::everview::typed::ViewRow for #ident #arguments #bounds {
+        impl #parameters ::everview::views::ViewRow for #ident #arguments #bounds {
             const VIEW: &'static str = #view;
             const KEY: &'static [&'static str] = &[#(#columns),*];
-            const COLUMN_TYPES: &'static [(&'static str, ::everview::ColumnType)] = &[#(#column_types),*];
+            const COLUMN_TYPES: &'static [(&'static str, ::everview::views::ColumnType)] = &[#(#column_types),*];
 
             type Key = (#(#types,)*);
 
@@ -82,7 +82,7 @@ fn column_types(input: &DeriveInput) -> Result<Vec<TokenStream>> {
                     "time" => quote!(Time),
                     _ => return Err(Error::new_spanned(name, "expected decimal, integer or time")),
                 };
-                pairs.push(quote!((#column, ::everview::ColumnType::#variant)));
+                pairs.push(quote!((#column, ::everview::views::ColumnType::#variant)));
                 Ok(())
             })?;
         }

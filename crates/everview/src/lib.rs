@@ -7,18 +7,19 @@ use everview_server as _;
 
 // The names that the documentation shows in the root. Their pages are in `docs`, and `tests/lending` runs them.
 
-#[cfg(any(not(feature = "node"), target_family = "wasm"))]
 #[doc = include_str!("../docs/error.md")]
 #[doc(inline)]
 pub use everview_client::Error;
-#[cfg(any(not(feature = "node"), target_family = "wasm"))]
 #[doc = include_str!("../docs/everview.md")]
 #[doc(inline)]
 pub use everview_client::Everview;
-#[cfg(any(not(feature = "node"), target_family = "wasm"))]
 #[doc = include_str!("../docs/result.md")]
 #[doc(inline)]
 pub use everview_client::Result;
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+#[doc = include_str!("../docs/server.md")]
+#[doc(inline)]
+pub use everview_client::Server;
 #[cfg(feature = "follow")]
 #[doc = include_str!("../docs/backend.md")]
 #[doc(inline)]
@@ -66,22 +67,6 @@ pub use everview_derive::Rejection;
 #[doc = include_str!("../docs/view-row.md")]
 #[doc(inline)]
 pub use everview_derive::ViewRow;
-#[cfg(all(feature = "node", not(target_family = "wasm")))]
-#[doc = include_str!("../docs/error.md")]
-#[doc(inline)]
-pub use everview_node::Error;
-#[cfg(all(feature = "node", not(target_family = "wasm")))]
-#[doc = include_str!("../docs/everview.md")]
-#[doc(inline)]
-pub use everview_node::Everview;
-#[cfg(all(feature = "node", not(target_family = "wasm")))]
-#[doc = include_str!("../docs/result.md")]
-#[doc(inline)]
-pub use everview_node::Result;
-#[cfg(all(feature = "node", not(target_family = "wasm")))]
-#[doc = include_str!("../docs/server.md")]
-#[doc(inline)]
-pub use everview_node::Server;
 #[doc = include_str!("../docs/toml.md")]
 #[doc(inline)]
 pub use everview_sync::definitions::Toml;
@@ -94,17 +79,27 @@ pub use everview_client::follow;
 #[cfg(feature = "leptos")]
 #[doc(inline)]
 pub use everview_client::leptos;
-#[doc(inline)]
-pub use everview_core::command;
 #[cfg(all(feature = "node", not(target_family = "wasm")))]
 #[doc(inline)]
 pub use everview_node::log;
 #[doc(inline)]
 pub use everview_sync::definitions;
 
+/// Commands and their deciders.
+pub mod command {
+    #[doc(inline)]
+    pub use everview_core::command::{
+        AnyDecider, CommandBus, Decided, Decider, Decision, DecisionAcross, DispatchError, Draft,
+        EventStore, Fields, FoundRow, LookupError, Message, MessageError, Need, ObjectWriter,
+        Outcome, Receipt, RegisterError, RejectionReason, RowAnswer, RowRange, StoreError,
+        StreamDraft,
+    };
+    #[doc(inline)]
+    pub use everview_core::typed::Rejection;
+}
+
 /// Views in Rust, and reading rows: keys, pages, and rows without a struct.
 pub mod views {
-    #[cfg(any(not(feature = "node"), target_family = "wasm"))]
     #[doc(inline)]
     pub use everview_client::NamedView;
     #[doc(inline)]
@@ -114,19 +109,19 @@ pub mod views {
     };
     #[doc(inline)]
     pub use everview_core::{
-        AtTime, BatchProjector, ColumnType, DefineError, DefineProblem, DefinitionsFile, LeftOut,
-        ProjectError, Read, ReadError, RowChange, Stale, Why, WhyError,
+        AtTime, BatchProjector, Cause, ColumnType, Contribution, CursorError, DefineError,
+        DefineProblem, DefinitionsFile, EvaluateError, LeftOut, OverBudget, ProjectError, Read,
+        ReadError, RowChange, SourceRow, SqlError, SqlProblem, Stale, StaleRow, UpcastError,
+        UpcastProblem, UpcasterProblem, Why, WhyError, Written,
     };
-    #[cfg(all(feature = "node", not(target_family = "wasm")))]
-    #[doc(inline)]
-    pub use everview_node::NamedView;
 }
 
 /// Dates, times, and the values of cells.
 pub mod values {
     #[doc(inline)]
     pub use everview_core::{
-        Date, DateError, DecimalError, Key, Row, TimeZone, Timestamp, TimestampError, Value, json,
+        Date, DateError, DecimalError, Key, Row, TimeProblem, TimeZone, Timestamp, TimestampError,
+        Value, json,
     };
 }
 
@@ -134,8 +129,10 @@ pub mod values {
 pub mod engine {
     #[doc(inline)]
     pub use everview_core::{
-        AppendError, Capsule, Definitions, Delta, Diff, Digest, Edit, Engine, Epoch, Event, Fork,
-        Found, Limits, Log, Quarantined, RowHistory, View, Warning, WarningKind,
+        Append, AppendError, Capsule, CapsuleError, Clause, ColumnDefinition, CompareError,
+        Definitions, Delta, Diff, Digest, Edit, Engine, Epoch, Event, Fork, ForkError, Found,
+        IndexDefinition, Limits, Log, Quarantined, RefuseReason, RestoreError, Retain, RowHistory,
+        Split, StoredError, TableDefinition, Upcaster, View, ViewDefinition, Warning, WarningKind,
     };
 }
 
@@ -143,10 +140,12 @@ pub mod engine {
 #[cfg(all(feature = "node", not(target_family = "wasm")))]
 pub mod server {
     #[doc(inline)]
+    pub use everview_client::{Running, SharedError};
+    #[doc(inline)]
     pub use everview_node::{
         AccessError, BrokenView, CertificateError, CompactionSchedule, FullBudget, Mode,
-        NodeService, ReactionCall, ReactionError, Region, Running, ServeError, SharedLog, Source,
-        TimeAhead, WriteError,
+        NodeService, ReactionCall, ReactionError, Region, ServeError, SharedLog, Source, TimeAhead,
+        WriteError,
     };
 }
 
@@ -154,14 +153,13 @@ pub mod server {
 pub mod testkit {
     #[doc(inline)]
     pub use everview_client::testkit::{Dispatched, Scenario};
-    #[cfg(feature = "testkit")]
-    #[doc(hidden)]
-    pub use everview_core::testkit::{Decided, Given, given};
 }
 
 /// The names that most programs need.
 pub mod prelude {
     // Our `Read` hides the trait of that name in the prelude of Leptos, which `signal.read()` needs.
+    #[cfg(all(feature = "node", not(target_family = "wasm")))]
+    pub use everview_client::Server;
     #[cfg(feature = "leptos")]
     pub use everview_client::leptos::SignalRead as _;
     pub use everview_core::command::{
@@ -172,60 +170,11 @@ pub mod prelude {
     };
     pub use everview_core::{Date, Decimal, Domain, NewEvent, Position, Read, Timestamp, Value};
     pub use everview_derive::{Message, Rejection, ViewRow};
-    #[cfg(all(feature = "node", not(target_family = "wasm")))]
-    pub use everview_node::Server;
     pub use serde::{Deserialize, Serialize};
 
     pub use crate::{Error, Everview, Result};
 }
 
-// The paths of earlier releases, and every other type of a public signature. The traits `Message`, `Rejection` and
-// `ViewRow` are not among them, since a program that imports both a derive and its trait would stop compiling.
-
-#[cfg(any(not(feature = "node"), target_family = "wasm"))]
+// The code that the derives write calls these.
 #[doc(hidden)]
-pub use everview_client::NamedView;
-#[cfg(feature = "follow")]
-#[doc(hidden)]
-pub use everview_client::follow::{
-    BackendError, ClientError, Connection, Error as FollowError, EventPage, Follow, Live, LiveRow,
-    LiveRows, Outdated, PageError, PendingCommand, Progress as FollowProgress, PulledEvent,
-    PushOutcome, RejectedCommand, Status,
-};
-#[doc(hidden)]
-pub use everview_client::testkit::{Dispatched, Scenario};
-#[doc(hidden)]
-pub use everview_core::command::{
-    AnyDecider, Decided, Decision, DecisionAcross, Draft, Envelope, Fields, FoundRow, LookupError,
-    MessageError, Middleware, Need, Next, ObjectWriter, Outbox, Past, Pending, Receipt,
-    RegisterError, RejectionReason, RowAnswer, RowRange, StoreError, StreamDraft,
-};
-#[doc(hidden)]
-pub use everview_core::json::{Elements, Json, JsonError, JsonProblem, Members};
-#[doc(hidden)]
-pub use everview_core::typed::message::{DatumReader, SerdeError};
-#[doc(hidden)]
-pub use everview_core::typed::{
-    AsKey, AsKeyPart, EventContext, IntoKey, NamedRow, Projected, Projection, RowError, RowKey,
-    RowPage,
-};
-#[doc(hidden)]
-pub use everview_core::*;
-#[cfg(all(feature = "node", not(target_family = "wasm")))]
-#[doc(hidden)]
-pub use everview_node::log::metadata::TimeBeforeCut;
-#[cfg(all(feature = "node", not(target_family = "wasm")))]
-#[doc(hidden)]
-pub use everview_node::log::{
-    Draft as LogDraft, Erasure, EventLog, History, IdempotencyRecord, LogError, LogKeys, LogReader,
-    Record, RestoreOptions, Restored, SqliteLog, Term,
-};
-#[cfg(all(feature = "node", not(target_family = "wasm")))]
-#[doc(hidden)]
-pub use everview_node::{
-    AccessError, BrokenView, CertificateError, CompactionSchedule, FullBudget, Mode, NamedView,
-    NodeService, ReactionCall, ReactionError, Region, Running, ServeError, SharedLog, Source,
-    TimeAhead, WriteError,
-};
-#[doc(hidden)]
-pub use everview_sync::definitions::DefinitionsError;
+pub use everview_core::typed::message as derive_support;

@@ -5,7 +5,7 @@
 //! `ArrayBuffer` and V8 collects garbage, which takes a millisecond and more: a tenth of the time
 //! in which a million events are read. On other targets the crate does nothing.
 //!
-//! Apart from exports of WebAssembly, only this crate and `everview-thread` have unsafe code.
+//! Apart from exports of WebAssembly, only this crate has unsafe code.
 //! Neither depends on another crate of the project.
 //!
 //! ```

@@ -34,8 +34,7 @@
 //! # Status
 //!
 //! Nodes send each other their status in a message of its own (`StatusGossip`), once a second.
-//! Heartbeats renew the lease and so stay small, and the first release ignores messages that it
-//! does not know. With each status message, a node also asks the store for its servers.
+//! Heartbeats renew the lease and so stay small. With each status message, a node also asks the store for its servers.
 
 mod entry;
 mod erasures;
@@ -78,14 +77,12 @@ pub enum Mode {
     ReadOnly,
 }
 
-/// The settings of a node in a cluster, for [`Server::shared_log`](crate::Server::shared_log).
+/// The settings of a node in a cluster, for `Server::shared_log`.
 ///
-/// ```no_run
-/// use everview_node::{Mode, Server, SharedLog};
+/// ```
+/// use everview_node::{Mode, SharedLog};
 ///
 /// let log = SharedLog::new("nats://localhost:4222").name("A").mode(Mode::ActivePassive);
-/// Server::new("data").shared_log(log).start()?.wait_for_signal();
-/// # Ok::<(), everview_node::ServeError>(())
 /// ```
 #[derive(Clone, Default)]
 #[cfg_attr(feature = "clap", derive(clap::Args))]

@@ -34,7 +34,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use everview_cluster::{History, Lineage, Term};
 use everview_core::{Epoch, Position};
-use everview_protocol::wire::{self, PieceWriter};
+use everview_sync::wire::{self, PieceWriter};
 use tokio::sync::{Notify, watch};
 
 use crate::log::{Draft, FollowerHistories, Record};
@@ -45,7 +45,7 @@ pub(crate) use publisher::{CommitPublisher, LogChange, TransactionHold};
 pub(crate) use stale_tables::{BLOCKED_REASON, LogGaps, StaleTablesRecord, WHOLE_ROW};
 #[cfg(feature = "postgres")]
 pub(crate) use stale_tables::{CopiedForm, StaleTables, UnknownValues};
-pub(crate) use uniform::{for_followers, uniform};
+pub(crate) use uniform::uniform;
 
 /// The maximum memory of the commits that are kept, in bytes.
 const MAX_RECENT_BYTES: usize = 16 << 20;
@@ -132,7 +132,7 @@ impl Commit {
         for (position, Draft { event, json, version }) in (after.get() + 1..).zip(drafts) {
             let begin = frames.len();
             let position = Position::new(position);
-            let json = for_followers(position, &json);
+            let json = uniform(&json);
             wire::write_event(term.lineage, position, &json, &mut frames);
             // A server-sent event ends with an empty line.
             let frame = begin..frames.len();
@@ -456,7 +456,7 @@ pub(crate) fn frames(records: &[Record], history: &History, wanted: &EventFilter
     for record in records {
         if wanted.has_record(record) {
             let lineage = lineage_at(history, record.position);
-            let json = for_followers(record.position, &record.json);
+            let json = uniform(&record.json);
             wire::write_event(lineage, record.position, &json, &mut frames);
         }
     }
@@ -472,7 +472,7 @@ pub(crate) fn chunk_frames(
 ) -> Bytes {
     let mut chunks = PieceWriter::new(head);
     for Record { position, json, .. } in records.iter().filter(|it| wanted.has_record(it)) {
-        chunks.add(lineage_at(history, *position), *position, &for_followers(*position, json));
+        chunks.add(lineage_at(history, *position), *position, &uniform(json));
     }
     chunks.finish().into()
 }

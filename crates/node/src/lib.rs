@@ -4,7 +4,6 @@
 pub mod auth;
 #[doc(hidden)]
 pub mod cluster;
-mod compat;
 mod feed;
 mod http;
 pub mod log;
@@ -31,8 +30,7 @@ pub use http::NodeService;
 pub use http::routes::dashboard::DashboardFiles;
 pub use node::TimeAhead;
 pub use platform::tls::CertificateError;
-pub use server::everview::{Error, Everview, NamedView, Result};
-pub use server::{Running, ServeError, Server};
+pub use server::ServeError;
 pub use services::compaction::CompactionSchedule;
 pub use services::reactions::{ReactionCall, ReactionError};
 pub use services::region::Region;

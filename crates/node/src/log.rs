@@ -42,7 +42,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use everview_cluster::Lineage;
 use everview_core::{Epoch, NewEvent, Position, RefuseReason, Timestamp};
-use everview_protocol::wire::AUDIT_STREAM;
+use everview_sync::wire::AUDIT_STREAM;
 
 pub use error::LogError;
 // For the implementations of `EventLog`.
@@ -50,7 +50,8 @@ use error::UNDECRYPTABLE;
 #[doc(hidden)]
 pub use everview_cluster::{History, Term};
 pub(crate) use folder_permissions::close_to_others;
-pub(crate) use memory::MemoryLog;
+pub use memory::MemoryLog;
+pub use metadata::TimeBeforeCut;
 pub(crate) use readers::{BlockingReader, ReaderPool};
 #[doc(hidden)]
 pub use sqlite::DefinitionsMismatch;
@@ -86,9 +87,6 @@ pub(crate) use sqlite::definitions::{LAST_READ, PROPOSED};
 pub use sqlite::restore;
 pub(crate) use sqlite::{BatchRows, ERASED_SECRET, ErasedStreams, SLOT_BYTES};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
-
-#[doc(hidden)]
-pub use crate::compat::Remembered;
 
 /// The folder in a data folder that has the copy of the shared log.
 #[doc(hidden)]

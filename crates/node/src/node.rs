@@ -50,9 +50,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use everview_cluster::{Lineage, Role};
 use everview_core::{Digest, Position};
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::wire::digests::{ViewDigests, write_heartbeat};
-use everview_protocol::wire::{MemberRole, NodeHeartbeat, PulseNotes};
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::wire::digests::{ViewDigests, write_heartbeat};
+use everview_sync::wire::{MemberRole, NodeHeartbeat};
 use tokio::sync::watch;
 
 use crate::cluster::Cluster;
@@ -67,9 +67,9 @@ use crate::views::{LogStreams, MemoryBudget, SourceMarks, ViewArchive, ViewsHand
 use crate::writer::{NodeLog, RecentCommands, Writer, WriterSetup};
 pub(crate) use audit::{AuditAction, AuditLog, PeerEvent, RefusedRequest};
 pub use clock_skew::TimeAhead;
+pub use definitions::ReplaceError;
 pub(crate) use definitions::{
-    DefinitionsFileError, DefinitionsText, ReplaceError, check_for_regions, for_viewers,
-    hides_parts,
+    DefinitionsFileError, DefinitionsText, check_for_regions, for_viewers, hides_parts,
 };
 pub(crate) use definitions_versions::{MAX_STORED_TEXT_BYTES, Publication};
 use erasure::ErasureQueue;
@@ -266,18 +266,20 @@ impl Node {
             head: self.feed.head(),
             position,
             digest,
+            ..NodeHeartbeat::default()
         }
     }
 
-    /// Returns what a heartbeat says besides the state, for a follower that is limited or not.
-    pub(crate) fn heartbeat_notes(&self, is_limited: bool) -> PulseNotes {
-        let mut notes = PulseNotes::default();
-        // While they are replaced, a later heartbeat reports them.
-        notes.definitions =
-            self.definitions.try_lock().ok().map(|it| it.for_followers(is_limited).1);
-        notes.is_source_current = self.is_source_current();
-        notes.followers = Some(self.metrics.followers.get().unsigned_abs());
-        notes
+    /// Returns the digest of the definitions that a follower gets; none while they are being replaced.
+    pub(crate) fn definitions_digest(&self, is_limited: bool) -> Option<Digest> {
+        self.definitions.try_lock().ok().map(|it| it.for_followers(is_limited).1)
+    }
+
+    /// Adds the optional fields to a heartbeat, for a follower that is limited or not.
+    pub(crate) fn complete_heartbeat(&self, pulse: &mut NodeHeartbeat, is_limited: bool) {
+        pulse.definitions = self.definitions_digest(is_limited);
+        pulse.is_source_current = self.is_source_current();
+        pulse.followers = Some(self.metrics.followers.get().unsigned_abs());
     }
 
     /// Returns the latest heartbeat as server-sent event.
@@ -329,7 +331,8 @@ impl Node {
             digests = None;
         }
         let mut text = String::new();
-        write_heartbeat(&pulse, &self.heartbeat_notes(false), digests, &mut text);
+        self.complete_heartbeat(&mut pulse, false);
+        write_heartbeat(&pulse, digests, &mut text);
         let text = Bytes::from(text);
         let last =
             LastHeartbeat { views, lineage: pulse.lineage, has_projectors, text: text.clone() };

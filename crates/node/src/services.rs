@@ -25,7 +25,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions};
+use everview_sync::definitions::{DefinitionsError, ParsedDefinitions};
 
 use crate::log::LogError;
 use crate::node::{Node, NodeHooks, NodeSetup, NodeThreads, ReplaceError};

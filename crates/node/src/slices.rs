@@ -32,7 +32,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use everview_core::Position;
-use everview_protocol::definitions::slices::PERSONAL_GROUP_PREFIX;
+use everview_sync::definitions::slices::PERSONAL_GROUP_PREFIX;
 use tokio::sync::Notify;
 
 pub(crate) use closing::{ClosingCause, name_of, values_of};

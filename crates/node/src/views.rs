@@ -64,8 +64,8 @@ use std::time::Duration;
 
 use everview_cluster::History;
 use everview_core::{AtTime, DefineError, Engine, Lineage, Position, Progress};
-use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::release::DryRun;
+use everview_sync::definitions::ParsedDefinitions;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 
 use crate::feed::{Commit, LogGaps};
@@ -180,7 +180,7 @@ pub(crate) struct ViewsState {
 /// The node is stopping and runs no more tasks.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 #[error("the node is stopping")]
-pub(crate) struct NodeStopped;
+pub struct NodeStopped;
 
 /// Sends commits and tasks to the thread of the views.
 #[derive(Debug, Clone)]

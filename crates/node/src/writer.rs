@@ -52,12 +52,12 @@ use std::sync::{Arc, OnceLock, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use everview_core::command::{CommandBus, Envelope, Need, Outcome};
+use everview_core::command::{Command, CommandBus, Need, Outcome};
 use everview_core::json::Json;
 use everview_core::{EventParser, Limits, NewEvent, Position, RefuseReason, Timestamp};
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::sources::SourceTable;
-use everview_protocol::wire::EventStamp;
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::sources::SourceTable;
+use everview_sync::wire::EventStamp;
 use opentelemetry::Context;
 use prometheus_client::metrics::counter::Counter;
 use tokio::sync::{Semaphore, oneshot, watch};
@@ -122,7 +122,7 @@ impl AppendRequest {
 /// A request to decide a command.
 #[derive(Debug)]
 pub(crate) struct DispatchRequest {
-    pub(crate) envelope: Envelope,
+    pub(crate) command: Command,
     /// Checked if the command expects no single version itself.
     pub(crate) precondition: Precondition,
     /// The streams of a limited sender that is no end user. Its idempotency key counts only within
@@ -142,9 +142,9 @@ pub(crate) struct DispatchRequest {
 
 impl DispatchRequest {
     /// Creates a request without conditions, of a sender without limits.
-    pub(crate) fn new(envelope: Envelope) -> Self {
+    pub(crate) fn new(command: Command) -> Self {
         Self {
-            envelope,
+            command,
             precondition: Precondition::default(),
             patterns: None,
             slice: None,
@@ -222,7 +222,7 @@ pub(crate) fn add_deciders<T>(bus: &mut CommandBus, add: impl FnOnce(&mut Comman
 pub(crate) fn as_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReason> {
     // Outside of strings, JSON may have a space for a line end.
     let json = event.to_json().replace(['\n', '\r'], " ");
-    // Followers of earlier releases count the event itself as a level of nesting.
+    // Whoever parses the whole line counts the event itself as a level of nesting.
     Json::parse(&json)?;
     with_event(json, &mut EventParser::default())
 }

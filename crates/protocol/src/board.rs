@@ -1,8 +1,7 @@
 //! Boards: tiles that show views as numbers, charts and tables.
 //!
 //! A [`BoardSpec`] is plain data, which a node or a browser stores. A [`TileReader`] turns its
-//! tiles into `SELECT`s, and runs them at the playhead of an engine. [`Board`] and [`BoardReader`]
-//! are their earlier forms.
+//! tiles into `SELECT`s, and runs them at the playhead of an engine.
 //!
 //! ```text
 //! TileSpec, BoardRange ─► plan ─► SELECTs ─► engine ─► TileContent
@@ -21,9 +20,9 @@
 //!   has its periods as rows.
 
 mod alert;
-mod answer;
 mod calendar;
 mod chart_kind;
+mod content;
 mod error;
 mod filter;
 mod outline;
@@ -32,7 +31,6 @@ mod plan;
 mod proposal;
 mod question;
 mod reader;
-mod released;
 mod spec;
 #[cfg(test)]
 mod tests;
@@ -40,16 +38,11 @@ mod times;
 mod unit;
 
 use alloc::string::String;
-use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-pub use alert::Alert;
-pub use answer::{
-    BoardAnswer, BoardQuery, BoardReply, BoardRequest, Contributor, Explanation, Figure, Point,
-    Question, Reading, Series, TableRow, TileContent, TileTable,
-};
 pub use chart_kind::Kind;
+pub use content::{Figure, Point, Series, TableRow, TileContent, TileTable};
 pub use filter::{BoardFilter, MAX_FILTERS};
 pub use outline::{ColumnFacts, ColumnKind, Outline, ViewFacts};
 pub use period::Period;
@@ -58,8 +51,6 @@ pub use question::{
     TileFigure, TileQuestion, TileReading,
 };
 pub use reader::TileReader;
-#[expect(deprecated, reason = "a release offered it")]
-pub use released::{BoardReader, Effort};
 pub use spec::{BoardSpec, SavedSpecs, TileSpec, TileTime};
 pub use unit::Unit;
 
@@ -71,58 +62,6 @@ pub const MOST_TILES: usize = 24;
 
 /// The maximum number of characters of a name or title.
 pub const MOST_CHARACTERS: usize = 80;
-
-/// The boards of a node, as long as no tile has the further choices of a [`TileSpec`]. [`SavedSpecs`] reads all.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-#[serde(deny_unknown_fields)]
-pub struct SavedBoards {
-    /// The number of saves so far. A save names the version that it replaces.
-    pub version: u64,
-    /// The name of the key or token that saved them, if the node asks for one.
-    #[serde(default)]
-    pub by: Option<String>,
-    /// The time of the save, in milliseconds since 1970.
-    #[serde(default)]
-    pub time_ms: Option<i64>,
-    /// The boards. The first one is the first screen.
-    pub boards: Vec<Board>,
-}
-
-/// Tiles that follow one playhead.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-#[serde(deny_unknown_fields)]
-pub struct Board {
-    /// Its name, which no other board of the log has.
-    pub name: String,
-    /// The time to the moment with which numbers are compared. Without it, one that suits the log.
-    #[serde(default)]
-    pub period: Option<Period>,
-    /// The tiles, in the order in which they are read.
-    pub tiles: Vec<Tile>,
-}
-
-/// A number, chart or table on a board.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-#[serde(default, deny_unknown_fields)]
-pub struct Tile {
-    /// Its title. If that is empty, the measure is named.
-    pub title: String,
-    /// The way in which it is drawn.
-    pub kind: Kind,
-    /// The number that it shows. A table is sorted by its column.
-    pub measure: Measure,
-    /// The time over which the number is taken.
-    pub reach: Reach,
-    /// The unit. Without it, the name of the column decides.
-    pub unit: Option<Unit>,
-    /// Its size on the board.
-    pub size: Size,
-    /// The `SELECT` of a [`Kind::Query`].
-    pub sql: String,
-}
 
 /// A number that is added up over the rows of a view.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -214,13 +153,4 @@ pub enum BoardsError {
     /// Two boards have one name.
     #[error("expected each board to have a name of its own, found `{0}` twice")]
     Repeated(String),
-}
-
-/// Checks the numbers and names of boards and tiles. Views are not checked: they come and go.
-///
-/// # Errors
-///
-/// Returns the first problem.
-pub fn check(boards: &[Board]) -> Result<(), BoardsError> {
-    BoardSpec::check(&boards.iter().cloned().map(Into::into).collect::<Vec<_>>())
 }

@@ -8,23 +8,18 @@
 //! - [`release`] checks a draft of definitions, and compares its rows with those in use.
 //!
 //! The worker and a node call the same functions, so the page gets the same results whether or not
-//! the tab has the log. The crate does no I/O. It also re-exports the modules of `everview-sync`.
+//! the tab has the log. The crate does no I/O.
 
 #![cfg_attr(not(any(test, feature = "openapi")), no_std)]
 
 extern crate alloc;
 
 pub mod board;
-mod compat;
 pub mod condition;
 pub mod inquiry;
 pub mod proposal;
 pub mod release;
 pub mod session;
-
-#[cfg(feature = "javascript")]
-pub use everview_sync::javascript;
-pub use everview_sync::{client, definitions, devtools, number, wire};
 
 /// The signs with which a spreadsheet begins a formula. In CSV for people, a text that begins with
 /// one gets a `'` before it.

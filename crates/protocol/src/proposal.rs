@@ -23,9 +23,9 @@ use alloc::vec::Vec;
 
 use everview_core::{Log, Position, Timestamp};
 
-use crate::definitions::ANY_STREAM;
-use crate::wire::{AUDIT_STREAM, AUDIT_TYPE};
 use draft::toml;
+use everview_sync::definitions::ANY_STREAM;
+use everview_sync::wire::{AUDIT_STREAM, AUDIT_TYPE};
 use profile::{DataProfile, GroupColumn, MeasureColumn};
 
 pub use draft::{EVERY, Group, ViewDraft, Work, field_name, groups};

@@ -29,9 +29,6 @@ pub use comparison::Comparison;
 pub use mistake::{Mistake, check, check_keeps_rules};
 pub use removal::{HiddenPart, check_keeps_hidden, removed_parts};
 
-#[doc(hidden)]
-pub use crate::compat::Release;
-
 /// The effect that a draft would have on the views. Nothing was changed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]

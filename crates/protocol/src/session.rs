@@ -37,12 +37,10 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use everview_core::Mapping;
 use serde::{Deserialize, Serialize};
 
-pub use crate::wire::{
-    ConflictState, FailoverState, IncidentMoment, IncidentState, Phase, VersionState,
-};
+use crate::inquiry::changes::EventChanges;
+
 pub use capsule::{OpenedCapsule, SharedCapsule, SharedPlace, Verdict};
 pub use chart::{Bar, ChartPage, ChartQuery, RowsFormat, RowsQuery};
 pub use cluster::{
@@ -56,11 +54,15 @@ pub use connection::{
 };
 pub use diff::{DiffCell, DiffPage, DiffQuery, DiffRow, RowChange};
 pub use draft::DraftRequest;
-pub use event::{EventDetail, EventPage, EventRow, Exported, Filter, SearchState};
+pub use event::{EventDetail, EventPage, EventRow, Exported, Filter, SearchState, StreamList};
+pub use everview_sync::wire::{
+    ConflictState, FailoverState, IncidentMoment, IncidentState, Phase, VersionState,
+};
 pub use fields::{FieldFacts, TypeFields};
 pub use fork::{ForkState, WhatIf};
 pub use opening::{
-    InputFormat, MappingQuestion, Noticed, OpeningState, RefusedRecord, SampleRecord, Waiting,
+    ChosenMapping, InputFormat, MappingQuestion, Noticed, OpeningState, RefusedRecord,
+    SampleRecord, Waiting,
 };
 pub use regions::{
     ConflictsState, LinkState, RegionRow, RegionState, RegionsRequest, RegionsState,
@@ -77,9 +79,6 @@ pub use travel::{FindQuery, Found, Goal, Moment, OnsetQuery, Onsets, Pace};
 pub use view::{
     CellKind, Column, MissingRow, QuarantinedEvent, Sort, ViewPage, ViewQuery, ViewSummary,
 };
-
-#[doc(hidden)]
-pub use crate::compat::Told;
 
 /// A request and the number that its reply will carry.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -119,13 +118,8 @@ pub enum Request {
     },
     /// Opens a file of made-up orders.
     OpenExample,
-    /// Opens the log of a server, and follows it.
+    /// Opens the log of a server, and follows it. Tries other nodes while the server does not answer.
     Connect {
-        /// The server's absolute URL.
-        url: String,
-    },
-    /// Does the same, and tries other nodes while the server does not answer.
-    ConnectAny {
         /// The server's absolute URL.
         url: String,
         /// The nodes that it had on an earlier visit.
@@ -158,9 +152,11 @@ pub enum Request {
         name: String,
     },
     /// Reads the file that waits for its mapping.
-    ConfirmMapping(Mapping),
-    /// Does the same, with the format of unclear times, such as `day-first`.
-    ConfirmTimes(Mapping, String),
+    ConfirmMapping(ChosenMapping),
+    /// Returns the first events that the waiting file would have with a mapping.
+    PreviewMapping(ChosenMapping),
+    /// Sets whether the next files are sorted by time, as they are at first.
+    SortFiles(bool),
     /// Shows the events so far of the file that is being opened. The rest is added to them.
     ShowOpening,
     /// Cancels the file that is being opened. The open log stays, even if it is the events so far
@@ -233,6 +229,18 @@ pub enum Request {
         /// The position.
         position: u64,
     },
+    /// Returns the position of the event at an index of the list.
+    PositionOf {
+        /// The index.
+        row: u64,
+    },
+    /// Returns what the current event did: the last one of the list at or before the playhead.
+    Changes,
+    /// Returns some streams, and in any case the one that is chosen.
+    Streams {
+        /// A part of their names.
+        text: String,
+    },
     /// Returns an event with its data.
     Event {
         /// The event's position.
@@ -257,12 +265,19 @@ pub enum Request {
     },
     /// Returns some rows of a view.
     View(ViewQuery),
+    /// Returns the index of the row of a view that has changed last.
+    ChangedRow {
+        /// The view's name.
+        view: String,
+    },
     /// Returns a view as a chart.
     Chart(ChartQuery),
     /// Returns all rows of a view as a file.
     Rows(RowsQuery),
-    /// A request of a board.
-    Board(crate::board::BoardRequest),
+    /// Returns the boards of the open session.
+    Boards,
+    /// Replaces the boards of the open session, which are JSON.
+    KeepBoards(String),
     /// Returns the fields of the open events.
     Fields,
     /// Returns some rows of a view that differ between two positions.
@@ -339,17 +354,14 @@ pub enum Request {
     /// A request to regions with a log each. They are those of the scenario that is played, if it
     /// has any, or else regions that are simulated beside the open log.
     Regions(RegionsRequest),
-    /// Begins a study of this many years for each design, otherwise with the usual settings.
-    Study {
-        /// The number of years.
-        years: u32,
-    },
     /// Begins a study, which replaces the current one.
-    StudyWith(StudyQuery),
+    Study(StudyQuery),
     /// Cancels the study. The results so far stay.
     CancelStudy,
     /// Asks the server again at once, since the device is online or the page is visible again.
     Wake,
+    /// The page is left (false), or runs again.
+    Running(bool),
 }
 
 /// The answer to one request.
@@ -357,10 +369,13 @@ pub enum Request {
 pub enum Reply {
     /// The request is done, or has begun. In that case, an [`Update`] contains the result.
     Done,
-    /// To [`Request::Events`].
+    /// To [`Request::Events`] and [`Request::PreviewMapping`].
     Events(EventPage),
-    /// To [`Request::RowOf`], [`Request::Play`], [`Request::Step`] and [`Request::StepTime`]: the
-    /// index or position, if there is one.
+    /// To [`Request::Changes`]: the changes, none before the first event, or the reason why they are not known.
+    Changes(Result<Option<Box<EventChanges>>, String>),
+    /// To [`Request::Streams`]; none while the tab lacks the log.
+    Streams(Option<StreamList>),
+    /// To a request that finds an index or moves the playhead: the index or position, if there is one.
     Place(Option<u64>),
     /// To [`Request::Find`].
     Found(Found),
@@ -385,8 +400,8 @@ pub enum Reply {
     Chart(Option<ChartPage>),
     /// To [`Request::Rows`]; none if there is no such view.
     Rows(Option<String>),
-    /// To [`Request::Board`].
-    Board(crate::board::BoardReply),
+    /// To [`Request::Boards`]: the boards as JSON; empty if there are none.
+    Boards(String),
     /// To [`Request::Fields`], the most frequent type first.
     Fields(Vec<TypeFields>),
     /// To [`Request::Diff`]; none if there is no such view.
@@ -476,7 +491,3 @@ pub enum Update {
         message: String,
     },
 }
-
-/// The earlier name of [`Mapping`] in messages.
-#[deprecated(note = "use `everview_core::Mapping`")]
-pub type FieldMapping = Mapping;

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use everview_core::command::Message as _;
 use everview_core::json::Json;
-use everview_core::orders::{MinuteRows, OrderEvent, OrderRows, OrderStream, VIEWS};
+use everview_core::orders::{OrderEvent, OrderStream, VIEWS};
 use everview_core::{Definitions, Engine, Epoch, Event, Position, Value, View};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 const EVENTS: usize = 5_000;
 
@@ -131,25 +131,4 @@ fn the_declared_views_are_what_a_plain_computation_gives_at_every_position() {
         engine.seek(Position::new(position));
         require_computed_rows(&engine);
     }
-}
-
-#[test]
-fn views_written_in_rust_equal_the_declared_ones() {
-    let mut engine = engine();
-    engine.define(&declared()).unwrap();
-    let of_declared: Vec<_> =
-        engine.views().map(|view| (view.name().to_owned(), view.digest())).collect();
-
-    let mut written = self::engine();
-    written.register("orders", OrderRows).unwrap();
-    written.register("orders_per_minute", MinuteRows).unwrap();
-    let mut derived = declared();
-    derived.views.retain(|(name, _)| name != "orders" && name != "orders_per_minute");
-    written.define(&derived).unwrap();
-
-    assert_eq!(of_declared.len(), 4);
-    for (name, digest) in of_declared {
-        assert_eq!(written.view(&name).unwrap().digest(), digest, "{name}");
-    }
-    assert_eq!(written.quarantine().count(), 0);
 }

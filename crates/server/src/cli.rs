@@ -40,9 +40,9 @@ mod verify;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
+use everview_client::Server;
 use everview_node::auth;
 use everview_node::platform::logging::eprint_line;
-use everview_node::server::Server;
 /// The allocator of the command. That of glibc took a fifth of a request's time.
 pub use mimalloc::MiMalloc as Allocator;
 

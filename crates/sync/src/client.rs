@@ -353,7 +353,7 @@ impl Client {
     /// Returns true if the node has the latest changes of the database whose tables it reads, or none
     /// if it reads none.
     pub fn is_source_current(&self) -> Option<bool> {
-        self.link()?.decoder.notes.is_source_current
+        self.link()?.decoder.heartbeat.as_ref()?.is_source_current
     }
 
     /// Returns the connection to the nodes, once they are found.

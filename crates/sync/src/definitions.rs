@@ -37,8 +37,7 @@ use alloc::string::String;
 
 use everview_core::{DefineError, DefineProblem, Definitions, DefinitionsFile, Engine};
 
-#[doc(hidden)]
-pub mod enum_fallback;
+mod enum_fallback;
 #[doc(hidden)]
 pub mod module_errors;
 mod parsed;

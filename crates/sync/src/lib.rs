@@ -16,7 +16,6 @@
 extern crate alloc;
 
 pub mod client;
-mod compat;
 pub mod definitions;
 pub mod devtools;
 mod event_line;

@@ -80,9 +80,6 @@ pub use status::{
     StoreStatus,
 };
 
-#[doc(hidden)]
-pub use crate::compat::Pulse;
-
 /// The stream in which a guarded node records changes of its settings, erasures and refusals.
 pub const AUDIT_STREAM: &str = "$audit";
 
@@ -124,7 +121,7 @@ pub enum Frame {
 }
 
 /// The state of a node, as it sends it in heartbeats.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeHeartbeat {
     /// The node's name.
     pub node: String,
@@ -140,13 +137,6 @@ pub struct NodeHeartbeat {
     pub position: Position,
     /// The digest of its views at that position.
     pub digest: Digest,
-}
-
-/// The optional fields of a heartbeat, beside its [`NodeHeartbeat`]. Nodes of the first release
-/// send none of them.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct PulseNotes {
     /// The digest of the text of the node's definitions.
     pub definitions: Option<Digest>,
     /// The number of clients that follow the node.
@@ -159,35 +149,6 @@ pub struct PulseNotes {
     pub is_closed: bool,
     /// If the node reads tables of a database, true while it has their latest changes.
     pub is_source_current: Option<bool>,
-}
-
-impl PulseNotes {
-    /// Appends a heartbeat with these notes to `out` in the format of server-sent events.
-    pub fn write(&self, pulse: &NodeHeartbeat, out: &mut String) {
-        digests::write_heartbeat(pulse, self, None, out);
-    }
-
-    fn write_members(&self, out: &mut String) {
-        if let Some(definitions) = self.definitions {
-            // Writing to a String cannot fail, here and below.
-            let _ = write!(out, ",\"definitions\":\"{definitions}\"");
-        }
-        if let Some(followers) = self.followers {
-            let _ = write!(out, ",\"followers\":{followers}");
-        }
-        if let Some(sent) = self.sent {
-            let _ = write!(out, ",\"sent\":{}", sent.get());
-        }
-        if let Some(sum) = self.sum {
-            let _ = write!(out, ",\"sum\":\"{sum}\"");
-        }
-        if let Some(is_current) = self.is_source_current {
-            let _ = write!(out, ",\"source\":{is_current}");
-        }
-        if self.is_closed {
-            out.push_str(",\"closed\":true");
-        }
-    }
 }
 
 impl Frame {
@@ -215,7 +176,7 @@ impl Frame {
                 write_event(*lineage, *position, json, out);
                 return;
             }
-            Self::Heartbeat(pulse) => return PulseNotes::default().write(pulse, out),
+            Self::Heartbeat(pulse) => return digests::write_heartbeat(pulse, None, out),
         }
         out.push_str("\n\n");
     }
@@ -245,19 +206,38 @@ pub(crate) fn write_line(json: &str, out: &mut String) {
 }
 
 impl NodeHeartbeat {
-    /// Appends the state to `out` as JSON.
-    pub fn write(&self, out: &mut String) {
-        out.push_str("{\"node\":");
+    /// Appends the members of its JSON object to `out`.
+    fn write_members(&self, out: &mut String) {
+        // Writing to a String cannot fail, here and below.
+        out.push_str("\"node\":");
         quote(&self.node, out);
         let Self { role, epoch, lineage, head, position, digest, .. } = self;
         let _ = write!(
             out,
             ",\"role\":\"{role}\",\"epoch\":{},\"lineage\":\"{lineage}\",\"head\":{},\
-             \"views\":{{\"position\":{},\"digest\":\"{digest}\"}}}}",
+             \"views\":{{\"position\":{},\"digest\":\"{digest}\"}}",
             epoch.get(),
             head.get(),
             position.get()
         );
+        if let Some(definitions) = self.definitions {
+            let _ = write!(out, ",\"definitions\":\"{definitions}\"");
+        }
+        if let Some(followers) = self.followers {
+            let _ = write!(out, ",\"followers\":{followers}");
+        }
+        if let Some(sent) = self.sent {
+            let _ = write!(out, ",\"sent\":{}", sent.get());
+        }
+        if let Some(sum) = self.sum {
+            let _ = write!(out, ",\"sum\":\"{sum}\"");
+        }
+        if let Some(is_current) = self.is_source_current {
+            let _ = write!(out, ",\"source\":{is_current}");
+        }
+        if self.is_closed {
+            out.push_str(",\"closed\":true");
+        }
     }
 }
 

@@ -6,12 +6,9 @@ use std::fmt::{self, Write as _};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::rc::Rc;
 
-use everview_core::command::{
-    AnyDecider, Context, Decision, DecisionAcross, MessageError, StreamDraft,
-};
+use everview_core::command::{AnyDecider, Context, DecisionAcross, MessageError, StreamDraft};
 use everview_core::json::{Json, quote};
 use everview_core::{DispatchError, Event, Position};
-use everview_sync::javascript;
 use js_sys::{Array, Math, Object, Reflect};
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -266,20 +263,6 @@ impl AnyDecider for Decider {
     }
 
     fn decide(
-        &self,
-        stream: &[Event<'_>],
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        let last = stream.last();
-        let time = last.and_then(|event| event.time).unwrap_or(javascript::moment(0.0));
-        let mut context = Context::new(last.map_or("", |event| event.subject), time);
-        context.events = stream;
-        let decision = self.decide_across(&context, command_type, data)?;
-        StreamDraft::in_one_stream(decision, &context, command_type)
-    }
-
-    fn decide_across(
         &self,
         context: &Context<'_>,
         command_type: &str,

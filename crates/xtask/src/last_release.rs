@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result};
 use crate::{project, shell};
 
 /// The commit of the last release, defined only here.
-const COMMIT: &str = "d1677c93";
+const COMMIT: &str = "26a20ce8";
 
 /// The tests give the release few events, so optimising its engine would cost more than it saves.
 const CARGO_CONFIG: &str = "profile.demo.package.everview-core.opt-level = 0\n";

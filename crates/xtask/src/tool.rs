@@ -58,7 +58,7 @@ impl Tool {
             Self::Trunk => Ok(TRUNK.to_owned()),
             Self::CargoFuzz => Ok(CARGO_FUZZ.to_owned()),
             Self::WasmBindgen => {
-                let keys = ["workspace", "dependencies", "wasm-bindgen"];
+                let keys = ["workspace", "dependencies", "wasm-bindgen-cli-support"];
                 Ok(project::setting("Cargo.toml", &keys)?.trim_start_matches('=').to_owned())
             }
             Self::WasmOpt => {

@@ -127,15 +127,6 @@ const EXAMPLES = {
       { read: { tiles, range: { zone: "nowhere" } } },
     ],
   },
-  "POST /boards/answer": {
-    body: [
-      { outline: { is_live: true } },
-      { read: { tiles, is_thorough: true } },
-      { changes: { measure, group: "north", positions: [0, 9] } },
-      { sources: { sql, row: 0, column: "items" } },
-      { sources: { sql: "SELECT", row: 0, column: "items" } },
-    ],
-  },
   // Without the last team, visitors would see the one before it.
   "POST /compactions/dry-run": {
     body: [

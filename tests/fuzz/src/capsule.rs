@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{Capsule, Edit, Engine, Epoch, ForkPlan, Position};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 use super::snapshot::{changed, seal};
 

@@ -1,7 +1,7 @@
 //! Any text is refused as a definitions file with a message, or its views work and can be written
 //! and read again.
 
-use everview_protocol::definitions::{parse, to_toml};
+use everview_sync::definitions::{parse, to_toml};
 
 use super::scene;
 

@@ -3,7 +3,7 @@
 
 use everview_core::orders::VIEWS;
 use everview_core::{Engine, Format, Limits, Mapping, Position, Reader, RefuseReason};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use serde::de::IgnoredAny;
 
 /// These limits are so low that short inputs reach them.

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{Definitions, Engine, Epoch, Limits, NewEvent, Position};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use xxhash_rust::xxh3::xxh3_128;
 
 static DEFINITIONS: LazyLock<Definitions> =

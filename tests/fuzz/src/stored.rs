@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use everview_core::json::Json;
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{Engine, Epoch, Format, Limits, Mapping, Position, Reader};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 use super::snapshot::{changed, seal};
 

@@ -2,7 +2,7 @@
 //! read the same when it is written again. No bytes make a follower panic or leave a gap.
 
 use everview_core::{Position, Timestamp};
-use everview_protocol::wire::{Decoder, Frame, Link, LinkInput, LinkOutput};
+use everview_sync::wire::{Decoder, Frame, Link, LinkInput, LinkOutput};
 
 /// The first byte gives the size of the pieces, and the rest is what a server sends.
 pub fn check(bytes: &[u8]) {

@@ -1,6 +1,6 @@
 //! The rules of each crate decide alike, and those with Everview take the fewest lines.
 
-use everview::Timestamp;
+use everview::values::Timestamp;
 use futures_executor::block_on;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

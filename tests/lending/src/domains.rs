@@ -253,7 +253,7 @@ fn each_row_that_a_quarantined_event_names_anywhere_is_stale() {
     ])
     .unwrap();
 
-    let is_stale = |engine: &mut everview::Engine| {
+    let is_stale = |engine: &mut everview::engine::Engine| {
         ["tea", "jam", "oil"].map(|name| engine.stale_row("counts", &[name.into()]).is_some())
     };
     assert_eq!(db.ask(is_stale).unwrap(), [true, true, false]);

@@ -5,8 +5,8 @@ mod router;
 
 use std::time::{Duration, Instant};
 
-use everview::Running;
 use everview::prelude::*;
+use everview::server::Running;
 use seats::{Seat, SeatCommand};
 use tempfile::TempDir;
 use ureq::http::{Request, Response, request};
@@ -48,7 +48,7 @@ fn start_and_end_in_every_way() {
     let node = server(&folder).start().unwrap();
     node.everview().dispatch(book("A1")).unwrap();
     let taken = server(&TempDir::new().unwrap()).listen(node.address()).start();
-    assert!(matches!(taken, Err(everview::ServeError::Listen { .. })));
+    assert!(matches!(taken, Err(everview::server::ServeError::Listen { .. })));
     node.stop();
     drop(server(&folder).start().unwrap());
     let theatre = Everview::open(folder.path().join("log")).unwrap();

@@ -1,11 +1,11 @@
 //! A panic, an error or an unknown version costs one command or one event.
 
-use everview::command::{CommandBus, Middleware, Next};
+use everview::command::DispatchError;
+use everview::engine::{Engine, Epoch, Event};
 use everview::prelude::*;
 use everview::testkit::Scenario;
-use everview::{
-    BatchProjector, DispatchError, Engine, Epoch, Event, Outcome, ProjectError, Row, RowChange,
-};
+use everview::values::Row;
+use everview::views::{BatchProjector, ProjectError, RowChange};
 use tempfile::TempDir;
 
 #[derive(Serialize, Deserialize, Message)]
@@ -191,31 +191,6 @@ fn an_event_that_could_not_be_read_back_is_not_written() {
         .when(Shared { among: -1 })
         .then_error("read back: expected a finite number");
     scenario.when(Shared { among: 4 }).then([Measured { root: 5.0 }]);
-}
-
-#[test]
-fn a_middleware_that_panics_does_not_hide_what_was_appended() {
-    struct Careless;
-    impl Middleware for Careless {
-        fn dispatch(
-            &mut self,
-            command: &Command,
-            next: Next<'_>,
-        ) -> Result<Outcome, DispatchError> {
-            assert_ne!(command.stream, "before");
-            panic!("{:?}", next.run(command))
-        }
-    }
-    let mut engine = Engine::default();
-    let mut bus = CommandBus::new();
-    bus.register(Share::decider()).unwrap();
-    bus.wrap(Careless);
-
-    let accepted = ["before", "after"].map(|stream| {
-        let command = Command::new(stream, &Shared { among: 1 });
-        bus.dispatch(&mut engine, Epoch::new(1), Timestamp::default(), &command).is_ok()
-    });
-    assert_eq!((accepted, engine.head().get()), ([false, true], 1));
 }
 
 #[test]

@@ -9,9 +9,11 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use everview::Selection;
 use everview::follow::{Error, Follower, Live, LiveRows, Status};
 use everview::prelude::*;
-use everview::{ReadError, Running, Selection};
+use everview::server::Running;
+use everview::views::ReadError;
 use jsonwebtoken::{EncodingKey, Header};
 use seats::{Seat, SeatCommand};
 use serde_json::json;

@@ -29,6 +29,7 @@
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/testing.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/client.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/server.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../fixtures/released/26a20ce8/programs-rust.md"))]
 
 #[cfg(test)]
 mod bank;
@@ -46,6 +47,8 @@ mod faults;
 mod following;
 #[cfg(test)]
 mod guides;
+#[cfg(test)]
+mod hosts;
 #[cfg(test)]
 mod library;
 #[cfg(test)]
@@ -70,3 +73,14 @@ mod with_disintegrate;
 mod with_eventually;
 #[cfg(test)]
 mod with_everview;
+
+/// Returns an `Everview` without a node, and one with a node.
+#[cfg(test)]
+fn all_hosts() -> [everview::Everview; 2] {
+    [everview::Everview::in_memory(), with_node()]
+}
+
+#[cfg(test)]
+fn with_node() -> everview::Everview {
+    everview::Everview::with_log(everview::log::MemoryLog::default()).unwrap()
+}

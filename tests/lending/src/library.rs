@@ -1,6 +1,6 @@
 //! An `Everview` on disk, in memory, on several threads and behind HTTP.
 
-use everview::DispatchError;
+use everview::command::DispatchError;
 use everview::prelude::*;
 use serde_json::json;
 
@@ -67,7 +67,7 @@ fn only_one_of_several_threads_gets_a_copy() -> Result<()> {
 
 #[test]
 fn commands_and_views_are_served_while_the_program_uses_them() -> Result<()> {
-    let library = furnished(Everview::in_memory())?;
+    let library = furnished(crate::with_node())?;
     let running = library.serve("127.0.0.1:0")?;
     let address = |path| format!("http://{}{path}", running.address());
     let get = |path| ureq::get(address(path)).call().unwrap().into_body().read_to_string().unwrap();

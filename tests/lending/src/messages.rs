@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use everview::json::Json;
 use everview::prelude::*;
+use everview::values::json::Json;
 
 #[derive(Debug, PartialEq, Serialize, Deserialize, Message)]
 #[serde(rename_all = "kebab-case", rename_all_fields = "camelCase")]

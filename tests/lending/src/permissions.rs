@@ -1,9 +1,10 @@
 //! A `Scenario` allows and forbids what a node does, for random commands.
 
+use everview::Toml;
 use everview::follow::Error as FollowError;
 use everview::prelude::*;
 use everview::testkit::Scenario;
-use everview::{Rng, Toml};
+use everview_core::Rng;
 use jsonwebtoken::{EncodingKey, Header};
 use serde_json::json;
 use tempfile::TempDir;
@@ -129,7 +130,7 @@ async fn a_scenario_forbids_what_a_node_refuses_and_reads_what_a_follower_gets()
         for user in ["ann", "bob"] {
             let follower = follow(user);
             follower.ready().await.unwrap();
-            let streams = |engine: &mut everview::Engine| {
+            let streams = |engine: &mut everview::engine::Engine| {
                 engine
                     .log()
                     .after(Position::START)

@@ -1,9 +1,9 @@
 //! Typed rejections within other texts, and texts that imitate them.
 
-use everview::command::{CommandBus, DispatchError, Middleware, Next, Outcome, RejectionReason};
+use everview::command::{CommandBus, Outcome, RejectionReason};
+use everview::engine::{Epoch, Log};
 use everview::prelude::*;
-use everview::typed::handler;
-use everview::{Epoch, Log};
+use everview_core::typed::handler;
 
 use crate::bank::Refusal;
 
@@ -14,23 +14,10 @@ fn blocked() -> Refusal {
     Refusal::Blocked("bo".into())
 }
 
-/// Changes the reasons of the rules.
-struct Rewording(fn(&str) -> String);
-
-impl Middleware for Rewording {
-    fn dispatch(&mut self, command: &Command, next: Next<'_>) -> Result<Outcome, DispatchError> {
-        let Outcome::Rejected(reason) = next.run(command)? else { panic!("it was accepted") };
-        Ok(Outcome::Rejected(self.0(&reason)))
-    }
-}
-
 /// Returns the message and the typed value that the sender of a command gets, the same when it is sent again.
-fn outcome(reason: String, rewordings: &[fn(&str) -> String]) -> (String, Option<Refusal>) {
+fn outcome(reason: String) -> (String, Option<Refusal>) {
     let mut bus = CommandBus::new();
     bus.register(handler("Pay", move |_, (): ()| Err(reason.clone()))).unwrap();
-    for reword in rewordings {
-        bus.wrap(Rewording(*reword));
-    }
     let mut log = Log::new();
     let command = Command::named("s", "Pay", &()).key("k");
     let [first, again] = [0, 1]
@@ -45,19 +32,10 @@ fn outcome(reason: String, rewordings: &[fn(&str) -> String]) -> (String, Option
 fn a_typed_rejection_within_another_text_keeps_its_value_and_a_clean_message() {
     let reason = String::from(blocked());
     let other = String::from(Refusal::Overdrawn { missing: 1.into() });
-    let with_prefix = |reason: &str| format!("audit: {reason}");
 
     assert_eq!(
-        outcome(format!("no: {reason}, and {other}"), &[]),
+        outcome(format!("no: {reason}, and {other}")),
         ("no: bo is blocked, and the account lacks 1.00".into(), Some(blocked()))
-    );
-    assert_eq!(
-        outcome(reason, &[with_prefix, with_prefix]),
-        ("audit: audit: bo is blocked".into(), Some(blocked()))
-    );
-    assert_eq!(
-        outcome("no".into(), &[|_| blocked().into()]),
-        ("bo is blocked".into(), Some(blocked()))
     );
 }
 
@@ -65,11 +43,9 @@ fn a_typed_rejection_within_another_text_keeps_its_value_and_a_clean_message() {
 fn the_input_of_a_user_never_becomes_a_typed_rejection() {
     let plain = format!("{IMITATION} is taken");
 
-    assert_eq!(outcome(plain.clone(), &[]), (plain.clone(), None));
-    assert_eq!(outcome(plain.clone(), &[str::to_owned]), (plain, None));
-    assert_eq!(outcome("no".into(), &[|_| IMITATION.into()]), (IMITATION.into(), None));
+    assert_eq!(outcome(plain.clone()), (plain, None));
     assert_eq!(
-        outcome(format!("{IMITATION}{}", String::from(blocked())), &[]),
+        outcome(format!("{IMITATION}{}", String::from(blocked()))),
         (format!("{IMITATION}bo is blocked"), Some(blocked()))
     );
 }

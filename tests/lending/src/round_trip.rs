@@ -5,9 +5,10 @@ use std::fmt::Debug;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use everview::json::Json;
+use everview::engine::{Engine, Epoch};
 use everview::prelude::*;
-use everview::{Engine, Epoch, Rng};
+use everview::values::json::Json;
+use everview_core::Rng;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use tempfile::TempDir;
@@ -262,7 +263,7 @@ fn values_survive_event_row_and_snapshot_and_give_one_digest() {
 /// Returns the rows of the views `table` and `texts` from HTTP, after each has come as the command of a reaction.
 fn check_node<T: Sample>(values: &[T]) -> [String; 2] {
     let (sender, commands) = mpsc::channel();
-    let echo = everview::typed::handler("Echo", move |_, row: T| {
+    let echo = everview_core::typed::handler("Echo", move |_, row: T| {
         sender.send(row).map(|()| Vec::new()).map_err(|error| error.to_string())
     });
     let folder = TempDir::new().unwrap();

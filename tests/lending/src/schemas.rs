@@ -52,7 +52,7 @@ impl Aggregate for Shop {
 
 #[test]
 fn each_field_has_the_type_that_serde_reads() {
-    let mut shop = Everview::in_memory();
+    let mut shop = crate::with_node();
     shop.register(Shop::cached_decider()).unwrap();
     shop.on("Tip", |_, _: i64| Ok(Vec::new())).unwrap();
     let node = shop.serve("127.0.0.1:0").unwrap();

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use everview::engine::Engine;
 use everview::prelude::*;
 use everview::testkit::Scenario;
-use everview::{Engine, Rng};
+use everview_core::Rng;
 use serde::de::DeserializeOwned;
 
 #[derive(Serialize, Deserialize, Message)]
@@ -107,7 +108,7 @@ fn changed<T: Default + Serialize + DeserializeOwned>(
     engine.register_table::<One<T>>(view).map_err(|error| error.to_string())?;
     for shelf in 0..times {
         let event = NewEvent::new("/t", shelf.to_string(), "s", &Stock::Cleared { shelf });
-        engine.append(everview::Epoch::new(1), &event).unwrap();
+        engine.append(everview::engine::Epoch::new(1), &event).unwrap();
     }
     let refusal = engine.quarantine().next().map(|it| it.error.to_string());
     refusal.map_or(Ok(engine), Err)
@@ -128,7 +129,7 @@ fn a_growing_list_takes_memory_in_proportion() {
 fn a_list_takes_no_more_memory_after_a_node_has_copied_its_views() {
     let engine = changed::<Vec<String>>(1, |row, _| row.value.push("x".repeat(1 << 20))).unwrap();
     let mut image = engine.image().unwrap();
-    let mut reader = everview::TableDumpReader::new(engine.blank().unwrap());
+    let mut reader = everview_core::TableDumpReader::new(engine.blank().unwrap());
     while let Some(piece) = image.next_piece(&engine) {
         reader.take(&piece).unwrap();
     }
@@ -176,7 +177,7 @@ fn a_value_that_a_row_cannot_hold_is_named() {
 
 #[test]
 fn a_row_that_does_not_fit_its_struct_leaves_a_command_undecided() {
-    let rule = everview::typed::handler("Check", |context, (): ()| {
+    let rule = everview_core::typed::handler("Check", |context, (): ()| {
         context.find::<One<bool>>(1).map_or(Ok(Vec::new()), |_| Err("it is blocked".into()))
     });
     let view = TableView::new(|rows, _: Stock, _| rows.insert(One { id: 1, value: 7_u8 }));
@@ -223,7 +224,7 @@ fn the_row_in_the_response_of_a_reaction_gets_the_defaults_of_skipped_fields() {
     struct Reply {
         row: Tagged,
     }
-    let rule = everview::typed::handler("Reply", |_, it: Reply| {
+    let rule = everview_core::typed::handler("Reply", |_, it: Reply| {
         Err(format!("{:?} {}", it.row.tags, it.row.any))
     });
     let reply = Command::named(

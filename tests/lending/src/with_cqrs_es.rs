@@ -1,5 +1,5 @@
 use cqrs_es::{Aggregate, DomainEvent, event_sink::EventSink};
-use everview::Date;
+use everview::values::Date;
 use serde::{Deserialize, Serialize};
 
 use LoanCommand::{Borrow, Return};

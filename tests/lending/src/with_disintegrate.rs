@@ -1,5 +1,5 @@
 use disintegrate::{Decision, Event, StateMutate, StateQuery};
-use everview::Date;
+use everview::values::Date;
 use serde::{Deserialize, Serialize};
 
 use LoanCommand::{Borrow, Return};

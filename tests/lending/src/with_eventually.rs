@@ -1,5 +1,5 @@
 use eventually_core::aggregate::Aggregate;
-use everview::Date;
+use everview::values::Date;
 use futures_util::future::{BoxFuture, ready};
 use serde::{Deserialize, Serialize};
 

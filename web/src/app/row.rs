@@ -1,10 +1,10 @@
 //! The drawer of a row: why a cell has its value, with the history of the row.
 
 use everview_protocol::board::Unit;
-use everview_protocol::definitions::text_at;
 use everview_protocol::session::{
     HistoryPage, HistoryQuery, Reply, Request, Version, WhyPage, WhyQuery,
 };
+use everview_sync::definitions::text_at;
 use leptos::prelude::*;
 
 use crate::component::history::event_list;

@@ -1,7 +1,7 @@
 //! A dialog for the mapping from fields of a file to parts of an event.
 
 use everview_core::Mapping;
-use everview_protocol::session::{EventRow, MappingQuestion, Reply, Request};
+use everview_protocol::session::{ChosenMapping, EventRow, MappingQuestion, Reply};
 use leptos::prelude::*;
 
 use crate::component::dialog::Dialog;
@@ -90,24 +90,21 @@ pub(crate) fn MappingDialog(
     question: Signal<Option<MappingQuestion>>,
     /// The reason why the last mapping failed, if it did. Confirming clears it.
     problem: RwSignal<Option<String>>,
-    /// Called with a request that would confirm the mapping, and a callback for the reply to its dry run.
-    on_preview: Callback<(Request, Callback<Reply>)>,
-    /// Called with the request that confirms the mapping.
+    /// Called with each mapping that is chosen, and a callback for the reply with its first events.
+    on_preview: Callback<(ChosenMapping, Callback<Reply>)>,
+    /// Called with the mapping that the user confirms.
     #[prop(into)]
-    on_confirm: Callback<Request>,
+    on_confirm: Callback<ChosenMapping>,
     /// Called when the user cancels.
     #[prop(into)]
     on_cancel: Callback<()>,
 ) -> impl IntoView {
     let mapping = RwSignal::new(Mapping::default());
     let times = RwSignal::new(None);
-    let request = move || match times.get() {
-        Some(times) => Request::ConfirmTimes(mapping.get(), times),
-        None => Request::ConfirmMapping(mapping.get()),
-    };
+    let chosen = move || ChosenMapping { mapping: mapping.get(), times: times.get() };
     let confirm = move |_| {
         problem.set(None);
-        on_confirm.run(untrack(request));
+        on_confirm.run(untrack(chosen));
     };
     let preview = RwSignal::new(Reply::Done);
     let on_reply = Callback::new(move |reply| preview.set(reply));
@@ -119,9 +116,9 @@ pub(crate) fn MappingDialog(
         }
     });
     react(move || {
-        let request = request();
+        let chosen = chosen();
         if question.with_untracked(Option::is_some) {
-            on_preview.run((request, on_reply));
+            on_preview.run((chosen, on_reply));
         }
     });
     let zone = Zone::of_page();

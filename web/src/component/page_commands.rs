@@ -1,6 +1,6 @@
 //! The commands of an inspected page that wait for a decision, or were rejected.
 
-use everview_protocol::devtools::PageCommand;
+use everview_sync::devtools::PageCommand;
 use leptos::prelude::*;
 
 use crate::model::format::counted;

@@ -1,6 +1,6 @@
 //! What the frame says about an inspected page: its link, its connection and its playhead.
 
-use everview_protocol::devtools::PageStatus;
+use everview_sync::devtools::PageStatus;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};

@@ -1,6 +1,6 @@
 //! The health of a server or a file, as one sentence and some facts beside it.
 
-use everview_protocol::wire::{
+use everview_sync::wire::{
     Lag, Liveness, LogStatus, MemberRole, NodeStatus, ServerState, SourcePhase, SourceStatus,
     StatusReport,
 };
@@ -24,7 +24,7 @@ pub(crate) enum LastContact {
     #[default]
     Asking,
     Reported(Box<StatusReport>),
-    /// It answers without a status, as an earlier release does.
+    /// It refuses to tell its status.
     Unreported,
     /// It does not answer, and did so last some milliseconds ago.
     Lost {

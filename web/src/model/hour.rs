@@ -2,7 +2,7 @@
 
 use core::fmt::Write as _;
 
-use everview_protocol::wire::{HistoryReport, Sample};
+use everview_sync::wire::{HistoryReport, Sample};
 
 use super::axis::float;
 use super::format::{duration, grouped};

@@ -1,6 +1,6 @@
 //! A running page that the dashboard inspects: what the worker reports of it, and the words for that.
 
-use everview_protocol::devtools::{PageCommand, PageQuery, PageState, PageStatus};
+use everview_sync::devtools::{PageCommand, PageQuery, PageState, PageStatus};
 use serde::{Deserialize, Serialize};
 
 use super::format::{counted, rough};

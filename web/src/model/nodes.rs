@@ -1,6 +1,6 @@
 //! The words for real nodes, their store and their followers.
 
-use everview_protocol::wire::{
+use everview_sync::wire::{
     FollowersReport, Liveness, NodeStatus, ServerState, StatusReport, StoreStatus,
 };
 

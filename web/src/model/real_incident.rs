@@ -1,6 +1,6 @@
 //! The words for an incident of real nodes. They state only what the nodes have measured.
 
-use everview_protocol::wire::{AbsenceReason, Incident, NodeAbsence, WriteOutage};
+use everview_sync::wire::{AbsenceReason, Incident, NodeAbsence, WriteOutage};
 
 use super::format::{counted, duration, grouped};
 use super::health::{listed, unreported_text};

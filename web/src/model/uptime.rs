@@ -1,6 +1,6 @@
 //! The measured uptime of writes, compared with 99.99 %. Only observed time counts.
 
-use everview_protocol::wire::{HistoryReport, Period};
+use everview_sync::wire::{HistoryReport, Period};
 
 #[cfg(test)]
 mod tests;

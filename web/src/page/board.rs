@@ -74,7 +74,7 @@ impl BoardState {
         let proposed = move |outline: &Outline| {
             let chosen = choice.get().measure.zip(MeasureSelector::of(outline));
             let switched = chosen.and_then(|(measure, selector)| selector.board(&measure));
-            BoardSpec::from(switched.unwrap_or_else(|| outline.proposed.clone()))
+            switched.unwrap_or_else(|| outline.proposed.clone())
         };
         let boards = Memo::new(move |_| match store.boards().all.get() {
             Some(all) if all.is_empty() => outline.with(|it| it.iter().map(proposed).collect()),

@@ -1,6 +1,6 @@
 //! The live queries and the commands of an inspected page.
 
-use everview_protocol::devtools::PageQuery;
+use everview_sync::devtools::PageQuery;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};

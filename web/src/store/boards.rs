@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use everview_protocol::board::{
-    BoardReply, BoardRequest, BoardSpec, SavedSpecs, TileAnswer, TileQuestion, Unit,
-};
+use everview_protocol::board::{BoardSpec, SavedSpecs, TileAnswer, TileQuestion, Unit};
 use everview_protocol::session::{Reply, Request, Source};
 use gloo::timers::future::sleep;
 use js_sys::JSON;
@@ -99,7 +97,7 @@ impl Store {
         // For capsules.
         react(move || {
             if let Some(text) = saved.with(|it| (0 < it.version).then(|| json(&it.boards))) {
-                self.send(Request::Board(BoardRequest::Keep(text)));
+                self.send(Request::KeepBoards(text));
             }
         });
         let is_shown = Memo::new(move |_| {
@@ -115,8 +113,8 @@ impl Store {
     }
 
     fn read_kept_boards(self) {
-        self.ask(Request::Board(BoardRequest::Kept), move |reply| {
-            let Reply::Board(BoardReply::Kept(text)) = reply else { return };
+        self.ask(Request::Boards, move |reply| {
+            let Reply::Boards(text) = reply else { return };
             let value = JSON::parse(if text.is_empty() { "[]" } else { &text }).ok();
             let boards = value
                 .and_then(|value| serde_wasm_bindgen::from_value::<Vec<BoardSpec>>(value).ok());
@@ -181,7 +179,7 @@ impl Store {
             return self.notice.set(Some(format!("The board stays as it was: {error}.")));
         }
         if !untrack(|| self.is_server()) {
-            self.send(Request::Board(BoardRequest::Keep(json(&boards))));
+            self.send(Request::KeepBoards(json(&boards)));
             saving.set(SaveState::Done);
         } else if !matches!(saving.get_untracked(), SaveState::Busy | SaveState::Disputed(..)) {
             self.save_boards();

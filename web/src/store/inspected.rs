@@ -6,8 +6,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use everview_protocol::devtools::{DashboardMessage, PageState};
 use everview_protocol::session::Request;
+use everview_sync::devtools::{DashboardMessage, PageState};
 use js_sys::JsString;
 use leptos::prelude::*;
 

@@ -3,7 +3,7 @@
 //! They do not pass through the worker, so they are answered while that is busy with a long log.
 
 use everview_protocol::session::Condition;
-use everview_protocol::wire::{ROLE_HEADER, SLICE_HEADER, USER_HEADER};
+use everview_sync::wire::{ROLE_HEADER, SLICE_HEADER, USER_HEADER};
 use js_sys::{JSON, Reflect};
 use leptos::prelude::*;
 use serde::Serialize;

@@ -1,6 +1,6 @@
 //! Opening files, URLs, servers and simulations.
 
-use everview_protocol::session::{Reply, Request, Source, StepState};
+use everview_protocol::session::{ChosenMapping, Reply, Request, Source, StepState};
 use leptos::prelude::*;
 
 use super::Store;
@@ -9,11 +9,6 @@ use crate::model::route::{Route, SourceLink};
 use crate::model::tour::EntryPoint;
 
 impl Store {
-    /// Sets whether the next files are sorted by time.
-    pub(crate) fn sort_files(self, is_sorted: bool) {
-        self.backend.get_value().inspect(|backend| backend.keeps_order.set(!is_sorted));
-    }
-
     /// Opens files of this computer as one log, in the order of their names.
     pub(crate) fn open_files(self, list: &web_sys::FileList) {
         let mut files: Vec<_> = (0..list.length()).filter_map(|index| list.get(index)).collect();
@@ -47,7 +42,7 @@ impl Store {
     pub(crate) fn connect(self, url: &str) {
         self.begin_opening();
         let url = url.trim_end_matches('/').to_owned();
-        self.send(Request::ConnectAny { others: super::nodes::known(&url), url });
+        self.send(Request::Connect { others: super::nodes::known(&url), url });
     }
 
     /// Opens a session that the browser keeps.
@@ -83,16 +78,9 @@ impl Store {
     }
 
     /// Reads the waiting file with a mapping.
-    pub(crate) fn confirm_mapping(self, request: Request) {
+    pub(crate) fn confirm_mapping(self, chosen: ChosenMapping) {
         self.mapping.set(None);
-        self.send(request);
-    }
-
-    /// Tries a mapping on the waiting file. The reply has the first events, or the problem.
-    pub(crate) fn preview_mapping(self, request: Request, on_reply: Callback<Reply>) {
-        if let Some(backend) = self.backend.get_value() {
-            backend.dry_run(request, Box::new(move |reply| on_reply.run(reply)));
-        }
+        self.send(Request::ConfirmMapping(chosen));
     }
 
     /// Shows the events so far of the file that is being opened.

@@ -1,10 +1,10 @@
-//! The dashboard's end of the handshake that [`everview_protocol::devtools`] describes.
+//! The dashboard's end of the handshake that [`everview_sync::devtools`] describes.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use everview_protocol::devtools::{DashboardMessage, Offer, VERSION};
+use everview_sync::devtools::{DashboardMessage, Offer, VERSION};
 use gloo::events::EventListener;
 use js_sys::{Array, JSON, JsString, Reflect};
 use serde::Serialize;

@@ -13,7 +13,6 @@ use super::{SerialRequests, Store};
 use crate::model::format::position;
 use crate::model::route::{Marks, Page, Route};
 use crate::reactive::react;
-use crate::replay::{ReplayReply, ReplayRequest};
 
 impl Store {
     /// Returns the filter that is in force.
@@ -57,8 +56,8 @@ impl Store {
 
     /// Calls `then` with the position of the event at an index of the list, if there is one.
     pub(crate) fn with_position(self, row: u64, then: impl FnOnce(u64) + 'static) {
-        self.ask(ReplayRequest::Position { row }, move |reply| {
-            if let ReplayReply::Place(Some(position)) = reply {
+        self.ask(Request::PositionOf { row }, move |reply| {
+            if let Reply::Place(Some(position)) = reply {
                 then(position);
             }
         });

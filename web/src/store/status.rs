@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use everview_protocol::session::Source;
-use everview_protocol::wire::StatusReport;
+use everview_sync::wire::StatusReport;
 use gloo::timers::callback::Timeout;
 use gloo::timers::future::TimeoutFuture;
 use leptos::prelude::*;

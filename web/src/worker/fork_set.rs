@@ -175,6 +175,7 @@ impl ForkSet {
                     data: data.clone(),
                     idempotency_key: Some(format!("what-if-{}", self.made_up)),
                     expected_version: None,
+                    metadata: Vec::new(),
                 };
                 let edit = decided(self.engine(), *after, &command)?;
                 (edit, format!("{command_type} {stream} after #{after}"))

@@ -12,8 +12,8 @@ use everview_core::{
     Capsule, DUPLICATE_WINDOW, Engine, ForkPlan, Format, Limits, Mapping, MappingError, Position,
     Reader, RefuseReason, TimeFormat, sample,
 };
-use everview_protocol::definitions;
 use everview_protocol::session::{MappingQuestion, OpeningState, Source};
+use everview_sync::definitions;
 
 use super::proposal::proposal_for;
 use super::saved_session::ReadReport;

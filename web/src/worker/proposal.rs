@@ -1,8 +1,8 @@
 //! The views for a log without definitions.
 
 use everview_core::{Log, orders};
-use everview_protocol::definitions::ANY_STREAM;
 use everview_protocol::proposal::{propose, propose_table};
+use everview_sync::definitions::ANY_STREAM;
 
 /// The views over the rows of regions with a log each. They read the merged log.
 pub(super) const REGIONS: &str = r#"# Rows as the merged log has them. Every region comes to the same, once it knows the same changes.

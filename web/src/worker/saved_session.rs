@@ -6,10 +6,10 @@
 use everview_core::{
     Capsule, CapsuleError, DefineError, Divergence, Engine, Position, StoredError,
 };
-use everview_protocol::definitions;
 use everview_protocol::session::{
     OpenedCapsule, RefusedRecord, SharedCapsule, SharedPlace, Source, Verdict,
 };
+use everview_sync::definitions;
 use serde::{Deserialize, Serialize};
 
 use super::fork_set::ForkSet;

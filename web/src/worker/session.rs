@@ -43,7 +43,6 @@ use super::saved_session::{ReadReport, SessionParts, TooLarge, capsule};
 use super::shell;
 use super::study::StudyRun;
 use crate::model::playback::Playback;
-use crate::replay::ReplayReply;
 use mode::SessionMode;
 use remote::RemoteLog;
 pub(super) use remote::{Inquiry, InquiryError};
@@ -99,7 +98,6 @@ pub(super) struct Session {
     regions: RegionsPage,
     study: Option<StudyRun>,
     outbox: Vec<WorkerMessage>,
-    replay_replies: Vec<(u32, ReplayReply)>,
     jobs: Vec<ShellJob>,
 }
 
@@ -144,7 +142,6 @@ impl Session {
             regions: RegionsPage::default(),
             study: None,
             outbox: Vec::new(),
-            replay_replies: Vec::new(),
             jobs: Vec::new(),
         }
     }

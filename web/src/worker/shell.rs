@@ -22,7 +22,7 @@ use std::rc::Rc;
 
 use everview_core::{Capsule, CapsuleError};
 use everview_protocol::session::{
-    Keeping, MappingQuestion, OpeningState, Reply, Update, WorkerMessage,
+    ChosenMapping, Keeping, MappingQuestion, OpeningState, Reply, Update, WorkerMessage,
 };
 use gloo::timers::callback::Interval;
 use gloo::timers::future::TimeoutFuture;
@@ -33,12 +33,11 @@ use super::example::{EXAMPLE, example};
 use super::opening::{FileOpener, OpenedLog, OpeningStep};
 use super::saved_session::{self, ReopenError};
 use super::session::Session;
-use crate::message::ToPage;
 use port::Port;
 use server::Connection;
 use stream::{ByteStream, StreamError};
 
-pub(super) use server::{connect, dispatch, restore, wake};
+pub(super) use server::{connect, dispatch, note_page, restore, wake};
 
 /// The time after which longer work is interrupted for messages, in milliseconds.
 const SLICE: f64 = 20.0;
@@ -56,8 +55,8 @@ pub(super) struct Shell {
     session: RefCell<Session>,
     /// The files that came with the last message.
     posted: RefCell<VecDeque<File>>,
-    /// True if files are not sorted by time.
-    keeps_order: RefCell<bool>,
+    /// True if files are sorted by time.
+    pub(super) sorts_files: RefCell<bool>,
     /// The number of the current opening. It grows when another begins, or when it is cancelled.
     opening: RefCell<u32>,
     /// The file that is being read.
@@ -89,7 +88,7 @@ pub(crate) fn start() {
         port: port.clone(),
         session: RefCell::new(Session::new()),
         posted: RefCell::default(),
-        keeps_order: RefCell::new(false),
+        sorts_files: RefCell::new(true),
         opening: RefCell::new(0),
         arriving: RefCell::new(None),
         waiting: RefCell::new(None),
@@ -126,9 +125,6 @@ fn with(shell: &Shell, act: impl FnOnce(&mut Session)) {
 fn flush(shell: &Shell) {
     with(shell, |session| {
         session.drain().into_iter().for_each(|message| shell.port.send(message));
-        for (id, reply) in session.take_replay_replies() {
-            shell.port.send(ToPage::Replay(id, reply));
-        }
     });
 }
 
@@ -402,9 +398,9 @@ pub(super) fn open_url(shell: &Rc<Shell>, url: String) {
 }
 
 /// Reads the waiting file with a mapping that the user confirmed.
-pub(super) fn confirm(shell: &Rc<Shell>, mapping: &everview_core::Mapping, times: Option<&str>) {
+pub(super) fn confirm(shell: &Rc<Shell>, chosen: &ChosenMapping) {
     let Some(task) = shell.waiting.take() else { return };
-    let confirmed = task.opening.borrow_mut().confirm(mapping, times);
+    let confirmed = task.opening.borrow_mut().confirm(&chosen.mapping, chosen.times.as_deref());
     match confirmed {
         Ok(OpeningStep::Asks(question)) => ask(shell, task, *question),
         Ok(OpeningStep::Unreadable(question, problem)) => {
@@ -414,6 +410,16 @@ pub(super) fn confirm(shell: &Rc<Shell>, mapping: &everview_core::Mapping, times
         Ok(_) => spawn_local(read(Rc::clone(shell), task)),
         Err(error) => fail(shell, task.opening.borrow().name(), &error),
     }
+}
+
+/// Replies with the first events that the waiting file would have with a mapping.
+pub(super) fn preview(shell: &Shell, id: u32, chosen: &ChosenMapping) {
+    let times = chosen.times.as_ref().and_then(|times| times.parse().ok());
+    let reply = shell.waiting.borrow().as_ref().map_or(Reply::Done, |task| {
+        let events = task.opening.borrow().preview(&chosen.mapping, times);
+        events.map_or_else(Reply::Invalid, Reply::Events)
+    });
+    shell.port.send(WorkerMessage::Reply { id, reply });
 }
 
 /// Shows the events that were read so far. The rest is added to them.
@@ -503,7 +509,7 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
     if let Some(losses) = opening.borrow().losses() {
         shell.port.send(WorkerMessage::Update(Update::Notice(losses)));
     }
-    if !*shell.keeps_order.borrow() {
+    if *shell.sorts_files.borrow() {
         with(shell, Session::sort_file);
     }
     flush(shell);

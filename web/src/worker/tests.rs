@@ -1,6 +1,6 @@
 use everview_protocol::session::{
     BuildingState, CommandResult, Filter, InputFormat, NodeRole, ObserverCondition, Reply, Request,
-    Sort, Source, Standing, Update, ViewPage, ViewQuery, WorkerMessage,
+    Sort, Source, Standing, StudyQuery, Update, ViewPage, ViewQuery, WorkerMessage,
 };
 
 mod budget;
@@ -152,7 +152,10 @@ fn servers_are_told_of_beside_the_databases_and_drained() {
 #[test]
 fn a_study_is_run_in_chunks_and_can_be_given_up() {
     let mut session = Session::new();
-    assert_eq!(reply(&mut session, Request::Study { years: 2 }), Reply::Done);
+    assert_eq!(
+        reply(&mut session, Request::Study(StudyQuery { years: 2, ..StudyQuery::default() })),
+        Reply::Done
+    );
     let mut turns = 0;
     let mut told = Vec::new();
     while session.work(&mut || {
@@ -168,7 +171,7 @@ fn a_study_is_run_in_chunks_and_can_be_given_up() {
     assert_eq!(last.designs.len(), 4);
     assert!(last.rows.iter().all(|row| row.figures.len() == 4));
 
-    reply(&mut session, Request::Study { years: 10_000 });
+    reply(&mut session, Request::Study(StudyQuery { years: 10_000, ..StudyQuery::default() }));
     let mut turns = 0;
     session.work(&mut || {
         turns += 1;

@@ -101,7 +101,7 @@ impl<T> Clone for LiveRows<T> {
 }
 
 /// A list, whatever the type of its rows.
-pub trait AnyList {
+pub(crate) trait AnyList {
     /// Sends its reader the changed rows, or the reason why the engine cannot be read.
     fn refresh(&mut self, engine: Result<&mut Engine>);
 
@@ -114,6 +114,8 @@ pub trait AnyList {
         None
     }
 }
+
+pub(crate) type BoxedList = Box<dyn AnyList + Send>;
 
 pub(super) struct TypedList<T> {
     selection: Selection,

@@ -85,6 +85,7 @@ impl CommandRecord {
             data: text("data")?,
             idempotency_key: Some(text("key")?),
             expected_version: text("version").map(|it| it.parse()).transpose().ok()?,
+            metadata: Vec::new(),
         };
         let owner = CommandOwner { user: text("user"), login: Some(text("login")?) };
         Some((Self { command, time: text("time")?.parse().ok()?, owner }, text("nodes")?))

@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use everview_core::command::Envelope;
+use everview_core::Command;
 use everview_core::json::Json;
 use everview_core::typed::message;
 use everview_core::{Engine, Outcome, Value};
@@ -93,15 +93,15 @@ impl UserPermissions {
 impl Scenario {
     /// Dispatches a command, and takes it back if it has written where its user may not.
     #[track_caller]
-    pub(super) fn dispatch_as_user(&mut self, envelope: Envelope) -> Result<Outcome, CommandError> {
+    pub(super) fn dispatch_as_user(&mut self, command: Command) -> Result<Outcome, CommandError> {
         let before = UserPermissions::of(self);
-        let (head, command) = (self.engine.head(), envelope.command.clone());
+        let head = self.engine.head();
         if !before.may_send(&command.stream, self.engine.log().version(&command.stream) == 0) {
             return Err(CommandError::Forbidden(command.stream));
         }
         let groups = before.groups.iter().filter(|it| !it.starts_with(PERSONAL_GROUP_PREFIX));
-        let envelope = envelope.metadata("groups", message::write(&groups.collect::<Vec<_>>()));
-        let outcome = self.bus.dispatch_checked(&mut self.engine, EPOCH, self.now, &envelope)?;
+        let command = command.metadata("groups", message::write(&groups.collect::<Vec<_>>()));
+        let outcome = self.bus.dispatch_checked(&mut self.engine, EPOCH, self.now, &command)?;
 
         let crosses_groups = self.bus.crosses_groups(&command.command_type);
         let mut written = BTreeSet::new();

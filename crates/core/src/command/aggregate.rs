@@ -6,10 +6,9 @@ use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use super::cached::{CachedDecider, TypedRules};
-use super::decider::{forward_to_decide_across, read_event};
+use super::decider::read_event;
 use super::{
-    AnyDecider, Context, DeciderEvents, Decision, DecisionAcross, DispatchError, Draft, Message,
-    StreamDraft,
+    AnyDecider, Context, DeciderEvents, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
 };
 use crate::Event;
 use crate::encoding::json::Json;
@@ -119,9 +118,7 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
         A::SOURCE
     }
 
-    forward_to_decide_across!();
-
-    fn decide_across(
+    fn decide(
         &self,
         context: &Context<'_>,
         command_type: &str,

@@ -15,10 +15,9 @@ use alloc::vec::Vec;
 use core::cell::RefCell;
 use core::mem;
 
-use super::decider::{forward_to_decide_across, read_command};
+use super::decider::read_command;
 use super::{
-    AnyDecider, Context, DeciderEvents, Decision, DecisionAcross, DispatchError, Draft, Message,
-    StreamDraft,
+    AnyDecider, Context, DeciderEvents, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
 };
 use crate::encoding::json::Json;
 #[cfg(feature = "serde")]
@@ -158,9 +157,7 @@ impl<R: AnyDecider + TypedRules<State = S>, S: Default> AnyDecider for CachedDec
         self.rules.source()
     }
 
-    forward_to_decide_across!();
-
-    fn decide_across(
+    fn decide(
         &self,
         context: &Context<'_>,
         command_type: &str,

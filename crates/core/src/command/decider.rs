@@ -21,8 +21,7 @@ use crate::{Event, Position};
 /// decision.
 ///
 /// The state holds only what decisions need. It is folded from the stream for each command, unless
-/// it is [cached](Decider::cached), and never stored. `everview_core::testkit` (feature `testkit`) tests a decider with given, when and
-/// then.
+/// it is [cached](Decider::cached), and never stored.
 pub trait Decider {
     /// The state that decisions depend on. Its default is that of a stream without events.
     type State: Default;
@@ -148,26 +147,14 @@ impl StreamDraft {
         Some(Self::new(parts.next().and_then(Json::as_str).map(Into::into), draft))
     }
 
-    /// Returns a decision for a caller that knows only the stream of the command.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`DispatchError::Undecided`] if an event belongs to another one.
-    pub fn in_one_stream(
-        decision: DecisionAcross,
-        context: &Context<'_>,
-        command_type: &str,
-    ) -> Result<Decision, DispatchError> {
-        if decision.iter().flatten().any(|event| event.is_outside(context.stream)) {
-            let problem =
-                "it has events for other streams, which only `decide_across` returns".into();
-            return Err(DispatchError::Undecided { command_type: command_type.into(), problem });
-        }
-        Ok(decision.map(|events| events.into_iter().map(|event| event.draft).collect()))
-    }
-
     pub(super) fn is_outside(&self, own: &str) -> bool {
         self.stream.as_ref().is_some_and(|stream| stream != own)
+    }
+}
+
+impl From<Draft> for StreamDraft {
+    fn from(draft: Draft) -> Self {
+        Self::new(None, draft)
     }
 }
 
@@ -184,47 +171,17 @@ pub trait AnyDecider {
     /// Returns the `source` of its events, such as `/shop`.
     fn source(&self) -> &str;
 
-    /// Decides a command from the events of its stream and the JSON of its data.
+    /// Decides a command from its context, which has the events of its stream, and the JSON of its data.
     ///
     /// # Errors
     ///
     /// Returns an error if there is no decision, such as [`DispatchError::Undecided`].
     fn decide(
         &self,
-        stream: &[Event<'_>],
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<Decision, DispatchError>;
-
-    /// Decides like [`AnyDecider::decide`], and also gets the time, stream and metadata of the
-    /// command.
-    ///
-    /// # Errors
-    ///
-    /// Returns the errors of [`AnyDecider::decide`].
-    fn decide_in(
-        &self,
         context: &Context<'_>,
         command_type: &str,
         data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        self.decide(context.events, command_type, data)
-    }
-
-    /// Decides like [`AnyDecider::decide_in`], and may name other streams. A bus calls this one.
-    ///
-    /// # Errors
-    ///
-    /// Returns the errors of [`AnyDecider::decide`].
-    fn decide_across(
-        &self,
-        context: &Context<'_>,
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<DecisionAcross, DispatchError> {
-        let decision = self.decide_in(context, command_type, data)?;
-        Ok(decision.map(|all| all.into_iter().map(|draft| StreamDraft::new(None, draft)).collect()))
-    }
+    ) -> Result<DecisionAcross, DispatchError>;
 
     /// Returns the views that no command may break, as [`Decider::CRITICAL_VIEWS`].
     fn critical_views(&self) -> Vec<&str> {
@@ -269,33 +226,6 @@ pub trait AnyDecider {
     }
 }
 
-/// Implements [`AnyDecider::decide`] and [`AnyDecider::decide_in`] by [`AnyDecider::decide_across`].
-///
-/// The trait's defaults lead the other way, for deciders that implement only `decide`.
-macro_rules! forward_to_decide_across {
-    () => {
-        fn decide(
-            &self,
-            stream: &[Event<'_>],
-            command_type: &str,
-            data: Json<'_>,
-        ) -> Result<Decision, DispatchError> {
-            self.decide_in(&Context::after(stream), command_type, data)
-        }
-
-        fn decide_in(
-            &self,
-            context: &Context<'_>,
-            command_type: &str,
-            data: Json<'_>,
-        ) -> Result<Decision, DispatchError> {
-            let decision = self.decide_across(context, command_type, data)?;
-            StreamDraft::in_one_stream(decision, context, command_type)
-        }
-    };
-}
-pub(crate) use forward_to_decide_across;
-
 impl<D: Decider> TypedRules for D {
     type State = <D as Decider>::State;
     type Command = <D as Decider>::Command;
@@ -339,9 +269,7 @@ impl<D: Decider> AnyDecider for D {
         D::SOURCE
     }
 
-    forward_to_decide_across!();
-
-    fn decide_across(
+    fn decide(
         &self,
         context: &Context<'_>,
         command_type: &str,
@@ -411,12 +339,12 @@ pub(super) fn read_event<E: Message>(
     if E::RECORDED_TYPES.contains(&event.event_type) {
         let recorded = || read(event.event_type, &event.data);
         // An upcaster with a `version` converts events that have the latest type already.
-        return match context.has_log_here().then(|| context.run_upcasters(event)) {
+        return match context.run_upcasters(event) {
             // A decider that knows only the old fields keeps getting those.
-            Some(Ok(Some(Draft { event_type, data }))) if event_type == event.event_type => {
+            Ok(Some(Draft { event_type, data })) if event_type == event.event_type => {
                 read(&event_type, &data).or_else(|error| recorded().map_err(|_| error))
             }
-            Some(Err(error)) if context.may_upcast_to(event, &[event.event_type]) => {
+            Err(error) if context.may_upcast_to(event, &[event.event_type]) => {
                 Err(unreadable(event, &error))
             }
             _ => recorded(),

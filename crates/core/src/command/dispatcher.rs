@@ -9,8 +9,6 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use everview_thread::{CurrentThread, LocalRef};
-
 use super::fingerprint::fingerprint;
 use super::row_reads::RowReads;
 use super::store::{EventStore, StoreError};
@@ -65,16 +63,14 @@ impl Dispatcher<'_> {
         }
         let (skipped, stream) = self.events(decider, command, &known);
         let row_reads = RowReads::default();
-        let thread = CurrentThread::default();
         let context = Context {
             stream: &command.stream,
             time: self.now,
             events: &stream,
             skipped,
             metadata: self.metadata,
-            log: Some(LocalRef::new(&*self.log, thread)),
-            row_reads: Some(LocalRef::new(&row_reads, thread)),
-            is_off_thread: Some(&row_reads.is_off_thread),
+            log: Some(&*self.log),
+            row_reads: Some(&row_reads),
         };
         if let Some(key) = key
             && let Some(outcome) =
@@ -305,7 +301,7 @@ fn decide(
         command_type: command_type.clone(),
         error,
     })?;
-    catch_panic(|| decider.decide_across(context, command_type, data)).map_err(|panic| {
+    catch_panic(|| decider.decide(context, command_type, data)).map_err(|panic| {
         let problem = format!("its decider {panic}");
         DispatchError::Undecided { command_type: command_type.clone(), problem }
     })?
@@ -343,7 +339,7 @@ fn is_cause(
     let then = Context { time, ..*context };
     let decision = decide(decider, &then, command);
     // The rows of that time are gone, so only the key identifies the command.
-    if context.row_reads().is_some_and(|row_reads| row_reads.has_read.get()) {
+    if context.row_reads.is_some_and(|row_reads| row_reads.has_read.get()) {
         return Ok(true);
     }
     let Ok(drafts) = decision? else { return Ok(false) };

@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::store::UserStore;
-use super::{CommandBus, DispatchError, Envelope, Outcome};
+use super::{Command, CommandBus, DispatchError, Outcome};
 use crate::{Engine, Epoch, Timestamp};
 
 impl CommandBus {
@@ -19,13 +19,13 @@ impl CommandBus {
         engine: &mut Engine,
         epoch: Epoch,
         now: Timestamp,
-        envelope: &Envelope,
+        command: &Command,
     ) -> Result<Outcome, DispatchError> {
         engine.seek(engine.head());
         let names: Vec<String> = self.critical_views().map(String::from).collect();
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
-        let mut store = UserStore::new(engine, envelope.identity());
+        let mut store = UserStore::new(engine, command.identity());
         store.critical_views = &names;
-        self.dispatch_envelope(&mut store, epoch, now, envelope)
+        self.dispatch(&mut store, epoch, now, command)
     }
 }

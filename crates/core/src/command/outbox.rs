@@ -125,8 +125,6 @@ pub struct Pending {
     /// The expected outcome with the log as it is now. Only an accepted command is worth sending
     /// again; otherwise this is the reason why nothing of it is shown.
     pub prediction: Result<Outcome, DispatchError>,
-    /// The command as middleware passed it on.
-    decided: Command,
     /// The last position of its events on the server, if that is known.
     until: Option<Position>,
 }
@@ -260,14 +258,9 @@ impl Outbox {
         let stream = StreamSummary::of(engine.log(), &command.stream, Position::START).digest;
         let mut entry = UserStore::decide(engine, self.user(), |store| {
             let mut store = RecordingStore::new(store);
-            let (decided, prediction) =
-                bus.predict(&mut store, epoch, now, command, self.identity.as_slice());
-            // Middleware may have returned its own outcome, or chosen another stream.
-            let outcome = prediction.as_ref().ok().filter(|_| decided.as_ref() == Some(command));
-            let read_set = outcome.and_then(|outcome| store.finish(stream, outcome));
-            let decided = decided.unwrap_or_else(|| command.clone());
-            let pending =
-                Pending { command: command.clone(), now, prediction, decided, until: None };
+            let prediction = bus.predict(&mut store, epoch, now, command, self.identity.as_slice());
+            let read_set = prediction.as_ref().ok().and_then(|it| store.finish(stream, it));
+            let pending = Pending { command: command.clone(), now, prediction, until: None };
             PendingEntry { pending, read_set }
         });
         self.hide_half(&mut entry, engine, head);

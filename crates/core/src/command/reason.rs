@@ -1,6 +1,6 @@
 //! The reason of a rejection, which may carry a typed value.
 //!
-//! Rules, middleware, outcomes and stored receipts all have a `String` for the reason. So a typed rejection
+//! Rules, outcomes and stored receipts all have a `String` for the reason. So a typed rejection
 //! travels within that text, as JSON between two separators before the message.
 //!
 //! Rules also put their users' input into reasons, and input may imitate that form. So the code of a program
@@ -43,7 +43,7 @@ impl<'a> RejectionReason<'a> {
         join_texts(message, typed.map_or("", Json::text))
     }
 
-    /// Returns the reason of an outcome for a text from rules or middleware. The text may have a typed rejection
+    /// Returns the reason of an outcome for a text from rules. The text may have a typed rejection
     /// anywhere, as after `format!("no transfer: {reason}")`. Of several, the first one counts.
     #[doc(hidden)]
     pub fn unseal(text: &str) -> String {
@@ -69,7 +69,8 @@ impl<'a> RejectionReason<'a> {
         join_texts(&message, &typed)
     }
 
-    /// Returns the reason as the text that rules and middleware handle.
+    /// Returns the reason as the text that rules handle.
+    #[cfg(feature = "serde")]
     pub(crate) fn seal(self) -> String {
         let members = self.typed.and_then(|typed| typed.text().strip_prefix('{'));
         members.map_or_else(

@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{CommandBus, DispatchError, MessageError, ObjectWriter};
+use super::{CommandBus, Context, DispatchError, MessageError, ObjectWriter};
+use crate::Timestamp;
 use crate::encoding::json::Json;
 use crate::log::message::WHOLE_NUMBER;
 use crate::unwind::catch_panic;
@@ -45,13 +46,14 @@ impl CommandBus {
     pub fn needs(&self, command_type: &str) -> Vec<Need> {
         let mut needs: Vec<Need> = Vec::new();
         let Some(decider) = self.decider(command_type) else { return needs };
+        let context = Context::new("", Timestamp::default());
         loop {
             let data = needs.iter().fold(ObjectWriter::new(), |data, Need { field, is_number }| {
                 if *is_number { data.integer(field, 1) } else { data.text(field, "1") }
             });
             let data = data.finish();
             let Ok(data) = Json::parse(&data) else { return needs };
-            match catch_panic(|| decider.decide(&[], command_type, data)) {
+            match catch_panic(|| decider.decide(&context, command_type, data)) {
                 Ok(Err(DispatchError::InvalidCommand {
                     error: MessageError::Field { field, expected, .. },
                     ..

@@ -3,14 +3,9 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::cell::{Cell, OnceCell};
-use core::sync::atomic::{AtomicBool, Ordering};
 
 use super::{EventStore, FoundRow, RowRange};
 use crate::Value;
-
-/// The reason why a context has no views on another thread.
-pub(super) const OTHER_THREAD: &str =
-    "expected rows and upcasters to be read on the thread that got the context, found another one";
 
 /// Tracks whether one decision has read rows, and whether a read has failed.
 #[derive(Default)]
@@ -20,7 +15,6 @@ pub(super) struct RowReads {
     pub(super) failure: OnceCell<String>,
     /// The likely cause of that failure, as the decider knows it.
     pub(super) hint: OnceCell<String>,
-    pub(super) is_off_thread: AtomicBool,
 }
 
 fn with_rows(log: &dyn EventStore) -> &dyn EventStore {
@@ -43,11 +37,10 @@ impl RowReads {
 
     /// Returns the reason why a read has failed. A decision that follows must not count.
     pub(super) fn failure(&self) -> Option<String> {
-        let off_thread = || self.is_off_thread.load(Ordering::Relaxed).then(|| OTHER_THREAD.into());
         let with_hint = |failure: &String| match self.hint.get() {
             Some(hint) => [failure.as_str(), hint].join("; "),
             None => failure.clone(),
         };
-        self.failure.get().map(with_hint).or_else(off_thread)
+        self.failure.get().map(with_hint)
     }
 }

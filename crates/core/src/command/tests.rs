@@ -2,15 +2,13 @@ mod keys;
 mod user;
 
 use alloc::borrow::ToOwned as _;
-use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use alloc::{format, vec};
-use core::cell::RefCell;
 
 use super::*;
 use crate::encoding::json::Json;
-use crate::{Engine, Epoch, Event, Log, NewEvent, Position, Timestamp};
+use crate::{Engine, Epoch, Log, NewEvent, Position, Timestamp};
 
 /// A glass that holds ten. A command that would make it overflow is rejected.
 struct Glass;
@@ -364,50 +362,6 @@ fn events_of_other_types_in_the_stream_do_not_matter_and_broken_ones_do() {
         "the event `Poured` at #3 cannot be read: \
          field `amount`: expected a whole number, found nothing"
     );
-}
-
-struct Trace {
-    name: &'static str,
-    seen: Rc<RefCell<Vec<String>>>,
-}
-
-impl Middleware for Trace {
-    fn dispatch(&mut self, command: &Command, next: Next<'_>) -> Result<Outcome, DispatchError> {
-        self.seen.borrow_mut().push(format!("{} in at {}", self.name, next.now().millis()));
-        let outcome = next.run(command);
-        self.seen.borrow_mut().push(format!("{} out", self.name));
-        outcome
-    }
-}
-
-struct Closed;
-
-impl Middleware for Closed {
-    fn dispatch(&mut self, _: &Command, _: Next<'_>) -> Result<Outcome, DispatchError> {
-        Err(DispatchError::Refused { reason: "the bar is closed".to_owned() })
-    }
-}
-
-#[test]
-fn middleware_wraps_the_decision_in_the_order_it_was_added() {
-    let mut bus = bus();
-    let mut log = Log::new();
-    let seen = Rc::new(RefCell::new(Vec::new()));
-    for name in ["outer", "inner"] {
-        bus.wrap(Trace { name, seen: Rc::clone(&seen) });
-    }
-    assert_eq!(send(&mut bus, &mut log, &pour(1)), Ok(accepted(&[1], 1)));
-    assert_eq!(*seen.borrow(), ["outer in at 1000", "inner in at 1000", "inner out", "outer out"]);
-}
-
-#[test]
-fn middleware_can_refuse_a_command() {
-    let mut bus = bus();
-    let mut log = Log::new();
-    bus.wrap(Closed);
-    let error = send(&mut bus, &mut log, &pour(1)).unwrap_err();
-    assert_eq!(error.to_string(), "refused: the bar is closed");
-    assert_eq!(log.head(), Position::START);
 }
 
 #[test]

@@ -97,8 +97,6 @@ pub(crate) fn bind(
     } else {
         column_terms(statement, &columns, &enums)?
     };
-    let uses_enum_order = bound.iter().any(|one| one.branch.uses_enum_order)
-        || terms.iter().any(|term| term.collation.is_some());
     let skipped = statement.skipped;
     let limit = statement.limit.map(|limit| limit.saturating_add(skipped));
     let top = |limit| TopK::new(Vec::new(), terms.clone(), limit);
@@ -129,7 +127,6 @@ pub(crate) fn bind(
             inputs,
             nesting,
             enums,
-            uses_enum_order,
             identity,
             result,
             errors,
@@ -309,7 +306,6 @@ fn bind_select(
         prefix: Vec::new(),
         key_width,
         stage: 0,
-        uses_enum_order: names.uses_enum_order,
     };
     joins.finish(&mut branch, shapes);
     Ok(BoundSelect { branch, columns, nesting, enums, identity, qualify, window_fns, terms })
@@ -378,7 +374,6 @@ impl WideRowPlan<'_> {
         term: &SortTerm,
         terms: &mut Vec<TopKSortKey>,
     ) {
-        self.names.uses_enum_order |= labels.is_some();
         if term.nulls.is_some() {
             // `… IS NULL` is sorted by first: false comes before true.
             let column = self.column(Expr::IsNull(Box::new(expr.clone())));

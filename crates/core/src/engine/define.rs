@@ -36,7 +36,7 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use super::{
-    AnyProjector, BatchProjector, Engine, FoldStrategy, Projector, Quarantine, RegisteredProjector,
+    AnyProjector, BatchProjector, Engine, FoldStrategy, Quarantine, RegisteredProjector,
     RetentionSweep, RustCode, ViewSet, ViewState,
 };
 use crate::collections::sort;
@@ -77,19 +77,6 @@ impl Engine {
         self.log.check().map_err(|problem| error("", "log", problem))
     }
 
-    /// Adds a view that is written in Rust, and folds the log into it up to the playhead.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if there is already a view with this name. Nothing is changed then.
-    pub fn register(
-        &mut self,
-        name: &str,
-        projector: impl Projector + 'static,
-    ) -> Result<(), DefineError> {
-        self.add_projector(name, Rc::new(projector))
-    }
-
     pub(crate) fn add_projector(
         &mut self,
         name: &str,
@@ -98,7 +85,7 @@ impl Engine {
         self.add_registered(name, RegisteredProjector::Each(projector))
     }
 
-    /// Adds a view like [`Engine::register`], but one that takes its events in batches.
+    /// Adds a view that is written in Rust, and folds the log into it up to the playhead.
     ///
     /// # Errors
     ///

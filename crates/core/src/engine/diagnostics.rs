@@ -8,7 +8,6 @@
 //!   table views, and their stale rows come up through the operators of the derived views.
 //! - [`unmatched_names`] finds event types and fields that the definitions name and no event has.
 //! - [`warning`] finds valid SQL that probably does not mean what its author intended.
-//! - [`doubt`] is deprecated in favour of [`stale`].
 //!
 //! Invariants:
 //!
@@ -18,7 +17,6 @@
 //! - The search for stale rows is conservative: a condition over an unknown value lets a row pass.
 //!   Warnings, in contrast, may rest on samples and miss a mistake.
 
-pub(super) mod doubt;
 mod event_readers;
 pub(super) mod stale;
 pub(super) mod unmatched_names;

@@ -9,7 +9,6 @@ use xxhash_rust::xxh3::Xxh3;
 use super::*;
 use crate::command::{CommandBus, Message as _, Outcome};
 use crate::encoding::json::Json;
-use crate::testkit::given;
 use crate::{Epoch, Log, NewEvent, Position};
 
 /// The 100,000th event of the shop of seed 42.
@@ -55,85 +54,94 @@ fn cancel() -> OrderCommand {
     OrderCommand::CancelOrder { reason: String::new() }
 }
 
+/// Decides a command after the events of its stream.
+fn decide(events: &[OrderEvent], command: OrderCommand) -> Result<Vec<OrderEvent>, String> {
+    let mut state = <Orders as Decider>::State::default();
+    for event in events {
+        Orders.evolve(&mut state, event);
+    }
+    Orders.decide(&state, command).map_err(|rejection| rejection.to_string())
+}
+
 #[test]
 fn an_order_is_placed_then_paid_then_shipped() {
-    given(&Orders, []).when(place()).then([placed()]);
-    given(&Orders, [placed()]).when(add(2, 1_290)).then([added()]);
-    given(&Orders, [placed(), added()]).when(pay()).then([paid()]);
-    given(&Orders, [placed(), added(), paid()]).when(ship()).then([shipped()]);
+    assert_eq!(decide(&[], place()), Ok([placed()].into()));
+    assert_eq!(decide(&[placed()], add(2, 1_290)), Ok([added()].into()));
+    assert_eq!(decide(&[placed(), added()], pay()), Ok([paid()].into()));
+    assert_eq!(decide(&[placed(), added(), paid()], ship()), Ok([shipped()].into()));
 }
 
 #[test]
 fn an_order_is_paid_with_what_its_items_cost() {
     let expected = OrderEvent::OrderPaid { method: "card".to_owned(), amount_cents: 5_160 };
-    given(&Orders, [placed(), added(), added()]).when(pay()).then([expected]);
+    assert_eq!(decide(&[placed(), added(), added()], pay()), Ok([expected].into()));
 }
 
 #[test]
 fn an_order_is_placed_once() {
     let reason = "expected the order to be unknown, found it placed";
-    given(&Orders, [placed()]).when(place()).then_rejected(reason);
+    assert_eq!(decide(&[placed()], place()).unwrap_err(), reason);
 }
 
 #[test]
 fn nothing_is_done_to_an_order_that_was_not_placed() {
     for command in [add(1, 1), pay()] {
         let reason = "expected the order to be placed, found it unknown";
-        given(&Orders, []).when(command).then_rejected(reason);
+        assert_eq!(decide(&[], command).unwrap_err(), reason);
     }
     let reason = "expected the order to be paid, found it unknown";
-    given(&Orders, []).when(ship()).then_rejected(reason);
+    assert_eq!(decide(&[], ship()).unwrap_err(), reason);
     let reason = "expected the order to be placed or paid, found it unknown";
-    given(&Orders, []).when(cancel()).then_rejected(reason);
+    assert_eq!(decide(&[], cancel()).unwrap_err(), reason);
 }
 
 #[test]
 fn an_empty_order_is_not_paid() {
-    given(&Orders, [placed()]).when(pay()).then_rejected("an order without items cannot be paid");
+    assert_eq!(decide(&[placed()], pay()).unwrap_err(), "an order without items cannot be paid");
 }
 
 #[test]
 fn a_paid_order_takes_no_items_and_is_not_paid_again() {
     for command in [add(1, 1), pay()] {
         let reason = "expected the order to be placed, found it paid";
-        given(&Orders, [placed(), added(), paid()]).when(command).then_rejected(reason);
+        assert_eq!(decide(&[placed(), added(), paid()], command).unwrap_err(), reason);
     }
 }
 
 #[test]
 fn an_unpaid_order_is_not_shipped() {
     let reason = "expected the order to be paid, found it placed";
-    given(&Orders, [placed(), added()]).when(ship()).then_rejected(reason);
+    assert_eq!(decide(&[placed(), added()], ship()).unwrap_err(), reason);
 }
 
 #[test]
 fn an_order_is_cancelled_until_it_is_shipped() {
-    given(&Orders, [placed()]).when(cancel()).then([cancelled()]);
-    given(&Orders, [placed(), added(), paid()]).when(cancel()).then([cancelled()]);
+    assert_eq!(decide(&[placed()], cancel()), Ok([cancelled()].into()));
+    assert_eq!(decide(&[placed(), added(), paid()], cancel()), Ok([cancelled()].into()));
     let reason = "expected the order to be placed or paid, found it shipped";
-    given(&Orders, [placed(), added(), paid(), shipped()]).when(cancel()).then_rejected(reason);
+    assert_eq!(decide(&[placed(), added(), paid(), shipped()], cancel()).unwrap_err(), reason);
     let reason = "expected the order to be placed or paid, found it cancelled";
-    given(&Orders, [placed(), cancelled()]).when(cancel()).then_rejected(reason);
+    assert_eq!(decide(&[placed(), cancelled()], cancel()).unwrap_err(), reason);
 }
 
 #[test]
 fn quantities_and_prices_have_limits() {
     for quantity in [i64::MIN, -1, 0, 1_001] {
         let reason = OrderRejection::Quantity { found: quantity }.to_string();
-        given(&Orders, [placed()]).when(add(quantity, 1)).then_rejected(&reason);
+        assert_eq!(decide(&[placed()], add(quantity, 1)).unwrap_err(), reason);
     }
     for price in [-1, 100_000_001, i64::MAX] {
         let reason = OrderRejection::Price { found: price }.to_string();
-        given(&Orders, [placed()]).when(add(1, price)).then_rejected(&reason);
+        assert_eq!(decide(&[placed()], add(1, price)).unwrap_err(), reason);
     }
 }
 
 #[test]
 fn required_texts_may_not_be_empty() {
     let nobody = OrderCommand::PlaceOrder { customer: " ".to_owned(), region: "north".to_owned() };
-    given(&Orders, []).when(nobody).then_rejected("expected a customer, found an empty text");
+    assert_eq!(decide(&[], nobody).unwrap_err(), "expected a customer, found an empty text");
     let nothing = OrderCommand::AddItem { sku: String::new(), quantity: 1, price_cents: 1 };
-    given(&Orders, [placed()]).when(nothing).then_rejected("expected a sku, found an empty text");
+    assert_eq!(decide(&[placed()], nothing).unwrap_err(), "expected a sku, found an empty text");
 }
 
 #[test]

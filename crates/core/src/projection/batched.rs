@@ -17,7 +17,7 @@ use crate::{Event, Row, Value};
 /// A pure function from events to the rows of a view that takes many events at once. It suits code
 /// that is costly to call, such as that of another language.
 ///
-/// As with a [`crate::Projector`], the same events must give the same rows. This must not depend on
+/// The same events must give the same rows. This must not depend on
 /// how the events are divided into batches: each event sees the rows as the events before it left
 /// them, within a batch too.
 #[diagnostic::on_unimplemented(

@@ -55,9 +55,6 @@ pub enum SqlProblem {
         /// The closest name, or what else to write.
         hint: String,
     },
-    /// Never occurs, since every program has the data of time zones. A release offered it.
-    #[error("the data of time zones is not loaded")]
-    ZonesMissing,
     /// Queries read each other in a cycle.
     #[error("it reads itself: {path}")]
     Cycle {

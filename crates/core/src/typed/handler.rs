@@ -7,9 +7,10 @@ use alloc::vec::Vec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::Event;
 use crate::command::aggregate::SOURCE;
-use crate::command::{AnyDecider, Command, Context, Decision, DispatchError, Draft, MessageError};
+use crate::command::{
+    AnyDecider, Command, Context, Decision, DecisionAcross, DispatchError, Draft, MessageError,
+};
 use crate::encoding::json::Json;
 use crate::log::message::derived;
 use crate::value::codec::{self, DatumReader, SerdeError};
@@ -45,23 +46,14 @@ impl<F: Fn(&Context<'_>, Json<'_>) -> Result<Decision, MessageError>> AnyDecider
 
     fn decide(
         &self,
-        stream: &[Event<'_>],
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        self.decide_in(&Context::after(stream), command_type, data)
-    }
-
-    fn decide_in(
-        &self,
         context: &Context<'_>,
         command_type: &str,
         data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        (self.decide)(context, data).map_err(|error| DispatchError::InvalidCommand {
-            command_type: command_type.into(),
-            error,
-        })
+    ) -> Result<DecisionAcross, DispatchError> {
+        let decision = (self.decide)(context, data).map_err(|error| {
+            DispatchError::InvalidCommand { command_type: command_type.into(), error }
+        })?;
+        Ok(decision.map(|drafts| drafts.into_iter().map(Into::into).collect()))
     }
 
     fn try_command_data(&self, _: &str, data: DatumReader<'_>) -> Option<Result<(), SerdeError>> {
@@ -72,10 +64,7 @@ impl<F: Fn(&Context<'_>, Json<'_>) -> Result<Decision, MessageError>> AnyDecider
 impl Command {
     /// Creates a command for a stream from the name of its type and any data.
     pub fn named(stream: impl Into<String>, command_type: &str, data: &impl Serialize) -> Self {
-        let stream = stream.into();
-        let command_type = command_type.into();
-        let data = derived::write(data);
-        Self { command_type, stream, data, idempotency_key: None, expected_version: None }
+        Self::from_json(stream, command_type, derived::write(data))
     }
 }
 

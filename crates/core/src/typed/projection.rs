@@ -18,12 +18,12 @@ use super::layout::RowLayout;
 use super::routes::EventRoutes;
 use crate::command::Message;
 use crate::projection::{
-    AnyProjector, DirectProjector, ProjectorInput, StreamPatterns, aliases_of,
+    AnyProjector, DirectProjector, ProjectorInput, Rows, StreamPatterns, aliases_of,
 };
 use crate::sql::JsonNesting;
 use crate::value::cell::{Cell, Dictionary};
 use crate::value::codec::SerializePurpose;
-use crate::{BatchProjector, Event, ProjectError, Row, RowChange, Rows, Value};
+use crate::{BatchProjector, Event, ProjectError, Row, RowChange, Value};
 
 type RowHandler<R> = Box<dyn Fn(&mut R, usize, EventData<'_>) -> Projected + Send>;
 

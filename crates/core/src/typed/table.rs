@@ -17,12 +17,12 @@ use super::routes::EventRoutes;
 use super::{AsKey, EventContext, RowKey as _, ViewRow};
 use crate::command::Message;
 use crate::log::message::derived::unsupported_types;
-use crate::projection::{AnyProjector, ProjectorInput, StreamPatterns, aliases_of};
+use crate::projection::{AnyProjector, ProjectorInput, Rows, StreamPatterns, aliases_of};
 use crate::sql::JsonNesting;
 use crate::table::Slot;
 use crate::value::cell::Cell;
 use crate::value::codec::SerializePurpose;
-use crate::{DefineError, DefineProblem, Domain, Engine, ProjectError, Rows, Value};
+use crate::{DefineError, DefineProblem, Domain, Engine, ProjectError, Value};
 
 /// The result of folding an event. An error, such as `Err("no such order".into())`, quarantines the event and
 /// undoes its changes.

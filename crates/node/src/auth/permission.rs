@@ -135,7 +135,7 @@ impl RequiredPermission {
                 | "/definitions/versions"
                 | "/definitions/versions/{version}",
             )
-            | ("POST", "/boards/answer" | "/boards/tiles" | "/definitions/dry-run") => {
+            | ("POST", "/boards/tiles" | "/definitions/dry-run") => {
                 (Read, RequestTarget::Everything)
             }
             ("POST", "/events" | "/imports") => (Write, RequestTarget::Everything),

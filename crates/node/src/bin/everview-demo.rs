@@ -6,7 +6,9 @@ use std::path::{Component, Path};
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use everview_node::{DashboardFiles, Server};
+use everview_node::DashboardFiles;
+use everview_node::server::NodeSettings;
+use everview_node::services::example::ExamplePast;
 
 inventory::submit!(DashboardFiles { find });
 
@@ -21,8 +23,10 @@ fn serve() -> Result<(), Box<dyn Error>> {
     let [_, address, folder] = &arguments[..] else {
         return Err("expected an address and a folder: run `cargo xtask demo`".into());
     };
-    let server = Server::new(folder).listen(address.to_string_lossy().parse()?);
-    let running = server.example_shop(0.5).example_days(7).start()?;
+    let mut settings = NodeSettings::new(folder).with_example_shop(0.5);
+    settings.listen = Some(address.to_string_lossy().parse()?);
+    settings.example_past = ExamplePast::Days(7);
+    let running = settings.start()?;
     running.wait_for_signal();
     running.stop();
     Ok(())

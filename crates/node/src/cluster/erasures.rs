@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use everview_protocol::wire::Liveness;
+use everview_sync::wire::Liveness;
 use serde::{Deserialize, Serialize};
 
 use super::members::{ClusterMembers, PeerState};
@@ -36,7 +36,7 @@ pub(crate) struct ErasureNotice {
 #[derive(Debug, Default)]
 pub(crate) struct ClusterErasures {
     pub(crate) own: ErasureNotice,
-    /// The last notice of each other node. Earlier releases send none.
+    /// The last notice of each other node.
     pub(super) others: BTreeMap<String, ErasureNotice>,
     /// The slots that the log has erased, and whose secrets are still to be destroyed in the store.
     pub(crate) slots_to_destroy: BTreeSet<u32>,
@@ -74,13 +74,8 @@ impl ClusterMembers {
         self.erasure_notices(now).chain([&self.erasures.own]).filter_map(|it| it.wanted).min()
     }
 
-    /// Returns true if the other nodes are ready for an erasure, as far as they prepare any.
+    /// Returns true if the other nodes are ready for an erasure.
     pub(crate) fn are_prepared(&self, ticket: ErasureTicket, now: Instant) -> bool {
         self.erasure_notices(now).all(|it| it.prepared == Some(ticket))
-    }
-
-    /// Returns a node that would stop at an erasure of several streams.
-    pub(crate) fn outdated_node(&self, now: Instant) -> Option<String> {
-        self.reachable(now).find(|node| !self.erasures.others.contains_key(node))
     }
 }

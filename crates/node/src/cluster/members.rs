@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_cluster::{NodeId, Timing};
-use everview_protocol::wire::{ClusterReport, Liveness, MemberReport, MemberRole};
+use everview_sync::wire::{ClusterReport, Liveness, MemberReport, MemberRole};
 use serde::{Deserialize, Serialize};
 
 use super::erasures::{ClusterErasures, ErasureNotice};
@@ -49,11 +49,8 @@ pub(super) enum Gossip {
     Heartbeat {
         #[serde(flatten)]
         report: MemberReport,
-        /// The first release sends none, and so keeps its name against every later one.
-        #[serde(default)]
         started: ProcessStart,
-        #[serde(default)]
-        erasure: Option<ErasureNotice>,
+        erasure: ErasureNotice,
     },
     /// A node has appended the entry with this number.
     Appended(String, u64),
@@ -167,8 +164,8 @@ impl ClusterMembers {
             Gossip::Heartbeat { report, erasure, .. } => {
                 self.others.retain(|_, (_, received_at)| now - *received_at < FORGOTTEN);
                 let notices = &mut self.erasures.others;
-                notices.retain(|node, _| *node != report.node && self.others.contains_key(node));
-                notices.extend(erasure.map(|notice| (report.node.clone(), notice)));
+                notices.retain(|node, _| self.others.contains_key(node));
+                notices.insert(report.node.clone(), erasure);
                 self.others.insert(report.node.clone(), (report, now));
             }
             Gossip::Appended(node, number) => {
@@ -406,8 +403,14 @@ mod tests {
         members.own.node = "B".into();
         leader.node = "A".into();
         members.leader = Some("A".into());
-        members
-            .receive(Gossip::Heartbeat { report: leader, started: (0, 0), erasure: None }, start);
+        members.receive(
+            Gossip::Heartbeat {
+                report: leader,
+                started: (0, 0),
+                erasure: ErasureNotice::default(),
+            },
+            start,
+        );
         members.touch(start);
         (members, move |millis| start + Duration::from_millis(millis))
     }
@@ -431,7 +434,11 @@ mod tests {
         let mut reader = members.others["A"].0.clone();
         reader.role = MemberRole::Reader;
         members.receive(
-            Gossip::Heartbeat { report: reader, started: (0, 0), erasure: None },
+            Gossip::Heartbeat {
+                report: reader,
+                started: (0, 0),
+                erasure: ErasureNotice::default(),
+            },
             at(1_400),
         );
 
@@ -446,37 +453,22 @@ mod tests {
         let report = members.own.clone();
         for started in [(5, 0), (6, 0)] {
             members.receive(
-                Gossip::Heartbeat { report: report.clone(), started, erasure: None },
+                Gossip::Heartbeat {
+                    report: report.clone(),
+                    started,
+                    erasure: ErasureNotice::default(),
+                },
                 at(0),
             );
         }
         assert!(members.check_name(at(1)).is_ok());
 
-        members.receive(Gossip::Heartbeat { report, started: (4, 9), erasure: None }, at(1));
+        members.receive(
+            Gossip::Heartbeat { report, started: (4, 9), erasure: ErasureNotice::default() },
+            at(1),
+        );
         assert!(members.check_name(at(2_000)).is_err() && members.role() == MemberRole::Reader);
         assert!(members.check_name(at(2_001)).is_ok() && members.role() == MemberRole::Standby);
-    }
-
-    #[test]
-    fn heartbeats_are_understood_by_the_first_release_and_the_other_way_round() {
-        #[derive(Serialize, Deserialize)]
-        enum Released {
-            Heartbeat(MemberReport),
-        }
-        let own = standby().0.own;
-        let new = serde_json::to_vec(&Gossip::Heartbeat {
-            report: own.clone(),
-            started: (1, 2),
-            erasure: Some(ErasureNotice::default()),
-        });
-        let old = serde_json::to_vec(&Released::Heartbeat(own.clone()));
-
-        let Released::Heartbeat(report) = serde_json::from_slice(&new.unwrap()).unwrap();
-        assert_eq!(report, own);
-        let received = serde_json::from_slice(&old.unwrap()).unwrap();
-        assert!(
-            matches!(received, Gossip::Heartbeat { report, started: (0, 0), erasure: None } if report == own)
-        );
     }
 
     #[test]

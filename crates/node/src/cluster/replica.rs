@@ -25,7 +25,7 @@ use std::{fs, io, thread};
 
 use bytes::Bytes;
 use everview_core::Epoch;
-use everview_protocol::wire::MemberRole;
+use everview_sync::wire::MemberRole;
 use tokio::sync::watch;
 
 use super::entry::{EntryChange, EntryCodec, EntryHash, SharedLogEntry, hash, read_or_skip};
@@ -249,7 +249,7 @@ impl Replica {
             members.own.role = members.role();
             let report = members.own.clone();
             let started = members.started;
-            let erasure = Some(members.erasures.own);
+            let erasure = members.erasures.own;
             self.store.announce(&Gossip::Heartbeat { report, started, erasure });
             cluster.has_sent_heartbeat.send_replace(true);
         }

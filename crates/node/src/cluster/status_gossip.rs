@@ -1,11 +1,11 @@
 //! The status that each node gossips to the others.
 
-use everview_protocol::wire::{FollowerStatus, SourceStatus};
+use everview_sync::wire::{FollowerStatus, SourceStatus};
 use serde::{Deserialize, Serialize};
 
 use crate::platform::metrics::{LatencyCounts, UptimeRecord};
 
-/// The news that a node sends the others once a second. The first release ignores it, and sends none.
+/// The news that a node sends the others once a second.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct StatusGossip {

@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use everview_protocol::wire::{ServerState, StoreStatus};
+use everview_sync::wire::{ServerState, StoreStatus};
 use serde::{Deserialize, Serialize};
 use tokio_rustls::rustls::ClientConfig;
 

@@ -12,10 +12,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use everview_cluster::{History, Lineage};
 use everview_core::Position;
-use everview_protocol::wire::{block, transaction};
+use everview_sync::wire::{block, transaction};
 use tokio::task::{JoinError, spawn_blocking};
 
-use super::{LARGE_EVENT_BYTES, for_followers, lineage_at};
+use super::{LARGE_EVENT_BYTES, lineage_at, uniform};
 use crate::log::Record;
 
 /// Events of one lineage, as the text of a block.
@@ -55,7 +55,7 @@ impl EncodedBlock {
     fn encode(records: &[Record], history: &History) -> Option<Self> {
         let records = Self::first_of(records, history);
         let last = records.last()?.position;
-        let events = records.iter().map(|it| (it.position, for_followers(it.position, &it.json)));
+        let events = records.iter().map(|it| (it.position, uniform(&it.json)));
         Some(Self { lineage: lineage_at(history, last), last, text: block::encode(events)?.into() })
     }
 

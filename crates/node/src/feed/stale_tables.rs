@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use everview_protocol::definitions::sources::SourceTable;
+use everview_sync::definitions::sources::SourceTable;
 use serde::{Deserialize, Serialize};
 
 use crate::log::metadata::{SOURCE_STATES, metadata_key};

@@ -1,4 +1,4 @@
-//! Writes accepted events so that all engines read them alike, also those of earlier releases.
+//! Writes accepted events so that all engines read them alike.
 //!
 //! The log has each event as it was received. But an engine reads a log as it reads a file, and
 //! learns from the first events that it gets, which are other ones for each follower.
@@ -6,12 +6,9 @@
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
+use everview_core::Timestamp;
 use everview_core::json::{Json, quote};
-use everview_core::{Position, Timestamp};
 use memchr::memmem::Finder;
-
-/// The number of bytes after which an engine has decided where the lines of its input end.
-const DECIDING_BYTES: usize = 1 << 16;
 
 /// Returns an event whose id is a string, and whose time does not depend on the times of others.
 pub(crate) fn uniform(json: &str) -> Cow<'_, str> {
@@ -33,20 +30,6 @@ pub(crate) fn uniform(json: &str) -> Cow<'_, str> {
         copied = start + value.text().len();
     }
     if copied == 0 { json.into() } else { (written + &json[copied..]).into() }
-}
-
-/// Returns the event at a position as followers get it.
-pub(crate) fn for_followers(position: Position, json: &str) -> Cow<'_, str> {
-    let json = uniform(json);
-    // Released clients look for the end of their first line outside of quotes, and count escaped
-    // ones too. They wait for more bytes if they find none.
-    let is_open = position.previous() == Position::START && json.matches('"').count() % 2 == 1;
-    match json.strip_suffix('}') {
-        Some(start) if is_open && json.len() < DECIDING_BYTES => {
-            format!("{start}{}}}", " ".repeat(DECIDING_BYTES - json.len())).into()
-        }
-        _ => json,
-    }
 }
 
 /// Returns true if it is plain without parsing that an event needs no change, as for nearly all.

@@ -6,8 +6,8 @@ use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
-use everview_protocol::wire::ACCEPT_PIECES;
-use everview_protocol::wire::block::ACCEPT_BLOCKS;
+use everview_sync::wire::ACCEPT_PIECES;
+use everview_sync::wire::block::ACCEPT_BLOCKS;
 
 use super::Problem;
 use super::middleware::authorization::IsLimited;
@@ -114,7 +114,7 @@ pub(super) async fn refuse_by_event(
 }
 
 /// Returns true for the request by which the npm package and the dashboard follow the log. They
-/// come back by themselves, and the first release reads a reason only from a refusal.
+/// come back by themselves.
 fn is_from_link(request: &Request) -> bool {
     let address = request.uri().path_and_query().map_or("", |address| address.as_str());
     let after = address.strip_prefix("/events?after=").filter(|after| !after.contains('&'));

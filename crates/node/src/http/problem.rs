@@ -331,7 +331,6 @@ impl Problem {
             }
             DispatchError::KeyReused { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "key-reused"),
             DispatchError::Conflict { .. } => (StatusCode::PRECONDITION_FAILED, "version-conflict"),
-            DispatchError::Refused { .. } => (StatusCode::FORBIDDEN, "refused"),
             _ => (StatusCode::INTERNAL_SERVER_ERROR, "command-undecided"),
         };
         // A decider tells only what its author lets it tell.

@@ -72,7 +72,6 @@ pub(super) fn interface() -> OpenApiRouter<RouteState> {
         .routes(routes!(changes::changes))
         .routes(routes!(boards::read, boards::save))
         .routes(routes!(boards::tiles))
-        .routes(routes!(boards::answer))
         .routes(routes!(inquiry::inquire))
         .routes(routes!(definitions::definitions, definitions::define))
         .routes(routes!(definitions::replace_app))

@@ -33,7 +33,7 @@ const MAX_REQUESTS: u16 = 15_000;
 
 /// The routes of a node, for `Router::nest_service` or `Router::fallback_service` of axum.
 ///
-/// [`Running::service`](crate::Running::service) returns it. It does not keep the node running, and
+/// `Running::service` returns it. It does not keep the node running, and
 /// responds with 503 once that has stopped.
 #[derive(Clone)]
 pub struct NodeService {

@@ -11,9 +11,9 @@ use super::{
     Draft, EventLog, IdempotencyRecord, LogError, LogReader, PAGE_BYTES, Record, new_term,
 };
 
-/// A log in memory. It leaves checking versions and ids to the writer, of which there is only one.
+/// A log that ends with its program. It leaves checking versions and ids to the writer, of which there is only one.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct MemoryLog {
+pub struct MemoryLog {
     history: History,
     content: Arc<Mutex<LogContent>>,
 }

@@ -6,8 +6,8 @@
 //! A compaction carries over only the records that `services/compaction/metadata.rs` lists.
 
 use everview_core::{Position, Timestamp};
-use everview_protocol::definitions::{NO_APP, app_of};
 use everview_protocol::release::DefinitionsVersion;
+use everview_sync::definitions::{NO_APP, app_of};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

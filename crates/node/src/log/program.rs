@@ -6,7 +6,7 @@
 use std::fmt;
 
 use everview_core::{Definitions, Engine, View};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use serde::{Deserialize, Serialize};
 
 use super::metadata::{

@@ -1,7 +1,7 @@
 //! Divides events that come from another log between their transactions. Everybody sees the state after
 //! each write.
 
-use everview_protocol::wire::transaction::is_end;
+use everview_sync::wire::transaction::is_end;
 
 /// The bytes after which a batch ends also within a transaction. The events may all be marked, as
 /// those of an export with a filter.

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::{DefinitionsError, module_errors};
 use everview_protocol::release::check_keeps_rules;
-use everview_protocol::wire::digests::projected_views;
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::{DefinitionsError, module_errors};
+use everview_sync::wire::digests::projected_views;
 
 use super::{Node, ReplaceError};
 use crate::log::metadata::head_metadata;

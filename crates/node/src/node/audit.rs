@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use everview_core::NewEvent;
-use everview_protocol::wire::{AUDIT_STREAM, AUDIT_TYPE};
+use everview_sync::wire::{AUDIT_STREAM, AUDIT_TYPE};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 

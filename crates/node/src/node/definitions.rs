@@ -7,13 +7,12 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use everview_core::{DefineError, Definitions, Digest, Position, text_of};
-use everview_protocol::definitions::slices::is_about_rights;
-use everview_protocol::definitions::{
-    self, ANY_STREAM, DefinitionsError, ParsedDefinitions, ViewRole, enum_fallback, reactions,
-    sources, to_toml,
-};
 use everview_protocol::proposal::propose;
 use everview_protocol::release::{DefinitionsVersion, HiddenPart};
+use everview_sync::definitions::slices::is_about_rights;
+use everview_sync::definitions::{
+    self, ANY_STREAM, DefinitionsError, ParsedDefinitions, ViewRole, reactions, sources, to_toml,
+};
 
 use super::{Node, Publication};
 use crate::cluster::Cluster;
@@ -39,22 +38,29 @@ pub(crate) struct DefinitionsText {
 
 /// Why definitions were not replaced.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ReplaceError {
+pub enum ReplaceError {
+    /// The text is no definitions file.
     #[error(transparent)]
     Parse(#[from] DefinitionsError),
+    /// A view cannot be defined.
     #[error(transparent)]
     Define(Box<DefineError>),
+    /// The data folder refuses them.
     #[error("the definitions are built, but could not be stored: {0}")]
     Store(#[from] io::Error),
+    /// The thread of the views has ended.
     #[error(transparent)]
     Stopped(#[from] NodeStopped),
+    /// The log refuses them.
     #[error(transparent)]
     Share(#[from] WriteError),
+    /// Their module cannot be loaded.
     #[error(transparent)]
     App(#[from] RulesError),
     /// Another version is in use than the request expects.
     #[error("version {} is in use", .0.version)]
     Stale(Box<DefinitionsVersion>),
+    /// Later definitions have come meanwhile.
     #[error("other definitions are being built")]
     Overtaken,
 }
@@ -72,21 +78,17 @@ impl DefinitionsText {
     pub(super) fn new(all: Arc<ParsedDefinitions>, are_proposed: bool) -> Self {
         let text = &all.text;
         let mut parsed = all.views.clone();
-        // The first release refuses the fields for slices, but folds the views that they become.
+        // Followers need only the views that slices and tables become.
         let has_slices = parsed.views.iter().any(|(name, _)| is_about_rights(name));
         let whole = if has_slices || sources::are_in(text) || is_for_operators(text) {
-            enum_fallback::for_followers(text, &parsed, |views| rewritten(&all, views))
+            rewritten(&all, &parsed)
         } else {
             text.clone()
         };
         parsed.views.retain(|(name, _)| !is_about_rights(name));
-        let limited = enum_fallback::for_followers(text, &parsed, |views| {
-            let toml = rewritten(&all, views);
-            if has_slices { [HiddenPart::Rights.placeholder(), &toml].join("\n") } else { toml }
-        });
-        for warning in enum_fallback::warnings(text) {
-            logging::warn!("{warning}");
-        }
+        let toml = rewritten(&all, &parsed);
+        let limited =
+            if has_slices { [HiddenPart::Rights.placeholder(), &toml].join("\n") } else { toml };
         let follower_texts = [whole, limited].map(|text| {
             let digest = Digest::of(text.as_bytes());
             (text, digest)

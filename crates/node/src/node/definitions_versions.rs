@@ -8,8 +8,8 @@
 use std::time::Duration;
 
 use everview_core::Position;
-use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::release::{DefinitionsVersion, Releases, check_keeps_hidden, removed_parts};
+use everview_sync::definitions::DefinitionsError;
 
 use super::{DefinitionsText, Node, ReplaceError};
 use crate::log::metadata::{

@@ -41,10 +41,6 @@ pub(crate) enum ErasureError {
     Unchecked(String),
     #[error("the views after the erasure cannot be computed: {0}")]
     NoPreview(String),
-    #[error(
-        "the node {0} cannot erase several streams together: update it, or erase them one by one"
-    )]
-    OutdatedNode(String),
     #[error(transparent)]
     Write(#[from] WriteError),
 }
@@ -168,11 +164,6 @@ impl Node {
         let found = self.writer.find_streams(streams).await?;
         if let Some(stream) = found.unknown.into_iter().next() {
             return Err(ErasureError::Unknown(stream));
-        }
-        if let Some(cluster) = self.cluster.as_ref().filter(|_| 1 < found.plan.slots.len())
-            && let Some(node) = cluster.members().outdated_node(Instant::now())
-        {
-            return Err(ErasureError::OutdatedNode(node));
         }
         Ok(found.plan.into())
     }

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use everview_core::Position;
-use everview_protocol::wire::Liveness;
+use everview_sync::wire::Liveness;
 
 use super::{EndedPart, Node};
 use crate::cluster::PeerState;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use everview_protocol::wire::MemberReport;
+use everview_sync::wire::MemberReport;
 
 use super::Node;
 use crate::platform::logging;

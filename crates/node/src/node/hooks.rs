@@ -3,7 +3,7 @@
 use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
-use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions};
+use everview_sync::definitions::{DefinitionsError, ParsedDefinitions};
 
 use super::{Node, ReplaceError};
 use crate::views::NodeStopped;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_protocol::wire::{ClusterReport, MemberReport};
+use everview_sync::wire::{ClusterReport, MemberReport};
 
 use super::{AuditAction, Node};
 use crate::cluster::Cluster;

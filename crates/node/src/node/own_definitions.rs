@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 use std::time::Instant;
 
-use everview_protocol::wire::Liveness;
+use everview_sync::wire::Liveness;
 
 use super::Node;
 use crate::cluster::PeerState;

@@ -9,8 +9,8 @@
 use std::sync::Arc;
 
 use everview_core::Progress;
-use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::release::{check_keeps_hidden, removed_parts};
+use everview_sync::definitions::ParsedDefinitions;
 
 use super::{AuditAction, DefinitionsText, Node, Publication, ReplaceError, check_for_regions};
 use crate::log::CHOSEN;

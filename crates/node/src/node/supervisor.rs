@@ -72,13 +72,14 @@ impl Node {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Everview;
+    use crate::log::MemoryLog;
     use crate::node::NodeFailure;
+    use crate::server::EmbeddedNode;
 
     #[tokio::test]
     async fn a_task_counts_as_ended_only_after_a_panic() {
-        let everview = Everview::in_memory();
-        let node = everview.node();
+        let embedded = EmbeddedNode::with_log(MemoryLog::default()).unwrap();
+        let node = embedded.node();
         node.supervisor.watch("finished", async {}).await;
         drop(node.supervisor.watch("cancelled", async {}));
         assert_eq!(node.ended_part(), None);

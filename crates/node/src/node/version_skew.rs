@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use everview_core::{DefineProblem, SqlProblem, UpcasterProblem};
 use everview_protocol::release::Mistake;
-use everview_protocol::wire::{MemberReport, MemberRole};
+use everview_sync::wire::{MemberReport, MemberRole};
 
 use super::{Node, ReplaceError};
 use crate::cluster::Cluster;
@@ -102,7 +102,7 @@ impl Node {
             let newest = standbys.max_by_key(|it| version_of(it));
             newest.filter(|_| members.role() == MemberRole::Leader).cloned()
         };
-        if let Some(standby) = newest.filter(|it| EverviewVersion::own() < version_of(it))
+        if let Some(standby) = newest.filter(|it| Some(EverviewVersion::own()) < version_of(it))
             && let Err(error) = self.writer.in_cluster(ClusterJob::Lead(standby.node)).await
         {
             logging::warn!("this node cannot hand over to a newer one: {error}");
@@ -125,7 +125,7 @@ impl Node {
         let own = EverviewVersion::own();
         let needed = module.unwrap_or(own).max(own);
         let others = self.report().nodes.into_iter().skip(1).filter(|it| !it.is_down);
-        let others = others.map(|it| (version_of(&it), it.node));
+        let others = others.filter_map(|it| Some((version_of(&it)?, it.node)));
         let all = [(own, self.node_heartbeat().node)].into_iter().chain(others);
         let warning = |(version, node)| {
             let mut warning = Mistake::default();
@@ -141,6 +141,6 @@ impl Node {
     }
 }
 
-fn version_of(node: &MemberReport) -> EverviewVersion {
-    EverviewVersion::of_heartbeat(node.version.as_deref())
+fn version_of(node: &MemberReport) -> Option<EverviewVersion> {
+    EverviewVersion::parse(node.version.as_deref()?)
 }

@@ -11,12 +11,7 @@ pub(crate) struct EverviewVersion([u32; 3]);
 
 impl EverviewVersion {
     pub(crate) fn own() -> Self {
-        Self::of_heartbeat(Some(VERSION))
-    }
-
-    /// Reads the version of a node. Only the releases that were called 0.1.0 send none.
-    pub(crate) fn of_heartbeat(version: Option<&str>) -> Self {
-        version.and_then(Self::parse).unwrap_or(Self([0, 1, 0]))
+        Self::parse(VERSION).expect("Cargo requires three numbers")
     }
 
     /// Reads `1.2.3`. A suffix such as `-beta.1` is ignored.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use everview_core::{Engine, Selection};
-use everview_protocol::definitions::slices::groups_of;
+use everview_sync::definitions::slices::groups_of;
 
 use super::RowsError;
 use crate::slices::values_of;

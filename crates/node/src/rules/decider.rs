@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use everview_core::command::{
-    AnyDecider, Context, Decision, DecisionAcross, DispatchError, MessageError, StreamDraft,
+    AnyDecider, Context, DecisionAcross, DispatchError, MessageError, StreamDraft,
 };
 use everview_core::json::{Json, quote};
 use everview_core::{Event, Position};
@@ -311,15 +311,6 @@ impl AnyDecider for AppDecider {
     }
 
     fn decide(
-        &self,
-        _: &[Event<'_>],
-        command_type: &str,
-        _: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        Err(undecided(command_type, "the rules of a module need a context".into()))
-    }
-
-    fn decide_across(
         &self,
         context: &Context<'_>,
         command_type: &str,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use everview_protocol::definitions::{self, module_errors};
+use everview_sync::definitions::{self, module_errors};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 

@@ -4,7 +4,7 @@
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use everview_core::command::Envelope;
+use everview_core::command::Command;
 
 use super::console::shortened;
 use crate::platform::logging;
@@ -31,12 +31,12 @@ pub(crate) fn admin_key() -> Option<&'static str> {
 }
 
 /// Writes the line that `cli/dev/output.ts` of the npm package reads. `place` is a file and a line.
-pub(crate) fn log(envelope: &Envelope, outcome: &str, place: Option<&str>, reason: &str) {
+pub(crate) fn log(command: &Command, outcome: &str, place: Option<&str>, reason: &str) {
     logging::unpaced!(
         WARN,
-        command = shortened(&envelope.command.command_type),
-        stream = shortened(&envelope.command.stream),
-        user = envelope.identity(),
+        command = shortened(&command.command_type),
+        stream = shortened(&command.stream),
+        user = command.identity(),
         outcome,
         place,
         reason = shortened(reason),

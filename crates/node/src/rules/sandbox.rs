@@ -38,7 +38,7 @@ const MAX_ABANDONED: usize = 6;
 
 /// Why a call has no reply.
 #[derive(Debug, Clone, thiserror::Error)]
-pub(crate) enum RulesError {
+pub enum RulesError {
     /// The rules are at fault. The text begins with file and line.
     #[error("{0}")]
     Failed(String),

@@ -5,12 +5,12 @@ use std::net::TcpListener;
 use std::sync::Arc;
 
 use everview_core::Timestamp;
-use everview_protocol::definitions::ParsedDefinitions;
+use everview_sync::definitions::ParsedDefinitions;
 use tokio::runtime::Runtime;
 
 use super::engine::checking_reactions;
 use super::running::ListenerSetup;
-use super::{ServeError, Server, keys, new_engine};
+use super::{NodeSettings, ServeError, keys, new_engine};
 use crate::cluster::{SharedLog, check_has_no_own_log, check_not_in_cluster, store};
 use crate::log::{LogKeys, SqliteLog};
 use crate::node::{DefinitionsText, check_for_regions};
@@ -53,9 +53,8 @@ impl CheckReport {
     }
 }
 
-impl Server {
+impl NodeSettings {
     /// Returns what a start would find, and goes on after a failure as far as it can.
-    #[doc(hidden)]
     pub fn check(self) -> Vec<CheckResult> {
         let mut report = CheckReport::default();
         let listener_setup = report.unless_failed(self.listener_setup());

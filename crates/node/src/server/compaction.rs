@@ -1,19 +1,13 @@
-//! The settings of a [`Server`] for compacting its log.
+//! The settings of a node for compacting its log.
 
 use super::engine::expecting;
-use super::{ServeError, Server, new_engine};
+use super::{NodeSettings, ServeError, new_engine};
 use crate::services::compaction::{
-    CompactCommand, CompactOutcome, CompactionError, CompactionReport, CompactionSchedule,
+    CompactCommand, CompactOutcome, CompactionError, CompactionReport,
 };
 use crate::views::MemoryBudget;
 
-impl Server {
-    /// Compacts the node's own log regularly, while the node runs.
-    pub fn compaction(mut self, schedule: CompactionSchedule) -> Self {
-        self.compaction = Some(schedule);
-        self
-    }
-
+impl NodeSettings {
     pub(super) fn check_compaction(&self) -> Result<(), ServeError> {
         let checked = match &self.compaction {
             None => Ok(()),
@@ -25,7 +19,6 @@ impl Server {
     }
 
     /// Runs `everview compact`. Its guard also compares the views in Rust that these settings have.
-    #[doc(hidden)]
     pub fn compact(
         self,
         command: CompactCommand,

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use everview_core::{Definitions, Domain, Engine, Limits};
-use everview_protocol::definitions::module_errors;
+use everview_sync::definitions::module_errors;
 
 use super::ServeError;
 use crate::log::program::RustProgram;

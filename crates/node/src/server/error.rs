@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 
 use everview_core::DefineError;
-use everview_protocol::definitions::DefinitionsError;
+use everview_sync::definitions::DefinitionsError;
 
 use crate::auth::AccessError;
 use crate::http::InvalidAllowed;

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use super::Server;
+use super::NodeSettings;
 use crate::log::{LogError, LogKeys};
 use crate::platform::os;
 use crate::platform::os::for_owner;
@@ -12,7 +12,7 @@ use crate::platform::os::for_owner;
 type OpenedKeys = (Arc<LogKeys>, Option<String>);
 
 /// Returns none if the log is not encrypted.
-pub(super) fn open(server: &Server) -> Result<Option<OpenedKeys>, LogError> {
+pub(super) fn open(server: &NodeSettings) -> Result<Option<OpenedKeys>, LogError> {
     let Some(file) = &server.log_keys else { return Ok(None) };
     let keys = LogKeys::read_apart(file, server.log_subjects.as_deref())?;
     let failed =

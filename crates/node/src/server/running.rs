@@ -9,8 +9,8 @@ use axum::Router;
 use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
-use super::everview::Everview;
-use super::runtime::{NodeRuntime, in_blocking_pool, outside_runtime};
+use super::embedded::EmbeddedNode;
+use super::runtime::{NodeRuntime, outside_runtime};
 use crate::auth::AccessControl;
 use crate::cluster::CopyProgress;
 use crate::http::routes::starting;
@@ -26,7 +26,7 @@ use crate::services::Services;
 use crate::services::reactions::{ReactionFunctions, WorkerHandle};
 use crate::writer::ClusterJob;
 
-use everview_protocol::wire::NodeHeartbeat;
+use everview_sync::wire::NodeHeartbeat;
 
 /// The maximum number of connections at once, and the number of files that the log and the rest need.
 const MAX_CONNECTIONS: usize = 15_000;
@@ -116,7 +116,7 @@ impl ListenerSetup {
         let serving = runtime.spawn(async move {
             let Some(listener) = listener else { return };
             let Ok(first) = first.await else { return };
-            // `Running` may be dropped without `stop`, which also ends the server.
+            // `RunningNode` may be dropped without `stop`, which also ends the server.
             let stopped = async { _ = stopped.await };
             listener.serve(move || routes.get().unwrap_or(&first).clone(), tls, stopped).await;
         });
@@ -124,11 +124,11 @@ impl ListenerSetup {
     }
 
     /// Listens, and answers requests from this node.
-    pub(crate) fn open(mut self, everview: Everview) -> Result<Running, ServeError> {
+    pub(crate) fn open(mut self, embedded: EmbeddedNode) -> Result<RunningNode, ServeError> {
         let socket = self.socket.take().map_or_else(|| self.listen(None), Ok)?;
         let Self { allowed, access, tls, forwarder, service_scope, functions, drain, .. } = self;
         let BoundSocket { address, ready, stop, serving, runtime } = socket;
-        let services = everview.services();
+        let services = embedded.services();
         let node = &services.node;
         let supervisor = &node.supervisor;
         node.set_phase(NodePhase::Serving);
@@ -182,7 +182,7 @@ impl ListenerSetup {
                 supervisor.report(EndedPart::Task("listener"));
             }
         });
-        Ok(Running {
+        Ok(RunningNode {
             address,
             stop,
             serving,
@@ -193,7 +193,7 @@ impl ListenerSetup {
             reloads,
             runtime,
             _functions: functions,
-            everview,
+            embedded,
         })
     }
 }
@@ -274,9 +274,9 @@ fn connections() -> usize {
     files.saturating_sub(FILES).clamp(1, MAX_CONNECTIONS)
 }
 
-/// A running node. Call [`Running::stop`] to end it.
+/// A running node. Call [`RunningNode::stop`] to end it.
 #[must_use = "the node stops listening when this is dropped"]
-pub struct Running {
+pub struct RunningNode {
     address: SocketAddr,
     stop: oneshot::Sender<()>,
     serving: tokio::task::JoinHandle<()>,
@@ -288,28 +288,22 @@ pub struct Running {
     pub(super) runtime: NodeRuntime,
     _functions: Arc<ReactionFunctions>,
     /// Dropped last, since it waits until no task of the runtime has the node.
-    everview: Everview,
+    pub(super) embedded: EmbeddedNode,
 }
 
-impl fmt::Debug for Running {
+impl fmt::Debug for RunningNode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Running").field("address", &self.address).finish_non_exhaustive()
+        f.debug_struct("RunningNode").field("address", &self.address).finish_non_exhaustive()
     }
 }
 
-impl Running {
+impl RunningNode {
     /// Returns the address that the node listens on, or `0.0.0.0:0` if it has no port.
     pub const fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Returns the routes of the node as a tower service. `address` is the one that the program listens
-    /// on. TLS and the limits of connections are the program's task there.
-    ///
-    /// # Errors
-    ///
-    /// When other machines can reach the address and the node has no access file, or when it asks
-    /// clients for certificates. [`Server::unguarded`](crate::Server::unguarded) allows both.
+    /// Returns the routes of the node as a tower service, for a program that listens at `address`.
     pub fn service(&self, address: SocketAddr) -> Result<NodeService, ServeError> {
         match self.service_scope {
             ServiceScope::Nowhere => Err(ServeError::ServiceWithMutualTls),
@@ -326,38 +320,34 @@ impl Running {
         name: &'static str,
         task: impl Future<Output = ()> + Send + 'static,
     ) {
-        self.runtime.spawn(self.everview.node().supervisor.watch(name, task));
+        self.runtime.spawn(self.embedded.node().supervisor.watch(name, task));
     }
 
-    /// Returns a handle by which the program sends commands and reads views itself.
-    pub fn everview(&self) -> Everview {
-        self.everview.clone()
+    /// Returns the handle by which the program sends commands and reads views itself.
+    pub fn embedded(&self) -> EmbeddedNode {
+        self.embedded.clone()
     }
 
     /// Returns the head and the epoch of the node, as its heartbeats have them.
-    #[doc(hidden)]
     pub fn node_heartbeat(&self) -> NodeHeartbeat {
-        self.everview.node().node_heartbeat()
+        self.embedded.node().node_heartbeat()
     }
 
-    /// Reads the files of the node again, as the command does at SIGHUP: the definitions, the keys of
-    /// the log, the secrets of reactions, the access file and the certificates. A file that cannot be
-    /// used changes nothing. This does not wait for the changes.
+    /// Reads the files of the node again.
     pub fn reload(&self) {
-        if let Some(Err(error)) = self.everview.node().keys.as_ref().map(|keys| keys.read_added()) {
+        if let Some(Err(error)) = self.embedded.node().keys.as_ref().map(|keys| keys.read_added()) {
             logging::warn!("the keys of the log stay as they are: {error}");
         }
-        self.everview.services().reactions.settings.reload_secrets();
+        self.embedded.services().reactions.settings.reload_secrets();
         self.reloads.send_replace(());
     }
 
-    /// Blocks until the process receives Ctrl+C or SIGTERM. On Windows, Ctrl+Break, the end of its
-    /// console and a shutdown count too.
+    /// Blocks until the process is asked to end.
     pub fn wait_for_signal(&self) {
         outside_runtime(|| self.runtime.block_on(self.wait_for_signal_async()));
     }
 
-    /// Waits like [`Running::wait_for_signal`], without blocking. It needs a Tokio runtime with I/O.
+    /// Waits like [`RunningNode::wait_for_signal`], without blocking. It needs a Tokio runtime with I/O.
     pub async fn wait_for_signal_async(&self) {
         match stop_signal() {
             Ok(stop) => stop.await,
@@ -365,14 +355,14 @@ impl Running {
         }
     }
 
-    /// Accepts no more requests, answers the current ones, and ends the node. It [drains](crate::Server::drain) first.
+    /// Drains, answers the current requests, and ends the node.
     pub fn stop(self) {
-        let node = self.everview.node();
+        let node = self.embedded.node();
         let stopping = async {
             node.set_phase(NodePhase::Draining);
-            tokio::join!(self.everview.services().leave_roster(), drain(node, self.drain));
+            tokio::join!(self.embedded.services().leave_roster(), drain(node, self.drain));
             self.working.stop().await;
-            self.everview.services().record_shutdown().await;
+            self.embedded.services().record_shutdown().await;
             hand_over(node).await;
             node.set_phase(NodePhase::Stopping);
             // The server may have ended already.
@@ -381,11 +371,6 @@ impl Running {
             finish_audit(node).await;
         };
         outside_runtime(|| self.runtime.block_on(stopping));
-    }
-
-    /// Ends the node like [`Running::stop`], without blocking. It needs a Tokio runtime.
-    pub async fn stop_async(self) {
-        in_blocking_pool(|| self.stop()).await;
     }
 }
 

@@ -51,15 +51,3 @@ pub(crate) fn outside_runtime<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     }
     thread::scope(|scope| scope.spawn(work).join()).unwrap_or_else(|panic| resume_unwind(panic))
 }
-
-/// Runs `work` in the blocking pool of the caller's runtime, and passes a panic on to the caller.
-pub(crate) async fn in_blocking_pool<T: Send + 'static>(
-    work: impl FnOnce() -> T + Send + 'static,
-) -> T {
-    match tokio::task::spawn_blocking(work).await {
-        Ok(result) => result,
-        Err(error) if error.is_panic() => resume_unwind(error.into_panic()),
-        // The runtime is shutting down, and drops the caller too.
-        Err(_) => std::future::pending().await,
-    }
-}

@@ -1,14 +1,14 @@
-//! Starts a node from the settings of a [`Server`]: checks them, opens the log, and listens.
+//! Starts a node from its settings: checks them, opens the log, and listens.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::app_file::AppFile;
+use super::embedded::EmbeddedNode;
 use super::engine::{add_views, checking_reactions, expecting, new_engine};
-use super::everview::Everview;
 use super::running::{ListenerSetup, ServiceScope, SiteLayer};
 use super::views_file::{self, ViewsFile};
-use super::{Running, ServeError, Server, keys};
+use super::{NodeSettings, RunningNode, ServeError, keys};
 use crate::auth::AccessControl;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
 use crate::http::Forwarder;
@@ -23,8 +23,8 @@ use crate::services::sources::Source;
 use crate::services::{ServiceSettings, example};
 use crate::writer::NodeLog;
 
-impl Server {
-    pub(super) fn start_on_this_thread(mut self) -> Result<Running, ServeError> {
+impl NodeSettings {
+    pub(super) fn start_on_this_thread(mut self) -> Result<RunningNode, ServeError> {
         let mut listener_setup = self.listener_setup()?;
         let app = self.open_app()?;
         let source = self.checked_source()?;
@@ -101,11 +101,11 @@ impl Server {
         let own = self.certificate.as_ref().map(|files| &files[..]);
         let exchange = self.region.map(|region| RegionExchange::new(region, own)).transpose()?;
         let settings = ServiceSettings { reactions, source, compaction: self.compaction };
-        let everview = Everview::start(Some(self.folder.clone()), log, setup, settings)?;
-        app.iter().try_for_each(|app| app.check(everview.node()))?;
-        everview.node().own_definitions.send_replace(own_definitions);
-        let running = listener_setup.open(everview)?;
-        let node = Arc::clone(running.everview().node());
+        let embedded = EmbeddedNode::start(Some(self.folder.clone()), log, setup, settings)?;
+        app.iter().try_for_each(|app| app.check(embedded.node()))?;
+        embedded.node().own_definitions.send_replace(own_definitions);
+        let running = listener_setup.open(embedded)?;
+        let node = Arc::clone(running.embedded.node());
         views_file::keep_definitions(&running.runtime, Arc::clone(&node), file, are_proposed);
         if self.has_rust_views {
             record_program(&running);
@@ -117,12 +117,12 @@ impl Server {
         if let Some(app) = app {
             running.spawn("module file", app.watch(Arc::clone(&node), self.folder));
         }
-        running.spawn("compaction", Arc::clone(running.everview().services()).compact_regularly());
+        running.spawn("compaction", Arc::clone(running.embedded.services()).compact_regularly());
         exchange.map(|it| join_regions(it, &running)).transpose()?;
         if let Some(rate) = self.example {
             running.spawn("example", example::run(Arc::clone(&node), rate, self.example_past));
         }
-        running.runtime.block_on(running.everview().services().write_own_entry());
+        running.runtime.block_on(running.embedded.services().write_own_entry());
         Ok(running)
     }
 
@@ -257,16 +257,16 @@ impl Server {
     }
 }
 
-fn join_regions(exchange: RegionExchange, running: &Running) -> Result<(), ServeError> {
-    let services = Arc::clone(running.everview().services());
+fn join_regions(exchange: RegionExchange, running: &RunningNode) -> Result<(), ServeError> {
+    let services = Arc::clone(running.embedded.services());
     exchange.start(&services).map_err(ServeError::System)?;
     running.spawn("regions", services.watch_regions());
     Ok(())
 }
 
 /// Records the views in Rust that a node has started with. A cluster's store may be away, so it is not waited for.
-fn record_program(running: &Running) {
-    let node = Arc::clone(running.everview().node());
+fn record_program(running: &RunningNode) {
+    let node = Arc::clone(running.embedded.node());
     let recording = running.runtime.spawn(Arc::clone(&node).record_started_code());
     if node.cluster.is_none() {
         drop(running.runtime.block_on(recording));

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use everview_core::command::Message as _;
 use everview_core::orders::{OrderEvent, OrderStream};
-use everview_protocol::wire::AUDIT_STREAM;
+use everview_sync::wire::AUDIT_STREAM;
 
 use crate::node::Node;
 use crate::platform::{clock, logging};

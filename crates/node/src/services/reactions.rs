@@ -62,8 +62,8 @@ use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use everview_core::{Engine, Lineage, Position};
-use everview_protocol::definitions::reactions::Reaction;
-use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions, to_toml};
+use everview_sync::definitions::reactions::Reaction;
+use everview_sync::definitions::{DefinitionsError, ParsedDefinitions, to_toml};
 use tokio::sync::{Notify, watch};
 
 use crate::node::Node;

@@ -6,7 +6,7 @@
 //!
 //! The two logs thus have their events in different orders. A region stamps its events with a
 //! hybrid time, and engines fold them in the order of the stamps
-//! ([`Merger`](everview_protocol::wire::Merger)), so regions with the same events have equal views.
+//! ([`Merger`](everview_sync::wire::Merger)), so regions with the same events have equal views.
 //!
 //! - `duplicates` decides which event counts if both regions have accepted one id or key.
 //! - `concurrency` finds the events that did not know of each other, and `conflicts` keeps track of them.
@@ -39,7 +39,7 @@ mod watch;
 
 use std::path::PathBuf;
 
-use everview_protocol::wire::EventStamp;
+use everview_sync::wire::EventStamp;
 
 use crate::log::EventLog;
 use crate::platform::logging;
@@ -53,7 +53,7 @@ pub(crate) use exchange::RegionExchange;
 pub(crate) use listing::ConflictList;
 pub(crate) use watch::{RegionState, RegionSummary};
 
-/// The settings of a node in one of two regions, for [`Server::region`](crate::Server::region).
+/// The settings of a node in one of two regions, for `Server::region`.
 #[derive(Debug, Clone)]
 #[cfg_attr(feature = "clap", derive(clap::Args))]
 #[cfg_attr(feature = "clap", command(next_help_heading = "Regions"))]

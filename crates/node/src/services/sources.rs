@@ -35,9 +35,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::sources::SourceTable;
-use everview_protocol::wire::{SourcePhase, SourceStatus};
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::sources::SourceTable;
+use everview_sync::wire::{SourcePhase, SourceStatus};
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 

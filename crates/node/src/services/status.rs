@@ -38,7 +38,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use everview_core::Position;
-use everview_protocol::wire::Lag;
+use everview_sync::wire::Lag;
 
 use crate::feed::CommitFeed;
 use crate::platform::{clock, logging};

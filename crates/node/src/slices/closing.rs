@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::{Engine, Stale, StaleRow, Value};
-use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS, wrong_columns};
-use everview_protocol::wire::Merger;
+use everview_sync::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS, wrong_columns};
+use everview_sync::wire::Merger;
 
 use super::ALL_USERS;
 use crate::feed::uniform;

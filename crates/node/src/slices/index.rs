@@ -21,8 +21,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use everview_core::Position;
-use everview_protocol::definitions::slices::PERSONAL_GROUP_PREFIX;
-use everview_protocol::wire::SliceSum;
+use everview_sync::definitions::slices::PERSONAL_GROUP_PREFIX;
+use everview_sync::wire::SliceSum;
 
 use super::closing::ClosedPermissions;
 use super::lists::NamedSets;

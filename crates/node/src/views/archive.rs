@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use everview_cluster::History;
 use everview_core::{AtTime, Engine, Log, Position, Rng};
-use everview_protocol::wire::Merger;
+use everview_sync::wire::Merger;
 
 use super::SourceMarks;
 use super::cache::CacheFolder;

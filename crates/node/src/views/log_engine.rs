@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use everview_core::{Engine, Epoch, Position};
-use everview_protocol::wire::Merger;
+use everview_sync::wire::Merger;
 
 use super::FoldError;
 use crate::feed::{Commit, uniform};

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_core::{Engine, View, Warning, WarningKind};
-use everview_protocol::definitions::{slices, sources};
-use everview_protocol::wire::AUDIT_TYPE;
+use everview_sync::definitions::{slices, sources};
+use everview_sync::wire::AUDIT_TYPE;
 use tokio::sync::watch;
 
 use super::ViewsHandle;

@@ -1,7 +1,7 @@
 //! Takes the views back to a position of the log and on from there, for a task that must see each event.
 
 use everview_core::{Engine, NewEvent, Position};
-use everview_protocol::wire::{EventStamp, transaction};
+use everview_sync::wire::{EventStamp, transaction};
 
 use super::{FoldError, LogEngine};
 use crate::log::LogReader;

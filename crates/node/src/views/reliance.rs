@@ -5,8 +5,8 @@
 use std::fmt;
 
 use everview_core::Lineage;
-use everview_protocol::definitions::sources::SourceTable;
-use everview_protocol::definitions::{ParsedDefinitions, ViewRole};
+use everview_sync::definitions::sources::SourceTable;
+use everview_sync::definitions::{ParsedDefinitions, ViewRole};
 
 use crate::slices::closing::RELATIONS;
 

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use everview_core::{Definitions, Delta, Engine, Log, Position, Read, Row, SwapDiff};
-use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, OWNED, READERS, STREAMS};
+use everview_sync::definitions::slices::{EVERYONE, MEMBERS, OWNED, READERS, STREAMS};
 
 use super::FoldError;
 use crate::platform::logging;

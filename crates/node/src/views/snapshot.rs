@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use std::{env, fs, io, process, time};
 
 use everview_core::{Definitions, Engine, Position, TableDumpReader, TableDumpWriter};
-use everview_protocol::definitions::to_toml;
+use everview_sync::definitions::to_toml;
 
 use super::cache::{CacheFolder, FrameReader, FrameWriter};
 

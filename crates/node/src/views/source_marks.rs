@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use everview_core::{Engine, Lineage, SourceGaps, UnknownCells, View};
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::slices::OWNED;
-use everview_protocol::definitions::sources::{SourceTable, is_table_view};
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::slices::OWNED;
+use everview_sync::definitions::sources::{SourceTable, is_table_view};
 
 use super::reliance::{Reliant, event_types_of, relying_on};
 use crate::feed::{LogGaps, WHOLE_ROW};

@@ -6,8 +6,8 @@ pub(crate) mod rig;
 use std::fs;
 
 use everview_core::{OverBudget, Read, Rng, Selection, Timestamp};
-use everview_protocol::definitions;
 use everview_protocol::proposal::propose;
+use everview_sync::definitions;
 
 use super::*;
 use rig::{Rig, VIEWS, rows};

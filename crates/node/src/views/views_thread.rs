@@ -14,8 +14,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use everview_core::{Engine, Position};
-use everview_protocol::definitions::ViewRole;
-use everview_protocol::wire::transaction;
+use everview_sync::definitions::ViewRole;
+use everview_sync::wire::transaction;
 use tokio::sync::watch;
 
 use super::admission::{AdmissionRequest, WriteAdmission};

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use everview_core::json::Json;
 use everview_core::{NewEvent, Position};
-use everview_protocol::wire::EventStamp;
+use everview_sync::wire::EventStamp;
 
 use super::{AppendReceipt, AppendRequest, CommitBatch, WriteError, WriterThread};
 use crate::log::{EventLog, LogError};

@@ -16,7 +16,7 @@ use everview_core::command::{
 };
 use everview_core::json::Json;
 use everview_core::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, UpcastError, Value};
-use everview_protocol::wire::EventStamp;
+use everview_sync::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
 use super::commit_batch::CommitBatch;
@@ -55,7 +55,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             Ok(outcome) => Some(Ok(outcome)),
             Err(CommandHalt::Error(error)) => Some(Err(error)),
             Err(CommandHalt::Forbidden(error)) => {
-                remember_refusal(group, &dispatch.envelope.command);
+                remember_refusal(group, &dispatch.command);
                 Some(Err(with_cause(error, dispatch, self.reader.as_mut())))
             }
             Err(CommandHalt::NotYet(NotYet::LateViews)) => Some(Err(WriteError::ViewsLate)),
@@ -76,8 +76,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         dispatch: &DispatchRequest,
         now: Timestamp,
     ) -> Result<Outcome, CommandHalt> {
-        let DispatchRequest { envelope, precondition, slice, row, .. } = dispatch;
-        let command = &envelope.command;
+        let DispatchRequest { command, precondition, slice, row, .. } = dispatch;
         let crosses_groups = slice.is_some() && self.bus.crosses_groups(&command.command_type);
         let permission = WritePermission { dispatch, crosses_groups };
         permission.check_own(group, self.log.as_mut())?;
@@ -90,24 +89,24 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let folded = self.fold_ahead(group, dispatch);
         self.views.check_upcasters().map_err(CommandHalt::NotYet)?;
         folded?;
-        let mut envelope = Cow::Borrowed(envelope);
+        let mut completed = Cow::Borrowed(command);
         let mut unmet = None;
         if command.expected_version.is_none() && !precondition.is_empty() {
             let found = group.version(&command.stream, self.log.as_mut())?;
             unmet = precondition.check(&command.stream, found).err();
             // The bus refuses it only if it is not repeated.
-            envelope.to_mut().command.expected_version = Some(found + u64::from(unmet.is_some()));
+            completed.to_mut().expected_version = Some(found + u64::from(unmet.is_some()));
         }
         if let Some(slice) = slice {
             let mut groups = slice.groups();
             groups.retain(|group| !is_personal(group));
             let groups = serde_json::json!(groups).to_string();
-            envelope = Cow::Owned(envelope.into_owned().metadata("groups", groups));
+            completed = Cow::Owned(completed.into_owned().metadata("groups", groups));
         }
         let start = group.savepoint();
         let epoch = self.log.as_mut().history().epoch();
         let (bus, mut store) = self.bus_and_store(group, permission);
-        let outcome = bus.dispatch_envelope(&mut store, epoch, now, &envelope);
+        let outcome = bus.dispatch(&mut store, epoch, now, &completed);
         let failure =
             store.failure.take().or(self.views.check_upcasters().err().map(CommandHalt::NotYet));
         self.close_transaction(group, start)?;
@@ -131,7 +130,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         group: &mut CommitBatch,
         dispatch: &DispatchRequest,
     ) -> Option<Outcome> {
-        let command = &dispatch.envelope.command;
+        let command = &dispatch.command;
         let key = command.idempotency_key.as_deref()?;
         let permission = WritePermission { dispatch, crosses_groups: false };
         let receipt = self.bus_and_store(group, permission).1.receipt(key)?;
@@ -144,12 +143,12 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         permission: WritePermission<'a>,
     ) -> (&'a mut CommandBus, DecisionLog<'a>) {
         let Self { bus, log, reader, views, clock, .. } = self;
-        let DispatchRequest { envelope, patterns, .. } = permission.dispatch;
+        let DispatchRequest { command, patterns, .. } = permission.dispatch;
         let store = DecisionLog {
             log_and_group: LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group }.into(),
             views: views.into(),
-            command: &envelope.command,
-            user: envelope.identity(),
+            command,
+            user: command.identity(),
             is_limited: patterns.is_some(),
             permission,
             region: clock.as_ref().map(RegionClock::region),

@@ -5,7 +5,7 @@ use std::hash::BuildHasher as _;
 use std::ops::Range;
 
 use everview_core::{NewEvent, Position};
-use everview_protocol::wire::{EventStamp, transaction};
+use everview_sync::wire::{EventStamp, transaction};
 use hashbrown::HashTable;
 
 use super::trial::UntriedWrite;

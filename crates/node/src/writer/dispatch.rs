@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use everview_core::Timestamp;
-use everview_core::command::{Envelope, Outcome};
+use everview_core::command::{Command, Outcome};
 
 use super::{
     CommandJob, DispatchRequest, VIEWS_TIMEOUT, WriteError, Writer, WriterJob, recent_commands,
@@ -46,11 +46,8 @@ impl fmt::Debug for CommandClock {
 
 impl Writer {
     /// Decides a command, and returns when its events and its receipt are on disk.
-    pub(crate) async fn dispatch(
-        &self,
-        command: impl Into<Envelope>,
-    ) -> Result<Outcome, WriteError> {
-        self.decide(DispatchRequest::new(command.into())).await
+    pub(crate) async fn dispatch(&self, command: Command) -> Result<Outcome, WriteError> {
+        self.decide(DispatchRequest::new(command)).await
     }
 
     /// Decides the command of a client like [`Writer::dispatch`].
@@ -59,7 +56,7 @@ impl Writer {
         mut dispatch: DispatchRequest,
     ) -> Result<Outcome, WriteError> {
         if dispatch.patterns.is_some() || dispatch.slice.is_some() {
-            dispatch.ticket = Some(AdmissionTicket::new(dispatch.envelope.identity()));
+            dispatch.ticket = Some(AdmissionTicket::new(dispatch.command.identity()));
         }
         if let Some(now) = self.clock.now() {
             dispatch.time.get_or_init(|| now);
@@ -69,11 +66,11 @@ impl Writer {
         let decided = self
             .with_admission(dispatch.ticket.as_deref(), || self.decide_with_scans(&dispatch))
             .await;
-        if let Some(entry) = recent_commands::entry(&dispatch.envelope, &decided) {
+        if let Some(entry) = recent_commands::entry(&dispatch.command, &decided) {
             self.recent.add(entry, erasures);
         }
         if development::is_on() {
-            rules::log_outcome(&dispatch.envelope, &decided, &self.rules.borrow());
+            rules::log_outcome(&dispatch.command, &decided, &self.rules.borrow());
         }
         decided
     }
@@ -110,8 +107,7 @@ impl Writer {
             let job = CommandJob { dispatch: Arc::clone(dispatch), turn: turn.take() };
             let decided = self.timed(self.send(|reply| WriterJob::Command(job, reply))).await;
             if matches!(decided, Err(WriteError::RulesLate)) && start.elapsed() < RULES_TIMEOUT {
-                turn =
-                    RulesStatus::wait(&self.rules, &dispatch.envelope.command.command_type).await;
+                turn = RulesStatus::wait(&self.rules, &dispatch.command.command_type).await;
                 continue;
             }
             if !matches!(decided, Err(WriteError::ViewsLate)) || VIEWS_TIMEOUT < start.elapsed() {

@@ -81,8 +81,7 @@ pub enum WriteError {
         /// The group.
         group: String,
     },
-    /// One of several streams is erased. For the stream of a command itself, and from
-    /// [`Everview::append`](crate::Everview::append), the error is [`LogError::Erased`].
+    /// One of several streams is erased. For the stream of a command itself, the error is [`LogError::Erased`].
     #[error("the stream `{stream}` is erased, and takes no more events: nothing was written")]
     #[non_exhaustive]
     ErasedStream {

@@ -59,7 +59,7 @@ impl WritePermission<'_> {
         group: &mut CommitBatch,
         log: &mut dyn EventLog,
     ) -> Result<(), CommandHalt> {
-        let command = &self.dispatch.envelope.command;
+        let command = &self.dispatch.command;
         if self.dispatch.slice.is_some() {
             let mut has = |key: Option<&str>| match key {
                 Some(key) if group.remembered(key).is_none() => {

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use everview_core::command::{Envelope, RejectionReason};
+use everview_core::command::{Command, RejectionReason};
 use everview_core::{DispatchError, Outcome};
-use everview_protocol::wire::{CommandOutcome, RecentCommand};
+use everview_sync::wire::{CommandOutcome, RecentCommand};
 
 use super::WriteError;
 use crate::log::LogError;
@@ -70,13 +70,13 @@ impl RecentCommands {
 
 /// Returns a command with its outcome, unless another node is to decide it.
 pub(super) fn entry(
-    envelope: &Envelope,
+    command: &Command,
     decided: &Result<Outcome, WriteError>,
 ) -> Option<RecentCommand> {
     let mut entry = RecentCommand::default();
-    entry.command.clone_from(&envelope.command.command_type);
-    entry.stream.clone_from(&envelope.command.stream);
-    entry.user = envelope.identity().map(Into::into);
+    entry.command.clone_from(&command.command_type);
+    entry.stream.clone_from(&command.stream);
+    entry.user = command.identity().map(Into::into);
     entry.reason = decided.as_ref().err().map(ToString::to_string);
     entry.outcome = match decided {
         Ok(Outcome::Accepted { positions, .. }) => {

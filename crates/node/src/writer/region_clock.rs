@@ -1,7 +1,7 @@
 //! Stamps the events of a region.
 
 use everview_core::Position;
-use everview_protocol::wire::EventStamp;
+use everview_sync::wire::EventStamp;
 
 use crate::log::{Draft, EventLog, LogError, LogReader, SUPERSEDED_TYPE};
 use crate::platform::clock;

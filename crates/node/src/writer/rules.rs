@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use everview_core::command::{Command, Context, DispatchError, Envelope, Outcome, RejectionReason};
+use everview_core::command::{Command, Context, DispatchError, Outcome, RejectionReason};
 
 use super::command::StreamEvent;
 use super::commit_batch::CommitBatch;
@@ -17,16 +17,16 @@ use crate::rules::{
 
 /// Logs a command that was not accepted, for a developer.
 pub(super) fn log_outcome(
-    envelope: &Envelope,
+    command: &Command,
     decided: &Result<Outcome, WriteError>,
     status: &RulesStatus,
 ) {
     match decided {
         Ok(Outcome::Accepted { .. }) => {}
         Ok(Outcome::Rejected(reason)) => {
-            let place = status.places.get(&envelope.command.command_type);
+            let place = status.places.get(&command.command_type);
             development::log(
-                envelope,
+                command,
                 "rejected",
                 place.map(String::as_str),
                 RejectionReason::split(reason).message,
@@ -34,9 +34,9 @@ pub(super) fn log_outcome(
         }
         // An exception begins with its own place.
         Err(WriteError::Command(DispatchError::Undecided { problem, .. })) => {
-            development::log(envelope, "failed", None, problem);
+            development::log(command, "failed", None, problem);
         }
-        Err(error) => development::log(envelope, "refused", None, &error.to_string()),
+        Err(error) => development::log(command, "refused", None, &error.to_string()),
     }
 }
 
@@ -99,7 +99,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         group: &mut CommitBatch,
         CommandJob { dispatch, turn }: &CommandJob,
     ) -> Option<Result<Outcome, WriteError>> {
-        let command = &dispatch.envelope.command;
+        let command = &dispatch.command;
         match self.rules.admit(&command.command_type, turn.is_some(), &self.bus) {
             RulesAdmission::Other => return self.decide(group, dispatch),
             RulesAdmission::Later => return Some(Err(WriteError::RulesLate)),
@@ -134,7 +134,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         group: &mut CommitBatch,
         dispatch: &DispatchRequest,
     ) -> Result<(), WriteError> {
-        let Command { command_type, stream, .. } = &dispatch.envelope.command;
+        let Command { command_type, stream, .. } = &dispatch.command;
         let start = Instant::now();
         while let Some(folded) = self.rules.folded(command_type, stream)
             // The bus reports a stream that cannot be read, unless it has a receipt.

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use everview_core::Epoch;
 use everview_core::command::Outcome;
-use everview_protocol::wire::MemberRole;
+use everview_sync::wire::MemberRole;
 use opentelemetry::Context;
 
 use super::commit_batch::CommitBatch;

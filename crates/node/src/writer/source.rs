@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use everview_core::{Epoch, NewEvent, Position};
-use everview_protocol::definitions::sources::SourceTable;
+use everview_sync::definitions::sources::SourceTable;
 
 use super::commit_batch::{CommitBatch, Savepoint};
 use super::{VIEWS_TIMEOUT, WriteError, Writer, WriterJob, WriterThread, metadata};

@@ -163,12 +163,7 @@ fn events(ids: std::ops::Range<u64>) -> AppendRequest {
 }
 
 fn command(command_type: &str, stream: &str, data: &str, key: &str) -> Command {
-    let command_type = command_type.into();
-    let stream = stream.into();
-    let data = data.into();
-    let command =
-        Command { command_type, stream, data, idempotency_key: None, expected_version: None };
-    command.with_key(key)
+    Command::from_json(stream, command_type, data).with_key(key)
 }
 
 #[tokio::test]

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use everview_core::Definitions;
 use everview_core::command::CommandBus;
-use everview_protocol::definitions::ParsedDefinitions;
+use everview_sync::definitions::ParsedDefinitions;
 
 use super::commit_batch::{CommitBatch, Savepoint};
 use super::{DispatchRequest, WriteError, WriterJob, WriterThread};
@@ -127,7 +127,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         for (index, write) in writes.iter().enumerate().skip(first) {
             let error = refusals.remove(&index).unwrap_or(WriteError::ViewsLate);
             if let (WriteError::ForeignGroup { .. }, Some(dispatch)) = (&error, &write.dispatch) {
-                super::permissions::remember_refusal(group, &dispatch.envelope.command);
+                super::permissions::remember_refusal(group, &dispatch.command);
             }
             errors.insert(write.request, error);
         }
@@ -176,10 +176,10 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Returns the sender of a command that may put streams only into their own groups.
     fn tenant_of(
         &self,
-        DispatchRequest { envelope, slice, .. }: &DispatchRequest,
+        DispatchRequest { command, slice, .. }: &DispatchRequest,
     ) -> Option<TenantSlice> {
         let slice = slice.as_ref().filter(|slice| slice.scope.has_token_groups)?;
-        let is_bound = !self.bus.crosses_groups(&envelope.command.command_type);
+        let is_bound = !self.bus.crosses_groups(&command.command_type);
         is_bound.then(|| TenantSlice(slice.clone()))
     }
 }

@@ -2,7 +2,7 @@
 
 use everview_core::json::{Json, quote};
 use everview_core::{RefuseReason, USER_ATTRIBUTE};
-use everview_protocol::wire::transaction;
+use everview_sync::wire::transaction;
 
 use super::check_length;
 

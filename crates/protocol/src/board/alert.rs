@@ -12,58 +12,18 @@ use alloc::{format, vec};
 
 use everview_core::json::quote;
 use everview_core::{
-    Clause, Decimal, Definitions, Engine, Retain, TableDefinition, ViewDefinition, quote_name,
-    sql_enclosed, sql_literal, sql_name,
+    Clause, Decimal, Definitions, Engine, Retain, TableDefinition, ViewDefinition, sql_enclosed,
+    sql_literal, sql_name,
 };
 
 use super::calendar::{TimeGrain, moment};
 use super::error::TileError;
 use super::plan::{MeasureFormula, TilePlan, table, view, writes};
 use super::reader::ReadPass;
-use super::{Divisor, Kind, Measure, Reach, Threshold, TileAnswer, TileSpec};
-use crate::definitions::to_toml;
+use super::{Kind, Measure, Reach, Threshold, TileAnswer, TileSpec};
+use everview_sync::definitions::to_toml;
 pub(super) use lookup::alerts_of;
 use message::AlertMessage;
-
-/// A webhook that is called when the total of a measure, or of one of its groups, passes a limit.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Alert {
-    /// The measure.
-    pub measure: Measure,
-    /// True for totals above the limit, false for those below.
-    pub is_above: bool,
-    /// The limit, in the numbers of the view.
-    pub limit: Decimal,
-    /// The URL to post to.
-    pub address: String,
-}
-
-impl Alert {
-    /// Returns a definitions file in TOML with a further view and its reaction, and their name. The
-    /// view has a row for each group that is beyond the limit.
-    pub fn added_to(&self, definitions: &str) -> (String, String) {
-        let Self { measure: Measure { view, column, per, by }, is_above, limit, address } = self;
-        let value = match (column.as_deref().map(quote_name), per) {
-            (None, _) => "COUNT(*)".into(),
-            (Some(column), Divisor::One) => format!("COALESCE(SUM({column}), 0)"),
-            (Some(column), Divisor::Rows) => format!("AVG({column})"),
-            (Some(column), Divisor::Column(other)) => {
-                format!("SUM({column}) * 1.0 / NULLIF(SUM({}), 0)", quote_name(other))
-            }
-        };
-        let sign = if *is_above { '>' } else { '<' };
-        let by = by.as_deref().map(quote_name);
-        let sql = format!(
-            "SELECT {}{value} AS alert_value FROM {}{} HAVING {value} {sign} {limit}",
-            by.as_ref().map(|by| format!("{by}, ")).unwrap_or_default(),
-            quote_name(view),
-            by.map(|by| format!(" GROUP BY {by}")).unwrap_or_default(),
-        );
-        let name =
-            free_name(&name_stem(&self.measure, *is_above), &|name| definitions.contains(name));
-        (format!("{}\n\n{}", definitions.trim_end(), reaction(&name, &sql, address)), name)
-    }
-}
 
 const fn side(is_above: bool) -> &'static str {
     if is_above { "above" } else { "below" }

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use super::plan::{definition, rollup};
 use super::proposal::propose;
-use super::{Board, Unit};
-use crate::definitions::slices::is_about_rights;
+use super::{BoardSpec, Unit};
 use crate::proposal::NumberMeaning;
+use everview_sync::definitions::slices::is_about_rights;
 
 /// The rows of a view by which its columns are judged.
 const SAMPLE: usize = 400;
@@ -28,7 +28,7 @@ pub struct Outline {
     /// The views, in the order of their definitions.
     pub views: Vec<ViewFacts>,
     /// A board that suits them.
-    pub proposed: Board,
+    pub proposed: BoardSpec,
 }
 
 /// A view, as far as tiles can use it.

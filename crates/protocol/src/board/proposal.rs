@@ -18,7 +18,7 @@ use everview_core::{Engine, RollupKind, View};
 use super::plan::{TilePlan, rollup};
 use super::times::{log_sample, time_at, time_columns, usual_span};
 use super::{
-    Board, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, Tile, TileSpec, TileTime, Unit,
+    BoardSpec, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, TileSpec, TileTime, Unit,
     ViewFacts,
 };
 use title::{CountedPart, titled};
@@ -113,13 +113,13 @@ fn sums<'a>(engine: &Engine, views: &'a [ViewFacts]) -> Vec<(&'a ViewFacts, Meas
     sums
 }
 
-fn tile(kind: Kind, measure: &Measure, reach: Reach, size: Size) -> Tile {
-    Tile { kind, measure: measure.clone(), reach, size, ..Tile::default() }
+fn tile(kind: Kind, measure: &Measure, reach: Reach, size: Size) -> TileSpec {
+    TileSpec { kind, measure: measure.clone(), reach, size, ..TileSpec::default() }
 }
 
 /// Returns the time by which a measure would be put into periods, and the view that has it.
 fn time_basis(engine: &Engine, measure: &Measure) -> Option<(TileTime, String)> {
-    let tile = TileSpec::from(tile(Kind::Number, measure, Reach::Period, Size::Small));
+    let tile = tile(Kind::Number, measure, Reach::Period, Size::Small);
     let plan = TilePlan::of(engine, &tile).ok()?;
     Some((plan.times(engine, &tile).into_iter().next()?, plan.view))
 }
@@ -160,13 +160,13 @@ pub(super) fn propose(
     views: &[ViewFacts],
     is_live: bool,
     clock_ms: Option<i64>,
-) -> Board {
+) -> BoardSpec {
     // The views of an alert only serve its webhook.
     let views: Vec<_> = views.iter().filter(|it| !it.has_column("alert_value")).cloned().collect();
     if let Some(board) = events::board(engine, &views, clock_ms) {
         return board;
     }
-    let mut board = Board { name: BOARD_NAME.into(), ..Board::default() };
+    let mut board = BoardSpec { name: BOARD_NAME.into(), ..BoardSpec::default() };
     let is_specific = |view: &&ViewFacts| view.rows != 1 || !GENERIC_VIEWS.contains(&&*view.name);
     let specific: Vec<_> = views.iter().filter(is_specific).cloned().collect();
     let views =
@@ -205,31 +205,31 @@ pub(super) fn propose(
     };
     let mut others = Vec::from([large]);
     for tile in below(engine, views, main, history.is_some_and(|it| it.is_long)) {
-        let is_same = |it: &Tile| it.kind == tile.kind && it.measure.view == tile.measure.view;
+        let is_same = |it: &TileSpec| it.kind == tile.kind && it.measure.view == tile.measure.view;
         let is_repeated =
-            |it: &Tile| is_same(it) && (it.kind == Kind::Table || it.measure == tile.measure);
+            |it: &TileSpec| is_same(it) && (it.kind == Kind::Table || it.measure == tile.measure);
         if others.len() < 5 && !others.iter().any(is_repeated) {
             others.push(tile);
         }
     }
     let tiles = arranged(numbers.collect(), others).into_iter().map(|tile| titled(engine, tile));
-    Board { tiles: tiles.collect(), ..board }
+    BoardSpec { tiles: tiles.collect(), ..board }
 }
 
 /// Gives tiles the order and the sizes with which they fill rows of four columns. `others` begin with the main one.
-fn arranged(mut tiles: Vec<Tile>, mut others: Vec<Tile>) -> Vec<Tile> {
+fn arranged(mut tiles: Vec<TileSpec>, mut others: Vec<TileSpec>) -> Vec<TileSpec> {
     let main = others.remove(0);
     if tiles.len() == 3 {
         // It is as high as three numbers.
         tiles.insert(1, main);
     } else if tiles.len() == 2 && !others.is_empty() {
         // The second number goes below the first.
-        tiles.splice(1..1, [Tile { size: Size::Wide, ..main }, others.remove(0)]);
+        tiles.splice(1..1, [TileSpec { size: Size::Wide, ..main }, others.remove(0)]);
     } else {
         tiles.extend((tiles.len() == 1 && !others.is_empty()).then(|| others.remove(0)));
         let size = if tiles.len() == 1 { Size::Wide } else { Size::Medium };
-        tiles = tiles.into_iter().map(|tile| Tile { size, ..tile }).collect();
-        tiles.push(Tile { size: Size::Wide, ..main });
+        tiles = tiles.into_iter().map(|tile| TileSpec { size, ..tile }).collect();
+        tiles.push(TileSpec { size: Size::Wide, ..main });
     }
     let sizes: &[Size] = match others.len() {
         1 => &[Size::Full],
@@ -243,7 +243,7 @@ fn arranged(mut tiles: Vec<Tile>, mut others: Vec<Tile>) -> Vec<Tile> {
 }
 
 /// Returns the tiles for the row below the chart, the most telling first.
-fn below(engine: &Engine, views: &[ViewFacts], main: &Measure, has_history: bool) -> Vec<Tile> {
+fn below(engine: &Engine, views: &[ViewFacts], main: &Measure, has_history: bool) -> Vec<TileSpec> {
     let medium = |kind, measure: &Measure| tile(kind, measure, Reach::Total, Size::Medium);
     let mut streams: Vec<_> = views.iter().filter(|view| view.has_streams).collect();
     streams.sort_by_key(|view| view.name != main.view);
@@ -266,7 +266,7 @@ fn below(engine: &Engine, views: &[ViewFacts], main: &Measure, has_history: bool
     let mut tables = listed.map(|view| {
         medium(Kind::Table, &if view.is_ranking { view.count() } else { view.measure() })
     });
-    let mut tiles: Vec<Tile> = bars.next().into_iter().collect();
+    let mut tiles: Vec<TileSpec> = bars.next().into_iter().collect();
     tiles.extend(has_history.then(|| tile(Kind::Columns, main, Reach::Period, Size::Medium)));
     tiles.extend(tables.next());
     tiles.extend(bars.chain(tables));

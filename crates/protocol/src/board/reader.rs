@@ -27,7 +27,6 @@ use super::{
 };
 pub(super) use chart::MAX_LINES;
 use selects::OpenSelects;
-pub(super) use selects::STEP_ROWS;
 
 /// The bytes that each `SELECT` may take by default.
 const BUDGET: u64 = 256 << 20;
@@ -135,7 +134,7 @@ impl TileReader {
     }
 
     /// Begins a pass that leaves the `SELECT`s of the tiles open.
-    pub(super) fn side_pass<'a>(
+    fn side_pass<'a>(
         &'a mut self,
         engine: &'a mut Engine,
         range: &BoardRange,

@@ -1,7 +1,4 @@
-//! Boards and tiles with all their choices.
-//!
-//! Programs write [`Tile`] and [`Board`] as literals, so those get no further fields. A spec without the
-//! further choices has the same JSON.
+//! Boards and tiles, as they are stored.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -9,15 +6,13 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Board, BoardsError, Kind, MOST_BOARDS, MOST_CHARACTERS, MOST_TILES, Measure, Period, Reach,
-    Size, Tile, Unit,
+    BoardsError, Kind, MOST_BOARDS, MOST_CHARACTERS, MOST_TILES, Measure, Period, Reach, Size, Unit,
 };
 
 /// The boards of a node, as `GET /boards` returns them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct SavedSpecs {
     /// The number of saves so far. A save names the version that it replaces.
     pub version: u64,
@@ -35,7 +30,6 @@ pub struct SavedSpecs {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct BoardSpec {
     /// Its name, which no other board of the log has.
     pub name: String,
@@ -50,7 +44,6 @@ pub struct BoardSpec {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct TileSpec {
     /// Its title. If that is empty, the measure is named.
     pub title: String,
@@ -143,17 +136,5 @@ impl BoardSpec {
             }
         }
         Ok(())
-    }
-}
-
-impl From<Tile> for TileSpec {
-    fn from(Tile { title, kind, measure, reach, unit, size, sql }: Tile) -> Self {
-        Self { title, kind, measure, reach, unit, size, sql, ..Self::default() }
-    }
-}
-
-impl From<Board> for BoardSpec {
-    fn from(Board { name, period, tiles }: Board) -> Self {
-        Self { name, period, tiles: tiles.into_iter().map(Into::into).collect() }
     }
 }

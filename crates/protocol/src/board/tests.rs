@@ -1,12 +1,10 @@
-#![expect(deprecated, reason = "a release offered it")]
-
 mod specs;
 
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{Engine, Epoch, Position, Read, Timestamp};
 
 use super::*;
-use crate::definitions;
+use everview_sync::definitions;
 
 const HOUR: i64 = 3_600_000;
 
@@ -22,47 +20,42 @@ fn shop(views: &str) -> Engine {
     engine
 }
 
-fn tile(kind: Kind, view: &str, column: Option<&str>, by: Option<&str>, reach: Reach) -> Tile {
+fn tile(kind: Kind, view: &str, column: Option<&str>, by: Option<&str>, reach: Reach) -> TileSpec {
     let column = column.map(Into::into);
     let by = by.map(Into::into);
     let measure = Measure { view: view.into(), column, by, per: Divisor::One };
-    Tile { kind, measure, reach, size: Size::Medium, ..Tile::default() }
+    TileSpec { kind, measure, reach, size: Size::Medium, ..TileSpec::default() }
 }
 
-fn sql(text: &str) -> Tile {
-    Tile { kind: Kind::Query, sql: text.into(), size: Size::Large, ..Tile::default() }
+fn sql(text: &str) -> TileSpec {
+    TileSpec { kind: Kind::Query, sql: text.into(), size: Size::Large, ..TileSpec::default() }
 }
 
-fn read_once(
-    reader: &mut BoardReader,
+fn read_until(
+    reader: &mut TileReader,
     engine: &mut Engine,
-    tiles: &[Tile],
-    effort: Effort,
-) -> Reading {
-    let query = BoardQuery { tiles: tiles.into(), is_thorough: true, ..BoardQuery::default() };
-    match reader.answer(engine, &Question::Read(query), effort) {
-        BoardAnswer::Reading(reading) => reading,
+    tiles: &[TileSpec],
+    is_due: bool,
+) -> BoardReading {
+    let question = TileQuestion::Read { tiles: tiles.into(), range: BoardRange::default() };
+    match reader.answer(engine, &question, &mut || is_due) {
+        TileAnswer::Reading(reading) => reading,
         other => panic!("{other:?}"),
     }
 }
 
-fn read(reader: &mut BoardReader, engine: &mut Engine, tiles: &[Tile]) -> Reading {
-    read_once(reader, engine, tiles, Effort::Unbounded);
-    assert!(!reader.work(engine, &mut || false));
-    let reading = read_once(reader, engine, tiles, Effort::Unbounded);
+fn read(reader: &mut TileReader, engine: &mut Engine, tiles: &[TileSpec]) -> Vec<TileContent> {
+    let reading = read_until(reader, engine, tiles, false);
     assert!(reading.is_complete);
-    reading
+    reading.tiles.into_iter().map(|tile| tile.content).collect()
 }
 
-fn shown(engine: &mut Engine, tile: Tile) -> TileContent {
-    read(&mut BoardReader::default(), engine, &[tile]).tiles.remove(0)
+fn shown(engine: &mut Engine, tile: TileSpec) -> TileContent {
+    read(&mut TileReader::default(), engine, &[tile]).remove(0)
 }
 
-fn proposed(engine: &mut Engine, is_live: bool) -> Vec<Tile> {
-    match BoardReader::default().answer(engine, &Question::Outline { is_live }, Effort::Unbounded) {
-        BoardAnswer::Outline(outline) => outline.proposed.tiles,
-        other => panic!("{other:?}"),
-    }
+fn proposed(engine: &mut Engine, is_live: bool) -> Vec<TileSpec> {
+    Outline::of(engine, is_live, None).proposed.tiles
 }
 
 #[test]
@@ -85,32 +78,31 @@ fn a_reader_that_has_been_elsewhere_answers_like_a_new_one() {
     let mut tiles = proposed(&mut engine, true);
     tiles.extend(proposed(&mut engine, false));
     tiles.push(tile(Kind::Bars, "orders", Some("items"), Some("customer"), Reach::Period));
-    let mut reader = BoardReader::default();
+    let mut reader = TileReader::default();
     for position in [3_000, 2_990, 0, 1, 1_500, 1_501, 1_420, 2_700] {
         engine.seek(Position::new(position));
         let reading = read(&mut reader, &mut engine, &tiles);
-        let new = read(&mut BoardReader::default(), &mut engine, &tiles);
-        assert_eq!(reading.tiles, new.tiles, "at {position}");
+        let new = read(&mut TileReader::default(), &mut engine, &tiles);
+        assert_eq!(reading, new, "at {position}");
         assert!(
-            !reading.tiles.iter().any(|shown| matches!(shown, TileContent::Problem(_))),
+            !reading.iter().any(|shown| matches!(shown, TileContent::Problem(_))),
             "{reading:?}"
         );
-        reader.work_ahead(&mut engine, &mut || false);
     }
 }
 
 #[test]
 fn after_the_first_reading_a_seek_reads_only_the_rows_that_differ() {
     let mut engine = shop(VIEWS);
-    let mut reader = BoardReader::default();
+    let mut reader = TileReader::default();
     let tiles = [tile(Kind::Lines, "orders", None, Some("status"), Reach::Total)];
     assert_eq!(
-        read_once(&mut reader, &mut engine, &tiles, Effort::Rows(50)).tiles,
-        [TileContent::Later]
+        read_until(&mut reader, &mut engine, &tiles, true).tiles[0].content,
+        TileContent::Later
     );
     read(&mut reader, &mut engine, &tiles);
     engine.seek(Position::new(2_960));
-    assert!(read_once(&mut reader, &mut engine, &tiles, Effort::Rows(50)).is_complete);
+    assert!(read_until(&mut reader, &mut engine, &tiles, true).is_complete);
 }
 
 #[test]
@@ -137,10 +129,10 @@ fn any_views_get_a_board_whose_tiles_show_something() {
     for views in [definitions::ANY_STREAM, plain] {
         let mut engine = shop(views);
         let tiles = proposed(&mut engine, false);
-        let reading = read(&mut BoardReader::default(), &mut engine, &tiles);
+        let reading = read(&mut TileReader::default(), &mut engine, &tiles);
         assert!(3 <= tiles.len());
         assert!(
-            !reading.tiles.iter().any(|shown| matches!(shown, TileContent::Problem(_))),
+            !reading.iter().any(|shown| matches!(shown, TileContent::Problem(_))),
             "{reading:?}"
         );
     }
@@ -178,9 +170,9 @@ fn a_query_has_the_rows_of_a_view_with_its_text_at_every_position() {
     let mut engine = shop(&format!("{VIEWS}\n[views.same]\nsql = '''{text}'''"));
     let tiles = [
         sql(text),
-        Tile { size: Size::Large, ..tile(Kind::Table, "same", None, None, Reach::Total) },
+        TileSpec { size: Size::Large, ..tile(Kind::Table, "same", None, None, Reach::Total) },
     ];
-    let mut reader = BoardReader::default();
+    let mut reader = TileReader::default();
     for position in [3_000, 2_900, 1_400, 1_401, 0] {
         engine.seek(Position::new(position));
         let cells = |shown: TileContent| match shown {
@@ -189,8 +181,7 @@ fn a_query_has_the_rows_of_a_view_with_its_text_at_every_position() {
             }
             other => panic!("{other:?}"),
         };
-        let both: Vec<_> =
-            read(&mut reader, &mut engine, &tiles).tiles.into_iter().map(cells).collect();
+        let both: Vec<_> = read(&mut reader, &mut engine, &tiles).into_iter().map(cells).collect();
         assert_eq!((both[0].is_empty(), &both[0]), (position == 0, &both[1]));
     }
 }
@@ -199,29 +190,32 @@ fn a_query_has_the_rows_of_a_view_with_its_text_at_every_position() {
 fn a_figure_is_explained_by_its_last_events_and_a_query_by_its_rows() {
     let mut engine = shop(VIEWS);
     let bars =
-        tile(Kind::Bars, "revenue_by_region", Some("revenue_cents"), Some("region"), Reach::Total);
-    let measure = bars.measure.clone();
-    let TileContent::Bars { mut bars, .. } = shown(&mut engine, bars) else { panic!() };
-    let Figure { group, positions, value, .. } = bars.remove(0);
-    let mut explained =
-        |question| match BoardReader::default().answer(&mut engine, &question, Effort::Unbounded) {
-            BoardAnswer::Explanation(explanation) => explanation,
+        tile(Kind::Bars, "revenue_by_region", Some("revenue_cents"), Some("region"), Reach::Period);
+    let TileContent::Bars { bars: mut figures, .. } = shown(&mut engine, bars.clone()) else {
+        panic!()
+    };
+    let Figure { group, value, .. } = figures.remove(0);
+    let mut explained = |tile, figure| {
+        let question = TileQuestion::Why { tile, range: BoardRange::default(), figure };
+        match TileReader::default().answer(&mut engine, &question, &mut || false) {
+            TileAnswer::Why { why, .. } => why,
             other => panic!("{other:?}"),
-        };
-    let changes = explained(Question::Changes { measure, group, positions });
-    let text = "SELECT SUM(total_cents) AS total FROM orders".into();
-    let sources = explained(Question::Sources { sql: text, row: 0, column: "total".into() });
+        }
+    };
+    let changes = explained(bars, TileFigure::Group(group));
+    let total = sql("SELECT SUM(total_cents) AS total FROM orders");
+    let sources = explained(total, TileFigure::Cell { row: 0, column: "total".into() });
 
-    assert_eq!(changes.sum, value);
-    assert!(!changes.parts.is_empty());
-    for part in changes.parts {
-        let event = engine.log().get(Position::new(part.position.unwrap())).unwrap();
-        assert!(["OrderPaid", "OrderCancelled"].contains(&event.event_type));
+    assert_eq!(changes.value.parse().ok(), value);
+    assert!(!changes.causes.is_empty());
+    for cause in changes.causes {
+        assert!(["OrderPaid", "OrderCancelled"].contains(&&*cause.event_type));
     }
     let largest =
         engine.query(&Read::new("orders").order("total_cents DESC").limit(1), None).unwrap();
-    assert_eq!(sources.parts[0].name, largest.rows[0][0].to_string().trim_matches('\''));
-    assert_eq!(sources.parts[0].cell, Some(("orders".into(), Some("total_cents".into()))));
+    let row = &sources.contributions[0].rows[0];
+    assert_eq!(row.key, largest.rows[0][0].to_string().trim_matches('\''));
+    assert_eq!(row.view, "orders");
 }
 
 #[test]
@@ -232,11 +226,20 @@ fn an_alert_has_a_row_for_each_group_beyond_its_limit() {
         (None, true, 0, 1),
         (None, false, 5, 0),
     ] {
-        let measure = tile(Kind::Bars, "orders", Some("total_cents"), by, Reach::Total).measure;
-        let alert =
-            Alert { measure, is_above, limit: limit.into(), address: "http://a/\"b".into() };
-        let (once, first) = alert.added_to(VIEWS);
-        let (twice, second) = alert.added_to(&once);
+        let tile = tile(Kind::Bars, "orders", Some("total_cents"), by, Reach::Total);
+        let url = "http://a/\"b".into();
+        let threshold = Threshold { is_above, limit: limit.to_string(), url, title: String::new() };
+        let question = TileQuestion::Alert { tile, range: BoardRange::default(), threshold };
+        let added_to = |views: &str| match TileReader::default().answer(
+            &mut shop(views),
+            &question,
+            &mut || false,
+        ) {
+            TileAnswer::Alert { name, toml } => (format!("{views}\n{toml}"), name),
+            other => panic!("{other:?}"),
+        };
+        let (once, first) = added_to(VIEWS);
+        let (twice, second) = added_to(&once);
         assert_ne!(first, second);
         assert_eq!(definitions::reactions::parse(&twice).unwrap().unwrap().len(), 2);
         assert_eq!(shop(&twice).view(&second).unwrap().len().min(4), rows);
@@ -259,10 +262,10 @@ fn periods_follow_the_calendar() {
 
 #[test]
 fn boards_need_names_of_their_own() {
-    let board = |name: &str| Board { name: name.into(), ..Board::default() };
-    assert_eq!(check(&[board("a"), board("b")]), Ok(()));
-    assert_eq!(check(&[board("a"), board("a")]), Err(BoardsError::Repeated("a".into())));
-    assert_eq!(check(&[board(" ")]), Err(BoardsError::Name(0)));
-    let full = Board { tiles: vec![Tile::default(); 25], ..board("a") };
-    assert_eq!(check(&[full]), Err(BoardsError::Tiles(25)));
+    let board = |name: &str| BoardSpec { name: name.into(), ..BoardSpec::default() };
+    assert_eq!(BoardSpec::check(&[board("a"), board("b")]), Ok(()));
+    assert_eq!(BoardSpec::check(&[board("a"), board("a")]), Err(BoardsError::Repeated("a".into())));
+    assert_eq!(BoardSpec::check(&[board(" ")]), Err(BoardsError::Name(0)));
+    let full = BoardSpec { tiles: vec![TileSpec::default(); 25], ..board("a") };
+    assert_eq!(BoardSpec::check(&[full]), Err(BoardsError::Tiles(25)));
 }

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::diff::diff_page;
 use super::list::row;
-use crate::definitions::{ViewRole, clause_to_toml};
 use crate::session::{DiffPage, DiffQuery, EventRow};
+use everview_sync::definitions::{ViewRole, clause_to_toml};
 
 #[cfg(test)]
 mod tests;

@@ -6,13 +6,12 @@ use alloc::vec::Vec;
 
 use everview_core::{Definitions, Engine, Key, Row, Value, View};
 
-use super::grid::{Grid, all_rows};
 use super::key::text_from_key;
 use crate::board::Unit;
-use crate::definitions::{ViewRole, to_toml};
 use crate::session::{
     CellKind, Column, MissingRow, QuarantinedEvent, ViewPage, ViewQuery, ViewSummary,
 };
+use everview_sync::definitions::{ViewRole, to_toml};
 
 /// The key of the missing row that stands for all rows of a view that has failed.
 pub const ALL_ROWS: &str = "\0";
@@ -29,33 +28,6 @@ const IDENTIFIER_WORDS: [&str; 20] = [
 /// Words with which a name is that of a quantity, however it ends.
 const QUANTITY_WORDS: [&str; 9] =
     ["count", "sum", "total", "avg", "average", "per", "by", "this", "largest"];
-
-/// The rows of a [`Grid`] for an engine that cannot be changed. Each call copies the engine.
-#[deprecated(note = "use `everview_protocol::inquiry::grid::Grid`")]
-#[derive(Debug, Default)]
-#[non_exhaustive]
-pub struct RowCache {}
-
-#[expect(deprecated, reason = "it was released")]
-impl RowCache {
-    /// Does nothing, since no rows are kept.
-    pub const fn clear(&mut self) {}
-
-    /// Returns [`Grid::page`].
-    pub fn page(
-        &mut self,
-        engine: &Engine,
-        query: &ViewQuery,
-        definition: String,
-    ) -> Option<ViewPage> {
-        Grid::default().page(&mut engine.clone(), query, definition)
-    }
-
-    /// Returns all rows that a query matches, in its order, or nothing if there is no such view.
-    pub fn all(&mut self, engine: &Engine, query: &ViewQuery) -> Option<Vec<Row>> {
-        all_rows(&mut engine.clone(), query)
-    }
-}
 
 /// Returns the page with some rows, out of `matching`, or nothing if there is no such view.
 pub fn page_of(

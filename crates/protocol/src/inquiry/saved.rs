@@ -25,13 +25,6 @@ pub fn file(engine: &mut Engine, query: &RowsQuery) -> Option<String> {
     })
 }
 
-/// Returns [`file()`] for a copy of the engine.
-#[deprecated(note = "use `file`")]
-#[expect(deprecated, reason = "it was released")]
-pub fn saved(_: &mut super::rows::RowCache, engine: &Engine, query: &RowsQuery) -> Option<String> {
-    file(&mut engine.clone(), query)
-}
-
 /// Returns a row that no spreadsheet takes for formulas: anybody's events may be in a download.
 pub fn without_formulas(row: &[Value]) -> Vec<Value> {
     let cell = |cell: &Value| match cell {

@@ -11,7 +11,7 @@ use everview_core::{Log, Position, Rng, Value};
 
 use super::EVERY;
 use crate::session::{FieldFacts, TypeFields};
-use crate::wire::AUDIT_STREAM;
+use everview_sync::wire::AUDIT_STREAM;
 
 #[cfg(test)]
 mod tests;

@@ -4,7 +4,7 @@
 //! build replaces the node's. So a published draft reaches no page, and does not last.
 
 use super::Mistake;
-use crate::definitions::{self, NO_APP, OF_MODULE, app_of, reactions};
+use everview_sync::definitions::{self, NO_APP, OF_MODULE, app_of, reactions};
 
 /// Returns true if definitions come from the module of an application.
 pub fn is_of_application(text: &str) -> bool {

@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use everview_core::{Engine, Row, SelectFacts, Value, View, ViewDefinition};
 
 use super::{ChangedCell, ChangedRow, DryRun, Mistake, ViewChange, ViewFate, publishing, refusals};
-use crate::definitions::{ViewRole, sources};
 use crate::inquiry::key::text_from_key;
+use everview_sync::definitions::{ViewRole, sources};
 
 /// The maximum number of rows of a view that are listed, the maximum number of cells of a row, and
 /// the maximum number of warnings.

@@ -9,8 +9,8 @@ use everview_core::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::{self, DefinitionsError, NO_APP, app_of, module_errors};
 use crate::proposal::fields;
+use everview_sync::definitions::{self, DefinitionsError, NO_APP, app_of, module_errors};
 
 /// A message about a place in the text of definitions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use everview_core::Engine;
 
 use super::{Mistake, ViewChange, ViewFate};
-use crate::definitions::{DefinitionsError, public};
+use everview_sync::definitions::{DefinitionsError, public};
 
 /// Returns a warning for each view that a draft makes public, or in which it shows further columns or rows.
 pub(super) fn warnings(

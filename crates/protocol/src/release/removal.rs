@@ -5,8 +5,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::definitions::slices::is_about_rights;
-use crate::definitions::{self, DefinitionsError, NO_APP, app_of, reactions, sources};
+use everview_sync::definitions::slices::is_about_rights;
+use everview_sync::definitions::{self, DefinitionsError, NO_APP, app_of, reactions, sources};
 
 /// A part of the definitions that a node leaves out for some readers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

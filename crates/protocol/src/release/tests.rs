@@ -1,7 +1,7 @@
 use everview_core::{Engine, Epoch, NewEvent};
 
 use super::{Comparison, DryRun, ViewChange, ViewFate, check};
-use crate::definitions::parse;
+use everview_sync::definitions::parse;
 
 const VIEWS: &str = r#"[views.orders]
 key = "subject"

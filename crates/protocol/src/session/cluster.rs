@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::{RegionsState, SlaState};
-use crate::wire::FailoverState;
+use everview_sync::wire::FailoverState;
 
 /// The simulated cluster at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

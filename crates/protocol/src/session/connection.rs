@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::DigestCheck;
-use crate::wire::NodeHeartbeat;
+use everview_sync::wire::NodeHeartbeat;
 
 /// The state of the connection to a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

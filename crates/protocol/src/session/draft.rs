@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 /// A request about a draft. None changes the views.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum DraftRequest {
     /// Replays the open log with a draft. It ends the dry run before it.
     DryRun {

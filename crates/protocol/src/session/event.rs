@@ -102,3 +102,12 @@ pub struct EventDetail {
     /// The whole event, as one line of CloudEvents JSON.
     pub json: String,
 }
+
+/// Some streams of a log.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StreamList {
+    /// Their names, with the numbers of their events.
+    pub streams: Vec<(String, u64)>,
+    /// The number of further streams that match.
+    pub rest: u64,
+}

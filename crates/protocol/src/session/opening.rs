@@ -94,3 +94,12 @@ pub struct RefusedRecord {
     /// The reason.
     pub reason: String,
 }
+
+/// The user's answer to a [`MappingQuestion`].
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ChosenMapping {
+    /// The fields.
+    pub mapping: Mapping,
+    /// The format of unclear times, such as `day-first`.
+    pub times: Option<String>,
+}

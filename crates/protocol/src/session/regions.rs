@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::ObserverCondition;
-use crate::wire::ConflictState;
+use everview_sync::wire::ConflictState;
 
 /// A request to the simulated regions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use everview_core::{
     Capsule, CapsuleError, DefineError, Divergence, Engine, Limits, Position, StoredError,
 };
-use everview_protocol::definitions::{self, DefinitionsError};
+use everview_sync::definitions::{self, DefinitionsError};
 
 use super::replay::{ReplayError, ReplayOutcome, ReplaySources};
 

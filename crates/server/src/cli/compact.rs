@@ -6,15 +6,16 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
+use everview_client::Server;
+use everview_node::CompactionSchedule;
 use everview_node::log::{COPY, LogError, SqliteLog};
 use everview_node::platform::logging::{eprint_line, printable};
 use everview_node::services::compaction::{
     CompactCommand, CompactOutcome, CompactionCut, CompactionError, CompactionProgress,
     CompactionReport, CompactionRules, GroupFilter, describe_change,
 };
-use everview_node::{CompactionSchedule, Server};
-use everview_protocol::definitions::span;
 use everview_protocol::release::ViewChange;
+use everview_sync::definitions::span;
 
 use super::budget::BudgetOption;
 use super::import::ImportError;
@@ -197,7 +198,7 @@ impl CompactOptions {
         let server =
             self.budget.bytes().into_iter().fold(Server::new(&self.old), Server::view_budget);
         let command = CompactCommand { source, rules: self.rules(), target, on_progress };
-        let (outcome, report) = extend(server).compact(command)?;
+        let (outcome, report) = extend(server).into_settings().compact(command)?;
         self.print(&report);
         Ok(outcome)
     }

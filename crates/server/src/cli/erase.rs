@@ -67,7 +67,7 @@ impl EraseOptions {
         let builder = http_client::builder(tls, ProxyPolicy::to(node));
         let client = http_client::blocking(builder, None).map_err(unreachable)?;
         let request = match &self.subject[..] {
-            // Limited keys and earlier releases know only the route of one stream. A URL cannot name `..`.
+            // Limited keys may use only the route of one stream. A URL cannot name `..`.
             [subject] if !self.dry_run && !matches!(&**subject, "" | "." | "..") => {
                 let subject = utf8_percent_encode(subject, NON_ALPHANUMERIC);
                 client.delete(format!("{node}/streams/{subject}"))

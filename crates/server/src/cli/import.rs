@@ -24,7 +24,7 @@ use everview_node::platform::logging::printable;
 use everview_node::platform::tls::CertificateError;
 use everview_node::services::reactions::{ImportReceipt, ImportStep};
 use everview_node::views::PointInTime;
-use everview_protocol::definitions::DefinitionsError;
+use everview_sync::definitions::DefinitionsError;
 
 use self::announcer::ImportAnnouncer;
 use self::node::RunningNode;

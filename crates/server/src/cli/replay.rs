@@ -19,7 +19,7 @@ use everview_node::log::program::RustProgram;
 use everview_node::log::{CHOSEN, SourceLog, SqliteLog};
 use everview_node::platform::logging::eprint_line;
 use everview_node::views::{LogEngine, NotInLog, PointInTime};
-use everview_protocol::definitions::{self, DefinitionsError};
+use everview_sync::definitions::{self, DefinitionsError};
 
 use super::budget::BudgetOption;
 use super::input::{self, InputError, InputFile};

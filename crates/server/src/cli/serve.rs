@@ -9,17 +9,18 @@ use std::process::ExitCode;
 use std::time::Duration;
 use std::{fs, io, process, thread};
 
+use everview_client::Server;
 use everview_node::cluster::SharedLog;
 use everview_node::platform::logging;
 use everview_node::platform::logging::stderr::{LineFormat, LineLevel, StderrLogger};
 use everview_node::platform::logging::{eprint_line, printable};
 use everview_node::platform::traces::TraceExport;
 use everview_node::rules::development;
-use everview_node::server::{CheckResult, ServeError, Server};
+use everview_node::server::{CheckResult, ServeError};
 use everview_node::services::example::ExamplePast;
 use everview_node::services::region::Region;
 use everview_node::services::sources::Source;
-use everview_protocol::definitions::span;
+use everview_sync::definitions::span;
 
 use super::budget::BudgetOption;
 use super::compact::ScheduleOptions;
@@ -280,7 +281,7 @@ fn reload_settings(first: &ServeSettings, lines: &StderrLogger) {
 fn check(server: Server, settings: &ServeSettings) -> ExitCode {
     let set = |(name, source)| CheckResult::Passed(format!("--{name} is set by {source}"));
     let mut findings: Vec<_> = settings.sources().map(set).collect();
-    findings.extend(server.check());
+    findings.extend(server.into_settings().check());
     findings.extend(match TraceExport::start() {
         Ok(None) => None,
         Ok(Some(_)) => Some(CheckResult::Note("the collector of traces was not asked".into())),

@@ -8,7 +8,7 @@ use everview_node::log::{
 };
 use everview_node::platform::logging::{eprint_line, printable};
 use everview_node::views::PointInTime;
-use everview_protocol::wire::transaction::is_marked;
+use everview_sync::wire::transaction::is_marked;
 
 use super::progress::counted;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use everview_node::log::program::RustProgram;
 use everview_node::log::{DefinitionsMismatch, LogError, LogKeys, SourceLog, SqliteLog};
 use everview_node::platform::logging::eprint_line;
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 use super::progress::{TaskBar, counted};
 use super::serve::usual_folder;

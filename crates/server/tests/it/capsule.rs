@@ -5,7 +5,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use everview_core::{Capsule, Engine, Epoch, NewEvent, Position};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 const VIEWS: &str = "[views.kinds]\nkey = \"type\"\non.\"*\".add = { events = \"1\" }\n";
 

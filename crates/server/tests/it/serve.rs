@@ -39,7 +39,8 @@ mod views_file;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use everview_server::{Running, Server};
+use everview_client::Running;
+use everview_server::Server;
 use serde_json::Value;
 use tempfile::TempDir;
 use ureq::http::Response;

@@ -181,7 +181,7 @@ impl Client {
         let theirs = link.decoder.digests.as_ref();
         let has_upcasters = agreement.has_upcasters_of(engine);
         // Between two requests, it is unknown whether the node has projectors.
-        let may_have_projectors = theirs.is_some() || is_live && !link.decoder.has_heartbeat;
+        let may_have_projectors = theirs.is_some() || is_live && link.decoder.heartbeat.is_none();
         let is_comparable = has_same_definitions || has_upcasters && may_have_projectors;
         let has_failed = engine.views().any(|view| view.failure().is_some());
         if !is_comparable || has_failed || self.filter.is_some() {
@@ -190,7 +190,8 @@ impl Client {
         agreement.digests.record(engine, link.position(), has_same_definitions);
         // A node sends zeros while it does not know its digest, as after its start or an erasure.
         let heartbeat = link.pulse().filter(|heartbeat| heartbeat.digest != Digest::default());
-        let Some(heartbeat) = heartbeat.filter(|_| is_live && link.decoder.has_heartbeat) else {
+        let Some(heartbeat) = heartbeat.filter(|_| is_live && link.decoder.heartbeat.is_some())
+        else {
             return;
         };
         let Some(found) = agreement.digests.compare(engine, heartbeat, theirs) else { return };
@@ -273,7 +274,7 @@ impl Client {
         if has_request || !is_live {
             return;
         }
-        let announced = self.link().and_then(|link| link.decoder.notes.definitions);
+        let announced = self.link().and_then(|link| link.decoder.heartbeat.as_ref()?.definitions);
         let agreement = &mut self.agreement;
         if announced.is_some() && announced != agreement.announced {
             agreement.is_outdated = announced != Some(Digest::of(agreement.text.as_bytes()));
@@ -284,9 +285,7 @@ impl Client {
             agreement.is_unconfirmed = false;
             agreement.is_of_other_page = false;
         }
-        // A node of the first release does not say when its definitions change back.
-        let is_unsure = agreement.is_behind && agreement.announced.is_none();
-        if !agreement.is_outdated && !is_unsure && agreement.differing_times.is_none() {
+        if !agreement.is_outdated && agreement.differing_times.is_none() {
             agreement.due = None;
             agreement.asked = 0;
         } else if agreement.due.is_none_or(|due| due <= self.now) {

@@ -10,7 +10,7 @@ use everview_core::{Outcome, Position};
 
 use super::pending_request::{RequestFailure, text_at};
 
-/// The beginning of the `type` in every error of a node, since the first release.
+/// The beginning of the `type` in every error of a node.
 const PROBLEM_TYPE: &str = "urn:everview:problem:";
 
 /// The codes of a node for a request that a proxy has cut off or misdirected.
@@ -48,8 +48,7 @@ pub(super) fn outcome_in(status: u16, response: Json<'_>) -> Option<Outcome> {
             let version = count(response.get("version")?)?;
             Some(Outcome::Accepted { positions: positions.map(Position::new).collect(), version })
         }
-        // The rejections of the first release have no `type`.
-        (422, "rejected") => {
+        (422, "rejected") if is_problem(response) => {
             let reason =
                 RejectionReason::join(&text_at(response, "reason")?, response.get("rejection"));
             Some(Outcome::Rejected(reason))

@@ -134,7 +134,7 @@ impl Client {
         self.received_at = self.now;
         self.step_link(LinkInput::Bytes { request, bytes });
         let Some(link) = self.link().filter(|link| link.address().is_some()) else { return };
-        let followers = link.decoder.notes.followers;
+        let followers = link.decoder.heartbeat.as_ref().and_then(|it| it.followers);
         self.subscription.node = link.asked;
         self.subscription.followers = followers;
         if self.phase != Phase::Closed {

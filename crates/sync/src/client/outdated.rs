@@ -120,13 +120,8 @@ fn is_upcast_otherwise(engine: &Engine, theirs: &Definitions, view: View<'_>) ->
 
 /// Returns true if both have the same upcaster from a version.
 fn is_shared(own: &Definitions, theirs: &Definitions, from: &str) -> bool {
-    let find =
-        |all: &Definitions| all.upcasters.iter().find(|it| it.0 == from).map(|it| it.1.clone());
-    find(own).zip(find(theirs)).is_some_and(|(mut one, other)| {
-        // Nodes of earlier releases derive no `version` for the events of deciders.
-        one.version.take_if(|_| other.version.is_none());
-        one == other
-    })
+    let upcaster = own.upcasters.iter().find(|it| it.0 == from);
+    upcaster.is_some_and(|it| theirs.upcasters.contains(it))
 }
 
 /// Returns `Paid` for `Paid.v2`.

@@ -14,8 +14,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use everview_core::command::{
-    AnyDecider, Context, Decision, DecisionAcross, Draft, Outbox, Pending, RejectionReason,
-    StreamDraft, is_event_of,
+    AnyDecider, Context, DecisionAcross, Draft, Outbox, Pending, RejectionReason, StreamDraft,
+    is_event_of,
 };
 use everview_core::json::{Json, quote};
 use everview_core::{
@@ -430,11 +430,7 @@ impl AnyDecider for EchoDecider {
         "/"
     }
 
-    fn decide(&self, _: &[Event<'_>], _: &str, data: Json<'_>) -> Result<Decision, DispatchError> {
-        Ok(Ok(data.elements().filter_map(expected).map(|event| event.draft).collect()))
-    }
-
-    fn decide_across(
+    fn decide(
         &self,
         _: &Context<'_>,
         _: &str,

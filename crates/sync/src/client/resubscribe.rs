@@ -78,9 +78,9 @@ impl Client {
         let polls = self.resubscription.pace == FeedPace::Poll && self.phase == Phase::Following;
         let Some(mirror) = self.mirror.as_mut().filter(|_| polls) else { return };
         let link = mirror.link_mut();
-        // The heartbeats of the first release lack the digest of the definitions, and come too late
-        // for polling.
-        let has_heartbeat = link.decoder.notes.definitions.is_some();
+        // Only a heartbeat says whether the definitions have changed.
+        let has_heartbeat =
+            link.decoder.heartbeat.as_ref().is_some_and(|it| it.definitions.is_some());
         if !self.queue.awaits_events() {
             if is_followed && has_heartbeat && link.head <= link.reached() {
                 self.resubscribe(POLL_INTERVAL_MS);

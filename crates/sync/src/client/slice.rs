@@ -45,7 +45,7 @@ impl Client {
     /// Returns a sentence if the node has closed a part of the slice.
     pub(super) fn closure(&self) -> Option<&'static str> {
         let text = "a part of this user's data is closed until an operator repairs the views";
-        self.link()?.decoder.notes.is_closed.then_some(text)
+        self.link()?.decoder.heartbeat.as_ref()?.is_closed.then_some(text)
     }
 
     /// Returns true if a new link has to follow a slice.

@@ -17,7 +17,7 @@ use everview_core::{Command, Digest, Epoch, Outcome};
 
 use super::*;
 use crate::definitions::{self, ANY_STREAM};
-use crate::wire::{Frame, NodeHeartbeat, PulseNotes};
+use crate::wire::{Frame, NodeHeartbeat};
 
 const STREAM: &str = "content-type: text/event-stream";
 
@@ -142,7 +142,7 @@ impl Driver {
     fn beat(&mut self, millis: i64, digest: Digest) {
         for _ in 0..millis / 500 {
             self.wait(500);
-            self.more(&heartbeat(self.client.position().get(), digest, PulseNotes::default()));
+            self.more(&heartbeat(self.client.position().get(), digest, NodeHeartbeat::default()));
         }
     }
 
@@ -164,6 +164,7 @@ impl Driver {
             data: data.into(),
             idempotency_key: Some(format!("k-{ticket}")),
             expected_version: None,
+            metadata: Vec::new(),
         };
         self.step(ClientInput::Send { ticket, command: Some(&command) });
     }
@@ -203,17 +204,17 @@ fn event(position: u64) -> String {
     written(&Frame::Event { lineage: Lineage::new(7), position: Position::new(position), json })
 }
 
-fn heartbeat(head: u64, digest: Digest, notes: PulseNotes) -> String {
-    let head = Position::new(head);
-    let lineage = Lineage::new(7);
+/// Returns a heartbeat that has the optional fields of the given one.
+fn heartbeat(head: u64, digest: Digest, mut heartbeat: NodeHeartbeat) -> String {
+    heartbeat.node = "A".into();
+    heartbeat.role = Role::Leader;
+    heartbeat.epoch = Epoch::new(1);
+    heartbeat.lineage = Lineage::new(7);
+    heartbeat.head = Position::new(head);
+    heartbeat.position = heartbeat.head;
+    heartbeat.digest = digest;
     let mut text = String::new();
-    let node = "A".into();
-    let role = Role::Leader;
-    let epoch = Epoch::new(1);
-    notes.write(
-        &NodeHeartbeat { node, role, epoch, lineage, head, position: head, digest },
-        &mut text,
-    );
+    Frame::Heartbeat(heartbeat).write(&mut text);
     text
 }
 
@@ -257,7 +258,7 @@ fn a_part_of_the_log_has_no_gaps_and_resumes_and_rewinds_by_the_positions_of_the
     let mut driver = Driver::new(&["http://a/streams/x/events"], 1);
     driver.answer("/cluster", 403, "", "");
     driver.answer("/definitions", 200, "", ANY_STREAM);
-    let sent = |last| PulseNotes { sent: Some(Position::new(last)), ..PulseNotes::default() };
+    let sent = |last| NodeHeartbeat { sent: Some(Position::new(last)), ..NodeHeartbeat::default() };
     driver.stream(
         &(introduction() + &heartbeat(9, Digest::default(), sent(0)) + &event(3) + &event(7)),
     );

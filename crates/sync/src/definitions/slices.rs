@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn slices_and_groups_are_views_that_the_first_release_can_read() {
+    fn slices_and_groups_become_plain_views() {
         let more = "group = 'project'\nindexes = ['subject']\nunique = ['subject']\n\
                     [slices]\nstreams = 'SELECT subject, project FROM issues'";
         let definitions = parse(&[VIEWS, more].concat()).unwrap();

@@ -26,6 +26,7 @@ pub(super) const TABLE: [&str; 12] = [
     "public",
     "json",
     "enums",
+    // It has no effect, but stored definitions have it.
     "enum_fallback",
     "stream",
     "where",
@@ -53,8 +54,6 @@ pub struct SourceTable {
     pub enums: Vec<(String, Vec<String>)>,
     /// The time for which the log may lack its changes before its rows are stale.
     pub max_lag: Option<Duration>,
-    /// Whether clients from before `enums` must be able to follow, if the table says so.
-    pub(super) enum_fallback: Option<bool>,
 }
 
 /// The places of an event's parts in a row.
@@ -149,7 +148,7 @@ pub fn parse(text: &str) -> Result<Vec<SourceTable>, DefinitionsError> {
     tree::read(text).and_then(|file| read(&file)).map_err(|wrong| wrong.within(text))
 }
 
-/// Returns true if a definitions file has one of these parts, which earlier releases refuse.
+/// Returns true if a definitions file has one of these parts.
 pub fn are_in(text: &str) -> bool {
     let file = tree::read(text.strip_prefix('\u{feff}').unwrap_or(text));
     file.is_ok_and(|file| file.member("tables").or(file.member("events")).is_some())
@@ -227,7 +226,6 @@ fn read(file: &TreeNode<'_>) -> Result<Vec<SourceTable>, UnplacedError> {
                 layout,
                 condition,
                 enums,
-                enum_fallback: fields.get("enum_fallback").map(TreeNode::truth).transpose()?,
             });
         }
     }
@@ -248,7 +246,7 @@ fn enums(fields: KnownFields<'_, '_>) -> Result<Vec<(String, Vec<String>)>, Unpl
     Ok(all)
 }
 
-pub(super) fn column_value(column: &str, enums: &[(String, Vec<String>)]) -> String {
+fn column_value(column: &str, enums: &[(String, Vec<String>)]) -> String {
     let mut value = ["data.", &quote_name(column)].concat();
     let Some((_, labels)) = enums.iter().find(|(name, _)| name == column) else { return value };
     for label in labels {

@@ -83,6 +83,7 @@ impl Command {
             let fields = node.fields(&["type", "stream", "data", "key", "expectedVersion"])?;
             let need = |field| fields.need(field)?.text();
             Ok(core::Command {
+                metadata: Vec::new(),
                 command_type: need("type")?,
                 stream: need("stream")?,
                 data: need("data")?,
@@ -112,7 +113,7 @@ impl From<core::Outcome> for Outcome {
 
 impl From<&core::command::Pending> for Pending {
     fn from(pending: &core::command::Pending) -> Self {
-        let core::Command { command_type, stream, data, idempotency_key, expected_version } =
+        let core::Command { command_type, stream, data, idempotency_key, expected_version, .. } =
             pending.command.clone();
         let undecided = |error: DispatchError| Outcome::Undecided { error: error.to_string() };
         Self {

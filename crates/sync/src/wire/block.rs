@@ -18,7 +18,7 @@ use everview_core::{Engine, Epoch, Limits, Position, StoredBlock};
 
 use super::{EventStamp, Merger};
 
-/// The `Accept` header of a follower that reads blocks and chunks. Earlier nodes send it single events.
+/// The `Accept` header of a follower that reads blocks and chunks.
 pub const ACCEPT_BLOCKS: &str = "text/event-stream; pieces=1; blocks=1";
 
 /// Returns events, each with its position, as the text of a block. Returns none if they have to be sent as JSON,

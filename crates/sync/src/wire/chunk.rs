@@ -22,8 +22,7 @@ use everview_core::{Digest, Position, StoredBlock};
 use super::decode::{bits, cursor};
 use super::write_line;
 
-/// The `Accept` header of a follower that reads chunks. Nodes of the first release ignore the
-/// parameter, and pages of other origins need no preflight for it.
+/// The `Accept` header of a follower that reads chunks. Pages of other origins need no preflight for it.
 pub const ACCEPT_PIECES: &str = "text/event-stream; pieces=1";
 
 /// The bytes that the lines of most chunks fit in. Growing to them would copy them several times.

@@ -56,7 +56,7 @@ pub struct MemberReport {
     pub silent_ms: u64,
     /// True if it has been silent for too long, or is out of touch with the log.
     pub is_down: bool,
-    /// Its version of Everview, such as `0.1.1`. Nodes of 0.1.0 send none, and limited keys get none.
+    /// Its version of Everview, such as `0.2.0`. Limited keys get none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Its zone, if it has named one.

@@ -10,7 +10,7 @@ use everview_core::{Digest, Epoch, Position, StoredBlock};
 
 use super::chunk::EventChunk;
 use super::digests::ViewDigests;
-use super::{Frame, NodeHeartbeat, PulseNotes, SliceSum};
+use super::{Frame, NodeHeartbeat, SliceSum};
 
 /// The longest line that is accepted. A record of a log has at most 16 MiB.
 const MAX_LINE: usize = 17 << 20;
@@ -39,8 +39,7 @@ pub enum FrameError {
 /// A message of a node.
 #[derive(Debug)]
 pub(super) enum NodeMessage {
-    /// A frame, with the notes of the latest heartbeat up to it.
-    Frame(Frame, PulseNotes),
+    Frame(Frame),
     /// Events of a chunk: all of them, or those that have arrived.
     Chunk(EventChunk),
     /// Events of a lineage, from a log that ends at `head`.
@@ -84,11 +83,10 @@ pub struct Decoder {
     /// The chunk whose end has not come yet.
     chunk: Option<EventChunk>,
     has_read_block: bool,
-    /// The notes of the latest heartbeat.
-    pub(crate) notes: PulseNotes,
+    /// The latest heartbeat.
+    pub(crate) heartbeat: Option<NodeHeartbeat>,
     /// Its digests of single views, which only a node with views in Rust sends.
     pub(crate) digests: Option<ViewDigests>,
-    pub(crate) has_heartbeat: bool,
     /// The reason that the node gave for ending the connection.
     pub(crate) problem: Option<String>,
     /// True once a message was ignored that no node sends.
@@ -105,7 +103,7 @@ impl Decoder {
     pub fn feed(&mut self, bytes: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
         self.decode(bytes, &mut |message| {
             let chunk = match message {
-                NodeMessage::Frame(frame, _) => return take(frame),
+                NodeMessage::Frame(frame) => return take(frame),
                 NodeMessage::Chunk(chunk) => chunk,
                 NodeMessage::Block { lineage, head, block } => {
                     EventChunk::of_block(lineage, head, &block)
@@ -198,7 +196,7 @@ impl Decoder {
                 "compare" => Some(NodeMessage::Compare),
                 "begin" if self.data.is_empty() => Some(NodeMessage::Begin),
                 "end" if self.data.is_empty() => Some(NodeMessage::End),
-                _ => self.frame()?.map(|frame| NodeMessage::Frame(frame, self.notes)),
+                _ => self.frame()?.map(NodeMessage::Frame),
             };
             // No node begins with a message about a slice.
             self.has_ignored |=
@@ -252,33 +250,23 @@ impl Decoder {
         }
         let data = Json::parse(&self.data).map_err(|_| self.wrong("JSON"))?;
         if self.event == "heartbeat" {
-            let definitions = data.get("definitions").and_then(|text| bits(&text.as_str()?));
+            let heartbeat = pulse(data).ok_or_else(|| self.wrong("the state of a node"))?;
             self.digests = data.get("digests").map(ViewDigests::from_json);
-            self.has_heartbeat = true;
-            self.notes = PulseNotes {
-                definitions: definitions.map(Digest::from_u128),
-                followers: number(data, "followers"),
-                sent: number(data, "sent").map(Position::new),
-                sum: data.get("sum").and_then(|text| SliceSum::parse(&text.as_str()?)),
-                is_source_current: data.get("source").and_then(Json::as_bool),
-                is_closed: data.get("closed").is_some_and(|it| it.text() == "true"),
-            };
+            self.heartbeat = Some(heartbeat.clone());
+            return Ok(Some(Frame::Heartbeat(heartbeat)));
         }
         let needed = |found: Option<u64>, expected| found.ok_or_else(|| self.wrong(expected));
         let epoch = || needed(number(data, "epoch"), "an epoch").map(Epoch::new);
         let history = || history(data).ok_or_else(|| self.wrong("a history"));
-        Ok(Some(match self.event.as_str() {
-            "continue" => Frame::Continue {
-                epoch: epoch()?,
-                history: history()?,
-                event_id: data.get("event_id").and_then(Json::as_str).map(Into::into),
-            },
-            "rewind" => Frame::Rewind {
+        Ok(Some(if self.event == "continue" {
+            let event_id = data.get("event_id").and_then(Json::as_str).map(Into::into);
+            Frame::Continue { epoch: epoch()?, history: history()?, event_id }
+        } else {
+            Frame::Rewind {
                 epoch: epoch()?,
                 history: history()?,
                 position: Position::new(needed(number(data, "position"), "a position")?),
-            },
-            _ => Frame::Heartbeat(pulse(data).ok_or_else(|| self.wrong("the state of a node"))?),
+            }
         }))
     }
 
@@ -358,5 +346,14 @@ fn pulse(json: Json<'_>) -> Option<NodeHeartbeat> {
         head: Position::new(number(json, "head")?),
         position: Position::new(number(views, "position")?),
         digest: Digest::from_u128(bits(&views.get("digest")?.as_str()?)?),
+        definitions: json
+            .get("definitions")
+            .and_then(|it| bits(&it.as_str()?))
+            .map(Digest::from_u128),
+        followers: number(json, "followers"),
+        sent: number(json, "sent").map(Position::new),
+        sum: json.get("sum").and_then(|text| SliceSum::parse(&text.as_str()?)),
+        is_source_current: json.get("source").and_then(Json::as_bool),
+        is_closed: json.get("closed").and_then(Json::as_bool) == Some(true),
     })
 }

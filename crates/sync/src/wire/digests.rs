@@ -10,7 +10,7 @@ use core::fmt::Write as _;
 use everview_core::json::{Json, quote};
 use everview_core::{Digest, Engine, View};
 
-use super::{NodeHeartbeat, PulseNotes, bits};
+use super::{NodeHeartbeat, bits};
 
 /// The digest of each view by its name: the member `digests` of a heartbeat.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -40,17 +40,9 @@ impl ViewDigests {
 }
 
 /// Appends a heartbeat to `out` in the format of server-sent events.
-pub fn write_heartbeat(
-    pulse: &NodeHeartbeat,
-    notes: &PulseNotes,
-    digests: Option<&ViewDigests>,
-    out: &mut String,
-) {
-    out.push_str("event: heartbeat\ndata: ");
-    pulse.write(out);
-    // The rest are further members of the same object.
-    out.pop();
-    notes.write_members(out);
+pub fn write_heartbeat(pulse: &NodeHeartbeat, digests: Option<&ViewDigests>, out: &mut String) {
+    out.push_str("event: heartbeat\ndata: {");
+    pulse.write_members(out);
     if let Some(ViewDigests(digests)) = digests {
         out.push_str(",\"digests\":{");
         for (index, (name, digest)) in digests.iter().enumerate() {

@@ -258,10 +258,7 @@ impl Link {
 
     /// Returns the position in the node's log up to which all wanted events have arrived.
     pub(crate) fn received(&self) -> Position {
-        self.filtered
-            .as_ref()
-            .map_or(Position::START, |filtered| filtered.presumed)
-            .max(self.follower.position())
+        self.follower.position()
     }
 
     /// Drops the rest of the current response, and asks the same node again at a time.
@@ -417,8 +414,6 @@ impl Link {
         let mut path = "/events?";
         let mut end = String::new();
         if let Some(filtered) = &mut self.filtered {
-            filtered.quiet = None;
-            filtered.presumed = Position::START;
             path = &filtered.path;
             if let Some(slice) = &mut filtered.slice {
                 (end, self.body) = slice.ask(after.position);

@@ -174,7 +174,7 @@ pub struct NodeStatus {
     pub followers: u64,
     /// For a node that is down, the nodes that its followers came to, with their numbers.
     pub moved: Vec<(String, u64)>,
-    /// Its version of Everview, such as `0.1.1`. Nodes of 0.1.0 send none, and limited keys get none.
+    /// Its version of Everview, such as `0.2.0`. Limited keys get none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Its zone, if it has named one.

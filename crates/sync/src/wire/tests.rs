@@ -45,6 +45,9 @@ fn frames_are_read_from_chunks_of_any_size() {
             head: Position::new(51),
             position: Position::new(50),
             digest: Digest::of(b"views"),
+            followers: Some(3),
+            is_closed: true,
+            ..NodeHeartbeat::default()
         }),
     ];
     let mut text = String::from(": a comment\n\nevent: later\ndata: unknown\n\n");

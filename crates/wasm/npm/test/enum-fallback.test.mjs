@@ -1,4 +1,4 @@
-// `keep` stores the definitions that a node sends with `enum_fallback`, so their bytes must stay readable.
+// `keep` has stored the definitions that a node of 0.1 sent with `enum_fallback`, so their bytes must stay readable.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

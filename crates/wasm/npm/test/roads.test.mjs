@@ -51,8 +51,8 @@ async function ask(url, path, body) {
 async function ofNode(url, { where, orderBy, grid }) {
   const query = new URLSearchParams({ ...(where && { where }), order: orderBy, limit: LIMIT });
   const sql = `SELECT * FROM issues WHERE ${where ?? "TRUE"} ORDER BY ${orderBy}`;
-  const read = { tiles: [{ kind: "query", size: "large", sql }], is_thorough: true };
-  const [{ table }] = (await ask(url, "/boards/answer", { read })).reading.tiles;
+  const read = { tiles: [{ kind: "query", size: "large", sql }] };
+  const { table } = (await ask(url, "/boards/tiles", { read })).reading.tiles[0].content;
   const roads = {
     "/views": (await ask(url, `/views/issues?${query}`)).rows.map((row) => row.subject),
     tile: table.rows.map((row) => row.cells[0]),

@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result, ensure};
 use everview_core::{Engine, Epoch, NewEvent, ViewDefinition};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use serde_json::json;
 
 use super::measure::{cpu_time, per_delta};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use everview_core::{Engine, Position};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use serde_json::{Value, json};
 
 use super::everview;

@@ -5,7 +5,7 @@ use std::fs;
 use anyhow::{Context as _, Result};
 use everview_core::orders::VIEWS;
 use everview_core::{Definitions, Engine, Format, Limits, Mapping, Position, Reader, Row, Value};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use serde_json::json;
 
 use super::measure::{Kept, NativeContender, measure};

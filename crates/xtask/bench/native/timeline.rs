@@ -6,7 +6,7 @@ use std::hint::black_box;
 use anyhow::{Context as _, Result, ensure};
 use everview_core::orders::VIEWS;
 use everview_core::{Edit, Engine, Position, Rng};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use serde_json::json;
 
 use super::everview::read;

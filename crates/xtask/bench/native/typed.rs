@@ -6,7 +6,7 @@ use ::everview::prelude::*;
 use anyhow::{Result, bail};
 use everview_core::orders::VIEWS;
 use everview_core::{Engine, Timestamp, ViewDefinition};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 #[derive(Serialize, Deserialize, Message)]
 enum ShopEvent {

@@ -9,15 +9,14 @@ use std::process::{Command, Stdio};
 use anyhow::{Context as _, Result};
 use serde_json::Value;
 
-use super::lines::Offer;
 use crate::{http, project, shell};
 
 /// The routes for browsers, which the `OpenAPI` document does not have.
 const PAGES: [&str; 3] = ["GET /", "POST /login", "DELETE /login"];
 
 /// Returns the arguments of all subcommands, from their help.
-pub(super) fn command_line(everview: &Path) -> Result<Offer> {
-    let mut offer = Offer::default();
+pub(super) fn command_line(everview: &Path) -> Result<BTreeSet<String>> {
+    let mut offer = BTreeSet::new();
     let mut commands = vec!["everview".to_owned()];
     while let Some(command) = commands.pop() {
         let help =
@@ -30,11 +29,11 @@ pub(super) fn command_line(everview: &Path) -> Result<Offer> {
             // Two spaces separate an argument from its description.
             let argument = line.trim_start().split("  ").next().unwrap_or_default();
             if argument.starts_with(['-', '<', '[']) {
-                offer.lines.insert(format!("{command} {argument}"));
+                offer.insert(format!("{command} {argument}"));
                 let values = line.split_once("[possible values: ");
                 let values = values.and_then(|(_, rest)| rest.split(']').next());
                 for value in values.into_iter().flat_map(|values| values.split(", ")) {
-                    offer.lines.insert(format!("{command} {argument}: takes {value}"));
+                    offer.insert(format!("{command} {argument}: takes {value}"));
                 }
             }
         }
@@ -43,7 +42,7 @@ pub(super) fn command_line(everview: &Path) -> Result<Offer> {
 }
 
 /// Returns the routes of a node, with their parameters, media types and statuses.
-pub(super) fn routes(everview: &Path) -> Result<Offer> {
+pub(super) fn routes(everview: &Path) -> Result<BTreeSet<String>> {
     let mut serve = Command::new(everview);
     serve
         .args(["serve", "--listen", "127.0.0.1:0", "--data"])
@@ -56,7 +55,7 @@ pub(super) fn routes(everview: &Path) -> Result<Offer> {
     let lines = address.context("`everview serve` ended without an address").and_then(served);
     node.kill()?;
     node.wait()?;
-    Ok(Offer { lines: lines?, ..Offer::default() })
+    lines
 }
 
 fn served(address: SocketAddr) -> Result<BTreeSet<String>> {

@@ -18,7 +18,7 @@ const COMPAT: &str = "compat";
 
 /// The top modules of a crate. Each imports only those before it.
 const CORE_ORDER: &str = "unwind rng limits encoding collections suggest value position spill budget sql lineage \
-    definition log input upcast stale table projection dataflow query engine command domain typed testkit orders lib";
+    definition log input upcast stale table projection dataflow query engine command domain typed orders lib";
 const NODE_ORDER: &str = "platform log feed rules cluster slices auth views reads writer node services http server lib bin";
 
 /// Returns the imports against the direction of the layers, and the files in circles of imports.

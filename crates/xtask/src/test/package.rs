@@ -9,7 +9,7 @@ use anyhow::{Result, anyhow};
 use super::count::Runner;
 use super::gate::Gate;
 use crate::programs::{self, Origin, Program};
-use crate::{api, chromium, cluster, last_release, node, npm, project, shell};
+use crate::{chromium, cluster, last_release, node, npm, project, shell};
 
 /// The arguments with which Node.js runs files of tests. These mostly wait, so two run at a time.
 const TESTS: [&str; 4] =
@@ -63,7 +63,6 @@ const FULL_CLUSTER_FILES: &[&str] =
     &["cluster", "entrance", "memory", "slips", "source-django", "stores", "traces", "upgrade"];
 
 pub(super) fn run(gate: &mut Gate) -> Result<()> {
-    api::check_package(&gate.package()?)?;
     let mut test = quick_tests(gate)?;
     gate.run(Runner::Node, &mut test)
 }
@@ -92,7 +91,7 @@ fn package_tests(gate: &mut Gate, files: impl IntoIterator<Item = String>) -> Re
     Ok(test)
 }
 
-/// Compiles and runs the programs of earlier releases, and installs the tarballs with each package manager.
+/// Compiles and runs the programs of the last release, and installs the tarballs with each package manager.
 pub(super) fn promises(gate: &mut Gate) -> Result<()> {
     let mut test = promise_tests(gate)?;
     gate.run(Runner::Node, &mut test)

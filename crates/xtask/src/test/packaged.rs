@@ -9,9 +9,9 @@ use anyhow::{Context as _, Result, ensure};
 use crate::{folder, project, shell, tool};
 
 /// The folders of the crates that are published.
-const CRATES: [&str; 12] = [
-    "thread", "core", "cluster", "sync", "protocol", "driver", "client", "heap", "derive", "node",
-    "server", "everview",
+const CRATES: [&str; 11] = [
+    "core", "cluster", "sync", "protocol", "driver", "client", "heap", "derive", "node", "server",
+    "everview",
 ];
 
 /// Returns the folder with the installed command.

@@ -1,4 +1,4 @@
-//! Checks that a program written for the first release reads what that release stored.
+//! Checks that a program reads what the first release stored.
 //!
 //! The program is outside the project, so that no change of the project can change it too.
 

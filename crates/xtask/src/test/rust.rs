@@ -60,7 +60,7 @@ pub(super) fn clippy_wasm(_: &mut Gate) -> Result<()> {
     tool::require(&[])?;
     let crates = wasm::selection();
     let all = format!(
-        "clippy {crates} --package seats-npm --package everview-small --all-targets -- -D warnings"
+        "clippy {crates} --package seats-npm --package everview-small --package everview-pages --all-targets -- -D warnings"
     );
     shell::run(&mut shell::cargo(&all))?;
     shell::run(component::cargo("clippy")?.args(["--", "-D", "warnings"]))
@@ -71,7 +71,7 @@ pub(super) fn no_std(_: &mut Gate) -> Result<()> {
     let mut check = shell::cargo(
         "check --package everview-core --package everview-cluster --package seats --package pantry",
     );
-    check.args(["--features", "everview-core/orders,everview-core/testkit"]);
+    check.args(["--features", "everview-core/orders"]);
     shell::run(check.args(["--target", NO_STD_TARGET]))
 }
 
@@ -114,6 +114,11 @@ fn test_runner() -> Result<(Runner, Command)> {
     Ok((Runner::Nextest, shell::cargo(&nextest)))
 }
 
+/// Runs tests of `Everview` alone, so that other crates turn on none of its features.
+pub(super) fn plain_tests(gate: &mut Gate) -> Result<()> {
+    gate.run(Runner::Cargo, &mut shell::cargo("test --package everview-plain --profile dev"))
+}
+
 pub(super) fn doc_tests(gate: &mut Gate) -> Result<()> {
     gate.run(Runner::Cargo, &mut shell::cargo("test --doc --no-fail-fast"))
 }
@@ -121,7 +126,7 @@ pub(super) fn doc_tests(gate: &mut Gate) -> Result<()> {
 pub(super) fn doc(_: &mut Gate) -> Result<()> {
     for crates in [
         // Not `--all-features`: the server's `dashboard` would build the page.
-        "--features everview-core/measure,everview-core/testkit,everview-protocol/javascript \
+        "--features everview-sync/javascript \
          --workspace --exclude xtask --exclude everview-dashboard",
         // By itself, since the library of `everview-wasm` has the same name. It is no member of the
         // workspace, so cargo finds it only beside one that depends on it.

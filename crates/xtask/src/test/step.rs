@@ -9,13 +9,14 @@ use super::{
     analysis, deploy, e2e, javascript, manual, openapi, package, python, readme, released, rust,
     tidy, wasm, windows,
 };
+use crate::api::{self, ApiOptions};
 use crate::chromium::{self, CHROMIUM};
 use crate::programs::{
     FAKETIME, FIREFOX, HAPROXY, NATS, NGINX, OPENSSL, PGBOUNCER, PGREP, POSTGRES, Program, REDIS,
     WEBKIT, XVFB,
 };
 use crate::python::PYTHON;
-use crate::{api, bench, simulate};
+use crate::{bench, simulate};
 
 /// A step.
 #[derive(Debug)]
@@ -100,13 +101,16 @@ pub(super) const TEST: &[Step] = &[
 
 /// The steps that `cargo xtask test --slow` adds.
 pub(super) const SLOW: &[Step] = &[
-    step("api", "everything that a release offered still exists", |_| api::check()),
+    step("api", "the arguments and routes of the last release still exist", |_| {
+        api::run(&ApiOptions::default())
+    }),
     step("test-slow", "the Rust tests that search many states or move much data", rust::slow_tests),
     step("doc-tests", "the examples in Rust's docs and in the manual", rust::doc_tests),
+    step("plain", "`Everview` does the same without any feature", rust::plain_tests).beside(),
     step("wasm-node", "the tests of WebAssembly modules, in Node.js", wasm::node).beside(),
     step("npm-slow", "the npm package in Chromium, on bad networks, and its tools", package::slow)
         .needs(&[CHROMIUM]),
-    step("promises", "programs of earlier releases; package managers", package::promises),
+    step("promises", "programs of the last release; package managers", package::promises),
     step("cluster", "clusters on NATS and PostgreSQL; disks of releases", package::in_cluster)
         .needs(&[POSTGRES, NATS, REDIS, PGBOUNCER, NGINX, HAPROXY, PGREP])
         .needs_if_full(&[FAKETIME, OPENSSL]),
@@ -123,7 +127,11 @@ pub(super) const SLOW: &[Step] = &[
 
 /// The steps that only `cargo xtask test --full` runs.
 pub(super) const FULL: &[Step] = &[
-    step("released", "a program of the first release still works", released::run),
+    step(
+        "released",
+        "a program outside the project reads the first release's files",
+        released::run,
+    ),
     step("doc", "the API documentation builds without warnings", rust::doc),
     step("wasm-chromium", "the tests of the npm package's crate, in Chromium", wasm::chromium)
         .needs(&[chromium::DRIVER]),

@@ -12,22 +12,28 @@ use crate::{project, shell};
 
 /// The crates on which each crate may depend: arrows point from the leaves to the core.
 const ARROWS: &[(&str, &[&str])] = &[
-    ("everview-core", &["everview-thread"]),
-    ("everview-thread", &[]),
+    ("everview-core", &[]),
     ("everview-heap", &[]),
     ("everview-derive", &[]),
     ("everview-cluster", &["everview-core"]),
     ("everview-sync", &["everview-core", "everview-cluster"]),
     ("everview-protocol", &["everview-core", "everview-cluster", "everview-sync"]),
     ("everview-driver", &["everview-core", "everview-sync"]),
-    ("everview-client", &["everview-core", "everview-sync", "everview-driver"]),
+    ("everview-client", &["everview-core", "everview-sync", "everview-driver", "everview-node"]),
     ("everview-component", INSIDE),
     ("everview-wasm", INSIDE),
     ("everview-simulator", INSIDE),
-    ("everview-node", INSIDE),
+    ("everview-node", &["everview-core", "everview-cluster", "everview-sync", "everview-protocol"]),
     (
         "everview-server",
-        &["everview-core", "everview-cluster", "everview-protocol", "everview-node"],
+        &[
+            "everview-core",
+            "everview-cluster",
+            "everview-sync",
+            "everview-protocol",
+            "everview-node",
+            "everview-client",
+        ],
     ),
     ("everview-dashboard", INSIDE),
 ];

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use everview::prelude::*;
-use everview::{ReactionCall, ReactionError, Running};
+use everview::server::{ReactionCall, ReactionError, Running};
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 

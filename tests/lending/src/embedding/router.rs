@@ -5,8 +5,9 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 
 use axum::Router;
+use everview::Selection;
 use everview::prelude::*;
-use everview::{Running, Selection, ServeError};
+use everview::server::{Running, ServeError};
 use jsonwebtoken::{EncodingKey, Header};
 use seats::Seat;
 use serde_json::json;

@@ -19,8 +19,8 @@ fn close(follower: Follower) {
 }
 
 /// Returns a text for each booking in a node's log.
-fn bookings(node: &Running, describe: fn(everview::Event<'_>) -> String) -> Vec<String> {
-    let read = move |engine: &mut everview::Engine| {
+fn bookings(node: &Running, describe: fn(everview::engine::Event<'_>) -> String) -> Vec<String> {
+    let read = move |engine: &mut everview::engine::Engine| {
         let events = engine.log().after(Position::START);
         events.filter(|event| event.event_type == "Booked").map(describe).collect()
     };

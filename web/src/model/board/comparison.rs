@@ -12,8 +12,8 @@ use crate::model::unit::{amount, change};
 /// A comparison that can be shown. Times are milliseconds since 1970.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Comparison {
-    /// Both numbers, and the times of the earlier one, which a node of an earlier release does not tell.
-    Known { now: f64, before: f64, times: Option<(i64, i64)> },
+    /// Both numbers, and the times of the earlier one.
+    Known { now: f64, before: f64, from_ms: i64, to_ms: i64 },
     /// The log does not reach back to a time.
     NotCovered { from_ms: i64 },
 }
@@ -21,14 +21,13 @@ pub(crate) enum Comparison {
 impl Comparison {
     pub(crate) fn of(reading: &TileReading) -> Option<Self> {
         let TileContent::Number { line, earlier, .. } = &reading.content else { return None };
-        let times = match reading.comparison {
-            Some(TileComparison::NotCovered { from_ms }) => {
-                return Some(Self::NotCovered { from_ms });
+        match reading.comparison? {
+            TileComparison::NotCovered { from_ms } => Some(Self::NotCovered { from_ms }),
+            TileComparison::Known { from_ms, to_ms } => {
+                Some(Self::Known { now: line.figure.value?, before: (*earlier)?, from_ms, to_ms })
             }
-            Some(TileComparison::Known { from_ms, to_ms }) => Some((from_ms, to_ms)),
             _ => None,
-        };
-        Some(Self::Known { now: line.figure.value?, before: (*earlier)?, times })
+        }
     }
 
     /// Returns the sentences for Why. `is_by_rows` is true if the tile dates rows by a column.
@@ -43,11 +42,8 @@ impl Comparison {
                 "There is no comparison, since the log does not reach back to {}.",
                 time_name(from_ms)
             ),
-            Self::Known { now, before, times } => {
-                let times = times.map_or_else(
-                    || "in the range before".to_owned(),
-                    |(from, to)| format!("from {} to {}", time_name(from), time_name(to)),
-                );
+            Self::Known { now, before, from_ms, to_ms } => {
+                let times = format!("from {} to {}", time_name(from_ms), time_name(to_ms));
                 format!(
                     "{} compares {} with {} {times}.{}",
                     difference(tile, now, before),

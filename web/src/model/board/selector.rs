@@ -1,6 +1,6 @@
 //! Switches a proposed board between the count of its events and the sum or the average of a column.
 
-use everview_protocol::board::{Board, ColumnKind, Divisor, Kind, Measure, Outline, ViewFacts};
+use everview_protocol::board::{BoardSpec, ColumnKind, Divisor, Kind, Measure, Outline, ViewFacts};
 
 use crate::model::route::MeasureChoice;
 use crate::model::unit::{capital, words};
@@ -70,7 +70,7 @@ impl<'a> MeasureSelector<'a> {
     }
 
     /// Returns the board with another measure in the tiles that have the preselected one, if that is an option.
-    pub(crate) fn board(&self, choice: &MeasureChoice) -> Option<Board> {
+    pub(crate) fn board(&self, choice: &MeasureChoice) -> Option<BoardSpec> {
         let chosen = self.measure(choice);
         if is_alike(&chosen, self.lead) || self.options().iter().all(|it| it.0 != *choice) {
             return None;

@@ -1,6 +1,4 @@
-use everview_protocol::board::{
-    BoardSpec, Divisor, Kind, Measure, Period, Reach, Size, Tile, TileSpec,
-};
+use everview_protocol::board::{BoardSpec, Divisor, Kind, Measure, Period, Reach, Size, TileSpec};
 
 use super::alert::without_alert;
 use super::colours::GroupColours;
@@ -38,12 +36,8 @@ fn a_tile_is_named_after_what_it_shows() {
     let column = Some("revenue_cents".into());
     let by = Some("region".into());
     let measure = Measure { view: "sales".into(), column, by, per: Divisor::One };
-    let mut tile = TileSpec::from(Tile {
-        kind: Kind::Lines,
-        measure,
-        reach: Reach::Period,
-        ..Tile::default()
-    });
+    let mut tile =
+        TileSpec { kind: Kind::Lines, measure, reach: Reach::Period, ..TileSpec::default() };
     assert_eq!(title(&tile, Period::Day, Some(3_600_000), &[]), "Revenue by hour and region");
     assert_eq!(difference(&tile, 105.4, 100.0), "+5.4 %");
     assert_eq!(difference(&tile, 64.2, 100.0), "−36 %");

@@ -1,4 +1,4 @@
-use everview_protocol::wire::{ReactionStatus, StoreServer, StoreStatus};
+use everview_sync::wire::{ReactionStatus, StoreServer, StoreStatus};
 
 use super::*;
 

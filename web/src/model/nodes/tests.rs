@@ -1,4 +1,4 @@
-use everview_protocol::wire::StoreServer;
+use everview_sync::wire::StoreServer;
 
 use super::*;
 

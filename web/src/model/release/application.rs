@@ -1,7 +1,7 @@
 //! Writes the changes of a draft as TypeScript, in the form that `defineApp` takes.
 
 use everview_core::json::{Json, quote};
-use everview_protocol::definitions::with_toml;
+use everview_sync::definitions::with_toml;
 
 /// The parts that an application declares as a definitions file does.
 const SECTIONS: [&str; 6] = ["views", "upcasters", "tables", "events", "slices", "reactions"];

@@ -1,7 +1,7 @@
 use everview_core::{Engine, Epoch, NewEvent};
-use everview_protocol::definitions;
 use everview_protocol::inquiry::row::{history, why};
 use everview_protocol::session::{HistoryQuery, WhyQuery};
+use everview_sync::definitions;
 
 use super::*;
 

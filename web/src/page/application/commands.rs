@@ -1,6 +1,6 @@
 //! The latest commands, with who sent them and what became of them.
 
-use everview_protocol::wire::{CommandOutcome, CommandsReport, RecentCommand};
+use everview_sync::wire::{CommandOutcome, CommandsReport, RecentCommand};
 use js_sys::encode_uri_component;
 use leptos::prelude::*;
 

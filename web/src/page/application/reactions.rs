@@ -1,7 +1,7 @@
 //! The reactions, and for operators their receivers and their open work.
 
 use everview_core::Timestamp;
-use everview_protocol::wire::ReactionStatus;
+use everview_sync::wire::ReactionStatus;
 use js_sys::{JSON, encode_uri_component};
 use leptos::prelude::*;
 use serde::{Deserialize, Deserializer};

@@ -1,6 +1,6 @@
 //! The rows that a user sees, and why they see a stream or not.
 
-use everview_protocol::wire::{UserRows, UserView, ViewAsRequest};
+use everview_sync::wire::{UserRows, UserView, ViewAsRequest};
 use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
 

@@ -89,8 +89,8 @@ pub(super) fn BoardBar(board_state: BoardState) -> impl IntoView {
             .outline
             .with_untracked(|it| it.as_ref().map(|it| it.views.clone()))
             .unwrap_or_default();
-        let mut tile = TileSpec::default();
-        tile.measure = views.first().map(ViewFacts::measure).unwrap_or_default();
+        let measure = views.first().map(ViewFacts::measure).unwrap_or_default();
+        let tile = TileSpec { measure, ..TileSpec::default() };
         board_state.begin_draft(tile);
     };
     let may_add = move || {
@@ -137,9 +137,7 @@ fn Chooser(board_state: BoardState) -> impl IntoView {
         store.change_boards(boards);
         board_state.show(&name);
     };
-    let proposed = move || {
-        BoardSpec::from(board_state.outline.get_untracked().unwrap_or_default().proposed).tiles
-    };
+    let proposed = move || board_state.outline.get_untracked().unwrap_or_default().proposed.tiles;
     let rename = move |event| {
         let wanted = event_target_value(&event).trim().to_owned();
         let before = board_state.boards.get_untracked();

@@ -1,6 +1,6 @@
 //! Faults for the real processes of `cargo xtask cluster`.
 
-use everview_protocol::wire::ClusterReport;
+use everview_sync::wire::ClusterReport;
 use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
 

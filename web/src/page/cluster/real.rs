@@ -8,7 +8,7 @@ mod log;
 mod map;
 mod uptime;
 
-use everview_protocol::wire::{AUDIT_STREAM, ClusterReport, StatusReport};
+use everview_sync::wire::{AUDIT_STREAM, ClusterReport, StatusReport};
 use leptos::prelude::*;
 
 use super::server_conflicts::ServerConflicts;

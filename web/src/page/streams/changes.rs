@@ -1,7 +1,9 @@
 //! The rows that the current event changed in every view, before and after.
 
 use everview_protocol::inquiry::changes::{ChangeReason, EventChanges, ViewChanges};
-use everview_protocol::session::{CellKind, DiffCell, DiffPage, DiffRow, RowChange};
+use everview_protocol::session::{
+    CellKind, DiffCell, DiffPage, DiffRow, Reply, Request, RowChange,
+};
 use leptos::prelude::*;
 
 use super::chooser::stream_name;
@@ -11,7 +13,6 @@ use crate::model::format::{counted, grouped, position};
 use crate::model::inspected::column_title;
 use crate::model::route::Page;
 use crate::reactive::{When, part, react};
-use crate::replay::{ReplayReply, ReplayRequest};
 use crate::store::{SerialRequests, Store};
 use crate::zone::Zone;
 
@@ -29,11 +30,11 @@ pub(super) fn Changes() -> impl IntoView {
     let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let on_reply = move |reply| {
-            if let ReplayReply::Changes(changes) = reply {
+            if let Reply::Changes(changes) = reply {
                 known.try_set(Some(changes));
             }
         };
-        (ReplayRequest::Changes, on_reply)
+        (Request::Changes, on_reply)
     };
     let history = store.history();
     let asked = Memo::new(move |_| {

@@ -1,11 +1,10 @@
 //! The streams, of which one can be chosen.
 
-use everview_protocol::session::Filter;
+use everview_protocol::session::{Filter, Reply, Request, StreamList};
 use leptos::prelude::*;
 
 use crate::model::format::grouped;
 use crate::reactive::{part, react};
-use crate::replay::{ReplayReply, ReplayRequest, StreamList};
 use crate::store::{SerialRequests, Store};
 
 /// The streams with the latest events, and a search for the others.
@@ -96,11 +95,11 @@ fn streams(
     let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let on_reply = move |reply| {
-            if let ReplayReply::Streams(list) = reply {
+            if let Reply::Streams(list) = reply {
                 known.try_set(list);
             }
         };
-        (ReplayRequest::Streams { text: text.get_untracked() }, on_reply)
+        (Request::Streams { text: text.get_untracked() }, on_reply)
     };
     let history = store.history();
     let head = Memo::new(move |before: Option<&u64>| match before {

@@ -7,7 +7,6 @@ use leptos::prelude::*;
 
 use crate::model::column::ColumnFormat;
 use crate::reactive::react;
-use crate::replay::{ReplayReply, ReplayRequest};
 use crate::store::{SerialRequests, Store};
 use crate::zone::Zone;
 
@@ -96,8 +95,8 @@ pub(super) fn first_row(
             .route
             .with_untracked(|it| it.sort.is_none() && it.rows.is_empty() && it.selected.is_none());
         if is_ready.get() && is_plain && untrack(|| store.is_following() && store.goes_on()) {
-            store.ask(ReplayRequest::ChangedRow { view: name.get_value() }, move |reply| {
-                if let ReplayReply::Place(place) = reply {
+            store.ask(Request::ChangedRow { view: name.get_value() }, move |reply| {
+                if let Reply::Place(place) = reply {
                     row.try_set(place);
                 }
             });

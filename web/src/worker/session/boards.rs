@@ -1,6 +1,6 @@
 //! The boards of the open log, and the reader that computes their tiles.
 
-use everview_protocol::board::{BoardReply, BoardRequest, TileAnswer, TileQuestion, TileReader};
+use everview_protocol::board::{TileAnswer, TileQuestion, TileReader};
 use everview_protocol::session::Reply;
 
 use super::Session;
@@ -26,24 +26,14 @@ impl Session {
         self.boards.reader.answer(self.fork_set.engine_mut(), question, is_due)
     }
 
-    pub(super) fn board(&mut self, request: BoardRequest) -> Reply {
-        Reply::Board(match request {
-            BoardRequest::Ask(_) => return Reply::Impossible("expected a TileQuestion".into()),
-            BoardRequest::Kept => BoardReply::Kept(self.boards.text.clone()),
-            BoardRequest::Keep(text) => {
-                self.boards.text = text;
-                self.keep_boards();
-                return Reply::Done;
-            }
-        })
-    }
-
     /// Keeps the boards, also if the events are being written right now.
-    fn keep_boards(&mut self) {
+    pub(super) fn keep_boards(&mut self, text: String) -> Reply {
         use everview_protocol::session::Keeping::{Kept, Writing};
+        self.boards.text = text;
         if matches!(self.keeping, Kept | Writing) && self.unsaved == super::UnsavedPart::Nothing {
             self.keeping = Writing;
             self.unsaved = super::UnsavedPart::About;
         }
+        Reply::Done
     }
 }

@@ -1,8 +1,8 @@
 //! Defining the views of the open log anew.
 
-use everview_protocol::definitions;
 use everview_protocol::release::Mistake;
 use everview_protocol::session::Reply;
+use everview_sync::definitions;
 
 use super::Session;
 

@@ -1,12 +1,12 @@
 //! Dry runs of drafts, on two forks of the open log. The log itself goes on meanwhile.
 
 use everview_core::{DefineError, Definitions, Engine};
-use everview_protocol::definitions::{self, with_toml};
 use everview_protocol::release::{
     Comparison, Mistake, application_warning, check, check_keeps_hidden, check_keeps_rules,
     removed_parts,
 };
 use everview_protocol::session::{DraftRequest, Reply};
+use everview_sync::definitions::{self, with_toml};
 
 use super::Session;
 
@@ -36,7 +36,7 @@ impl Session {
                 *reply
             }
             DraftRequest::Add { text, addition } => Reply::Definitions(with_toml(&text, &addition)),
-            _ => {
+            DraftRequest::Cancel => {
                 self.end_dry_run();
                 Reply::Done
             }

@@ -11,14 +11,14 @@ use std::collections::BTreeMap;
 use everview_core::command::RejectionReason;
 use everview_core::json::Json;
 use everview_core::{DefineError, Engine, Limits, Outcome, Position, Timestamp};
-use everview_protocol::client::{Client, ClientError, ClientInput, ClientOutput, Phase, Status};
-use everview_protocol::definitions::{self, DefinitionsError};
 use everview_protocol::inquiry::question::LogHead;
 use everview_protocol::session::{
     CaughtUp, CommandOutcome, CommandResult, Condition, ConnectionState, DigestCheck, KnownCommand,
     KnownField, NodeReport, Reply, Source, Update, WorkerMessage,
 };
-use everview_protocol::wire::{Link, NodeHeartbeat};
+use everview_sync::client::{Client, ClientError, ClientInput, ClientOutput, Phase, Status};
+use everview_sync::definitions::{self, DefinitionsError};
+use everview_sync::wire::{Link, NodeHeartbeat};
 
 use super::Session;
 use super::mode::SessionMode;

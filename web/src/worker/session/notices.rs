@@ -1,8 +1,8 @@
 //! Notices about the open events, and putting them into the order of their times.
 
 use everview_core::{Engine, Log, Position};
-use everview_protocol::definitions::sources;
 use everview_protocol::session::{Keeping, Noticed, RefusedRecord, Reply};
+use everview_sync::definitions::sources;
 
 use super::{MAX_REFUSED, Session, SessionMode, UnsavedPart};
 use crate::worker::saved_session::ReadReport;

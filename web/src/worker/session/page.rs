@@ -1,4 +1,4 @@
-//! A copy of a running page's log, made from the messages of [`everview_protocol::devtools`].
+//! A copy of a running page's log, made from the messages of [`everview_sync::devtools`].
 //!
 //! The copy folds the declared views itself, and replays the recorded changes of the others. A log
 //! that the page sends from its start goes into an engine of its own, which replaces the open one
@@ -9,11 +9,11 @@ mod recording;
 use std::collections::BTreeMap;
 
 use everview_core::{DefineError, Engine, Format, Mapping, MappingError, Position, Reader};
-use everview_protocol::definitions::{self, DefinitionsError};
-use everview_protocol::devtools::{
+use everview_protocol::session::Source;
+use everview_sync::definitions::{self, DefinitionsError};
+use everview_sync::devtools::{
     LogStart, LogTail, MAX_MESSAGE_BYTES, PageMessage, PageState, VERSION,
 };
-use everview_protocol::session::Source;
 
 use super::{Session, SessionMode};
 use crate::model::inspected::PageReport;

@@ -11,7 +11,6 @@ use everview_protocol::inquiry::question::{Finding, LogHead, Playhead, Question}
 use everview_protocol::session::{Condition, ConnectionState, Reply, Request, SessionState};
 
 use super::Session;
-use crate::replay::{ReplayReply, ReplayRequest};
 
 /// The minimum and the maximum interval between two polls of the head, in milliseconds.
 const POLL_INTERVAL_MS: (i64, i64) = (200, 3_000);
@@ -300,7 +299,7 @@ impl Session {
                         asked.push(id);
                     }
                     InquiryPurpose::Changes(id) => {
-                        self.replay_replies.push((id, ReplayReply::Changes(Ok(None))));
+                        self.reply(id, Reply::Changes(Ok(None)));
                     }
                     InquiryPurpose::Move(None) | InquiryPurpose::Search => {}
                 }
@@ -326,7 +325,7 @@ impl Session {
             match purpose {
                 InquiryPurpose::Page(id, request) => self.handle(id, request),
                 InquiryPurpose::Move(Some((id, reply))) => self.reply(id, reply),
-                InquiryPurpose::Changes(id) => self.handle_replay(id, ReplayRequest::Changes),
+                InquiryPurpose::Changes(id) => self.reply_with_changes(id),
                 InquiryPurpose::Move(None) | InquiryPurpose::Search => {}
             }
         }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use everview_core::{Engine, Log, Position};
 use everview_protocol::inquiry::changes::changes;
+use everview_protocol::session::{Reply, StreamList};
 
 use super::Session;
-use crate::replay::{ReplayReply, ReplayRequest, StreamList};
 use crate::worker::find::STRETCH;
 use crate::worker::list::contains;
 
@@ -17,38 +17,27 @@ const MAX_STREAMS: usize = 60;
 const RECENT_EVENTS: u64 = 5_000;
 
 impl Session {
-    pub(in crate::worker) fn handle_replay(&mut self, id: u32, request: ReplayRequest) {
-        let reply = match request {
-            ReplayRequest::Streams { text } => {
-                let chosen = self.list.rest().0.stream.as_deref();
-                let log = self.absence().is_none().then(|| self.fork_set.engine().log());
-                ReplayReply::Streams(log.map(|log| streams(log, text.trim(), chosen)))
-            }
-            ReplayRequest::Position { row } => ReplayReply::Place(self.listed_position(row)),
-            ReplayRequest::ChangedRow { .. } if self.mode.remote().is_some() => {
-                ReplayReply::Place(None)
-            }
-            ReplayRequest::ChangedRow { view } => {
-                ReplayReply::Place(changed_row(self.fork_set.engine_mut(), &view))
-            }
-            ReplayRequest::Changes => match self.current_event() {
-                Some(position) if self.mode.remote().is_some() => {
-                    return self.ask_for_changes(id, position);
-                }
-                position => {
-                    let engine = self.fork_set.engine_mut();
-                    ReplayReply::Changes(Ok(position
-                        .and_then(|at| changes(engine, at))
-                        .map(Box::new)))
-                }
-            },
-        };
-        self.replay_replies.push((id, reply));
+    pub(super) fn streams(&self, text: &str) -> Option<StreamList> {
+        let chosen = self.list.rest().0.stream.as_deref();
+        self.absence().is_none().then(|| streams(self.fork_set.engine().log(), text.trim(), chosen))
     }
 
-    /// Returns the replies since the last call.
-    pub(in crate::worker) fn take_replay_replies(&mut self) -> Vec<(u32, ReplayReply)> {
-        std::mem::take(&mut self.replay_replies)
+    pub(super) fn changed_row(&mut self, view: &str) -> Option<u64> {
+        if self.mode.remote().is_some() {
+            return None;
+        }
+        changed_row(self.fork_set.engine_mut(), view)
+    }
+
+    /// Replies with what the current event did. If the tab lacks the log, the node is asked first.
+    pub(super) fn reply_with_changes(&mut self, id: u32) {
+        match self.current_event() {
+            Some(position) if self.mode.remote().is_some() => self.ask_for_changes(id, position),
+            position => {
+                let found = position.and_then(|at| changes(self.fork_set.engine_mut(), at));
+                self.reply(id, Reply::Changes(Ok(found.map(Box::new))));
+            }
+        }
     }
 }
 

@@ -3,10 +3,11 @@
 use std::rc::Rc;
 
 use everview_core::Command;
+use everview_driver::PageChange;
 use everview_protocol::condition::advice;
 use everview_protocol::inquiry::query::Query;
 use everview_protocol::proposal::fields;
-use everview_protocol::session::{Reply, Request, StudyQuery, WorkerMessage};
+use everview_protocol::session::{Reply, Request, WorkerMessage};
 
 use super::Session;
 use super::notices::{misspelt, noticed};
@@ -21,8 +22,8 @@ use crate::worker::moments::moments;
 use crate::worker::row::why;
 use crate::worker::saved;
 use crate::worker::shell::{
-    Shell, confirm, connect, forget, give_up, open_capsule, open_example, open_file, open_url,
-    reopen, send_saved_sessions, show_opening, wake,
+    Shell, confirm, connect, forget, give_up, note_page, open_capsule, open_example, open_file,
+    open_url, preview, reopen, send_saved_sessions, show_opening, wake,
 };
 
 /// A job that needs the browser's files or the network, which only the shell has.
@@ -41,27 +42,24 @@ impl Session {
             Request::OpenFile { name } => self.begin(|shell| open_file(shell, name)),
             Request::OpenUrl { url } => self.begin(|shell| open_url(shell, url)),
             Request::OpenExample => self.begin(open_example),
-            Request::Connect { url } => self.begin(|shell| connect(shell, url, Vec::new())),
-            Request::ConnectAny { url, others } => self.begin(|shell| connect(shell, url, others)),
+            Request::Connect { url, others } => self.begin(|shell| connect(shell, url, others)),
             Request::Reopen { name } => self.begin(|shell| reopen(shell, name)),
             Request::OpenCapsule { bytes } => {
                 self.begin(|shell| open_capsule(shell, "the capsule", bytes))
             }
-            Request::ConfirmMapping(fields) => {
-                self.begin(move |shell| confirm(shell, &fields, None))
+            Request::ConfirmMapping(chosen) => self.begin(move |shell| confirm(shell, &chosen)),
+            Request::PreviewMapping(chosen) => {
+                return self.leave(move |shell| preview(shell, id, &chosen));
             }
-            Request::ConfirmTimes(fields, times) => {
-                self.begin(move |shell| confirm(shell, &fields, Some(&times)))
+            Request::SortFiles(sorts) => {
+                self.begin(move |shell| *shell.sorts_files.borrow_mut() = sorts)
             }
             Request::ShowOpening => self.begin(|shell| show_opening(shell)),
             Request::CancelOpening => self.begin(|shell| give_up(shell)),
             Request::Kept => return self.leave(move |shell| send_saved_sessions(shell, id)),
             Request::Forget { name } => return self.leave(move |shell| forget(shell, id, name)),
             Request::Dispatch { key, stream, command_type, data } => {
-                let idempotency_key = Some(key);
-                let expected_version = None;
-                let command =
-                    Command { command_type, stream, data, idempotency_key, expected_version };
+                let command = Command::from_json(stream, command_type, data).with_key(key);
                 return self.dispatch(id, command);
             }
             Request::Seek { position } => self.seek(position),
@@ -78,6 +76,10 @@ impl Session {
             Request::StopFilter => self.stop_filter(),
             Request::Events { first, count } => Reply::Events(self.list.page(log, first, count)),
             Request::RowOf { position } => Reply::Place(self.list.place(log, position)),
+            Request::PositionOf { row } => Reply::Place(self.listed_position(row)),
+            Request::Changes => return self.reply_with_changes(id),
+            Request::Streams { text } => Reply::Streams(self.streams(&text)),
+            Request::ChangedRow { view } => Reply::Place(self.changed_row(&view)),
             Request::Event { position } => Reply::Event(detail(log, position)),
             Request::Density { edges } => Reply::Density(density(log, &edges)),
             Request::Moments { closer } => Reply::Moments(moments(log, closer)),
@@ -91,7 +93,8 @@ impl Session {
             Request::View(query) => Reply::View(self.view(&query)),
             Request::Chart(query) => Reply::Chart(chart(self.fork_set.engine(), &query)),
             Request::Rows(query) => Reply::Rows(saved::file(self.fork_set.engine_mut(), &query)),
-            Request::Board(request) => self.board(request),
+            Request::Boards => Reply::Boards(self.boards.text.clone()),
+            Request::KeepBoards(text) => self.keep_boards(text),
             Request::Fields => Reply::Fields(fields(log)),
             Request::Diff(query) => Reply::Diff(self.diff.page(&mut self.fork_set, &query)),
             Request::Why(query) => result(why(self.fork_set.engine_mut(), &query), Reply::Why),
@@ -124,12 +127,11 @@ impl Session {
                 Reply::Incident(self.mode.cluster().and_then(|cluster| cluster.incident(at_ms)))
             }
             Request::Regions(request) => self.change_regions(request),
-            Request::Study { years } => {
-                self.begin_study(StudyQuery { years, ..StudyQuery::default() })
-            }
-            Request::StudyWith(query) => self.begin_study(query),
+            Request::Study(query) => self.begin_study(query),
             Request::CancelStudy => self.cancel_study(),
             Request::Wake => self.begin(wake),
+            Request::Running(true) => self.begin(|shell| note_page(shell, PageChange::Return)),
+            Request::Running(false) => self.begin(|shell| note_page(shell, PageChange::Leave)),
         };
         self.reply(id, reply);
     }

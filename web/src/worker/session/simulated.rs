@@ -2,10 +2,10 @@
 
 use everview_cluster::sim::Script;
 use everview_core::{Engine, Limits};
-use everview_protocol::definitions;
 use everview_protocol::session::{
     Onsets, RegionsRequest, Reply, Source, StepState, StudyQuery, Update, WorkerMessage,
 };
+use everview_sync::definitions;
 
 use super::{Session, SessionMode};
 use crate::worker::cluster::Cluster;

@@ -2,35 +2,24 @@
 
 use std::rc::Rc;
 
-use everview_driver::PageChange;
 use everview_protocol::board::TileAnswer;
-use everview_protocol::devtools::MAX_MESSAGE_BYTES;
-use everview_protocol::session::{Asked, Reply, Request, WorkerMessage};
+use everview_protocol::session::Asked;
+use everview_sync::devtools::MAX_MESSAGE_BYTES;
 use wasm_bindgen::{JsCast, JsValue};
 
-use super::{Shell, do_jobs, end_of_slice, flush, server, with, work};
+use super::{Shell, do_jobs, end_of_slice, flush, with, work};
 use crate::message::{ToPage, ToWorker};
 
 /// Answers a message of the page.
 pub(super) fn receive(shell: &Rc<Shell>, message: ToWorker, attachment: JsValue) {
     match message {
-        ToWorker::Request { asked: Asked { id, request }, keeps_order } => {
+        ToWorker::Request(Asked { id, request }) => {
             let files = attachment.unchecked_into::<js_sys::Array>();
             shell.posted.replace(files.iter().map(JsCast::unchecked_into).collect());
-            shell.keeps_order.replace(keeps_order);
             with(shell, |session| session.handle(id, request));
             do_jobs(shell);
             flush(shell);
             work(shell);
-        }
-        ToWorker::DryRun(Asked { id, request }) => {
-            let reply = preview(shell, &request).unwrap_or(Reply::Done);
-            shell.port.send(WorkerMessage::Reply { id, reply });
-        }
-        ToWorker::Replay(id, request) => {
-            with(shell, |session| session.handle_replay(id, request));
-            do_jobs(shell);
-            flush(shell);
         }
         ToWorker::Tiles => {
             let answer = match serde_wasm_bindgen::from_value(attachment) {
@@ -43,8 +32,6 @@ pub(super) fn receive(shell: &Rc<Shell>, message: ToWorker, attachment: JsValue)
         ToWorker::Inspected { origin } => {
             receive_from_page(shell, &origin, attachment.unchecked_ref());
         }
-        ToWorker::Running(true) => server::note_page(shell, PageChange::Return),
-        ToWorker::Running(false) => server::note_page(shell, PageChange::Leave),
     }
 }
 
@@ -59,15 +46,4 @@ fn receive_from_page(shell: &Rc<Shell>, origin: &str, message: &js_sys::JsString
         shell.port.send(ToPage::Inspected(report));
     }
     work(shell);
-}
-
-/// Returns the first events that a request to confirm a mapping would give.
-fn preview(shell: &Shell, request: &Request) -> Option<Reply> {
-    let (mapping, times) = match request {
-        Request::ConfirmMapping(mapping) => (mapping, None),
-        Request::ConfirmTimes(mapping, times) => (mapping, times.parse().ok()),
-        _ => return None,
-    };
-    let events = shell.waiting.borrow().as_ref()?.opening.borrow().preview(mapping, times);
-    Some(events.map_or_else(Reply::Invalid, Reply::Events))
 }

@@ -5,9 +5,9 @@ use std::rc::{Rc, Weak};
 
 use everview_core::Command;
 use everview_driver::{Driver, Listener, PageChange, Token, date, now};
-use everview_protocol::client::{Client, ClientInput, ClientOutput, Phase, Target};
 use everview_protocol::inquiry::question::{Finding, Question};
 use everview_protocol::session::{OpeningState, Update, Waiting, WorkerMessage};
+use everview_sync::client::{Client, ClientInput, ClientOutput, Phase, Target};
 use gloo::timers::future::TimeoutFuture;
 use js_sys::{Math, Reflect};
 use wasm_bindgen_futures::spawn_local;
@@ -117,7 +117,7 @@ async fn open(
     if !connection.is_opening(&shell) {
         return;
     }
-    // A slice has no head, nor has a node of the first release.
+    // A slice has no head.
     let head = if let Some(Ok(Finding::Head(head))) = found { Some(*head) } else { None };
     let (definitions, commands) = match opened {
         _ if is_lost => return connection.start_again(&shell, url.clone()),
@@ -164,7 +164,7 @@ pub(in crate::worker) fn wake(shell: &Rc<Shell>) {
     note_page(shell, PageChange::Wake);
 }
 
-pub(super) fn note_page(shell: &Shell, change: PageChange) {
+pub(in crate::worker) fn note_page(shell: &Shell, change: PageChange) {
     for_each_driver(shell, |driver| driver.note_page(change));
 }
 

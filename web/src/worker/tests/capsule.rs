@@ -24,11 +24,10 @@ fn read(capsule: &SharedCapsule) -> (Capsule, Vec<u8>) {
 
 #[test]
 fn boards_are_kept_with_a_file_and_go_into_its_capsule() {
-    use everview_protocol::board::{BoardReply, BoardRequest};
     let mut session = file(&orders(30));
     let boards = r#"[{"name":"Shop","tiles":[]}]"#;
     let events = session.take_unsaved().unwrap().events.unwrap();
-    reply(&mut session, Request::Board(BoardRequest::Keep(boards.into())));
+    reply(&mut session, Request::KeepBoards(boards.into()));
 
     let kept =
         crate::worker::saved_session::reopen(&session.take_unsaved().unwrap().about, &events)
@@ -40,8 +39,8 @@ fn boards_are_kept_with_a_file_and_go_into_its_capsule() {
     for opened in [kept, shared] {
         let mut again = Session::new();
         again.open(opened);
-        let found = reply(&mut again, Request::Board(BoardRequest::Kept));
-        assert_eq!(found, Reply::Board(BoardReply::Kept(boards.into())));
+        let found = reply(&mut again, Request::Boards);
+        assert_eq!(found, Reply::Boards(boards.into()));
     }
 }
 

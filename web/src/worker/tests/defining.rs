@@ -62,7 +62,7 @@ fn a_view_that_outgrows_its_budget_is_not_applied_or_says_that_it_failed() {
 
     let mut grown = limited();
     grown.engine.seek(everview_core::Position::new(1));
-    grown.engine.define(&everview_protocol::definitions::parse(&text).unwrap()).unwrap();
+    grown.engine.define(&everview_sync::definitions::parse(&text).unwrap()).unwrap();
     session.open(grown);
     reply(&mut session, Request::Follow);
     assert_eq!(page(&mut session, "a", None, "").missing[0].key, ALL_ROWS);

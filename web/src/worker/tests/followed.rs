@@ -2,10 +2,10 @@
 
 use everview_cluster::{History, Lineage, Role, Term};
 use everview_core::{Digest, Epoch, Position, Timestamp};
-use everview_protocol::client::{AnswerHead, Client, ClientInput, ClientOutput, Fetch, Target};
-use everview_protocol::definitions::ANY_STREAM;
 use everview_protocol::session::{CaughtUp, Condition, ConnectionState};
-use everview_protocol::wire::{Frame, NodeHeartbeat};
+use everview_sync::client::{AnswerHead, Client, ClientInput, ClientOutput, Fetch, Target};
+use everview_sync::definitions::ANY_STREAM;
+use everview_sync::wire::{Frame, NodeHeartbeat};
 
 use super::*;
 
@@ -41,6 +41,7 @@ fn answer(after: u32, head: u32) -> String {
         head,
         position: head,
         digest: Digest::of(b"other views"),
+        ..NodeHeartbeat::default()
     })
     .write(&mut text);
     text

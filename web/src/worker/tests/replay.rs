@@ -1,14 +1,8 @@
 //! The requests of the replay screen, and playing with a filter.
 
-use everview_protocol::session::Pace;
+use everview_protocol::session::{Pace, StreamList};
 
 use super::*;
-use crate::replay::{ReplayReply, ReplayRequest, StreamList};
-
-fn ask(session: &mut Session, request: ReplayRequest) -> ReplayReply {
-    session.handle_replay(7, request);
-    session.take_replay_replies().pop().expect("every request is answered").1
-}
 
 /// Opens 100 orders of two events each, and chooses a stream.
 fn choosing(stream: &str) -> Session {
@@ -19,8 +13,8 @@ fn choosing(stream: &str) -> Session {
 }
 
 fn current(session: &mut Session) -> Option<u64> {
-    match ask(session, ReplayRequest::Changes) {
-        ReplayReply::Changes(Ok(changes)) => changes.map(|changes| changes.event.position),
+    match reply(session, Request::Changes) {
+        Reply::Changes(Ok(changes)) => changes.map(|changes| changes.event.position),
         other => panic!("expected changes, found {other:?}"),
     }
 }
@@ -41,14 +35,13 @@ fn playing_and_steps_visit_only_the_events_of_the_list() {
 #[test]
 fn streams_are_listed_by_their_latest_events_or_found_by_name() {
     let mut session = choosing("o3");
-    let mut names =
-        |text: &str| match ask(&mut session, ReplayRequest::Streams { text: text.into() }) {
-            ReplayReply::Streams(Some(StreamList { streams, rest })) => {
-                assert!(streams.iter().all(|(_, events)| *events == 2));
-                (streams.into_iter().map(|(name, _)| name).collect::<Vec<_>>(), rest)
-            }
-            other => panic!("expected streams, found {other:?}"),
-        };
+    let mut names = |text: &str| match reply(&mut session, Request::Streams { text: text.into() }) {
+        Reply::Streams(Some(StreamList { streams, rest })) => {
+            assert!(streams.iter().all(|(_, events)| *events == 2));
+            (streams.into_iter().map(|(name, _)| name).collect::<Vec<_>>(), rest)
+        }
+        other => panic!("expected streams, found {other:?}"),
+    };
     let (recent, rest) = names("");
     assert_eq!(recent[..3], ["o3", "o99", "o98"]);
     assert_eq!(recent.len() as u64 + rest, 100);
@@ -60,6 +53,6 @@ fn the_row_that_changed_last_is_found_among_the_rows_of_its_view() {
     let mut session = file(&orders(120));
     let keys = page(&mut session, "orders", None, "").keys;
     let place = keys.iter().position(|key| key == "o59").map(|place| place as u64);
-    let found = ask(&mut session, ReplayRequest::ChangedRow { view: "orders".into() });
-    assert_eq!((found, place.is_some()), (ReplayReply::Place(place), true));
+    let found = reply(&mut session, Request::ChangedRow { view: "orders".into() });
+    assert_eq!((found, place.is_some()), (Reply::Place(place), true));
 }

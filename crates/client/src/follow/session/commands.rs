@@ -23,6 +23,9 @@ impl FollowerSession {
         &mut self,
         mut command: Command,
     ) -> Result<oneshot::Receiver<Delivery>> {
+        if let Some((name, _)) = command.metadata.pop() {
+            return Err(Error::Metadata(name));
+        }
         let key = match command.idempotency_key.take() {
             Some(key) if !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic()) => key,
             Some(key) => return Err(Error::Key(key)),

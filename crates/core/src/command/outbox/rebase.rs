@@ -29,7 +29,7 @@ impl Outbox {
         }
         let mut unfolded_types = Vec::new();
         for mut entry in core::mem::take(&mut self.entries) {
-            let name = &entry.pending.decided.stream;
+            let name = &entry.pending.command.stream;
             let read = || StreamSummary::of(engine.log(), name, self.position);
             let stream = streams.entry(name.clone()).or_insert_with(read);
             if self.confirm(&mut entry.pending, stream, bus) {
@@ -75,7 +75,7 @@ impl Outbox {
         }
         let key = [&self.key_prefix, pending.key()].concat();
         let Some((source, outcome)) = stream.outcomes.remove(&key) else { return false };
-        let decider = bus.deciders.get(pending.decided.command_type.as_str());
+        let decider = bus.deciders.get(pending.command.command_type.as_str());
         let is_own = decider.is_some_and(|decider| decider.source() == source);
         if is_own {
             pending.prediction = Ok(outcome);
@@ -121,7 +121,7 @@ impl Outbox {
                 &mut store,
                 epoch,
                 pending.now,
-                &pending.decided,
+                &pending.command,
                 self.identity.as_slice(),
             );
             *read_set = pending.prediction.as_ref().ok().and_then(|it| store.finish(stream, it));

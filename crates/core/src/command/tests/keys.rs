@@ -215,14 +215,14 @@ impl AnyDecider for NamedGlass {
 
     fn decide(
         &self,
-        stream: &[Event<'_>],
+        context: &Context<'_>,
         command_type: &str,
         data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        let decided = AnyDecider::decide(&Glass, stream, command_type, data)?;
-        let named = |draft: Draft| {
+    ) -> Result<DecisionAcross, DispatchError> {
+        let decided = AnyDecider::decide(&Glass, context, command_type, data)?;
+        let named = |StreamDraft { draft, .. }| {
             let data = draft.data.replace('{', r#"{"by": ["ann"], "#);
-            Draft { data, ..draft }
+            Draft { data, ..draft }.into()
         };
         Ok(decided.map(|drafts| drafts.into_iter().map(named).collect()))
     }

@@ -5,12 +5,12 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use crate::command::{
-    AnyDecider, Command, CommandBus, Context, Decision, DispatchError, Draft, Outbox, Outcome,
+    AnyDecider, Command, CommandBus, Context, DecisionAcross, DispatchError, Draft, Outbox, Outcome,
 };
 use crate::encoding::json::Json;
 use crate::orders::{OrderStream, Orders};
 use crate::{
-    Clause, Definitions, Engine, Event, Position, TableDefinition, Timestamp, Value, ViewDefinition,
+    Clause, Definitions, Engine, Position, TableDefinition, Timestamp, Value, ViewDefinition,
 };
 
 fn by_user() -> Definitions {
@@ -82,14 +82,15 @@ impl AnyDecider for Once {
         "/once"
     }
 
-    fn decide(&self, _: &[Event<'_>], _: &str, _: Json<'_>) -> Result<Decision, DispatchError> {
-        unreachable!("a bus tells the context")
-    }
-
-    fn decide_in(&self, it: &Context<'_>, _: &str, _: Json<'_>) -> Result<Decision, DispatchError> {
+    fn decide(
+        &self,
+        it: &Context<'_>,
+        _: &str,
+        _: Json<'_>,
+    ) -> Result<DecisionAcross, DispatchError> {
         Ok(match it.row("users", &[it.metadata("identity").unwrap().into()]) {
             Some(_) => Err("once is enough".into()),
-            None => Ok(vec![Draft { event_type: "Acted".into(), data: "{}".into() }]),
+            None => Ok(vec![Draft { event_type: "Acted".into(), data: "{}".into() }.into()]),
         })
     }
 }
@@ -102,13 +103,7 @@ fn a_prediction_knows_the_user_and_reads_rows_at_the_head_while_the_views_show_t
     bus.register(Once).unwrap();
     let mut outbox = Outbox::new(&engine);
     let mut act = |user: &str, key: &str| {
-        let command = Command {
-            command_type: "Act".into(),
-            stream: key.into(),
-            data: "{}".into(),
-            idempotency_key: Some(key.into()),
-            expected_version: None,
-        };
+        let command = Command::from_json(key, "Act", "{}").with_key(key);
         outbox.set_user(Some(user.into()));
         engine.seek(Position::START);
         let outcome = outbox.dispatch(&mut engine, &mut bus, Timestamp::from_millis(0), &command);

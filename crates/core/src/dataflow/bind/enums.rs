@@ -19,10 +19,8 @@ impl SelectNames<'_> {
     }
 
     /// See [`Expr::in_enum_order`].
-    pub(super) fn in_enum_order(&mut self, expr: &Expr<Leaf>) -> Result<Expr<Leaf>, SqlError> {
-        let rewritten = expr.in_enum_order(&|name| self.labels_of(name, true))?;
-        self.uses_enum_order |= rewritten != *expr;
-        Ok(rewritten)
+    pub(super) fn in_enum_order(&self, expr: &Expr<Leaf>) -> Result<Expr<Leaf>, SqlError> {
+        expr.in_enum_order(&|name| self.labels_of(name, true))
     }
 
     /// An alias cannot refer to another one, so `may_be_alias` is false within it.

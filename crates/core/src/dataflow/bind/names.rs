@@ -54,8 +54,6 @@ pub(super) struct SelectNames<'a> {
     pub(super) nesting: Vec<JsonNesting>,
     /// The order of the first source.
     pub(super) order: Option<&'a [TopKSortKey]>,
-    /// True once an expression sorts or compares by the order of an enum.
-    pub(super) uses_enum_order: bool,
 }
 
 impl<'a> SelectNames<'a> {
@@ -75,7 +73,6 @@ impl<'a> SelectNames<'a> {
             group,
             aggregates,
             stand_ins: Vec::new(),
-            uses_enum_order: false,
             nesting: Vec::new(),
             order: None,
         }
@@ -371,7 +368,6 @@ impl<'a> SelectNames<'a> {
         let labels = argument.and_then(|entry| self.listed_labels(entry));
         let mut argument = argument.map(|argument| self.scalar(argument)).transpose()?;
         if let (Aggregation::List(list), Some(entry)) = (&mut aggregate, &mut argument) {
-            self.uses_enum_order |= list.is_distinct && labels.is_some();
             self.sort_by_default(list, entry, labels)?;
         }
         let keys = self.group.as_ref().map_or(0, Vec::len);

@@ -159,14 +159,6 @@ impl<'a> Dependencies<'a> {
         })
     }
 
-    /// Returns true if a derived view among them sorts or compares by the order of an enum.
-    #[doc(hidden)]
-    pub fn uses_enum_order(&self) -> bool {
-        self.views().any(
-            |view| matches!(&view.fold, FoldStrategy::Query { query, .. } if query.uses_enum_order),
-        )
-    }
-
     /// Returns the name of a view that has outgrown its budget, if there is one.
     pub fn failed(&self) -> Option<&'a str> {
         self.views().find(|view| view.failure.is_some()).map(ViewState::definition)

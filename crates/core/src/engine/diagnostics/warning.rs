@@ -24,7 +24,7 @@ const SAMPLED_ROWS: usize = 1_000;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Warning {
-    /// The name of the view. It is empty for [`WarningKind::OtherEvent`].
+    /// The name of the view.
     pub view: String,
     /// The fault, or the suspicion of one.
     pub concern: WarningKind,
@@ -83,11 +83,6 @@ pub enum WarningKind {
         /// The field, the reason, and what to write instead.
         problem: String,
     },
-    /// [`Engine::append_missing`] has left out an event, since a different one has its source and id.
-    OtherEvent {
-        /// The position of the one that the log has.
-        position: Position,
-    },
 }
 
 impl fmt::Display for Warning {
@@ -127,11 +122,6 @@ impl fmt::Display for Warning {
                  write ::TIMESTAMPTZ after the value if all are in UTC"
             ),
             WarningKind::RustType { problem } => write!(f, "view `{view}`: {problem}"),
-            WarningKind::OtherEvent { position } => write!(
-                f,
-                "an event was not appended, since the different event at {position} has its source and id; \
-                 give each event an id of its own"
-            ),
             WarningKind::OtherMeaning { advice } => {
                 write!(f, "view `{view}`: unlike in PostgreSQL, {advice}")
             }
@@ -166,7 +156,6 @@ impl Engine {
             let concerns = self.other_meanings_in_upcasters().into_iter();
             warnings.extend(concerns.map(|concern| Warning { view: view.name().into(), concern }));
         }
-        warnings.extend(self.other_events());
         warnings
     }
 
@@ -177,13 +166,7 @@ impl Engine {
             let concerns = self.rust_types(view).into_iter();
             concerns.map(|concern| Warning { view: view.name.clone(), concern })
         });
-        of_views.chain(self.other_events()).collect()
-    }
-
-    fn other_events(&self) -> impl Iterator<Item = Warning> {
-        let concerns =
-            self.other_events.iter().map(|&position| WarningKind::OtherEvent { position });
-        concerns.map(|concern| Warning { view: String::new(), concern })
+        of_views.collect()
     }
 
     fn rust_types(&self, view: &ViewState) -> Vec<WarningKind> {

@@ -17,41 +17,37 @@ impl Engine {
     }
 
     /// Appends events, all or none, and returns their positions. An event that the log has is not
-    /// appended again. If it differs from the one with its source and id, there is a [warning](Engine::warnings).
+    /// appended again.
     ///
     /// # Errors
     ///
-    /// Returns an error if the log does not accept an event. Nothing is changed then.
+    /// Returns an error if the log does not accept an event, or has a different one with its source
+    /// and id. Nothing is changed then.
     pub fn append_missing(
         &mut self,
         epoch: Epoch,
         events: &[NewEvent],
     ) -> Result<Vec<Position>, AppendError> {
         let head = self.head();
-        let warnings = self.other_events.len();
         let append = |event: &NewEvent| {
             let Some(position) = self.log.recognised(&event.source, &event.id) else {
                 return self.append(epoch, event);
             };
-            if self.has_other_at(position, event) && self.other_events.len() < self.limits.kept {
-                self.other_events.push(position);
+            if self.has_other_at(position, event) {
+                let NewEvent { source: source_name, id, .. } = event.clone();
+                return Err(AppendError::OtherEvent { source_name, id, position });
             }
             Ok(position)
         };
         let positions: Result<_, _> = events.iter().map(append).collect();
-        positions.inspect_err(|_| {
-            self.other_events.truncate(warnings);
-            self.rewind(head);
-        })
+        positions.inspect_err(|_| self.rewind(head))
     }
 
     fn has_other_at(&self, position: Position, event: &NewEvent) -> bool {
-        // The log need not keep the spaces of the data.
-        let is_kept = |byte: &u8| !byte.is_ascii_whitespace();
         self.log.get(position).is_some_and(|known| {
             (known.event_type, known.subject, known.time)
                 != (&*event.event_type, &*event.subject, event.time)
-                || known.data.bytes().filter(is_kept).ne(event.data.bytes().filter(is_kept))
+                || without_spaces(&known.data).ne(without_spaces(&event.data))
         })
     }
 
@@ -70,4 +66,15 @@ impl Engine {
         }
         Ok(position)
     }
+}
+
+/// Returns the bytes of a JSON text without the spaces between its tokens, which the log need not keep.
+fn without_spaces(json: &str) -> impl Iterator<Item = u8> {
+    let mut is_in_string = false;
+    let mut is_escaped = false;
+    json.bytes().filter(move |byte| {
+        is_in_string ^= *byte == b'"' && !is_escaped;
+        is_escaped = *byte == b'\\' && !is_escaped;
+        is_in_string || !byte.is_ascii_whitespace()
+    })
 }

@@ -103,18 +103,6 @@ impl IngestStage {
         Self { engine: Engine::new(limits), sent: TransferProgress::default(), backoff_bytes: 0 }
     }
 
-    /// Does nothing. The stage keeps all events, which take little memory.
-    #[doc(hidden)]
-    #[deprecated = "the stage keeps all events"]
-    pub const fn drop_events(&mut self) {}
-
-    /// Returns false, since no events are dropped.
-    #[doc(hidden)]
-    #[deprecated = "the stage keeps all events"]
-    pub const fn misses_events(&self) -> bool {
-        false
-    }
-
     /// Makes room for about so many events in all, which is quicker than growing step by step.
     pub fn expect(&mut self, events: u64) {
         self.engine.log.expect(usize::try_from(events).unwrap_or(usize::MAX));

@@ -111,13 +111,8 @@ impl Engine {
     }
 
     /// Makes the view with the most memory fail. New views that are being built fail first.
-    pub fn fail_largest(&mut self) {
-        self.fail_largest_with(&|_| 0);
-    }
-
-    /// Like [`Engine::fail_largest`], but adds the bytes that the host holds for each view, by its
-    /// name.
-    pub fn fail_largest_with(&mut self, host_bytes: &dyn Fn(&str) -> u64) {
+    /// `host_bytes` adds the bytes that the host holds for each view, by its name.
+    pub fn fail_largest(&mut self, host_bytes: &dyn Fn(&str) -> u64) {
         let reason = OverBudget::Together { bytes: self.memory_budget().unwrap_or(u64::MAX) };
         let fail = |views: &mut ViewSet| {
             let rows = views.rows_bytes();

@@ -1,16 +1,18 @@
 //! Views that take their events in batches.
 
 use alloc::collections::BTreeMap;
+use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use super::{EVENTS, definitions, feed, orders, query, rows};
-use crate::command::{Message, MessageError};
 use crate::encoding::json::Json;
+use crate::projection::{AnyProjector, ProjectorInput, Rows};
+use crate::value::cell::Cell;
 use crate::{
-    BatchProjector, Engine, Event, IndexDefinition, Position, ProjectError, Projector, Read,
-    RestoreError, Row, RowChange, Rows, Value,
+    BatchProjector, Engine, Event, IndexDefinition, Position, ProjectError, Read, RestoreError,
+    Row, RowChange, Value,
 };
 
 /// Transfers between accounts. A further account, `all`, sums up the amounts.
@@ -113,21 +115,33 @@ impl BatchProjector for BatchedAccounts {
     }
 }
 
-struct Any;
-
-impl Message for Any {
-    const TYPES: &'static [&'static str] = TYPES;
-
-    fn type_name(&self) -> &'static str {
-        "Moved"
+impl Rows<'_> {
+    /// Returns a row with all its columns, those of the key first.
+    fn get(&self, key: &[Value]) -> Option<Row> {
+        let slot = self.recorder.table.find_values(key, self.dictionary)?;
+        Some(self.dictionary.values(self.recorder.table.row(slot)?))
     }
 
-    fn data(&self) -> String {
-        "{}".into()
+    /// Writes the row with this key. `values` are those of the other columns.
+    pub(super) fn put(&mut self, key: &[Value], values: &[Value]) -> Result<(), ProjectError> {
+        let expected = self.recorder.table.columns.len();
+        let found = key.len() + values.len();
+        if key.len() != self.recorder.table.key_width() || found != expected {
+            return Err(ProjectError::Width { expected, found });
+        }
+        let mut row: Vec<Cell> =
+            key.iter().map(|value| self.dictionary.cell(&value.canonical())).collect();
+        let slot = self.recorder.table.slot(&row);
+        row.extend(values.iter().map(|value| self.dictionary.cell(value)));
+        self.recorder.put(slot, Some(&row));
+        Ok(())
     }
 
-    fn read(_: &str, _: Json<'_>) -> Result<Self, MessageError> {
-        Ok(Self)
+    /// Removes a row, if it is there.
+    fn remove(&mut self, key: &[Value]) {
+        if let Some(slot) = self.recorder.table.find_values(key, self.dictionary) {
+            self.recorder.put(slot, None);
+        }
     }
 }
 
@@ -135,14 +149,31 @@ impl Message for Any {
 #[derive(Debug)]
 struct OneByOne;
 
-impl Projector for OneByOne {
-    type Event = Any;
+impl AnyProjector for OneByOne {
+    fn columns(&self) -> Vec<String> {
+        vec!["name".into(), "amount".into()]
+    }
 
-    const KEY: &'static [&'static str] = &["name"];
-    const COLUMNS: &'static [&'static str] = &["amount"];
+    fn key_columns(&self) -> usize {
+        1
+    }
 
-    fn project(&self, _: Any, event: &Event<'_>, rows: &mut Rows<'_>) -> Result<(), ProjectError> {
-        for RowChange { key, values } in account(event, &|key| rows.get(key))? {
+    fn event_types(&self) -> &[&'static str] {
+        TYPES
+    }
+
+    fn aliases(&self) -> &[&'static str] {
+        &[]
+    }
+
+    fn fold(
+        &self,
+        _: usize,
+        input: &ProjectorInput<'_>,
+        mut rows: Rows<'_>,
+    ) -> Result<(), ProjectError> {
+        let changes = input.with_event(|event| account(event, &|key| rows.get(key))).unwrap()?;
+        for RowChange { key, values } in changes {
             match values {
                 Some(values) => rows.put(&key, &values)?,
                 None => rows.remove(&key),
@@ -174,7 +205,7 @@ fn batched(events: &[(&str, &str, &str)]) -> Engine {
 
 fn one_by_one(events: &[(&str, &str, &str)]) -> Engine {
     let mut engine = Engine::default();
-    engine.register("accounts", OneByOne).unwrap();
+    engine.add_projector("accounts", Rc::new(OneByOne)).unwrap();
     engine.define(&views()).unwrap();
     feed(&mut engine, events);
     engine
@@ -280,7 +311,7 @@ fn a_follower_gets_the_changes_that_a_snapshot_brings() {
     let read = Read { order: Some("amount".into()), view: "accounts".into(), ..Read::default() };
     let found = engine.explain(&read).unwrap().to_string();
     assert_eq!(found, "index amount, in order, rows examined: 5");
-    let refused = engine.register("late", OneByOne).unwrap_err();
+    let refused = engine.add_projector("late", Rc::new(OneByOne)).unwrap_err();
     assert_eq!((&*refused.view, &*refused.place), ("late", "history"));
 }
 

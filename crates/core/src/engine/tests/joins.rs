@@ -1,14 +1,12 @@
 //! Joins and subqueries cost what a change changes, and give the rows of a comparison of all pairs.
 
-#![expect(deprecated, reason = "a release offered it")]
-
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::table;
 use crate::engine::{Engine, FoldStrategy};
-use crate::{Definitions, Doubt, Epoch, Limits, NewEvent, Rng, Value, ViewDefinition};
+use crate::{Definitions, Epoch, Limits, NewEvent, Rng, Value, ViewDefinition};
 
 /// Returns an engine with the table `t` and the queries `q0`, `q1` and so on.
 fn engine(queries: &[&str]) -> Engine {
@@ -262,16 +260,4 @@ fn a_filter_that_cannot_be_computed_is_an_error_only_for_a_pair() {
     assert_eq!(errors(&engine), 1);
     append(&mut engine, "Set", 0, r#"{"v":3,"w":1}"#.into());
     assert_eq!((errors(&engine), engine.view("q0").unwrap().rows().count()), (0, 1));
-}
-
-#[test]
-fn a_row_in_doubt_takes_those_with_it_that_a_subquery_keeps_for_it() {
-    let mut engine =
-        engine(&["SELECT v FROM t a WHERE EXISTS (SELECT 1 FROM t b WHERE b.v > a.v)"]);
-    (0..4).for_each(|row| put(&mut engine, row, row));
-    let mut doubt = Doubt::new(&["q0"]);
-    doubt.add("t", [Value::from("s3")].into());
-    assert_eq!(doubt.update(&mut engine), Ok(true));
-    let lost: Vec<_> = doubt.lost(&engine, "q0").map(|row| row[0].to_string()).collect();
-    assert_eq!(lost, ["2"]);
 }

@@ -1,14 +1,17 @@
 //! Every row that a repair changes is stale before it, and few others are.
 
 use alloc::format;
+use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
 
 use super::{definitions, table};
-use crate::command::{Fields, Message, MessageError, RowRange};
+use crate::command::{Fields, RowRange};
 use crate::encoding::json::Json;
+use crate::projection::{AnyProjector, ProjectorInput, Rows};
 use crate::{
-    Engine, Epoch, Event, EventStore as _, NewEvent, Position, ProjectError, Projector, Rng, Rows,
-    Selection, Value, ViewDefinition,
+    Engine, Epoch, Event, EventStore as _, NewEvent, Position, ProjectError, Rng, Selection, Value,
+    ViewDefinition,
 };
 
 /// `N(x)` fails for a text, until it is repaired.
@@ -203,46 +206,42 @@ fn one_bad_element_makes_the_rows_of_all_elements_stale() {
     assert_eq!(stale(&engine, "t"), "abcd");
 }
 
-/// An event that has the number of a letter, and the view with a row for each such letter.
+/// A view with a row for each letter whose number an event has.
 #[derive(Debug)]
-struct Letter(i64);
+struct Letters;
 
-impl Message for Letter {
-    const TYPES: &'static [&'static str] = &["Letter"];
-
-    fn type_name(&self) -> &'static str {
-        "Letter"
+impl AnyProjector for Letters {
+    fn columns(&self) -> Vec<String> {
+        ["letter".into()].into()
     }
 
-    fn data(&self) -> String {
-        format!(r#"{{"n":{}}}"#, self.0)
+    fn key_columns(&self) -> usize {
+        1
     }
 
-    fn read(_: &str, data: Json<'_>) -> Result<Self, MessageError> {
-        Fields::of(data).integer("n").map(Self)
+    fn event_types(&self) -> &[&'static str] {
+        &["Letter"]
     }
-}
 
-impl Projector for Letter {
-    type Event = Self;
+    fn aliases(&self) -> &[&'static str] {
+        &[]
+    }
 
-    const KEY: &'static [&'static str] = &["letter"];
-    const COLUMNS: &'static [&'static str] = &[];
-
-    fn project(
+    fn fold(
         &self,
-        letter: Self,
-        _: &Event<'_>,
-        rows: &mut Rows<'_>,
+        _: usize,
+        input: &ProjectorInput<'_>,
+        mut rows: Rows<'_>,
     ) -> Result<(), ProjectError> {
-        rows.put(&[Value::text(&format!("{:x}", letter.0))], &[])
+        let number = |event: &Event<'_>| Fields::of(Json::from_checked(&event.data)).integer("n");
+        rows.put(&[Value::text(&format!("{:x}", input.with_event(number).unwrap()?))], &[])
     }
 }
 
 #[test]
 fn a_view_in_rust_is_stale_in_the_rows_of_the_stream_that_waits() {
     let mut engine = Engine::default();
-    engine.register("t", Letter(0)).unwrap();
+    engine.add_projector("t", Rc::new(Letters)).unwrap();
 
     for (stream, number) in [("one", "10"), ("two", "11"), ("one", "null"), ("one", "12")] {
         append(&mut engine, "Letter", stream, &format!(r#""n":{number}"#));

@@ -217,7 +217,6 @@ impl Engine {
             limits: self.limits,
             intake: self.intake.clone(),
             notices: self.notices.clone(),
-            other_events: self.other_events.clone(),
             definitions: self.definitions.clone(),
             rust_code: self.rust_code.clone(),
             views: self.views.clone(),

@@ -105,23 +105,6 @@ pub fn read_derived<M: Message>(
         .map_err(|error| message_error(&error, needed, data))
 }
 
-/// Reads a value, or the content of the variant with this index. The derive of earlier releases calls this.
-pub fn read<T: DeserializeOwned>(
-    variant: Option<u32>,
-    needed: &[(&'static str, bool)],
-    data: Json<'_>,
-) -> Result<T, MessageError> {
-    let tagging = if variant.is_some() { Tagging::External } else { Tagging::None };
-    let decode = |reader: DatumReader<'_>| tagging.decode(variant.unwrap_or_default(), reader);
-    codec::decoding(decode, |attempt| codec::read(data.into(), attempt))
-        .map_err(|error| message_error(&error, needed, data))
-}
-
-/// Returns the content of an enum's variant as JSON. The derive of earlier releases calls this.
-pub fn write_variant(value: &impl Serialize) -> String {
-    Tagging::External.remove_tag(write(value))
-}
-
 /// Reads the data of a command or an event as any type.
 pub(crate) fn read_any<T: DeserializeOwned>(data: Json<'_>) -> Result<T, MessageError> {
     codec::decoding(codec::decode, |attempt| codec::read(data.into(), attempt))

@@ -28,13 +28,6 @@ const _: () = assert!(
 
 const SECOND: i64 = 1_000_000;
 
-/// Returns `None`. Earlier npm packages loaded the data of time zones apart from the engine.
-#[doc(hidden)]
-#[deprecated(note = "every program has the data of time zones")]
-pub fn missing_zones() -> Option<&'static [u8]> {
-    None
-}
-
 /// A time zone of the IANA database, as views know it.
 ///
 /// ```

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use everview_protocol::wire::{Liveness, MemberReport, MemberRole};
+use everview_sync::wire::{Liveness, MemberReport, MemberRole};
 use serde::{Deserialize, Serialize};
 
 use super::{ClusterMembers, FORGOTTEN, millis, timing};

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use everview_cluster::{Lineage, Term};
 use everview_core::Epoch;
-use everview_protocol::wire::IncidentReport;
+use everview_sync::wire::IncidentReport;
 use serde::{Deserialize, Serialize};
 
 use super::{Replica, StartTimeout, of_other_log};

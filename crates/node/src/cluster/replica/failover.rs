@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use everview_cluster::{Grant, LeaseAsk, LeaseRegister, LeaseRequest, Reading, Timing};
 use everview_core::Epoch;
-use everview_protocol::wire::Takeover;
+use everview_sync::wire::Takeover;
 
 use super::Replica;
 use crate::cluster::members::THIS_NODE;

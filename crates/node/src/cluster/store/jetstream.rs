@@ -14,7 +14,7 @@ use async_trait::async_trait;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
-use everview_protocol::wire::{ServerState, StoreServer, StoreStatus};
+use everview_sync::wire::{ServerState, StoreServer, StoreStatus};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! Remembers the replicas of a primary, which itself lists only those that are connected.
 
-use everview_protocol::wire::{ServerState, StoreServer};
+use everview_sync::wire::{ServerState, StoreServer};
 
 /// The replicas that were connected at some time, and have not been replaced.
 #[derive(Debug, Default)]

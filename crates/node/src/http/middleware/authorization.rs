@@ -11,8 +11,8 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Response};
 use axum::{Extension, Form};
-use everview_core::command::{Command, Envelope};
-use everview_protocol::wire::{
+use everview_core::command::Command;
+use everview_sync::wire::{
     EXPIRY_HEADER, NO_TAG, RIGHTS_HEADER, ROLE_HEADER, SLICE_HEADER, USER_HEADER,
 };
 use futures_util::StreamExt as _;
@@ -90,13 +90,13 @@ impl<S: Sync> FromRequestParts<S> for RequestSender {
 
 impl RequestSender {
     /// Returns a command with the metadata `identity`, `role` and `claims`, as far as there are any.
-    pub(crate) fn envelope(&self, command: Command) -> Envelope {
-        let Some(sender) = &self.0 else { return command.into() };
-        let envelope =
+    pub(crate) fn with_metadata(&self, command: Command) -> Command {
+        let Some(sender) = &self.0 else { return command };
+        let command =
             command.metadata("identity", &sender.name).metadata("role", sender.role_name());
         match sender.claims.as_deref() {
-            Some(claims) => envelope.metadata("claims", claims),
-            None => envelope,
+            Some(claims) => command.metadata("claims", claims),
+            None => command,
         }
     }
 }

@@ -22,11 +22,11 @@ use crate::http::{PROBES, Problem};
 
 /// The host names and origins that a node accepts besides its own.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct AllowedOrigins {
+pub struct AllowedOrigins {
     /// Host names, such as `shop.example`.
-    pub(crate) hosts: Vec<String>,
+    pub hosts: Vec<String>,
     /// Origins such as `https://shop.example`.
-    pub(crate) origins: Vec<String>,
+    pub origins: Vec<String>,
 }
 
 /// The response headers that pages may read.

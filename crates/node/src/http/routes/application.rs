@@ -10,7 +10,7 @@ use axum::http::Uri;
 use axum::http::request::Parts;
 use axum::{Extension, Json};
 use bytes::Bytes;
-use everview_protocol::wire::{
+use everview_sync::wire::{
     CommandOutcome, CommandsReport, Liveness, RecentCommand, UserView, ViewAsRequest,
 };
 use futures_util::future::join_all;

@@ -11,9 +11,7 @@ use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use bytes::Bytes;
 use everview_core::{Engine, Position};
-use everview_protocol::board::{
-    BoardAnswer, BoardSpec, Question, SavedSpecs, TileAnswer, TileQuestion, TileReader,
-};
+use everview_protocol::board::{BoardSpec, SavedSpecs, TileAnswer, TileQuestion, TileReader};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
@@ -125,7 +123,7 @@ pub(crate) async fn save(
     Err(Problem::new(StatusCode::CONFLICT, "boards-changed", detail))
 }
 
-/// The query of the routes that compute tiles.
+/// The query of the route that computes tiles.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -153,64 +151,23 @@ pub(crate) async fn tiles(
 ) -> Result<Json<TileAnswer>, Problem> {
     let question: TileQuestion = parse(&body)?;
     let tiles = if let TileQuestion::Read { tiles, .. } = &question { tiles.len() } else { 1 };
-    let mut reader = reader_for(&node, tiles);
-    let turn = move |engine: &mut Engine| reader.answer(engine, &question, &mut end_of_turn());
-    in_turns(&node, at, turn, TileAnswer::is_complete).await
-}
-
-/// The earlier form of `/boards/tiles`, without filters, medians and time zones. At the head, now is the node's clock.
-#[utoipa::path(
-    post,
-    path = "/boards/answer",
-    params(AnswerQuery),
-    request_body(
-        content = Question,
-        content_type = "application/json",
-        example = json!({ "read": { "tiles": [{ "measure": { "view": "orders" } }] } }),
-    ),
-    responses((status = 200, description = "The answer", body = BoardAnswer))
-)]
-pub(crate) async fn answer(
-    State(node): State<Arc<Node>>,
-    Query(AnswerQuery { at }): Query<AnswerQuery>,
-    body: Bytes,
-) -> Result<Json<BoardAnswer>, Problem> {
-    let question: Question = parse(&body)?;
-    let tiles = if let Question::Read(query) = &question { query.tiles.len() } else { 1 };
-    let mut reader = reader_for(&node, tiles);
-    let clock_ms = at.is_none().then(|| clock::now().millis());
-    let turn = move |engine: &mut Engine| {
-        reader.answer_earlier_form(engine, &question, clock_ms, &mut end_of_turn())
+    // The tiles share an eighth of the node's memory.
+    let budget = (node.memory.bytes / 8).min(256 << 20) / tiles.max(1) as u64;
+    let mut reader = TileReader::with_budget(budget);
+    // Each turn brings all tiles to one position.
+    let mut turn = move |engine: &mut Engine| {
+        let begun = Instant::now();
+        reader.answer(engine, &question, &mut || TIME_SLICE < begun.elapsed())
     };
-    in_turns(&node, at, turn, BoardAnswer::is_complete).await
-}
-
-/// Returns a reader whose tiles share an eighth of the node's memory.
-fn reader_for(node: &Node, tiles: usize) -> TileReader {
-    TileReader::with_budget((node.memory.bytes / 8).min(256 << 20) / tiles.max(1) as u64)
-}
-
-fn end_of_turn() -> impl FnMut() -> bool {
-    let begun = Instant::now();
-    move || TIME_SLICE < begun.elapsed()
-}
-
-/// Repeats a turn until its response is complete. Each turn brings all tiles to one position.
-async fn in_turns<A: Send + 'static>(
-    node: &Node,
-    at: Option<u64>,
-    mut turn: impl FnMut(&mut Engine) -> A + Send + 'static,
-    is_complete: fn(&A) -> bool,
-) -> Result<Json<A>, Problem> {
     let begun = Instant::now();
     let _alone = node.computing_tiles.lock().await;
     loop {
         let at = at.map(|at| PointInTime::Position(Position::new(at)));
-        let (result, next) =
+        let (answer, next) =
             reads::run(&node.views, at, PastEngine::Shared, move |engine| (turn(engine), turn))
                 .await?;
-        if is_complete(&result) || TIMEOUT < begun.elapsed() {
-            return Ok(Json(result));
+        if answer.is_complete() || TIMEOUT < begun.elapsed() {
+            return Ok(Json(answer));
         }
         turn = next;
     }

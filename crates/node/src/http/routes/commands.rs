@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use everview_core::command::{Command, DispatchError, Need, Outcome, RejectionReason};
-use everview_protocol::wire::own_key;
+use everview_sync::wire::own_key;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::{IntoParams, ToSchema};
@@ -139,10 +139,11 @@ pub(crate) async fn dispatch(
         data: if data.trim().is_empty() { "{}".into() } else { data },
         idempotency_key: key.map(own),
         expected_version: precondition.version(),
+        metadata: Vec::new(),
     };
-    let envelope = sender.envelope(command);
+    let command = sender.with_metadata(command);
     let dispatch =
-        DispatchRequest { precondition, patterns, slice, ..DispatchRequest::new(envelope) };
+        DispatchRequest { precondition, patterns, slice, ..DispatchRequest::new(command) };
     let issues = Arc::clone(&dispatch.issues);
     let as_problem = |mut error| {
         // The writer knows the key only with the tag of its user.

@@ -7,8 +7,8 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Progress;
-use everview_protocol::definitions::ParsedDefinitions;
 use everview_protocol::release::{DefinitionsVersion, Mistake, application_warning, removed_parts};
+use everview_sync::definitions::ParsedDefinitions;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
@@ -93,7 +93,7 @@ pub(super) fn as_file(text: String, version: Option<u64>) -> Response {
 }
 
 /// Returns true if `If-Match` has the tag of a text that leaves parts out. That is the version with a
-/// leading zero, which programs and nodes of earlier releases read as the same number.
+/// leading zero, which a program reads as the same number.
 fn has_partial_tag(headers: &HeaderMap) -> bool {
     let values = headers.get_all(header::IF_MATCH).iter().filter_map(|value| value.to_str().ok());
     let mut numbers = values.flat_map(|value| value.split(|sign: char| !sign.is_ascii_digit()));

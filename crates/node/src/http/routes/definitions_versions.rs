@@ -6,9 +6,9 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::sources::newly_read;
 use everview_protocol::release::{DryRun, Mistake, Releases, application_warning, removed_parts};
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::sources::newly_read;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 

@@ -170,7 +170,6 @@ impl From<ErasureError> for Problem {
             ErasureError::Widens(_) => Self::new(StatusCode::CONFLICT, "erasure-widens", detail)
                 .for_limited(Some("the erasure would bring back a right: record its removal in another stream first")),
             ErasureError::Unknown(_) => Self::not_found(detail),
-            ErasureError::OutdatedNode(_) => Self::new(StatusCode::CONFLICT, "node-outdated", detail),
             ErasureError::Unchecked(_) | ErasureError::NoPreview(_) => Self::new(StatusCode::INTERNAL_SERVER_ERROR, "erasure-unchecked", detail),
             ErasureError::Write(error) => error.into(),
         }

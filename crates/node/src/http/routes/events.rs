@@ -9,7 +9,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_cluster::History;
 use everview_core::{NewEvent, Position};
-use everview_protocol::wire::{Frame, Resume, ResumeError};
+use everview_sync::wire::{Frame, Resume, ResumeError};
 use futures_util::stream;
 use http_body_util::StreamBody;
 use hyper::body::Frame as BodyFrame;

@@ -10,8 +10,8 @@ use axum::body::Body;
 use bytes::Bytes;
 use everview_cluster::History;
 use everview_core::{Digest, Position};
-use everview_protocol::wire::digests::{ViewDigests, write_heartbeat};
-use everview_protocol::wire::{PulseNotes, transaction};
+use everview_sync::wire::digests::{ViewDigests, write_heartbeat};
+use everview_sync::wire::{SliceSum, transaction};
 use futures_util::future::OptionFuture;
 use futures_util::{Stream, StreamExt as _, stream};
 use http_body_util::StreamBody;
@@ -149,8 +149,8 @@ impl FollowerStream {
                     return None;
                 }
                 self.heartbeat = Instant::now() + spread(self.heartbeat_period);
-                let mut own = PulseNotes::default();
-                own.sent = (!self.wanted.is_all()).then_some(self.position);
+                let sent = (!self.wanted.is_all()).then_some(self.position);
+                let own = FollowerProgress { sent, ..FollowerProgress::default() };
                 return Some(heartbeat(&self.node, FollowerKind::Log, self.limited, own));
             }
             let stream = Arc::clone(&self.stream);
@@ -299,19 +299,27 @@ pub(super) fn until_next_history(
     // A heartbeat of the next history makes a follower ask this node again, instead of another one.
     let last = move || {
         (node.feed.lineage(followed) != lineage)
-            .then(|| heartbeat(&node, followed, limited, PulseNotes::default()))
+            .then(|| heartbeat(&node, followed, limited, FollowerProgress::default()))
     };
     let chunks = chunks.take_until(ended).chain(stream::iter(iter::once_with(last).flatten()));
     Body::new(StreamBody::new(chunks.map(|bytes| Ok::<_, Infallible>(BodyFrame::data(bytes)))))
 }
 
+/// The fields of a [`NodeHeartbeat`](everview_sync::wire::NodeHeartbeat) that tell one follower how far it has got.
+#[derive(Clone, Copy, Default)]
+pub(super) struct FollowerProgress {
+    pub(super) sent: Option<Position>,
+    pub(super) sum: Option<SliceSum>,
+    pub(super) is_closed: bool,
+}
+
 /// Returns the next heartbeat. That of a limited follower has no digest of the views, against which
-/// it could try guesses about the data of others. `own` tells one follower how far it has got.
+/// it could try guesses about the data of others.
 pub(super) fn heartbeat(
     node: &Node,
     followed: FollowerKind,
     IsLimited(is_limited): IsLimited,
-    own: PulseNotes,
+    own: FollowerProgress,
 ) -> Bytes {
     if !is_limited && own.sent.is_none() {
         return node.heartbeat();
@@ -319,17 +327,17 @@ pub(super) fn heartbeat(
     let mut pulse = node.node_heartbeat();
     let mut text = String::new();
     pulse.lineage = node.feed.lineage(followed);
-    let mut notes = node.heartbeat_notes(is_limited);
+    node.complete_heartbeat(&mut pulse, is_limited);
     if is_limited {
         pulse.position = Position::START;
         pulse.digest = Digest::default();
     }
-    notes.is_closed = own.is_closed;
-    notes.sent = own.sent;
-    notes.sum = own.sum;
+    pulse.is_closed = own.is_closed;
+    pulse.sent = own.sent;
+    pulse.sum = own.sum;
     // An empty list lets the follower of a slice know that `/slice/check` has something to compare.
     let digests = node.has_projectors().then(ViewDigests::default);
-    write_heartbeat(&pulse, &notes, digests.as_ref(), &mut text);
+    write_heartbeat(&pulse, digests.as_ref(), &mut text);
     text.into()
 }
 

@@ -175,7 +175,7 @@ impl InquiryTarget {
         }
         // Read before the rows, which are then at least as new.
         let pulse = node.node_heartbeat();
-        let definitions = node.heartbeat_notes(false).definitions;
+        let definitions = node.definitions_digest(false);
         let latest = node.views.run_on_latest(|it| (playhead(it), types(it.log()), bytes(it)));
         let (playhead, types, bytes) = latest.await?;
         Ok(LogHead {

@@ -1,4 +1,4 @@
-//! The route at which a key or token follows its slice. `everview_protocol::wire` has the messages.
+//! The route at which a key or token follows its slice. `everview_sync::wire` has the messages.
 
 pub(crate) mod check;
 mod sending;
@@ -11,7 +11,7 @@ use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use everview_protocol::wire::{COMPARE, Frame, SliceSum};
+use everview_sync::wire::{COMPARE, Frame, SliceSum};
 use serde::Deserialize;
 use utoipa::IntoParams;
 

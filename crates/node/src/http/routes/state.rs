@@ -8,7 +8,7 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Digest;
-use everview_protocol::wire::{ClusterReport, MemberReport, MemberRole};
+use everview_sync::wire::{ClusterReport, MemberReport, MemberRole};
 use serde::Deserialize;
 use utoipa::IntoParams;
 

@@ -8,7 +8,7 @@ use axum::extract::{FromRequestParts, State};
 use axum::http::header;
 use axum::http::request::Parts;
 use everview_core::Position;
-use everview_protocol::wire::{FollowersReport, HistoryReport, StatusReport};
+use everview_sync::wire::{FollowersReport, HistoryReport, StatusReport};
 
 use super::RouteState;
 use crate::http::middleware::authorization::{CallerName, IsLimited, NoOperator, WithinScope};

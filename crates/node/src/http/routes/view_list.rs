@@ -6,7 +6,7 @@ use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use everview_core::{Progress, View};
-use everview_protocol::definitions::public;
+use everview_sync::definitions::public;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 

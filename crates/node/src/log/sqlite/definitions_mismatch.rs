@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
 use everview_core::text_of;
-use everview_protocol::definitions;
 use everview_protocol::release::DefinitionsVersion;
+use everview_sync::definitions;
 
 use super::definitions::{CHOSEN, REPLACED, StoredDefinitions};
 use super::{LogKeys, RestorePoint, file, receipts};

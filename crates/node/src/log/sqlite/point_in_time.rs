@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use everview_core::{Position, Timestamp};
-use everview_protocol::definitions::ANY_STREAM;
 use everview_protocol::release::DefinitionsVersion;
+use everview_sync::definitions::ANY_STREAM;
 use rusqlite::Connection;
 use serde::de::DeserializeOwned;
 use serde_json::Value;

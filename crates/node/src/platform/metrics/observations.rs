@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use everview_protocol::wire::{Period, Takeover};
+use everview_sync::wire::{Period, Takeover};
 use serde::{Deserialize, Serialize};
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The rows of each view that the reader of a paced query may see.
 
 use everview_core::{Engine, Selection};
-use everview_protocol::definitions::public;
+use everview_sync::definitions::public;
 
 use crate::reads::{RowsError, narrow};
 use crate::slices::{Slice, matches};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use everview_core::{Definitions, Engine, Key, Limits, Row, Selection, Value};
-use everview_protocol::definitions::slices::{self, groups_of, is_about_rights};
-use everview_protocol::wire::Merger;
+use everview_sync::definitions::slices::{self, groups_of, is_about_rights};
+use everview_sync::wire::Merger;
 
 use crate::log::Record;
 use crate::slices::closing::fold;

@@ -2,7 +2,7 @@
 
 use everview_core::{Engine, Position, View};
 use everview_protocol::inquiry::rows::text;
-use everview_protocol::wire::{UserRows, UserView};
+use everview_sync::wire::{UserRows, UserView};
 
 use super::comparison::page_engine;
 use super::sampling::{MAX_EVENTS, records_of};

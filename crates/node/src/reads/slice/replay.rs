@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use everview_core::{Digest, Engine, Position};
-use everview_protocol::wire::{Merger, SliceSum};
+use everview_sync::wire::{Merger, SliceSum};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use everview_core::{Definitions, Digest, Engine, Limits, Position};
-use everview_protocol::wire::{EventStamp, Merger};
+use everview_sync::wire::{EventStamp, Merger};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -185,7 +185,7 @@ fn fold_steps(
 #[cfg(test)]
 mod tests {
     use everview_core::Epoch;
-    use everview_protocol::definitions;
+    use everview_sync::definitions;
 
     use super::*;
 

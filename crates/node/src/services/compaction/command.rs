@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use everview_core::{Definitions, Engine, Position, Timestamp};
-use everview_protocol::definitions::ParsedDefinitions;
+use everview_sync::definitions::ParsedDefinitions;
 use serde::{Deserialize, Serialize};
 
 use super::compactor::{Compactor, counting};

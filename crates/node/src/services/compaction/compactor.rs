@@ -5,10 +5,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use everview_core::{NewEvent, Position, Timestamp};
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::sources::SourceTable;
 use everview_protocol::release::ViewChange;
-use everview_protocol::wire::EventStamp;
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::sources::SourceTable;
+use everview_sync::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

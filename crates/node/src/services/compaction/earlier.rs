@@ -7,8 +7,8 @@ use std::collections::HashSet;
 use std::path::Path;
 
 use everview_core::{Definitions, Position};
-use everview_protocol::definitions;
 use everview_protocol::release::DefinitionsVersion;
+use everview_sync::definitions;
 
 use super::CompactionError;
 use super::compactor::Compactor;

@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 
 use everview_core::{Digest, Engine, Key, Position, Value, View};
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS, groups_of};
 use everview_protocol::release::{ChangedRow, Comparison, ViewChange};
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS, groups_of};
 
 use super::{CompactionError, CompactionRules, GroupFilter};
 use crate::reads::group_column;

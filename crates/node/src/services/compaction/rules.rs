@@ -4,7 +4,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use everview_core::Timestamp;
-use everview_protocol::definitions::span;
+use everview_sync::definitions::span;
 
 use super::CompactionError;
 

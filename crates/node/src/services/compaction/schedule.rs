@@ -10,15 +10,14 @@ use crate::services::Services;
 /// The least time from a start to the first compaction, unless the interval is shorter. Clients reconnect meanwhile.
 const START_DELAY: Duration = Duration::from_mins(1);
 
-/// Regular compactions of a node's own log, for [`Server::compaction`](crate::Server::compaction).
+/// Regular compactions of a node's own log, for `Server::compaction`.
 ///
 /// ```
 /// use std::time::Duration;
-/// use everview_node::{CompactionSchedule, Server};
+/// use everview_node::CompactionSchedule;
 ///
 /// let ninety_days = Duration::from_hours(90 * 24);
 /// let schedule = CompactionSchedule::new(ninety_days).drop_streams("ticket-*").archives(2);
-/// let server = Server::new("data").compaction(schedule);
 /// ```
 #[derive(Debug, Clone)]
 #[must_use]

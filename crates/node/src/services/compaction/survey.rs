@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use everview_core::{Engine, Position, View, ViewDefinition};
-use everview_protocol::definitions::slices::{EVERYONE, READERS, STREAMS};
+use everview_sync::definitions::slices::{EVERYONE, READERS, STREAMS};
 
 use super::keep::KeepQuery;
 use super::{CompactionError, CompactionRules, GroupFilter};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use everview_core::command::{Command, DispatchError, Outcome, RejectionReason};
 use everview_core::json::Json;
 use everview_core::{Key, Row, Stale, Timestamp, Value};
-use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use everview_sync::definitions::reactions::{Reaction, ReactionAction};
 use serde_json::json;
 
 use super::columns::ReactionColumns;
@@ -239,11 +239,12 @@ impl DueJob {
             data,
             idempotency_key: Some(self.work.chain.key(self.id)),
             expected_version: None,
+            metadata: Vec::new(),
         };
-        let envelope =
+        let command =
             command.metadata("identity", IDENTITY).metadata("reaction", &self.reaction.name);
         let precondition = Precondition::default();
-        let dispatch = DispatchRequest { precondition, row, ..DispatchRequest::new(envelope) };
+        let dispatch = DispatchRequest { precondition, row, ..DispatchRequest::new(command) };
         self.summary = Some(NOT_ACCEPTED.into());
         services.node.writer.decide(dispatch).await.map_or_else(Into::into, Into::into)
     }

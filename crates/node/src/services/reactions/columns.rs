@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use everview_core::{Digest, Engine, Timestamp, Value, View, ViewDefinition};
-use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use everview_sync::definitions::reactions::{Reaction, ReactionAction};
 
 use super::action::commands_of;
 use super::id::HashedId;

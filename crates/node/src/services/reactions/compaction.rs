@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use everview_cluster::History;
 use everview_core::Engine;
-use everview_protocol::definitions::reactions::Reaction;
+use everview_sync::definitions::reactions::Reaction;
 use serde_json::json;
 
 use super::Reactions;

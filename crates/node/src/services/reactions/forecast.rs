@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use everview_core::Engine;
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::reactions::Reaction;
 use everview_protocol::release::ReactionChange;
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::reactions::Reaction;
 
 use super::columns::ReactionColumns;
 use super::id::HashedId;

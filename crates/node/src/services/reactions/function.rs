@@ -12,7 +12,7 @@ use std::time::Duration;
 use std::{fmt, thread};
 
 use everview_core::{Columns, Row, Timestamp};
-use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use everview_sync::definitions::reactions::{Reaction, ReactionAction};
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use serde::Serialize;
@@ -119,7 +119,8 @@ pub(super) struct ReactionFunction(Arc<UntypedFunction>);
 
 /// The functions of a program by their names.
 #[derive(Default)]
-pub(crate) struct ReactionFunctions(BTreeMap<String, ReactionFunction>);
+#[expect(missing_debug_implementations, reason = "it has only functions")]
+pub struct ReactionFunctions(BTreeMap<String, ReactionFunction>);
 
 /// Returns the name of the function that a reaction calls, if it calls one.
 pub(super) fn function_name(reaction: &Reaction) -> Option<&str> {
@@ -128,7 +129,7 @@ pub(super) fn function_name(reaction: &Reaction) -> Option<&str> {
 }
 
 impl ReactionFunctions {
-    pub(crate) fn insert<T: DeserializeOwned, R: Serialize, F>(
+    pub fn insert<T: DeserializeOwned, R: Serialize, F>(
         &mut self,
         name: String,
         function: impl Fn(T, ReactionCall) -> F + Send + Sync + 'static,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use everview_core::{Engine, Row, Timestamp};
-use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use everview_sync::definitions::reactions::{Reaction, ReactionAction};
 use serde::Serialize;
 use serde_json::Value;
 use utoipa::ToSchema;

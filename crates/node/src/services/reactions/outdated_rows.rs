@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use everview_core::json::Json;
 use everview_core::{Definitions, Engine};
-use everview_protocol::definitions::reactions::Reaction;
-use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions};
 use everview_protocol::release::Mistake;
+use everview_sync::definitions::reactions::Reaction;
+use everview_sync::definitions::{DefinitionsError, ParsedDefinitions};
 
 use super::action::{AttemptResult, DueJob, commands_of, failed};
 use super::id::HashedId;

@@ -3,7 +3,7 @@
 //! Reactions with the same `post` have one receiver. If that has values of the row, each of its URLs
 //! has a backoff of its own.
 
-use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use everview_sync::definitions::reactions::{Reaction, ReactionAction};
 use serde::{Deserialize, Serialize};
 
 use super::action::{AttemptResult, DueJob};

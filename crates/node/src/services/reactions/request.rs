@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use everview_core::Timestamp;
 use everview_core::json::Json;
-use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use everview_sync::definitions::reactions::{Reaction, ReactionAction};
 use serde::{Deserialize, Serialize};
 
 use super::action::{AttemptResult, DueJob, failed};

@@ -9,7 +9,7 @@
 
 mod report;
 
-use everview_protocol::definitions::reactions::Reaction;
+use everview_sync::definitions::reactions::Reaction;
 
 use super::journal::ReactionJournal;
 use super::ledger::{LedgerChange, ReactionJob};

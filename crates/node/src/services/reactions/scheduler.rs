@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use everview_core::{Key, Row, Stale, Timestamp};
-use everview_protocol::definitions::reactions::Reaction;
+use everview_sync::definitions::reactions::Reaction;
 
 use super::action::{DueJob, ReplyCommand};
 use super::chain::ChainCounts;

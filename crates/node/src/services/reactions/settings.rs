@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use everview_protocol::definitions::reactions::Reaction;
+use everview_sync::definitions::reactions::Reaction;
 use tokio::sync::watch;
 use url::Url;
 
@@ -49,19 +49,20 @@ impl InvalidReaction {
 
 /// The settings of a node for all reactions.
 #[derive(Clone)]
-pub(crate) struct ReactionSettings {
+#[expect(missing_debug_implementations, reason = "it has secrets")]
+pub struct ReactionSettings {
     /// Names, with a port unless it is the usual one.
-    pub(crate) hosts: Vec<String>,
+    pub hosts: Vec<String>,
     /// If there are none, posts are signed with the secret in the log.
-    pub(crate) secrets: Vec<String>,
+    pub secrets: Vec<String>,
     /// The file with the secrets that reactions name, and those as it was last read.
-    pub(crate) secrets_file: Option<PathBuf>,
+    pub secrets_file: Option<PathBuf>,
     pub(super) named_secrets: watch::Sender<Arc<NamedSecrets>>,
     /// The running node owns them. A function may hold an `Everview`, whose log would otherwise never close.
     pub(crate) functions: Weak<ReactionFunctions>,
-    pub(crate) timeout: Duration,
+    pub timeout: Duration,
     /// The number of failures after which work waits for an operator.
-    pub(crate) attempts: u32,
+    pub attempts: u32,
     /// The number of this node's region, and that of the region which works, if it is named.
     pub(crate) regions: Option<(u8, Option<u8>)>,
 }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use everview_core::{
     Delta, Digest, Engine, Key, NewEvent, Position, Read, ReadError, Row, Stale, Timestamp, Value,
 };
-use everview_protocol::definitions::reactions::Reaction;
+use everview_sync::definitions::reactions::Reaction;
 
 use super::chain::CausationChain;
 use super::columns::ReactionColumns;

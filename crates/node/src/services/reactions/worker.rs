@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_cluster::{History, Lineage, Term};
-use everview_protocol::definitions::reactions::ReactionAction;
-use everview_protocol::wire::{MemberReport, MemberRole};
+use everview_sync::definitions::reactions::ReactionAction;
+use everview_sync::wire::{MemberReport, MemberRole};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesOrdered;
 use tokio::runtime::Handle;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use everview_core::{Digest, Engine, Position};
-use everview_protocol::definitions::{ParsedDefinitions, to_toml};
+use everview_sync::definitions::{ParsedDefinitions, to_toml};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use everview_core::{
     Engine, Key, Position, ReadError, RowWrite, TableDefinition, Timestamp, Value, ViewDefinition,
 };
-use everview_protocol::wire::EventStamp;
+use everview_sync::wire::EventStamp;
 
 use super::stamps::{StampId, StampedEvents};
 use crate::log::OWN_SOURCE;

@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use everview_core::json::Json;
 use everview_core::{Digest, Engine, Event, Log, Position, ReadError};
-use everview_protocol::wire::EventStamp;
+use everview_sync::wire::EventStamp;
 
 use super::concurrency::{ConflictEffect, ConflictOutcome, pairs_since};
 use super::conflict_events::{FOUND_TYPE, FoundConflict, RESOLVED_TYPE, Resolution};

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 
 use everview_core::NewEvent;
 use everview_core::json::Json;
-use everview_protocol::wire::EventStamp;
+use everview_sync::wire::EventStamp;
 use serde_json::Value;
 
 use super::stamps::StampId;

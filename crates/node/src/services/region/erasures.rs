@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use everview_core::{NewEvent, Position, Timestamp};
-use everview_protocol::wire::{AUDIT_TYPE, EventStamp};
+use everview_sync::wire::{AUDIT_TYPE, EventStamp};
 use serde::Deserialize;
 
 use super::conflict_events::{Resolution, check_not_of_conflict, stream_of};

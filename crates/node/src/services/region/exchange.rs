@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use everview_cluster::Role;
 use everview_core::{Epoch, Limits, NewEvent, Position};
-use everview_protocol::wire::{EventStamp, Resume};
+use everview_sync::wire::{EventStamp, Resume};
 use futures_executor::block_on;
 use reqwest::Url;
 use reqwest::blocking::{Client, Response};
@@ -72,7 +72,7 @@ pub(crate) struct RegionExchange {
     fresh_epoch: Epoch,
 }
 
-/// The part of a peer's `/conflicts` that is read. An earlier release has no digests.
+/// The part of a peer's `/conflicts` that is read.
 #[derive(Deserialize)]
 struct PeerState {
     region: Option<u8>,
@@ -228,9 +228,8 @@ impl RegionExchange {
             return Err(format!("it answers {}", response.status()).into());
         }
         self.state_fetched = Some(Instant::now());
-        let state = serde_json::from_reader(BufReader::new(response.take(MAX_STATE_BYTES)));
-        // An earlier release ignores the limit.
-        let Ok(PeerState { region, digests: Some(digests) }) = state else { return Ok(()) };
+        let state = serde_json::from_reader(BufReader::new(response.take(MAX_STATE_BYTES)))?;
+        let PeerState { region, digests: Some(digests) } = state else { return Ok(()) };
         let answer = PeerAnswer {
             region: self.check_region(region)?,
             heard_ms: clock::now().millis(),

@@ -3,7 +3,7 @@
 use everview_cluster::clock::{HybridTime, Region};
 use everview_core::json::Json;
 use everview_core::{Engine, Event, NewEvent, Timestamp};
-use everview_protocol::wire::{ConflictState, EventStamp, VersionState};
+use everview_sync::wire::{ConflictState, EventStamp, VersionState};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
@@ -23,7 +23,7 @@ const MAX_DATA_BYTES: usize = 8 << 20;
 
 /// The conflicts between two regions, and how the regions compare.
 #[derive(Default, Serialize, ToSchema)]
-// Clients that were generated from an earlier release's document have this name.
+// Generated clients have the name that the OpenAPI document gives it.
 #[schema(as = RegionReport)]
 pub(crate) struct ConflictList {
     /// The number of the node's region; null if there are no regions.

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use everview_core::{Event, Log, Position};
-use everview_protocol::wire::EventStamp;
+use everview_sync::wire::EventStamp;
 
 /// The name that an event has in both regions. Names are ordered as events are folded.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]

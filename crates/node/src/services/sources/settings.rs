@@ -5,7 +5,7 @@ use std::fmt;
 const NAME: &str = "everview";
 const MAX_WAL_MIB: u32 = 1_024;
 
-/// A `PostgreSQL` database whose tables a node reads, for [`Server::source`](crate::Server::source).
+/// A `PostgreSQL` database whose tables a node reads, for `Server::source`.
 #[derive(Clone)]
 #[cfg_attr(feature = "clap", derive(clap::Args))]
 #[cfg_attr(feature = "clap", command(next_help_heading = "Source"))]

@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::sources::SourceTable;
-use everview_protocol::wire::{SourcePhase, SourceStatus};
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::sources::SourceTable;
+use everview_sync::wire::{SourcePhase, SourceStatus};
 use tokio::time::timeout;
 
 use super::{BEING_COMPARED, SYNC_POLL_INTERVAL, SourceWatch, SyncScope};

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use everview_core::Position;
-use everview_protocol::wire::FollowerStatus;
+use everview_sync::wire::FollowerStatus;
 
 use super::{lag, lock, millis, shortened};
 use crate::feed::CommitFeed;

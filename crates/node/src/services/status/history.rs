@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_protocol::session::{FailoverState, IncidentState, Phase};
-use everview_protocol::wire::{HistoryReport, Incident, IncidentReport, Period, WriteOutage};
+use everview_sync::wire::{HistoryReport, Incident, IncidentReport, Period, WriteOutage};
 
 use super::incidents::{incidents, writers};
 use super::promotions::{discard_abandoned, promotions};

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use everview_protocol::wire::Sample;
+use everview_sync::wire::Sample;
 
 use crate::platform::metrics::LatencyCounts;
 

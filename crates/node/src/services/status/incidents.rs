@@ -12,7 +12,7 @@ mod zones;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use everview_protocol::wire::{
+use everview_sync::wire::{
     AbsenceReason, Incident, NodeAbsence, StorePromotion, Takeover, WriteOutage,
 };
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_core::Position;
-use everview_protocol::wire::LogStatus;
+use everview_sync::wire::LogStatus;
 
 use super::{lock, millis};
 use crate::log::COPY;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use everview_protocol::wire::{Liveness, MemberRole, Takeover};
+use everview_sync::wire::{Liveness, MemberRole, Takeover};
 
 use super::recorder::{ClusterSample, ObservationRecorder};
 use super::report::ObservedPeer;

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use everview_protocol::wire::StorePromotion;
+use everview_sync::wire::StorePromotion;
 
 use super::MAX_GAP_MS;
 use crate::platform::metrics::{Fact, IntervalSet, Observations, TimeInterval, TimelineArrival};

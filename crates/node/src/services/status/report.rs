@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_core::Position;
-use everview_protocol::wire::{
+use everview_sync::wire::{
     FollowerStatus, FollowersReport, Liveness, NodeStatus, SourceStatus, StatusReport, StoreStatus,
 };
 

@@ -1,5 +1,5 @@
 use everview_core::{NewEvent, Rng, TableDumpReader};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 use super::*;
 use crate::log::{Draft, EventLog as _, MemoryLog};

@@ -9,7 +9,7 @@ use std::mem::{replace, take};
 use std::sync::Arc;
 
 use everview_core::Position;
-use everview_protocol::wire::SliceSum;
+use everview_sync::wire::SliceSum;
 
 use super::{IndexedStream, PendingChanges, SliceFollower};
 

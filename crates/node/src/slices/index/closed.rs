@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use everview_protocol::definitions::slices::{MEMBERS, READERS, STREAMS};
+use everview_sync::definitions::slices::{MEMBERS, READERS, STREAMS};
 
 use super::SliceIndex;
 use crate::slices::closing::ClosedPermissions;

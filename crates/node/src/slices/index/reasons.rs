@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use everview_core::Position;
-use everview_protocol::definitions::slices::PERSONAL_GROUP_PREFIX;
+use everview_sync::definitions::slices::PERSONAL_GROUP_PREFIX;
 
 use super::{IndexedStream, SliceIndex};
 use crate::log::is_reserved;

@@ -60,7 +60,7 @@ impl BoundedEngine {
         } else if is_over {
             self.maintenance = None;
             let of_reactions = |view: &str| archive.reaction_memory.get(view).copied().unwrap_or(0);
-            self.folded.engine.fail_largest_with(&of_reactions);
+            self.folded.engine.fail_largest(&of_reactions);
             self.note_other_views();
         } else if has_garbage {
             self.measured = 0;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use everview_core::{Delta, Engine, SwapDiff, Value, View};
-use everview_protocol::definitions::{ParsedDefinitions, ViewRole};
+use everview_sync::definitions::{ParsedDefinitions, ViewRole};
 use serde::Serialize;
 use utoipa::ToSchema;
 

@@ -11,7 +11,7 @@ use everview_core::{
     BatchProjector, DefineError, Definitions, Engine, Event, Limits, NewEvent, Position,
     ProjectError, Rng, Row, RowChange, Timestamp, Value,
 };
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use tempfile::TempDir;
 
 use crate::feed::Commit;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use everview_core::command::DispatchError;
 use everview_core::{Definitions, Engine, NewEvent, Position, Trial};
-use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
+use everview_sync::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
 
 use super::BrokenView;
 use crate::platform::logging;
@@ -90,7 +90,7 @@ impl TrialCase {
         let mut unwritten_streams = BTreeSet::new();
         for (index, command) in self.commands.iter().enumerate() {
             let streams = command.events.iter().map(|(event, _)| &event.subject);
-            let mut read = streams.clone().chain([&command.dispatch.envelope.command.stream]);
+            let mut read = streams.clone().chain([&command.dispatch.command.stream]);
             if !command.events.is_empty() && !read.any(|stream| unwritten_streams.contains(stream))
             {
                 refusals.extend(self.check(command, trial).err().map(|error| (index, error)));
@@ -109,7 +109,7 @@ impl TrialCase {
         let TriedCommand { dispatch, events, tenant } = command;
         let held = tenant.as_ref().map(|_| held_places(trial)).unwrap_or_default();
         let breakage =
-            trial.fold(events, dispatch.envelope.identity()).map_err(DispatchError::from)?;
+            trial.fold(events, dispatch.command.identity()).map_err(DispatchError::from)?;
         if let Some(breakage) = breakage {
             return Err(WriteError::BreaksView(
                 BrokenView::new(breakage, events, &self.definitions).into(),

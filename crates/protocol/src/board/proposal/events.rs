@@ -12,7 +12,7 @@ use everview_core::Engine;
 use super::{GENERIC_VIEWS, arranged, history, tile};
 use crate::board::plan::table;
 use crate::board::reader::MAX_LINES;
-use crate::board::{Board, ColumnKind, Kind, Measure, Reach, Size, Tile, ViewFacts};
+use crate::board::{BoardSpec, ColumnKind, Kind, Measure, Reach, Size, TileSpec, ViewFacts};
 use crate::proposal::{RECORDS, TOTALS_PREFIX, plain_amount};
 
 /// The maximum number of groups that get a tile.
@@ -62,7 +62,11 @@ impl<'a> EventCounts<'a> {
 }
 
 /// Returns the board, if the views are like those that are proposed for a log.
-pub(super) fn board(engine: &Engine, views: &[ViewFacts], clock_ms: Option<i64>) -> Option<Board> {
+pub(super) fn board(
+    engine: &Engine,
+    views: &[ViewFacts],
+    clock_ms: Option<i64>,
+) -> Option<BoardSpec> {
     let EventCounts { all, mut grouped, listed } =
         EventCounts::of_records(engine, views).or_else(|| EventCounts::of_totals(views))?;
     grouped.sort_by_key(|it| it.by.as_deref() != Some("type"));
@@ -96,17 +100,20 @@ pub(super) fn board(engine: &Engine, views: &[ViewFacts], clock_ms: Option<i64>)
     }
     charts.first_mut()?.size = Size::Large;
     let tiles = arranged(numbers, charts).into_iter().chain(tables).collect();
-    Some(Board { name: super::BOARD_NAME.into(), period: history.map(|it| it.period), tiles })
+    Some(BoardSpec { name: super::BOARD_NAME.into(), period: history.map(|it| it.period), tiles })
 }
 
-fn number(measure: &Measure) -> Tile {
+fn number(measure: &Measure) -> TileSpec {
     let title = match measure.name().as_str() {
         "total" => "Sum of “total”",
         // Within a range, only the streams that begin in it count.
         "streams" if measure.column.is_none() => "Streams started",
         _ => "",
     };
-    Tile { title: String::from(title), ..tile(Kind::Number, measure, Reach::Total, Size::Small) }
+    TileSpec {
+        title: String::from(title),
+        ..tile(Kind::Number, measure, Reach::Total, Size::Small)
+    }
 }
 
 fn has_few_groups(engine: &Engine, measure: &Measure) -> bool {

@@ -6,8 +6,8 @@ use crate::board::{
     BoardRange, BoardSpec, Divisor, Kind, Outline, TileAnswer, TileContent, TileQuestion,
     TileReader, TileSpec,
 };
-use crate::definitions::{self, ANY_STREAM};
 use crate::proposal::{propose, propose_table};
+use everview_sync::definitions::{self, ANY_STREAM};
 
 /// Returns a table with a date before each row.
 fn dated(header: &str, row: impl Fn(i64) -> String) -> String {
@@ -31,7 +31,7 @@ fn opened(table: &str, later: &str, views: fn(&Log) -> String) -> Engine {
 
 /// Returns a line for each tile of the proposed board. None may fail or leave out events.
 fn first_screen(engine: &mut Engine) -> Vec<String> {
-    let BoardSpec { tiles, period, .. } = Outline::of(engine, false, None).proposed.into();
+    let BoardSpec { tiles, period, .. } = Outline::of(engine, false, None).proposed;
     let range = BoardRange { period, ..BoardRange::default() };
     let question = TileQuestion::Read { tiles: tiles.clone(), range };
     let TileAnswer::Reading(reading) =

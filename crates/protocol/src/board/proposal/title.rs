@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use everview_core::{Engine, RollupKind, View};
 
 use crate::board::plan::{rollup, table};
-use crate::board::{Divisor, Kind, MOST_CHARACTERS, Measure, Tile};
+use crate::board::{Divisor, Kind, MOST_CHARACTERS, Measure, TileSpec};
 
 /// The part of all things that a measure counts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,7 +57,7 @@ fn states(condition: &str) -> Option<String> {
 }
 
 /// Gives a tile a title if the name of its measure would mislead.
-pub(super) fn titled(engine: &Engine, tile: Tile) -> Tile {
+pub(super) fn titled(engine: &Engine, tile: TileSpec) -> TileSpec {
     let measure = &tile.measure;
     let name = measure.name().replace("_cents", "");
     let name = match CountedPart::of(engine, measure).filter(|_| measure.per == Divisor::One) {
@@ -73,5 +73,5 @@ pub(super) fn titled(engine: &Engine, tile: Tile) -> Tile {
     };
     let mut letters = text.chars().map(|letter| if letter == '_' { ' ' } else { letter });
     let capital = letters.next().into_iter().flat_map(char::to_uppercase);
-    Tile { title: capital.chain(letters).take(MOST_CHARACTERS).collect(), ..tile }
+    TileSpec { title: capital.chain(letters).take(MOST_CHARACTERS).collect(), ..tile }
 }

@@ -11,7 +11,7 @@ use crate::board::calendar::moment;
 use crate::board::error::TileError;
 
 /// The rows that are read between two checks of the deadline.
-pub(in crate::board) const STEP_ROWS: usize = 2_048;
+const STEP_ROWS: usize = 2_048;
 
 /// The maximum number of bytes of a `SELECT`.
 const MAX_BYTES: usize = 16_000;

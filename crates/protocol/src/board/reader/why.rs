@@ -54,11 +54,7 @@ impl ReadPass<'_> {
     }
 
     /// Returns the plan for the group that is shown with a name, or for all rows.
-    pub(in crate::board) fn of_group(
-        &mut self,
-        plan: &TilePlan,
-        name: Option<&str>,
-    ) -> Result<TilePlan, TileError> {
+    fn of_group(&mut self, plan: &TilePlan, name: Option<&str>) -> Result<TilePlan, TileError> {
         let Some(name) = name else { return Ok(plan.ungrouped()) };
         let rows = self.ranking(plan)?.rows;
         let row = rows.iter().find(|row| text(&row[0]) == name).ok_or(TileError::Gone)?;
@@ -107,10 +103,7 @@ impl ReadPass<'_> {
     }
 
     /// Lists the latest events with the sum before and after each. Of a ratio, that is the sum that is divided.
-    pub(in crate::board) fn events_behind(
-        &mut self,
-        plan: &TilePlan,
-    ) -> Result<WhyPage, TileError> {
+    fn events_behind(&mut self, plan: &TilePlan) -> Result<WhyPage, TileError> {
         let value = self.cell(plan)?;
         let mut why = self.page(&plan.value_name, &value);
         let mut summed = plan.clone();

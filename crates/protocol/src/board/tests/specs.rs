@@ -4,7 +4,7 @@ use everview_core::{Engine, Epoch, NewEvent, Timestamp};
 use serde_json::{Value, json};
 
 use crate::board::{TileContent, TileReader};
-use crate::definitions;
+use everview_sync::definitions;
 
 const VIEWS: &str = r#"
 [views.sales]

@@ -3,10 +3,10 @@ use std::collections::BTreeMap;
 use everview_core::{Epoch, NewEvent, Rng};
 
 use super::*;
-use crate::definitions::parse;
 use crate::inquiry::key::text_from_key;
 use crate::inquiry::rows::text;
 use crate::session::RowChange;
+use everview_sync::definitions::parse;
 
 const VIEWS: &str = r#"
 [views.totals]

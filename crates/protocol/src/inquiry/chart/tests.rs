@@ -1,7 +1,7 @@
-use crate::definitions;
 use crate::session::ChartQuery;
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{Engine, Format, Limits, Mapping, Reader};
+use everview_sync::definitions;
 
 use super::chart;
 

@@ -1,6 +1,6 @@
 use super::{Group, ViewDraft, Work};
-use crate::definitions;
 use crate::session::{FieldFacts, TypeFields};
+use everview_sync::definitions;
 
 fn field(path: &str, is_number: bool, different: u64) -> FieldFacts {
     FieldFacts {

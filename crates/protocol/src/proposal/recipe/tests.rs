@@ -1,9 +1,9 @@
 use everview_core::{Engine, Epoch, NewEvent, Timestamp};
 
 use super::{Comparison, Duration, Recipe, Unit, Way};
-use crate::definitions;
 use crate::proposal::draft::works;
 use crate::proposal::{EVERY, Group, ViewDraft, Work, fields, fields_of, groups};
+use everview_sync::definitions;
 
 /// Tickets: the minute, the stream, the type and the data of each event.
 const EVENTS: [(i64, &str, &str, &str); 9] = [

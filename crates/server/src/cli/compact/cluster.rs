@@ -13,7 +13,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use everview_node::Server;
+use everview_client::Server;
 use everview_node::log::{COPY, LogError, LogKeys, SECRETS, SourceLog, SqliteLog};
 use everview_node::platform::logging::eprint_line;
 use everview_node::services::compaction::CompactOutcome;

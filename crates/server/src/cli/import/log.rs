@@ -13,7 +13,7 @@ use everview_node::log::{
     Tombstones, epoch_of_clock,
 };
 use everview_node::services::reactions::RestoredLog;
-use everview_protocol::wire::transaction::is_end;
+use everview_sync::wire::transaction::is_end;
 use serde_json::{Value, json};
 
 use super::archives::ArchivedStreams;

@@ -10,7 +10,7 @@ use everview_node::log::{ImportOutcome, MovedEvent};
 use everview_node::platform::http_client::{self, ProxyPolicy};
 use everview_node::platform::logging::printable;
 use everview_node::services::reactions::{ImportReceipt, ImportStep};
-use everview_protocol::definitions::slices::OWNED;
+use everview_sync::definitions::slices::OWNED;
 use reqwest::blocking::{Client, Response};
 use reqwest::header::HeaderMap;
 use serde::Deserialize as _;
@@ -70,11 +70,6 @@ impl RunningNode {
         let body =
             request.send().and_then(Response::bytes).map_err(|it| unreachable(&self.name, &it))?;
         Ok(String::from_utf8_lossy(&body).into())
-    }
-
-    fn has_reactions(&self) -> Result<bool, ImportError> {
-        let status: Value = serde_json::from_str(&self.get("/status")?).unwrap_or_default();
-        Ok(status["reactions"].get(0).is_some())
     }
 
     pub(super) fn has_owned_streams(&self) -> Result<bool, ImportError> {
@@ -143,14 +138,14 @@ impl EventTarget for RunningNode {
     fn announce(&mut self, step: &ImportStep) -> Result<ImportReceipt, ImportError> {
         let (status, response) = self.post("/imports", &json!(step).to_string())?;
         match status {
-            200 => ImportReceipt::deserialize(&response).map_err(|_| self.refused(status, &response)),
-            // An earlier release lacks the route.
-            403..=405 if !self.has_reactions()? => Ok(ImportReceipt::default()),
-            403..=405 => Err(self.failed(format!(
-                "answers {status} to POST /imports, so its reactions would take these events for \
-                 news. That needs a node of this release, and in EVERVIEW_KEY the key of a writer, or \
-                 for --overdue of an operator"
-            ))),
+            200 => {
+                ImportReceipt::deserialize(&response).map_err(|_| self.refused(status, &response))
+            }
+            403 => Err(self.failed(
+                "answers 403 to POST /imports: EVERVIEW_KEY needs the key of a writer, or for \
+                 --overdue of an operator"
+                    .into(),
+            )),
             _ => Err(self.refused(status, &response)),
         }
     }

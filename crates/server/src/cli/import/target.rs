@@ -15,7 +15,7 @@ use everview_node::log::{
 use everview_node::platform::clock;
 use everview_node::services::reactions::{ImportReceipt, ImportRecord, ImportStep};
 use everview_node::writer::{WriteError, table_of};
-use everview_protocol::definitions::sources;
+use everview_sync::definitions::sources;
 
 use super::{EventTarget, ImportError};
 use crate::cli::store::OpenStore;

@@ -5,7 +5,7 @@ use std::sync::mpsc::channel;
 use std::{env, thread};
 
 use everview_core::{Engine, Format, Limits, Mapping, Reader, Rng};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use serde_json::Value;
 
 use super::Node;

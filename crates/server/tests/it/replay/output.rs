@@ -1,8 +1,8 @@
 //! Formats of the output, and the choice of views.
 
+use everview_client::Everview;
 use everview_core::NewEvent;
 use everview_core::orders::OrderStream;
-use everview_server::Everview;
 use serde_json::json;
 
 use super::{fixture, replay, replay_of, shop};

@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use everview_core::{Engine, Limits, Value};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use flate2::read::GzDecoder;
 
 use super::{Node, event};

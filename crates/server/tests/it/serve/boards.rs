@@ -57,12 +57,14 @@ fn the_node_computes_tiles_at_the_head_and_in_the_past() {
     let tile = json!({ "measure": { "view": "orders", "column": "total" } });
     let question = json!({ "read": { "tiles": [tile] } }).to_string();
     let reading = |path: &str| node.post(path, &question).1["reading"].clone();
-    let value = |reading: &Value| reading["tiles"][0]["number"]["line"]["figure"]["value"].as_f64();
+    let value = |reading: &Value| {
+        reading["tiles"][0]["content"]["number"]["line"]["figure"]["value"].as_f64()
+    };
 
-    let latest = reading("/boards/answer");
+    let latest = reading("/boards/tiles");
     let before = latest["position"].as_u64().unwrap() - 1;
     assert_eq!(value(&latest), Some(12.0));
-    assert_eq!(value(&reading(&format!("/boards/answer?at={before}"))), Some(5.0));
+    assert_eq!(value(&reading(&format!("/boards/tiles?at={before}"))), Some(5.0));
 }
 
 #[test]

@@ -2,8 +2,10 @@
 
 use std::fs;
 
+use everview_client::Running;
 use everview_core::orders::Orders;
-use everview_server::{Running, ServeError, Server};
+use everview_node::ServeError;
+use everview_server::Server;
 use serde_json::json;
 
 use super::guard::everview;

@@ -8,7 +8,8 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_server::{ServeError, Server};
+use everview_node::ServeError;
+use everview_server::Server;
 use serde_json::Value;
 use tokio_rustls::rustls::client::WantsClientCert;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
@@ -113,7 +114,6 @@ fn every_address_needs_a_key_with_the_right_role() {
                     "/slice"
                         | "/slice/check"
                         | "/commands"
-                        | "/boards/answer"
                         | "/boards/tiles"
                         | "/definitions/dry-run"
                 );

@@ -1,7 +1,6 @@
 //! A node that has forgotten most events answers the dashboard as an engine with all of them would.
 
 use everview_core::{Engine, Position, Timestamp};
-use everview_protocol::definitions;
 use everview_protocol::inquiry::changes::changes;
 use everview_protocol::inquiry::export::export;
 use everview_protocol::inquiry::grid::Grid;
@@ -12,7 +11,8 @@ use everview_protocol::inquiry::question::{Finding, Question};
 use everview_protocol::inquiry::row::{history, why};
 use everview_protocol::inquiry::rows::definition;
 use everview_protocol::session::{DiffQuery, Filter, HistoryQuery, Sort, ViewQuery, WhyQuery};
-use everview_protocol::wire::Merger;
+use everview_sync::definitions;
+use everview_sync::wire::Merger;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use everview_core::orders::OrderRows;
+use everview_core::Engine;
+use everview_core::typed::Projection;
 use everview_server::Server;
 use serde_json::Value;
 
@@ -180,12 +181,21 @@ fn views_are_proposed_from_the_events_until_others_are_chosen() {
     assert_eq!(node.text("/definitions"), ORDERS);
 }
 
+fn orders_in_rust(engine: &mut Engine) {
+    #[derive(Default, serde::Serialize, serde::Deserialize)]
+    struct Order {
+        items: u32,
+    }
+    let count = |order: &mut Order, _: serde::de::IgnoredAny| order.items += 1;
+    engine.register_batched("orders", Projection::new().on("ItemAdded", count)).unwrap();
+}
+
 #[test]
 fn a_node_does_not_start_if_its_definitions_do_not_fit_its_views_in_rust() {
     let folder = tempfile::tempdir().unwrap();
     let server = || {
         let server = Server::new(folder.path()).listen(([127, 0, 0, 1], 0).into());
-        server.views(|engine| engine.register("orders", OrderRows).unwrap())
+        server.views(orders_in_rust)
     };
 
     let error = server().first_definitions(ORDERS).start().unwrap_err().to_string();
@@ -264,8 +274,7 @@ fn definitions_may_read_a_view_that_is_written_in_rust() {
     };
     assert!(server().start().is_err());
 
-    let running =
-        server().views(|engine| engine.register("orders", OrderRows).unwrap()).start().unwrap();
+    let running = server().views(orders_in_rust).start().unwrap();
 
     assert!(running.everview().view("all").is_ok());
 }

@@ -15,9 +15,10 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::time::Duration;
 
+use everview_client::Running;
 use everview_core::orders::Orders;
-use everview_server::log::LogKeys;
-use everview_server::{Running, Server};
+use everview_node::log::LogKeys;
+use everview_server::Server;
 use jsonwebtoken::{EncodingKey, Header, encode};
 use serde_json::{Value, json};
 use tempfile::TempDir;

@@ -42,7 +42,7 @@ fn the_far_past_new_definitions_and_snapshots_reach_the_first_event() {
     assert_eq!(node.get("/views").1["notices"], json!([]));
 
     let mut response = node.agent.get(node.address("/snapshot")).call().unwrap();
-    let definitions = everview_protocol::definitions::parse(VIEWS).unwrap();
+    let definitions = everview_sync::definitions::parse(VIEWS).unwrap();
     let bytes = response.body_mut().read_to_vec().unwrap();
     let restored =
         everview_core::Engine::restore(&bytes, &definitions, everview_core::Limits::default());

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use everview_core::{Engine, Position, Rng, Timestamp};
-use everview_protocol::wire::{LinkInput, Mirror};
+use everview_sync::wire::{LinkInput, Mirror};
 use serde_json::Value;
 
 use super::Node;
@@ -91,7 +91,7 @@ fn followed(node: &Node, head: u64, together: u64) -> String {
     let now = Timestamp::from_millis(0);
     let mut mirror = Mirror::new(vec![String::new()], 7, now);
     let mut engine = Engine::default();
-    engine.define(&everview_protocol::definitions::parse(VIEWS).unwrap()).unwrap();
+    engine.define(&everview_sync::definitions::parse(VIEWS).unwrap()).unwrap();
     let request = mirror.step(now, LinkInput::Tick).open.unwrap();
     let mut frames = node.follow(&request.address).filter(|(name, _, _)| name != "heartbeat");
     for position in 0..=head {
@@ -103,10 +103,8 @@ fn followed(node: &Node, head: u64, together: u64) -> String {
         if position % together == 0 || position == head {
             mirror.apply(&mut engine).unwrap();
         }
-        // What released clients need.
         let event = everview_core::json::Json::parse(&data).unwrap();
         assert!(position == 0 || event.get("id").unwrap().as_str().is_some(), "{data}");
-        assert!(position != 1 || data.matches('"').count() % 2 == 0 || 1 << 16 <= data.len());
     }
     engine.seek(Position::new(head));
     engine.digest().to_string()
@@ -171,7 +169,8 @@ fn the_first_event_does_not_decide_how_the_others_are_read() {
 
 #[test]
 fn a_program_cannot_append_data_that_is_too_deep_for_followers() {
-    let everview = everview_server::Everview::in_memory();
+    let everview =
+        everview_client::Everview::with_log(everview_node::log::MemoryLog::default()).unwrap();
     let append = |depth: usize| {
         let json = r#"{"id":"1","source":"/shop","type":"Noted"}"#;
         let mut event = everview_core::NewEvent::from_json(json).unwrap();

@@ -1,6 +1,7 @@
 //! Pages of other origins, and the node's own pages behind a proxy.
 
-use everview_server::{ServeError, Server};
+use everview_node::ServeError;
+use everview_server::Server;
 use ureq::http::{Request, Response};
 
 use super::{Node, event};

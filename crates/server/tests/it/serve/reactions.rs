@@ -12,7 +12,8 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use everview_server::{Region, Server};
+use everview_node::Region;
+use everview_server::Server;
 use serde_json::{Value, json};
 
 use super::Node;
@@ -307,7 +308,7 @@ fn rows_that_came_and_went_while_no_node_worked_are_seen() {
     node.reaction("notify", &[("done", 2)]);
 
     node.running.take().unwrap().stop();
-    let embedded = everview_server::Everview::open(node.folder.path()).unwrap();
+    let embedded = everview_client::Everview::open(node.folder.path()).unwrap();
     for (id, event_type) in [("x", "Closed"), ("y", "Opened")] {
         let event = json!({ "id": id, "source": "/t", "type": event_type, "subject": "again" });
         embedded.append([everview_core::NewEvent::from_json(&event.to_string()).unwrap()]).unwrap();

@@ -5,12 +5,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Barrier};
 use std::thread;
 
+use everview_client::Everview;
 use everview_core::command::{
-    AnyDecider, Command, Context, Decision, DispatchError, Draft, Fields, Message, MessageError,
+    AnyDecider, Command, Context, DecisionAcross, DispatchError, Draft, Fields, Message,
+    MessageError,
 };
 use everview_core::json::Json;
-use everview_core::{Decider, Event, NewEvent, Value};
-use everview_server::Everview;
+use everview_core::{Decider, NewEvent, Value};
 use serde_json::json;
 
 use super::Node;
@@ -48,6 +49,7 @@ fn command(command_type: &str, stream: &str, data: &serde_json::Value) -> Comman
         data: data.to_string(),
         idempotency_key: None,
         expected_version: None,
+        metadata: Vec::new(),
     }
 }
 
@@ -164,7 +166,13 @@ impl AnyDecider for Keeping {
     fn folded(&self, _: &str) -> u64 {
         self.0.load(Ordering::Relaxed)
     }
-    fn decide(&self, got: &[Event<'_>], _: &str, _: Json<'_>) -> Result<Decision, DispatchError> {
+    fn decide(
+        &self,
+        context: &Context<'_>,
+        _: &str,
+        _: Json<'_>,
+    ) -> Result<DecisionAcross, DispatchError> {
+        let got = context.events;
         let first = got[0].version;
         let last = got[got.len() - 1].version;
         self.0.store(last, Ordering::Relaxed);
@@ -189,28 +197,4 @@ fn a_decider_that_keeps_a_state_gets_only_the_last_events() {
     let again =
         node.post_with("/commands/Tell?stream=s", "{}", |it| it.header("idempotency-key", "k"));
     assert_eq!(again.1["code"], "key-reused");
-}
-
-#[test]
-fn a_context_goes_to_other_threads_but_a_row_that_they_ask_for_decides_nothing() {
-    let (node, mut everview) = start();
-    let decide = |context: &Context<'_>, data: serde_json::Value| {
-        let elsewhere = || {
-            let name = [Value::text(context.stream)];
-            if data["reads"] == true && context.row("names", &name).is_some() {
-                return Err("taken".to_owned());
-            }
-            let data = json!({ "name": context.stream }).to_string();
-            Ok(vec![Draft { event_type: "Claimed".into(), data }])
-        };
-        thread::scope(|scope| scope.spawn(elsewhere).join().unwrap())
-    };
-    everview.on("Share", decide).unwrap();
-
-    node.post("/commands/Share?stream=kim", "{}");
-    let (_, problem) = node.post("/commands/Share?stream=kim", r#"{"reads":true}"#);
-
-    assert_eq!(problem["code"], "command-undecided");
-    assert!(problem["detail"].as_str().unwrap().contains("on the thread"), "{problem}");
-    assert_eq!(node.text("/events").lines().count(), 1);
 }

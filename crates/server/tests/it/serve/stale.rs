@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use everview_client::Everview;
 use everview_core::{NewEvent, Position, Read};
-use everview_server::Everview;
+use everview_node::log::MemoryLog;
 use serde_json::{Value, json};
 
 use super::{Node, ORDERS};
@@ -24,10 +25,9 @@ fn wait<T>(future: impl Future<Output = T>) -> T {
     runtime.block_on(async { tokio::time::timeout(Duration::from_mins(1), future).await.unwrap() })
 }
 
-/// The two types share no trait.
-macro_rules! assert_pages_tell_of_stale_rows {
-    ($everview:ty) => {{
-        let mut shop = <$everview>::in_memory();
+#[test]
+fn pages_and_views_have_the_number_of_stale_rows_with_and_without_a_node() {
+    for mut shop in [Everview::in_memory(), Everview::with_log(MemoryLog::default()).unwrap()] {
         shop.define_toml(ORDERS).unwrap();
         shop.append([item("a", &json!(1)), item("b", &json!(2)), item("b", &json!("x"))]).unwrap();
 
@@ -40,13 +40,7 @@ macro_rules! assert_pages_tell_of_stale_rows {
         assert_eq!(shop.view("orders").unwrap().stale().unwrap(), 1);
         shop.seek(Position::new(2));
         assert_eq!(shop.view("orders").unwrap().stale().unwrap(), 0);
-    }};
-}
-
-#[test]
-fn pages_and_views_of_both_everviews_have_the_number_of_stale_rows() {
-    assert_pages_tell_of_stale_rows!(Everview);
-    assert_pages_tell_of_stale_rows!(everview_client::Everview);
+    }
 }
 
 #[test]

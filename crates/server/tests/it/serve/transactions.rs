@@ -1,7 +1,7 @@
 //! Which events a node marks as one transaction.
 
-use everview_protocol::wire::transaction::is_marked;
-use everview_server::Region;
+use everview_node::Region;
+use everview_sync::wire::transaction::is_marked;
 
 use super::{Node, event};
 

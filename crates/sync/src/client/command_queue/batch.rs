@@ -83,7 +83,7 @@ impl Client {
             self.receive_decision(next.ticket, node, body, failure);
         }
         if first == self.queue.current().map(|it| it.ticket) {
-            // An earlier release or a proxy does not know the route.
+            // A proxy may not know the route.
             self.queue.sends_singly |=
                 failure.status == Some(200) || failure.is_final() && failure.status != Some(401);
             // Each command needs its own response to a token that is refused.

@@ -95,6 +95,7 @@ impl Tab {
             data: "{}".into(),
             idempotency_key: Some(format!("k{ticket}")),
             expected_version: None,
+            metadata: Vec::new(),
         };
         if self.client.confirm_from_log(ticket, &command, self.engine.log()) {
             return self.step(ClientInput::Tick);

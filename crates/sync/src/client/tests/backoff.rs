@@ -124,12 +124,12 @@ fn a_node_that_never_sends_events_is_given_up_with_the_cause() {
 
 #[test]
 fn ten_thousand_followers_of_a_lost_node_come_back_over_seconds() {
-    let notes = PulseNotes { followers: Some(10_000), ..PulseNotes::default() };
+    let notes = NodeHeartbeat { followers: Some(10_000), ..NodeHeartbeat::default() };
     let mut tenths = [0; 31];
     // A sample of them.
     for seed in 0..1_000 {
         let mut driver = Driver::following(&NODES, seed);
-        driver.more(&heartbeat(0, driver.engine.digest(), notes));
+        driver.more(&heartbeat(0, driver.engine.digest(), notes.clone()));
         driver.lose("/events");
         driver.request("b/events");
         tenths[usize::try_from(driver.now / 100).unwrap()] += 1;

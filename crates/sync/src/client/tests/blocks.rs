@@ -159,8 +159,11 @@ fn a_slice_in_blocks_is_proved_by_its_streams() {
                 sum.add(&format!("ä-{}", position % 7), 1);
             }
         }
-        let notes =
-            PulseNotes { sent: Some(Position::new(50)), sum: Some(sum), ..PulseNotes::default() };
+        let notes = NodeHeartbeat {
+            sent: Some(Position::new(50)),
+            sum: Some(sum),
+            ..NodeHeartbeat::default()
+        };
         text += &heartbeat(50, Digest::default(), notes);
 
         driver.step(ClientInput::Bytes { request, bytes: text.as_bytes() });

@@ -199,7 +199,7 @@ fn a_slice_takes_chunks_after_its_cursor_at_once_and_those_before_it_with_the_su
     let sum = Some(sum);
     more(
         &mut driver,
-        heartbeat(50, Digest::default(), PulseNotes { sent, sum, ..PulseNotes::default() }),
+        heartbeat(50, Digest::default(), NodeHeartbeat { sent, sum, ..NodeHeartbeat::default() }),
     );
 
     assert_eq!(driver.ids(), [2, 8, 9, 15, 16, 22, 23, 29, 30, 36, 37, 43]);

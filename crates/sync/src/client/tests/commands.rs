@@ -15,7 +15,7 @@ fn an_answer_that_is_not_a_nodes_leaves_a_command_waiting() {
         r#"{"outcome":"rejected","reason":"blocked by a firewall"}"#,
         r#"{"outcome":"accepted"}"#,
     ];
-    for status in [0, 200, 204, 302, 400, 401, 403, 404, 405, 407, 410, 413, 451, 500, 511] {
+    for status in [0, 200, 204, 302, 400, 401, 403, 404, 405, 407, 410, 413, 422, 451, 500, 511] {
         for body in bodies {
             let mut driver = Driver::following(&["http://a"], 1);
             driver.send(1);
@@ -34,12 +34,13 @@ fn an_answer_that_is_not_a_nodes_leaves_a_command_waiting() {
 
 #[test]
 fn a_node_ends_a_command_only_if_it_has_got_it() {
-    let first_release = r#"{"outcome":"rejected","reason":"no"}"#;
+    let rejected =
+        r#"{"type":"urn:everview:problem:command-rejected","outcome":"rejected","reason":"no"}"#;
     for (status, body, ended) in [
         (404, problem("command-unknown"), 1),
         (403, problem("not-allowed"), 1),
         (413, problem("body-too-large"), 1),
-        (422, first_release.into(), 1),
+        (422, rejected.into(), 1),
         (400, problem("body-broken"), 0),
         (404, problem("not-found"), 0),
         (421, problem("host-unknown"), 0),

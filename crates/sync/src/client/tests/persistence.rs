@@ -141,7 +141,7 @@ fn a_rewind_is_told_once_with_the_events_that_stay() {
 
 #[test]
 fn a_client_catches_up_after_a_rewind_however_few_events_it_lacks() {
-    let head = |position| heartbeat(position, Digest::default(), PulseNotes::default());
+    let head = |position| heartbeat(position, Digest::default(), NodeHeartbeat::default());
     let mut driver = Driver::following(&["http://a"], 1);
     driver.more(&(event(1) + &event(2) + &head(2)));
     driver.lose("/events");

@@ -52,9 +52,10 @@ fn serve(driver: &mut Driver, node: &Engine) {
         head: node.head(),
         position: node.head(),
         digest: node.digest(),
+        ..NodeHeartbeat::default()
     };
     let mut text = String::new();
-    write_heartbeat(&pulse, &PulseNotes::default(), ViewDigests::of(node).as_ref(), &mut text);
+    write_heartbeat(&pulse, ViewDigests::of(node).as_ref(), &mut text);
     let views = format!(r#"{{"views":[{}]}}"#, vec!["{}"; node.views().count()].join(","));
     let end = driver.now + 20_000;
     while driver.now < end && driver.client.reloads() == 0 {

@@ -131,7 +131,7 @@ fn a_rewind_keeps_the_snapshot_unless_it_goes_behind_it() {
     driver.stream(&rewind(2));
     assert_eq!(driver.base_and_digest(), (0, node(COUNTS, 0).digest()));
     driver.give_snapshot(node(COUNTS, 2), |_| {});
-    let beat = heartbeat(2, node(COUNTS, 2).digest(), PulseNotes::default());
+    let beat = heartbeat(2, node(COUNTS, 2).digest(), NodeHeartbeat::default());
     driver.stream(&(going_on(2) + &beat));
 
     assert_eq!(driver.base_and_digest(), (2, node(COUNTS, 2).digest()));
@@ -142,7 +142,7 @@ fn a_rewind_keeps_the_snapshot_unless_it_goes_behind_it() {
 fn new_definitions_of_the_node_bring_a_new_snapshot() {
     let mut driver = started();
     let definitions = Some(Digest::of(DOUBLES.as_bytes()));
-    let notes = PulseNotes { definitions, ..PulseNotes::default() };
+    let notes = NodeHeartbeat { definitions, ..NodeHeartbeat::default() };
     let beat = heartbeat(5, node(DOUBLES, 5).digest(), notes);
     driver.more(&beat);
     driver.answer("/definitions", 200, "", DOUBLES);

@@ -70,10 +70,11 @@ fn messages(new: &[u64], all: &[u64], head: u64) -> String {
         lineage: Lineage::new(8),
         head,
         position: head,
-        digest: Digest::default(),
+        sent: Some(head),
+        sum: Some(sum),
+        ..NodeHeartbeat::default()
     };
-    PulseNotes { sent: Some(head), sum: Some(sum), ..PulseNotes::default() }
-        .write(&heartbeat, &mut text);
+    Frame::Heartbeat(heartbeat).write(&mut text);
     text
 }
 

@@ -75,10 +75,10 @@ fn the_engine_and_what_is_kept_end_with_the_last_transaction_that_has_arrived() 
 #[test]
 fn a_command_ends_when_the_node_tells_the_end_that_a_filter_leaves_out() {
     let beat = |head, sent| {
-        let notes = PulseNotes { sent: Some(Position::new(sent)), ..PulseNotes::default() };
+        let notes = NodeHeartbeat { sent: Some(Position::new(sent)), ..NodeHeartbeat::default() };
         heartbeat(head, Digest::default(), notes)
     };
-    // Nodes of earlier releases have only heartbeats.
+    // A heartbeat ends a transaction too.
     for end in [END.into(), beat(9, 9), beat(12, 10)] {
         let mut driver = opened("http://a?type=T");
         driver.stream(&(introduction() + &beat(0, 0)));
@@ -106,7 +106,7 @@ fn a_rewind_removes_events_that_are_held() {
             position,
         }));
         assert_eq!(driver.engine.head().get(), last.min(2));
-        driver.more(&heartbeat(last, Digest::default(), PulseNotes::default()));
+        driver.more(&heartbeat(last, Digest::default(), NodeHeartbeat::default()));
         assert_eq!(driver.engine.head(), position);
     }
 }

@@ -42,7 +42,6 @@ impl Link {
     pub(super) fn append_block(&mut self, epoch: Epoch, block: Box<StoredBlock>) -> LinkAction {
         let mut last = block.positions().last().copied().unwrap_or_default();
         if let Some(filtered) = &mut self.filtered {
-            filtered.quiet = None;
             for (index, position) in block.positions().iter().enumerate() {
                 last = filtered.push(*position, &block.stream(index));
             }

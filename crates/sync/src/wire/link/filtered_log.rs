@@ -29,10 +29,6 @@ pub(super) struct FilteredLog {
     pub(super) snapshot_end: Position,
     /// The position of each later event in the node's log.
     pub(super) positions: Vec<Position>,
-    /// The head of the last heartbeat, if no event came after it.
-    pub(super) quiet: Option<Position>,
-    /// The position up to which a node that does not say so has presumably sent all.
-    pub(super) presumed: Position,
     /// None for a filter.
     pub(super) slice: Option<SliceStreams>,
 }

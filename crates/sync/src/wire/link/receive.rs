@@ -10,7 +10,7 @@ use everview_core::{Position, Timestamp};
 use super::filtered_log::SliceStreams;
 use super::{Link, LinkAction, SUSPICION_MS, event_from};
 use crate::wire::decode::NodeMessage;
-use crate::wire::{Frame, NodeHeartbeat, PulseNotes};
+use crate::wire::{Frame, NodeHeartbeat};
 
 /// A received event cannot be part of the log. The link closes the connection.
 #[derive(Debug, thiserror::Error)]
@@ -67,7 +67,7 @@ impl Link {
         let session = Session(self.request);
         self.is_refilling &= self.received() < self.head;
         let answer = match message {
-            NodeMessage::Frame(Frame::Continue { epoch, history, mut event_id }, _) => {
+            NodeMessage::Frame(Frame::Continue { epoch, history, mut event_id }) => {
                 // The event at the cursor may have left the slice, so the node does not name it.
                 if self.slice().is_some() {
                     event_id = self.follower.cursor().event_id;
@@ -76,12 +76,12 @@ impl Link {
                 self.history = history.clone();
                 Answer::Continue { epoch, history, event_id }
             }
-            NodeMessage::Frame(Frame::Rewind { epoch, history, position }, _) => {
+            NodeMessage::Frame(Frame::Rewind { epoch, history, position }) => {
                 self.history = history.clone();
                 self.is_refilling = self.filtered.is_none();
                 Answer::RewindTo { epoch, history, position }
             }
-            NodeMessage::Frame(Frame::Event { lineage, position, json }, _) => {
+            NodeMessage::Frame(Frame::Event { lineage, position, json }) => {
                 return self.receive_event(now, lineage, position, json, out);
             }
             NodeMessage::Chunk(chunk) => return self.receive_chunk(now, &chunk, out),
@@ -89,10 +89,10 @@ impl Link {
                 self.head = head;
                 return self.receive_block(now, lineage, block, out);
             }
-            NodeMessage::Frame(Frame::Heartbeat(pulse), notes) => {
+            NodeMessage::Frame(Frame::Heartbeat(pulse)) => {
                 // With a filter, a node that is written to may never have sent all up to its latest head.
                 let heads = [self.head, pulse.head];
-                self.receive_heartbeat(now, pulse, notes, out);
+                self.receive_heartbeat(now, pulse, out);
                 for head in heads {
                     self.release_at(head, out);
                 }
@@ -174,8 +174,7 @@ impl Link {
 
     /// Gives the follower an event after its cursor.
     fn pass_on(&mut self, now: Timestamp, entry: Entry, out: &mut Vec<LinkAction>) {
-        if let Some(filtered) = &mut self.filtered {
-            filtered.quiet = None;
+        if self.filtered.is_some() {
             self.follower.pass_over(entry.position.previous());
         }
         let session = Session(self.request);
@@ -187,15 +186,9 @@ impl Link {
         &mut self,
         now: Timestamp,
         pulse: NodeHeartbeat,
-        notes: PulseNotes,
         out: &mut Vec<LinkAction>,
     ) {
-        if let Some(filtered) = &mut self.filtered
-            && notes.sent.is_none()
-            && filtered.slice.is_none()
-        {
-            filtered.presumed = filtered.quiet.replace(pulse.head).unwrap_or(filtered.presumed);
-        }
+        let NodeHeartbeat { sent, sum, .. } = pulse;
         let heartbeat = Heartbeat {
             node: self.follower.node().unwrap_or_default(),
             // A standby has the same log as its leader, so it can be followed too.
@@ -214,12 +207,11 @@ impl Link {
             self.require_past();
         }
         let is_followed = self.follower.node().is_some();
-        let (Some(filtered), Some(sent), true) = (&mut self.filtered, notes.sent, is_followed)
-        else {
+        let (Some(filtered), Some(sent), true) = (&mut self.filtered, sent, is_followed) else {
             return;
         };
         if filtered.slice.is_some() {
-            let proven = notes.sum.and_then(|sum| filtered.prove(sum, self.follower.position()));
+            let proven = sum.and_then(|sum| filtered.prove(sum, self.follower.position()));
             let Some((splice, later)) = proven else { return };
             self.release(out);
             out.extend(splice.map(LinkAction::Splice));

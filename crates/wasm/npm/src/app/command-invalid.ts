@@ -23,7 +23,7 @@ export function isCommandInvalid(error: unknown): error is CommandInvalidError {
 export const errorPrefix = (type: string, field: string) =>
   `the command \`${type}\` cannot be read: ${field && `field \`${field}\`: `}`;
 
-/** Completes a node's error for invalid data. Deciders in Rust and earlier releases name only one problem. */
+/** Completes a node's error for invalid data. Deciders in Rust name only one problem. */
 export function withIssues(error: Error & Partial<CommandInvalidError>, type: string): Error {
   const { field = "" } = error;
   const reason = error.message.split(errorPrefix(type, field)).at(-1);

@@ -16,7 +16,7 @@ export interface SourceTable {
   json?: readonly string[] | undefined;
   /** The labels of each enum column, in the order in which SQL sorts and compares them. */
   enums?: Readonly<Record<string, readonly string[]>> | undefined;
-  /** True lets clients from before `enums` follow. All clients before 0.1.1 then lack the order, in all tables. */
+  /** It has no effect. */
   enum_fallback?: boolean | undefined;
   /** The name of a further column with each row's stream, for permissions. */
   stream?: string | undefined;

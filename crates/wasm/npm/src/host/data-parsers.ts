@@ -1,5 +1,5 @@
 // Parses the data that deciders and function views get. With `bigints`, large integers stay exact. Without it, they
-// are rounded as in earlier releases, and `ignored` names the function that got one.
+// are rounded, and `ignored` names the function that got one.
 
 import { findRounded, jsonCodecOf } from "../app/exact-json.js";
 import type { ContextDecider, Projector } from "../exports.js";

@@ -87,9 +87,7 @@ export async function* streamRows(
   { view, where, orderBy, offset, limit, count }: Asked,
   { token, after, signal, onExpiry, onSource }: RowsRequest,
 ): AsyncGenerator<RowsEvent | undefined> {
-  // Nodes of earlier releases refuse these two.
-  const paging = { offset: offset || undefined, count: count || undefined };
-  const all = { list: true, where: textOf(where), order: orderBy, limit, ...paging, heartbeat: HEARTBEAT_MS };
+  const all = { list: true, where: textOf(where), order: orderBy, limit, offset, count, heartbeat: HEARTBEAT_MS };
   const given = Object.entries(all).flatMap(([name, value]) =>
     value === undefined || value === null ? [] : [[name, `${value}`]],
   );

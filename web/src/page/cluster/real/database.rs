@@ -1,6 +1,6 @@
 //! The database whose tables the nodes read.
 
-use everview_protocol::wire::{SourcePhase, SourceStatus, StatusReport};
+use everview_sync::wire::{SourcePhase, SourceStatus, StatusReport};
 use leptos::prelude::*;
 
 use crate::model::format::{bytes, counted};

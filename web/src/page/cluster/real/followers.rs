@@ -1,6 +1,6 @@
 //! The clients that are connected, on which node, and how far behind they are.
 
-use everview_protocol::wire::{FollowerStatus, FollowersReport, StatusReport};
+use everview_sync::wire::{FollowerStatus, FollowersReport, StatusReport};
 use leptos::prelude::*;
 
 use super::link;

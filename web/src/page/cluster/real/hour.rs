@@ -1,6 +1,6 @@
 //! Writes, response times and lag of the last hour, on one axis of time.
 
-use everview_protocol::wire::{HistoryReport, Liveness, StatusReport};
+use everview_sync::wire::{HistoryReport, Liveness, StatusReport};
 use leptos::prelude::*;
 
 use crate::model::health::lag_text;

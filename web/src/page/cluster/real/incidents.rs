@@ -1,6 +1,6 @@
 //! The incidents of real nodes as a list, and one of them with its observations.
 
-use everview_protocol::wire::{HistoryReport, Incident, WriteOutage};
+use everview_sync::wire::{HistoryReport, Incident, WriteOutage};
 use leptos::prelude::*;
 
 use crate::component::sentence::sentence;

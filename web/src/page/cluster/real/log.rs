@@ -1,6 +1,6 @@
 //! The size of the node's log, and where its history begins.
 
-use everview_protocol::wire::{LogStatus, StatusReport};
+use everview_sync::wire::{LogStatus, StatusReport};
 use leptos::prelude::*;
 
 use crate::component::badge::Tone;

@@ -1,7 +1,7 @@
 //! The log with its servers, and the nodes that write and read it.
 
 use everview_protocol::session::Condition;
-use everview_protocol::wire::{
+use everview_sync::wire::{
     Liveness, MemberRole, NodeStatus, ServerState, StatusReport, StoreServer,
 };
 use leptos::prelude::*;
@@ -155,11 +155,7 @@ fn figures(node: &NodeStatus, status: &StatusReport) -> AnyView {
         Liveness::Unknown => "unknown".into(),
     };
     let dots = if is_running { node.followers.min(MAX_DOTS) } else { 0 };
-    // A node of 0.1.0 neither has a version nor passes on those of the others.
-    let is_oldest =
-        status.nodes.first().is_some_and(|own| own.version.is_some() || own.node == node.node);
-    let version =
-        node.version.as_deref().unwrap_or(if is_oldest { "0.1.0" } else { "unknown" }).to_owned();
+    let version = node.version.as_deref().unwrap_or("unknown").to_owned();
     view! {
         <dl>
             <div><dt>{if is_running { "At event" } else { "Last at event" }}</dt><dd>{grouped(node.position)}</dd></div>

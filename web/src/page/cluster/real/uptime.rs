@@ -1,6 +1,6 @@
 //! The measured uptime of writes: its share, its days and its outages.
 
-use everview_protocol::wire::{HistoryReport, Period};
+use everview_sync::wire::{HistoryReport, Period};
 use leptos::prelude::*;
 
 use super::incidents::time_text;

@@ -1,8 +1,8 @@
 //! The tab's copy of a server's log: when it is loaded, when it answers, and when the browser keeps it.
 
 use everview_core::{Capsule, Digest, Position, Timestamp};
-use everview_protocol::client::{Client, Phase, Status};
 use everview_protocol::session::{Absence, Keeping, Source, Update, WorkerMessage};
+use everview_sync::client::{Client, Phase, Status};
 
 use super::{Session, blank_engine};
 use crate::worker::fork_set::ForkSet;

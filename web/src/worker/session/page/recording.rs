@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use everview_core::json::Json;
 use everview_core::{BatchProjector, Event, ProjectError, Row, RowChange, Value};
-use everview_protocol::devtools::{RecordedChange, RecordedRefusal, RecordedView};
+use everview_sync::devtools::{RecordedChange, RecordedRefusal, RecordedView};
 
 type EventResult = Result<Vec<RowChange>, ProjectError>;
 

@@ -6,7 +6,6 @@ use everview_protocol::session::{
 };
 
 use super::{InquiryError, InquiryPurpose, RemoteLog, Session};
-use crate::replay::ReplayReply;
 use crate::worker::density::density_by;
 use crate::worker::list::EventList;
 use crate::worker::session::playhead::PlayTick;
@@ -198,7 +197,7 @@ impl Session {
     /// Asks the node what the event at a position did.
     pub(in crate::worker::session) fn ask_for_changes(&mut self, id: u32, position: u64) {
         if self.mode.remote().is_some_and(RemoteLog::is_limited) {
-            return self.replay_replies.push((id, ReplayReply::Changes(Err(CLOSED.into()))));
+            return self.reply(id, Reply::Changes(Err(CLOSED.into())));
         }
         self.ask(Question::Changes(position), None, InquiryPurpose::Changes(id));
     }
@@ -261,7 +260,7 @@ impl Session {
                     Ok(_) => Err("the node's answer is not understood".into()),
                     Err(error) => Err(error.to_string()),
                 };
-                self.replay_replies.push((id, ReplayReply::Changes(found)));
+                self.reply(id, Reply::Changes(found));
             }
         }
     }

@@ -124,7 +124,10 @@ impl Durable {
         let positions =
             self.log.append_all(epoch, version, events).map_err(|error| match error {
                 StoreError::Append(error) => error.into(),
-                error => DispatchError::Refused { reason: error.to_string() },
+                error => DispatchError::Undecided {
+                    command_type: alloc::string::String::new(),
+                    problem: error.to_string(),
+                },
             })?;
         self.push_tail_after(head);
         Ok(Outcome::Accepted { positions, version: self.log.version(stream) })

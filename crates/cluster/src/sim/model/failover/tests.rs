@@ -258,6 +258,7 @@ fn a_reply_waits_for_the_quorum_even_when_it_is_a_refusal() {
         data: "null".into(),
         idempotency_key: None,
         expected_version: None,
+        metadata: Vec::new(),
     };
     let request = Request::Dispatch { ticket: Ticket(1), command };
     let is_reply = |output: &Output| {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use everview_protocol::wire::ServerState;
+use everview_sync::wire::ServerState;
 use futures_util::StreamExt as _;
 use futures_util::future::join4;
 use futures_util::stream::FuturesUnordered;

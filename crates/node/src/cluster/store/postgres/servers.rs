@@ -6,7 +6,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use everview_protocol::wire::{ServerState, StoreServer, StoreStatus};
+use everview_sync::wire::{ServerState, StoreServer, StoreStatus};
 use futures_util::future::{join_all, try_join};
 use tokio::sync::watch;
 use tokio_postgres::{Client, Error, Row};

@@ -9,7 +9,7 @@ use everview_protocol::inquiry::question::MOST_ASKED;
 use everview_protocol::inquiry::row::{history, why};
 use everview_protocol::inquiry::rows::text;
 use everview_protocol::session::{HistoryPage, HistoryQuery, WhyPage, WhyQuery};
-use everview_protocol::wire::Merger;
+use everview_sync::wire::Merger;
 
 use super::{InquiryTarget, unanswerable};
 use crate::http::Problem;

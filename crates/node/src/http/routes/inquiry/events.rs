@@ -10,7 +10,7 @@ use everview_protocol::inquiry::query::Query;
 use everview_protocol::inquiry::question::{Finding, MOST_ASKED, Question};
 use everview_protocol::proposal::fields;
 use everview_protocol::session::{EventDetail, Filter, Onsets};
-use everview_protocol::wire::Merger;
+use everview_sync::wire::Merger;
 
 use super::unanswerable;
 use crate::http::Problem;

@@ -7,8 +7,8 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use everview_core::{Engine, Position};
-use everview_protocol::wire::SliceSum;
-use everview_protocol::wire::digests::{projected_views, view_signature};
+use everview_sync::wire::SliceSum;
+use everview_sync::wire::digests::{projected_views, view_signature};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -110,7 +110,7 @@ pub(in crate::http) async fn check_slice(
     }
 
     // With other upcasters, equal projectors would differ.
-    let current = node.heartbeat_notes(is_limited).definitions.filter(|_| !is_building);
+    let current = node.definitions_digest(is_limited).filter(|_| !is_building);
     if definitions.is_some() && definitions != current.map(|digest| digest.to_string()) {
         let detail =
             "expected the digest of the node's definitions, found another: read them again";

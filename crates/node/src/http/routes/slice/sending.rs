@@ -7,16 +7,16 @@ use axum::body::Body;
 use bytes::Bytes;
 use everview_cluster::{History, Lineage};
 use everview_core::Position;
-use everview_protocol::wire::{
-    COMPARE, PieceWriter, PulseNotes, SliceSum, transaction, write_event, write_later, write_left,
+use everview_sync::wire::{
+    COMPARE, PieceWriter, SliceSum, transaction, write_event, write_later, write_left,
 };
 use futures_util::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::feed::{EncodedBlock, FollowerKind, for_followers, lineage_at};
+use crate::feed::{EncodedBlock, FollowerKind, lineage_at, uniform};
 use crate::http::event_stream::{self, EventFormat};
 use crate::http::middleware::authorization::IsLimited;
-use crate::http::routes::following::{heartbeat, spread, until_next_history};
+use crate::http::routes::following::{FollowerProgress, heartbeat, spread, until_next_history};
 use crate::http::routes::status::NewFollower;
 use crate::log::LogError;
 use crate::node::{Node, PAGE_BYTES, Pager};
@@ -112,7 +112,12 @@ impl SliceStream {
             stream::unfold((Box::pin(chunks), Arc::clone(&node)), move |mut state| async move {
                 let chunk = timeout(keepalive_timeout, state.0.next()).await;
                 let beat = || {
-                    heartbeat(&state.1, FollowerKind::Slice, IsLimited(true), PulseNotes::default())
+                    heartbeat(
+                        &state.1,
+                        FollowerKind::Slice,
+                        IsLimited(true),
+                        FollowerProgress::default(),
+                    )
                 };
                 Some((chunk.unwrap_or_else(|_| Some(beat()))?, state))
             });
@@ -170,11 +175,12 @@ impl SliceStream {
         }
         if self.unsent.is_empty() && self.heartbeat <= Instant::now() {
             self.heartbeat = Instant::now() + spread(self.heartbeat_period);
-            let mut notes = PulseNotes::default();
-            notes.is_closed = self.following.is_closed();
-            notes.sent = Some(self.position);
-            notes.sum = Some(self.sum.with(self.sent));
-            let beat = heartbeat(&self.node, FollowerKind::Slice, IsLimited(true), notes);
+            let own = FollowerProgress {
+                sent: Some(self.position),
+                sum: Some(self.sum.with(self.sent)),
+                is_closed: self.following.is_closed(),
+            };
+            let beat = heartbeat(&self.node, FollowerKind::Slice, IsLimited(true), own);
             text.push_str(&String::from_utf8_lossy(&beat));
         } else if self.unsent.is_empty() && self.lacks_end && self.format.has_chunks() {
             text.push_str(transaction::END);
@@ -277,7 +283,7 @@ impl SliceStream {
                 }
             }
             for record in records {
-                let json = for_followers(record.position, &record.json);
+                let json = uniform(&record.json);
                 self.write(&json, &mut chunk, &mut last, text);
             }
         }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use everview_core::{Epoch, EventParser, Position};
-use everview_protocol::wire::transaction::unmark;
+use everview_sync::wire::transaction::unmark;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::{EventParser, NewEvent, Position};
-use everview_protocol::wire::transaction::is_marked;
+use everview_sync::wire::transaction::is_marked;
 use serde::{Deserialize, Serialize};
 
 use super::position_set::PositionSet;

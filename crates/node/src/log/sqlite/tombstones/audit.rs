@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::Position;
-use everview_protocol::wire::{AUDIT_STREAM, AUDIT_TYPE};
+use everview_sync::wire::{AUDIT_STREAM, AUDIT_TYPE};
 use rusqlite::Connection;
 use serde_json::Value;
 

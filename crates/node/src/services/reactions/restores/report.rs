@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::{DefineError, Engine, Key, Limits, Lineage, Position, Value};
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::reactions::Reaction;
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::reactions::Reaction;
 
 use crate::log::metadata::MetadataReader;
 use crate::log::{LogError, Record};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use everview_core::{Row, Stale};
-use everview_protocol::definitions::reactions::Reaction;
+use everview_sync::definitions::reactions::Reaction;
 
 use super::{STALE_MILLIS, Scheduler, SchedulerContext, SchedulerStage};
 use crate::services::reactions::action::{AttemptResult, DueJob, UNRECORDED};

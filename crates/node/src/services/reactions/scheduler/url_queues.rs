@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use everview_protocol::definitions::reactions::Reaction;
+use everview_sync::definitions::reactions::Reaction;
 
 use super::{Scheduler, SchedulerContext};
 use crate::services::reactions::id::HashedId;

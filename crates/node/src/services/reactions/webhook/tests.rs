@@ -1,6 +1,6 @@
 use everview_core::Timestamp;
 use everview_core::json::Json;
-use everview_protocol::definitions::reactions;
+use everview_sync::definitions::reactions;
 use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! Decides when a reaction may begin jobs, and how many.
 
-use everview_protocol::definitions::reactions::Reaction;
+use everview_sync::definitions::reactions::Reaction;
 
 use super::ReactionWorker;
 use crate::services::reactions::journal::ReactionJournal;

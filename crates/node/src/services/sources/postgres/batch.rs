@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use everview_core::{Epoch, NewEvent, Timestamp};
-use everview_protocol::definitions::sources::SourceTable;
+use everview_sync::definitions::sources::SourceTable;
 
 use super::error::SourceError;
 use super::guard::CatalogGuard;

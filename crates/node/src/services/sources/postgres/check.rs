@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use everview_core::Lineage;
-use everview_protocol::definitions::sources::SourceTable;
-use everview_protocol::definitions::{DefinitionsError, ParsedDefinitions};
+use everview_sync::definitions::sources::SourceTable;
+use everview_sync::definitions::{DefinitionsError, ParsedDefinitions};
 
 use super::bindings::ColumnBindings;
 use super::database::{SourceDatabase, address_of};

@@ -3,7 +3,7 @@
 //! The views that a node folds declare none: they also take the events from before a column's type changed.
 
 use everview_core::{ColumnDefinition, ColumnType, Engine, ViewDefinition};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 use super::progress::{LatestRecord, SourceState};
 use crate::log::metadata::SOURCE_STATES;

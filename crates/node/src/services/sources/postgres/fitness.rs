@@ -4,7 +4,7 @@ use std::slice;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_protocol::definitions::sources::SourceTable;
+use everview_sync::definitions::sources::SourceTable;
 
 use super::catalog::unfit;
 use super::error::SourceError;

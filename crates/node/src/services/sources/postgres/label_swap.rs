@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::sources::SourceTable;
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::sources::SourceTable;
 
 use super::catalog::unfit;
 use super::error::SourceError;

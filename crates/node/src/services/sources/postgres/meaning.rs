@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use everview_core::{FieldUse, Lineage, UseKind, Value};
-use everview_protocol::definitions::sources::SourceTable;
+use everview_sync::definitions::sources::SourceTable;
 
 use super::table::FollowedTable;
 use super::values::{CatalogColumn, TextCollation};

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use everview_protocol::wire::{SourcePhase, SourceStatus};
+use everview_sync::wire::{SourcePhase, SourceStatus};
 use tokio::time::{sleep, timeout};
 
 use super::database::SourceDatabase;

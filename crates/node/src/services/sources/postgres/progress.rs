@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::Timestamp;
-use everview_protocol::definitions::sources::SourceTable;
+use everview_sync::definitions::sources::SourceTable;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use everview_protocol::definitions::sources::{self, EventLayout};
+use everview_sync::definitions::sources::{self, EventLayout};
 use serde::Deserialize;
 use serde_json::json;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use everview_protocol::definitions::sources::SourceTable;
+use everview_sync::definitions::sources::SourceTable;
 use serde::Deserialize;
 
 use super::database::SourceDatabase;

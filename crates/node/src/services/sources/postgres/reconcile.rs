@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use everview_protocol::wire::SourcePhase;
+use everview_sync::wire::SourcePhase;
 use tokio::time::{Instant, sleep_until};
 
 use super::compare::TableComparison;

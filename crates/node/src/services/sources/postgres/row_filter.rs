@@ -3,7 +3,7 @@
 //! A row filter in the publication would make the application's updates fail, unless it read only the key.
 
 use everview_core::{Engine, Epoch, NewEvent, Selection, quote_name, sql_enclosed};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use serde_json::{Map, json};
 
 use super::catalog::unfit;

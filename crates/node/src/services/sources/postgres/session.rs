@@ -9,9 +9,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use everview_core::Lineage;
-use everview_protocol::definitions::ParsedDefinitions;
-use everview_protocol::definitions::sources::SourceTable;
-use everview_protocol::wire::SourcePhase;
+use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::sources::SourceTable;
+use everview_sync::wire::SourcePhase;
 use pg_walstream::format_lsn;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::watch;

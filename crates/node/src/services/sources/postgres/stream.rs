@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use everview_core::NewEvent;
-use everview_protocol::wire::SourcePhase;
+use everview_sync::wire::SourcePhase;
 use futures_util::FutureExt as _;
 use pg_walstream::{ColumnInfo, LogicalReplicationMessage as Message, LogicalReplicationParser};
 use tokio::sync::watch;

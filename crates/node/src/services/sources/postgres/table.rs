@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use everview_core::json::{Json, quote};
 use everview_core::{EventParser, NewEvent, RefuseReason, Value, quote_name};
-use everview_protocol::definitions::sources::SourceTable;
+use everview_sync::definitions::sources::SourceTable;
 
 use super::bindings::ColumnBindings;
 use super::error::SourceError;

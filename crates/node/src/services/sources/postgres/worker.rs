@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_protocol::wire::{MemberRole, SourcePhase, SourceStatus};
+use everview_sync::wire::{MemberRole, SourcePhase, SourceStatus};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 

@@ -3,7 +3,7 @@
 //! A gap in a node's heartbeats is no absence by itself, since the observer may have been the one
 //! that was away. It takes another node that missed it, the node's own report, or an outage.
 
-use everview_protocol::wire::{AbsenceReason, NodeAbsence};
+use everview_sync::wire::{AbsenceReason, NodeAbsence};
 
 use crate::platform::metrics::{Fact, Observations, TimeInterval};
 use crate::services::status::MAX_GAP_MS;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use everview_protocol::wire::{AbsenceReason, Incident, NodeAbsence};
+use everview_sync::wire::{AbsenceReason, Incident, NodeAbsence};
 
 use crate::platform::metrics::{Fact, Observations, TimeInterval};
 use crate::services::status::MAX_GAP_MS;

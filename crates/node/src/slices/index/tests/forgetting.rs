@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_core::{Engine, NewEvent, Position, Rng, TableDumpReader};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use tempfile::TempDir;
 
 use super::whole::WholeIndex;

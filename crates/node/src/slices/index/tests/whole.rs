@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use everview_core::Position;
-use everview_protocol::wire::SliceSum;
+use everview_sync::wire::SliceSum;
 
 use crate::log::is_reserved;
 use crate::slices::closing::ClosedPermissions;

@@ -9,7 +9,7 @@ use everview_protocol::board::{
     BoardSpec, Divisor, Figure, Kind, Reach, TileAnswer, TileContent, TileReader, TileSpec,
     TileTable, TileTime,
 };
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use rusqlite::types::Value as Cell;
 use rusqlite::{Connection, params};
 use serde_json::{Value, json};
@@ -311,7 +311,7 @@ fn check(untidy: Untidy) {
         for is_live in [true, false] {
             let question = json!({ "outline": { "is_live": is_live, "clock_ms": NOW } });
             let TileAnswer::Outline(outline) = in_tab(&question) else { panic!() };
-            let BoardSpec { tiles, period, .. } = outline.proposed.into();
+            let BoardSpec { tiles, period, .. } = outline.proposed;
             assert!(tiles.iter().any(|tile| tile.kind == Kind::Lines), "{tiles:?}");
             assert_eq!(tiles[0].reach == Reach::Period, is_live && untidy != Untidy::Quiet);
             let range =

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::thread;
 
 use everview_core::Position;
-use everview_server::log::SqliteLog;
+use everview_node::log::SqliteLog;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Value, json};

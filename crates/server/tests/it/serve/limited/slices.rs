@@ -7,7 +7,7 @@ mod readers;
 use std::io::{BufRead as _, BufReader};
 
 use everview_core::Position;
-use everview_protocol::client::Status;
+use everview_sync::client::Status;
 use serde_json::{Value, json};
 
 use super::{PLACE, Shop, admin, rest_of, token};

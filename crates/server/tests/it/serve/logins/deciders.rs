@@ -2,8 +2,7 @@
 
 use std::borrow::Cow;
 
-use everview_core::Event;
-use everview_core::command::{AnyDecider, Context, Decision, DispatchError};
+use everview_core::command::{AnyDecider, Context, DecisionAcross, DispatchError};
 use everview_core::json::Json;
 use serde_json::json;
 
@@ -21,16 +20,12 @@ impl AnyDecider for Echo {
         vec!["Echo".into()]
     }
 
-    fn decide(&self, _: &[Event<'_>], _: &str, _: Json<'_>) -> Result<Decision, DispatchError> {
-        unreachable!("a node has a context")
-    }
-
-    fn decide_in(
+    fn decide(
         &self,
         context: &Context<'_>,
         _: &str,
         _: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
+    ) -> Result<DecisionAcross, DispatchError> {
         Ok(Err(["identity", "role", "claims"]
             .map(|name| context.metadata(name).unwrap_or("-"))
             .join(" ")))

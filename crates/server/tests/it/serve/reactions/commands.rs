@@ -4,8 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::thread;
 
-use everview_core::Event;
-use everview_core::command::{AnyDecider, Context, Decision, DispatchError, Draft};
+use everview_core::command::{AnyDecider, Context, DecisionAcross, DispatchError, Draft};
 use everview_core::json::Json;
 use everview_server::Server;
 use serde_json::{Value, json};
@@ -24,20 +23,17 @@ impl AnyDecider for Obedient {
         ["Expire", "Reopen", "Refuse"].map(Cow::Borrowed).into()
     }
 
-    fn decide(&self, _: &[Event<'_>], _: &str, _: Json<'_>) -> Result<Decision, DispatchError> {
-        unreachable!("a node has a context")
-    }
-
-    fn decide_in(
+    fn decide(
         &self,
         context: &Context<'_>,
         command_type: &str,
         data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
+    ) -> Result<DecisionAcross, DispatchError> {
         let data =
             format!(r#"{{"by":{},"row":{}}}"#, json!(context.metadata("reaction")), data.text());
-        let draft =
-            |event_type: &'static str| Draft { event_type: event_type.into(), data: data.clone() };
+        let draft = |event_type: &'static str| {
+            Draft { event_type: event_type.into(), data: data.clone() }.into()
+        };
         Ok(match command_type {
             "Expire" => Ok(vec![draft("Expired")]),
             "Reopen" => Ok(vec![draft("Closed"), draft("Opened")]),

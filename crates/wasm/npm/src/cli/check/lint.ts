@@ -31,7 +31,7 @@ export async function lintApp(
   const ofPages = pageViewsOf(loaded.app, outlines);
   const mistakes = [...errors, ...unknownNames(loaded.app, schemas), ...inRules(loaded, text), ...inUpcasters(loaded)];
   const ambiguities = loaded.ambiguities.filter(({ isLikely }) => isLikely).map(({ notice }) => notice);
-  const risks = [...ambiguities, ...responseQuotients(loaded.app, views), ...undecidedEnums(loaded.app)];
+  const risks = [...ambiguities, ...responseQuotients(loaded.app, views)];
   const { events } = loaded.app;
   const doubts = events ? [...warnings, ...risks] : [...mistakes, ...risks, ...unmatchedEvents(loaded)];
   return {
@@ -47,14 +47,6 @@ async function inSql({ app, definitions }: LoadedApp, schemas: ReadonlyMap<strin
     return { errors: [], warnings, views, outlines };
   } catch (error) {
     return { errors: [(error as Error).message], warnings: [], views: new Map(), outlines: [] };
-  }
-}
-
-/** Yields the tables with enums, unless the application says whether early clients have to follow. */
-function* undecidedEnums({ tables = {} }: App): Generator<string> {
-  if (Object.values(tables).some((table) => table?.enum_fallback !== undefined)) return;
-  for (const name of Object.keys(tables).filter((name) => tables[name]?.enums)) {
-    yield `tables.${name}: clients from before \`enums\` cannot use this table: write \`enum_fallback: true\` while you have such clients, and otherwise \`enum_fallback: false\``;
   }
 }
 

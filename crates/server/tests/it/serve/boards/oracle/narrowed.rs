@@ -4,7 +4,7 @@
 
 use everview_core::{Engine, Epoch, NewEvent, Position, Rng, Timestamp};
 use everview_protocol::board::{TileAnswer, TileContent, TileReader, TileReading};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use rusqlite::{Connection, params};
 use serde_json::{Value, json};
 

@@ -7,10 +7,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use everview_core::{Engine, Position, Timestamp};
-use everview_protocol::client::{
-    AnswerHead, Client, ClientInput, ClientOutput, Fetch, Status, Target,
-};
-use everview_protocol::definitions;
+use everview_sync::client::{AnswerHead, Client, ClientInput, ClientOutput, Fetch, Status, Target};
+use everview_sync::definitions;
 use ureq::Agent;
 
 enum Heard {
