@@ -167,7 +167,7 @@ test("its types are declared", () => {
 function pages() {
   const folder = join(consumer, "node_modules/everview");
   const names = readdirSync(join(folder, "docs"), { recursive: true }).filter((name) => name.endsWith(".md"));
-  const paths = ["README.md", "llms.txt", ...names.map((name) => `docs/${name}`)];
+  const paths = ["README.md", "CHANGELOG.md", "llms.txt", ...names.map((name) => `docs/${name}`)];
   return paths.map((path) => [join(folder, path), readFileSync(join(folder, path), "utf8")]);
 }
 

@@ -8,33 +8,15 @@ use anyhow::Result;
 use crate::project;
 
 const README: &str = "crates/wasm/npm/README.md";
+const CHANGELOG: &str = "CHANGELOG.md";
 const INDEX: &str = "docs/README.md";
 
 /// The folders of the manual that users of the package need.
 const FOLDERS: [&str; 5] =
     ["docs/start", "docs/build", "docs/explore", "docs/operate", "docs/reference"];
 
-/// The pages that earlier releases had in the package's folder `docs`, and where they are now.
-const MOVED_PAGES: [(&str, &str); 15] = [
-    ("calls", "reference/javascript"),
-    ("choosing", "reference/javascript"),
-    ("deciders", "build/commands"),
-    ("dev", "build/development"),
-    ("engine", "explore/engine"),
-    ("errors", "reference/javascript-errors"),
-    ("first-rows", "build/first-rows"),
-    ("following", "build/sync"),
-    ("hosts", "build/hosts"),
-    ("offline", "build/offline"),
-    ("reference", "reference/javascript"),
-    ("simulator", "explore/simulator"),
-    ("testing", "build/testing"),
-    ("types", "build/types"),
-    ("versions", "build/versions"),
-];
-
 pub(super) fn copy_into(package: &Path) -> Result<()> {
-    let mut pages = vec![README.to_owned(), INDEX.to_owned()];
+    let mut pages = vec![README.to_owned(), CHANGELOG.to_owned(), INDEX.to_owned()];
     for folder in FOLDERS {
         fs::create_dir_all(package.join(folder))?;
         for entry in fs::read_dir(project::path(folder))? {
@@ -46,19 +28,15 @@ pub(super) fn copy_into(package: &Path) -> Result<()> {
             fs::write(package.join(copy), relinked(&project::read(page)?, page, copy))?;
         }
     }
-    for (old, new) in MOVED_PAGES {
-        let text = format!("This page has moved to [{new}.md]({new}.md).\n");
-        fs::write(package.join(format!("docs/{old}.md")), text)?;
-    }
     // The index has the form of that file: a title, a summary, and lists of links.
     Ok(fs::write(package.join("llms.txt"), relinked(&project::read(INDEX)?, INDEX, "llms.txt"))?)
 }
 
 /// Returns the path that a file of the project has in the package, if the package has it.
 fn path_in_package(file: &str) -> Option<&str> {
-    let (folder, name) = file.rsplit_once('/')?;
+    let (folder, name) = file.rsplit_once('/').unwrap_or(("", file));
     let is_page = Path::new(name).extension().is_some_and(|it| it == "md");
-    if file == README {
+    if file == README || file == CHANGELOG {
         return Some(name);
     }
     (file == INDEX || is_page && FOLDERS.contains(&folder)).then_some(file)
