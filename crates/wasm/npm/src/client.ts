@@ -5,7 +5,7 @@ import { type Upcasters, type Views, definitionsOf } from "./definitions.js";
 import { type EventInput, newId } from "./events.js";
 import type { AtTime, Cell, Outcome, ReadOptions, Signal, Why } from "./exports.js";
 import { initialRowsOf } from "./query/initial-rows.js";
-import type { Added, Connection, News } from "./host.js";
+import type { Added, Connection, News } from "./messages/news.js";
 import { abortable } from "./host/abortable.js";
 import { InputSender } from "./host/input-sender.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./host/inquiries.js";
@@ -26,12 +26,12 @@ import type { FollowOptions, OpenOptions, SendOptions, SentCommand } from "./hos
 import { AppUsage } from "./app/outdated.js";
 import { type PageChange, watchPage } from "./host/page.js";
 import { planOf } from "./host/engine-plan.js";
+import { Seeker } from "./page/seeker.js";
 import { LiveQueries } from "./query/live-queries.js";
 import { applied, summaryOf } from "./query/change.js";
-import { type RowPage, type RowQuery, type SelectQuery, aggregatesOf, invalidAggregates, requireQuery } from "./query/query.js";
+import { type RowPage, type RowQuery, type SelectQuery, requireQuery } from "./query/query.js";
 import { inVersion, submittedOf } from "./app/outgoing-command.js";
 import { type PageSide, type Running, start } from "./start.js";
-import type { Asked, Table } from "./query/table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./app/typing.js";
 import type { EventName, Found, Opened, RowOf, RowsOf, Sent, SqlRowOf, ViewName } from "./app/typing.js";
 import { jsonCodecOf } from "./app/exact-json.js";
@@ -64,9 +64,7 @@ export class Everview<Types extends AppTypes = any> {
   /** The last number of a query or a wait. */
   #last = 0;
   #inputs = new InputSender();
-  /** The position that is sought at the moment. */
-  #target: number | undefined;
-  #seeking: Promise<void> | undefined;
+  #seeker = new Seeker((position) => this.#engine.call("seek", position));
   #token: Token | undefined;
   #backend: FollowedBackend | undefined;
   #warnings = developmentWarnings(() => this.ignored());
@@ -135,7 +133,7 @@ export class Everview<Types extends AppTypes = any> {
 
   /** The position that the rows show, or are about to show. */
   get position(): number {
-    return Math.min(this.#target ?? this.#state.position, this.head);
+    return Math.min(this.#seeker.target ?? this.#state.position, this.head);
   }
 
   /** The position of the last event. */
@@ -310,10 +308,8 @@ export class Everview<Types extends AppTypes = any> {
     query: { view: ViewName<Types, Name>; where?: Condition | undefined },
     aggregates: Given & Aggregates<Given, SqlRowOf<Types, Name>>,
   ): Promise<Record<keyof Given, Cell>> {
-    const { names, text } = aggregatesOf(aggregates);
-    const [cells] = (await this.#find(requireQuery(query), undefined, text)).rows;
-    if (cells?.length !== names.length) throw invalidAggregates();
-    return Object.fromEntries(names.map((name, at) => [name, cells[at]])) as never;
+    this.#usage.noteQuery(requireQuery(query));
+    return this.#engine.call("aggregate", query, aggregates) as never;
   }
 
   /** Returns the latest changes to a row up to `position`, 100 by default. */
@@ -377,10 +373,9 @@ export class Everview<Types extends AppTypes = any> {
     if (position !== "live" && !(position >= 0)) {
       throw coded("argument-invalid", `expected a position or "live", found ${position}`);
     }
-    this.#target = position === "live" || position >= this.head ? Infinity : position;
-    this.#seeking ??= this.#seek().finally(() => (this.#seeking = this.#target = undefined));
+    const seeking = this.#seeker.seek(position === "live" || position >= this.head ? Infinity : position);
     this.#listeners.call();
-    return this.#seeking;
+    return seeking;
   }
 
   /**
@@ -497,7 +492,7 @@ export class Everview<Types extends AppTypes = any> {
   #openStore(keep: Keep, definitions: string): RowCache {
     const { user } = partsOfKeep(keep);
     const store = EncryptedStore.open(keep, (error) => (this.#isForgotten = "code" in error && error.code === "keep-forgotten"));
-    const last = new RowCache(store, definitions);
+    const last = new RowCache(store, definitions, () => this.#pageSide);
     this.#keep = keep;
     this.#handover.keep(user, store);
     this.#closeStore = () => Promise.all([store, last.flush(), this.#handover.end()]).then(([opened]) => opened.close());
@@ -533,28 +528,15 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   async #page({ dates = [], ...query }: AnyQuery, position?: number): Promise<RowPage<unknown>> {
-    const table = await this.#find(query, position);
-    return { rows: applied<unknown>([], table, new Set(dates)), ...summaryOf(table) } as RowPage<unknown>;
-  }
-
-  async #find(query: Asked, position?: number, aggregates?: string): Promise<Table> {
     this.#usage.noteQuery(query);
     const { call } = this.#engine;
-    const table = await (position === undefined ? call("find", query, position, aggregates) : call("findAt", query, position));
+    const table = await (position === undefined ? call("find", query) : call("findAt", query, position));
     if (table.leftOut || table.stale) this.#warnings?.expect();
-    return table;
+    return { rows: applied<unknown>([], table, new Set(dates)), ...summaryOf(table) } as RowPage<unknown>;
   }
 
   async #inquire<Name extends keyof Inquiries>(name: Name, ...values: Values<Name>): Promise<ReturnType<Inquiries[Name]>> {
     return this.#engine.call("inquire", name, values) as never;
-  }
-
-  async #seek(): Promise<void> {
-    let reached: number | undefined;
-    while (reached !== this.#target) {
-      reached = this.#target!;
-      await this.#engine.call("seek", reached);
-    }
   }
 
   /** Tells that there is no engine, and so no connection. */

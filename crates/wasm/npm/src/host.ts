@@ -2,16 +2,18 @@
 
 import type { App } from "./app.js";
 import { coded } from "./border.js";
-import type { BackendRequest, BackendResponse, BackendSettings } from "./host/backend-messages.js";
+import type { BackendResponse, BackendSettings } from "./host/backend-messages.js";
 import { BackendProxy } from "./host/backend-proxy.js";
 import { ConnectionLimit } from "./host/connection-limit.js";
 import { DataParsers } from "./host/data-parsers.js";
 import type { Definitions } from "./definitions.js";
+import { findAggregates } from "./engine/aggregates.js";
+import { PastBuilder } from "./engine/past-builder.js";
 import { appNotices, definitionsText, eventLines, findRows, followWith, forgetUser, notePosted, predictedRejections, quarantineNotices, ruleExceptions, showPosted } from "./everview_bg.js";
 import { Engine } from "./exports.js";
-import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome } from "./exports.js";
+import type { AtTime, Cell, Command, ContextDecider, Outcome } from "./exports.js";
 import type { FollowingEngine } from "./host/following-engine.js";
-import { HeadStart, NEED_PAST } from "./host/head-start.js";
+import { HeadStart, NEED_PAST, READS_PRESENT } from "./host/head-start.js";
 import type { HostedEngine } from "./host/hosted-engine.js";
 import { type Inquiries, type InquirySource, inquiries } from "./host/inquiries.js";
 import { type InputForm, type InputPart, InputReader } from "./host/input-reader.js";
@@ -25,62 +27,11 @@ import { ProjectionStates } from "./host/projection.js";
 import { QueryNotices } from "./host/query-notices.js";
 import { QueryPacer } from "./host/query-pacer.js";
 import { type TokenAnswer, TokenRequests } from "./host/token-requests.js";
-import type { Outdated } from "./app/outdated.js";
+import type { Added, Connection, News } from "./messages/news.js";
 import type { PageChange } from "./host/page.js";
 import { withImported } from "./host/engine-plan.js";
 import { type Asked, type Table, withTexts } from "./query/table.js";
-import { type Watch, Watched } from "./watched.js";
-
-/** An event that a command is expected to cause. */
-export interface Expected<EventType extends string = string> {
-  /** By default, the stream of the command. */
-  stream?: string | undefined;
-  type: EventType;
-  data?: unknown;
-}
-
-/** The state of a connection to a server. */
-export interface Connection {
-  /** `stale` means that the server has been silent for longer than it should. */
-  readonly status: "live" | "stale" | "reconnecting" | "closed";
-  /** The cause of a wait for events or for a command, or what else is wrong. */
-  readonly problem: string | undefined;
-  /** The address of the Everview node that is followed, or the name of the backend. */
-  readonly node?: string;
-  /** Present while the log of a node is loaded, and while the engine is at least 1,000 events behind. */
-  readonly progress?: LoadProgress;
-  /** Present while the rows come from a snapshot, and the events before it are loaded. Predictions and the past wait for them. */
-  readonly past?: LoadProgress;
-  /** Present if the node runs another version of something that this page uses of its `app`, or of a projector. */
-  readonly outdated?: Outdated;
-}
-
-/** The state of the engine, with the changes since it was last told. */
-export interface News {
-  position: number;
-  head: number;
-  /** The position of the last event that is not predicted, and its position in the log of a followed node. */
-  confirmed: number;
-  serverPosition: number | undefined;
-  reloads: number;
-  connection: Connection | undefined;
-  /** True while the views are still those of definitions that the followed node has replaced. */
-  hasOldViews?: boolean | undefined;
-  /** True while the followed node lacks the latest changes of its database, or a visit those since the last one. */
-  lacksLatest?: boolean | undefined;
-  /** The views of the application whose rows differ from the node's. */
-  outdatedViews?: readonly string[] | undefined;
-  /** Changes by the numbers of queries. */
-  queries: (readonly [number, Watch])[];
-  /** The numbers of new requests for a token, which `giveToken` answers. A function cannot be passed to a worker. */
-  tokens: number[];
-  backendRequests?: BackendRequest[] | undefined;
-  /** The commands and the storage, if they have changed. */
-  keeping: OfflineState | undefined;
-}
-
-/** The result of adding events. */
-export type Added = Pick<Intake, "accepted" | "duplicates" | "refused" | "refusals">;
+import { Watched } from "./watched.js";
 
 /** How far a command has come that the program posts itself, as `notePosted` takes it. */
 const [ACCEPTED, ANSWERED, OVERDUE, DONE] = [0, 1, 2, 3];
@@ -94,14 +45,8 @@ const LOAD_PART_BYTES = 8_192;
 /** The calls whose answers the page can take without the latest rows. */
 const LOAD_CALLS = ["read", "giveBackendResponse"];
 
-/** The events in one step of building the past. With tables and sums, they take a few milliseconds. */
-const PAST_STEP_EVENTS = 8_192;
-
 /** The calls before which an engine that has started from cached tables loads its stored events. */
 const NEED_STORED_PAST = [...NEED_PAST, "follow", "ignored", "show"];
-
-/** The delay before a follower builds the past of what it has loaded. Drawing and keeping its rows comes first. */
-const PAST_DELAY_MS = 1_000;
 
 /** An engine with all that an `Everview` asks of it. */
 export class Host {
@@ -138,7 +83,7 @@ export class Host {
   #told: Omit<News, "queries" | "tokens" | "keeping"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0, connection: undefined };
   #keeper: OfflineSync;
   #local: LocalLog | undefined;
-  #pastTimer: ReturnType<typeof setTimeout> | undefined;
+  #past = new PastBuilder((events) => this.#buildPast(events));
 
   get #node(): FollowingEngine | undefined {
     return this.#following === this.#engine ? this.#following : undefined;
@@ -164,7 +109,7 @@ export class Host {
       return run();
     } catch (error) {
       const panic = this.#findPanic();
-      if (!panic && name === "find" && this.#loadPast()) return this.inTurn(name, run);
+      if (!panic && READS_PRESENT.includes(name) && this.#loadPast()) return this.inTurn(name, run);
       throw panic ? coded("closed", panic) : error;
     }
   }
@@ -256,7 +201,7 @@ export class Host {
   async openLocal(keep: Keep | undefined, criticalViews: readonly string[]): Promise<void> {
     this.#local = new LocalLog(this.#engine, criticalViews, this.#changed);
     if (keep !== undefined) await this.#local.keep(keep);
-    this.#schedulePast(PAST_DELAY_MS);
+    this.#past.beginLater();
   }
 
   notePersistence(isPersistent: boolean): void {
@@ -303,6 +248,10 @@ export class Host {
 
   findAt(asked: Asked, position: number): Table {
     return this.find(asked, position);
+  }
+
+  aggregate(asked: Asked, aggregates: Readonly<Record<string, string>>): Record<string, Cell> {
+    return findAggregates(aggregates, (list) => this.find(asked, undefined, list));
   }
 
   inquire(name: keyof Inquiries, values: unknown[]): unknown {
@@ -356,12 +305,12 @@ export class Host {
   /** Reads the last part of an input. Returns the result for all of it. */
   readLast(input: number, part: InputPart, form: InputForm): Added | Promise<Added> {
     this.#beginAdding();
-    if (this.#local) return this.#local.add(input, part, form).finally(() => this.#schedulePast());
+    if (this.#local) return this.#local.add(input, part, form).finally(() => this.#past.beginSoon());
     const reader = this.#inputs.get(input) ?? new InputReader(this.#engine, form);
     this.#inputs.delete(input);
     this.#isReading = false;
     const added = reader.end([part]);
-    this.#buildPast(0);
+    this.#past.begin();
     return added;
   }
 
@@ -378,20 +327,13 @@ export class Host {
     if (!this.#local) this.#keeper.noteAdded();
   }
 
-  /** Builds the past of a long load for so many events now, and for the others in steps between other tasks. */
-  #buildPast(events: number): void {
-    clearTimeout(this.#pastTimer);
-    if (this.#isClosed || this.#findPanic()) return;
+  /** Builds the past of a long load for so many events. Returns true if nothing is left to do. */
+  #buildPast(events: number): boolean {
+    if (this.#isClosed || this.#findPanic()) return true;
     const connection = this.#node?.__connection;
-    if (connection?.lacksPast) connection.loadPast(1);
-    else if (this.#engine.buildPast(events)) return;
-    this.#schedulePast();
-  }
-
-  #schedulePast(delayMs?: number): void {
-    clearTimeout(this.#pastTimer);
-    this.#pastTimer = setTimeout(() => this.#buildPast(PAST_STEP_EVENTS), delayMs);
-    (this.#pastTimer as { unref?(): void }).unref?.();
+    if (!connection?.lacksPast) return this.#engine.buildPast(events);
+    connection.loadPast(1);
+    return false;
   }
 
   /** Returns refused records, event types that no view reads, mistakes in queries and the notices of the engine, a sentence each. */
@@ -426,14 +368,14 @@ export class Host {
       this.#engine.free();
       this.#engine = engine;
       this.#keeper.keepEvents(engine.__connection);
-      this.#schedulePast(PAST_DELAY_MS);
+      this.#past.beginLater();
       this.#keeper.follow(engine.__connection);
     };
     const watch = () => {
       this.#headStart?.check();
       backend?.noteReloads(engine.state.reloads);
       this.#keeper.changed();
-      if (engine.__connection.isLoading) this.#schedulePast(PAST_DELAY_MS);
+      if (engine.__connection.isLoading) this.#past.beginLater();
       this.#pacer.progressed();
     };
     const hasViews = this.#definitions.text !== undefined;
@@ -478,8 +420,8 @@ export class Host {
   /** Resolves when the events that have arrived are kept. */
   save(): Promise<void> {
     // Each step of the past would delay a step of the write.
-    clearTimeout(this.#pastTimer);
-    return this.#keeper.save().finally(() => this.#schedulePast(PAST_DELAY_MS));
+    this.#past.pause();
+    return this.#keeper.save().finally(() => this.#past.beginLater());
   }
 
   giveToken(number: number, answer: TokenAnswer): void {

@@ -11,4 +11,5 @@ export { postCommand } from "./host/posted-command.js";
 export { deleteFolder, openFolder } from "./keep/folder.js";
 export { openLocalLog, streamOf } from "./keep/local-log/page.js";
 export { connected, serve } from "./port.js";
+export { writeRows } from "./query/row-cache-writer.js";
 export { unpack } from "./unpack.js";

@@ -2,7 +2,8 @@
 
 import { coded } from "./border.js";
 import { common, notLoaded, whole } from "./compile.js";
-import type { Host, News } from "./host.js";
+import type { Host } from "./host.js";
+import type { News } from "./messages/news.js";
 import { parts } from "./parts.js";
 import type { PageWorker } from "./platform.js";
 import { type Port, type Remote, remote } from "./port.js";

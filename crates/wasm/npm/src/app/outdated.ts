@@ -1,6 +1,6 @@
 // Detects that the node runs another version of a view or command that this page has used.
 
-import type { Connection } from "../host.js";
+import type { Connection } from "../messages/news.js";
 import type { Asked } from "../query/table.js";
 import { textOf } from "./condition.js";
 

@@ -7,6 +7,9 @@ import type { FollowingEngine } from "./following-engine.js";
 /** The calls of a host that need all events. */
 export const NEED_PAST = ["accept", "atTime", "define", "findAt", "inquire", "readLog", "seek", "serverPosition"];
 
+/** The calls that read the present rows once. */
+export const READS_PRESENT = ["aggregate", "find"];
+
 export class HeadStart {
   /** The second engine, until it is of no more use. */
   engine: FollowingEngine | undefined;
@@ -51,7 +54,7 @@ export class HeadStart {
 
   /** Returns true if a call of the host has to wait for the end. */
   delays(name: string): boolean {
-    const lacksRows = name === "find" && !this.shown?.head;
+    const lacksRows = READS_PRESENT.includes(name) && !this.shown?.head;
     return this.#wasShown && this.#stage !== "ended" && (lacksRows || NEED_PAST.includes(name));
   }
 

@@ -2,8 +2,8 @@
 
 import type { JsonCodec } from "../app/exact-json.js";
 import { type EventInput, linesOf } from "../events.js";
-import type { Added } from "../host.js";
 import { AT_ONCE } from "../input.js";
+import type { Added } from "../messages/news.js";
 import type { Running } from "../start.js";
 import type { InputForm } from "./input-reader.js";
 

@@ -4,7 +4,7 @@
 import { takeBytes } from "../border.js";
 import { draftInput, endInput, plainReader, readPart } from "../everview_bg.js";
 import { Reader, type ReadOptions } from "../exports.js";
-import type { Added } from "../host.js";
+import type { Added } from "../messages/news.js";
 import type { HostedEngine } from "./hosted-engine.js";
 
 /** How an input is read. `plain` means lines that the package has written, whose times are RFC 3339. */

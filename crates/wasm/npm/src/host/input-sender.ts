@@ -2,8 +2,8 @@
 
 import type { JsonCodec } from "../app/exact-json.js";
 import type { ReadOptions } from "../exports.js";
-import type { Added } from "../host.js";
 import { partsOf } from "../input.js";
+import type { Added } from "../messages/news.js";
 import type { PageSide, Running } from "../start.js";
 
 export class InputSender {

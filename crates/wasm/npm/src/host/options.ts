@@ -3,8 +3,8 @@
 import type { App } from "../app.js";
 import type { Upcasters, Views } from "../definitions.js";
 import type { Decider, Signal } from "../exports.js";
-import type { Expected } from "../host.js";
 import type { Keep } from "../keep/option.js";
+import type { Expected } from "../messages/news.js";
 import type { PageWorker } from "../platform.js";
 import type { SavedRows } from "../query/initial-rows.js";
 import type { Token } from "./login.js";

@@ -14,7 +14,7 @@ import { draftCommand, eventLines, notePosted, showPosted } from "../everview_bg
 import type { Outcome } from "../exports.js";
 import type { HostedEngine } from "../host/hosted-engine.js";
 import { bytesOf, type InputForm, type InputPart, InputReader } from "../host/input-reader.js";
-import type { Added } from "../host.js";
+import type { Added } from "../messages/news.js";
 import type { EventLines, LogRecord } from "./local-log/record.js";
 import { LogReplica } from "./local-log/replica.js";
 import { type LogStore, memoryLogStore, openLogStore } from "./local-log/store.js";

@@ -1,8 +1,8 @@
 // The live queries of an `Everview`. It decides when the engine's results replace their initial rows.
 
 import { mayReadView } from "../app/outdated.js";
-import type { News } from "../host.js";
 import { LiveRows, type Standing } from "../live.js";
+import type { News } from "../messages/news.js";
 import type { Watch } from "../watched.js";
 import type { InitialRows } from "./initial-rows.js";
 import type { RowCache } from "./row-cache.js";

@@ -50,14 +50,3 @@ export function requireQuery<Query>(query: Query): Query {
   if (query) return query;
   throw coded("argument-invalid", `expected a query, found ${query}: only \`live\` and the hooks wait for one`);
 }
-
-/** Returns the names and the SQL of aggregates. Throws `argument-invalid`. */
-export function aggregatesOf(aggregates: Readonly<Record<string, string>>): { names: string[]; text: string } {
-  const texts = typeof aggregates === "object" ? Object.values(aggregates ?? {}) : [];
-  if (texts.length === 0 || texts.some((text) => typeof text !== "string")) throw invalidAggregates();
-  return { names: Object.keys(aggregates), text: texts.map((text, at) => `${text} AS result${at}`).join(", ") };
-}
-
-export function invalidAggregates(): Error {
-  return coded("argument-invalid", 'expected one aggregate for each name, such as { cents: "SUM(cents)" }');
-}

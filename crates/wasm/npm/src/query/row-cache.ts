@@ -1,12 +1,11 @@
 // Caches the last rows of live queries for the next visit.
 
 import { type EncryptedStore, nameOf, ROWS } from "../keep/encrypted-store.js";
+import type { PageSide } from "../start.js";
 import { hasStates } from "./change.js";
 import { InitialRows, type SavedRows } from "./initial-rows.js";
-import { type Table, toJson } from "./table.js";
-
-/** The bounds, in queries and characters of JSON. All is read before the first rows show, so it must be little. */
-const [MAX_QUERIES, MAX_ENTRY_CHARS, MAX_TOTAL_CHARS] = [64, 500_000, 2_000_000];
+import type { DueRows } from "./row-cache-writer.js";
+import type { Table } from "./table.js";
 
 /** The time for which changes are collected, and that for which a page waits for its storage, in milliseconds. */
 const [WRITE_DELAY_MS, READ_TIMEOUT_MS] = [250, 1_000];
@@ -26,11 +25,13 @@ export class RowCache {
   #views: Promise<string>;
   /** The lengths of the records by their names, the oldest first. */
   #lengths = new Map<string, number>();
-  #due = new Map<string, { table: Table; position: number; server: string }>();
+  #due: DueRows = new Map();
+  #pageSide: () => PageSide;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #work: Promise<unknown>;
 
-  constructor(store: Promise<EncryptedStore>, definitions: string) {
+  constructor(store: Promise<EncryptedStore>, definitions: string, pageSide: () => PageSide) {
+    this.#pageSide = pageSide;
     this.#store = store;
     this.#views = this.#store.then(() => nameOf(definitions));
     this.#work = this.#read().catch(() => undefined);
@@ -69,30 +70,6 @@ export class RowCache {
 
   async #write(): Promise<void> {
     const [store, views] = await Promise.all([this.#store, this.#views]);
-    for (const query of [...this.#due.keys()]) {
-      const name = await nameOf(query);
-      const due = this.#due.get(query);
-      if (!due) continue;
-      this.#due.delete(query);
-      this.#lengths.delete(name);
-      const { table, ...place } = due;
-      // A cell takes at least two characters.
-      const mayFit = table.rows.length * table.columns.length * 2 < MAX_ENTRY_CHARS;
-      const rows = mayFit && table.rows.map(toJson);
-      const text = rows && JSON.stringify({ query, views, time: Date.now(), ...place, ...table, rows });
-      if (text && text.length <= MAX_ENTRY_CHARS) {
-        await store.put(ROWS, name, text);
-        this.#lengths.set(name, text.length);
-      } else {
-        await store.remove(ROWS, name);
-      }
-    }
-    let total = [...this.#lengths.values()].reduce((sum, length) => sum + length, 0);
-    for (const [name, length] of this.#lengths) {
-      if (this.#lengths.size <= MAX_QUERIES && total <= MAX_TOTAL_CHARS) break;
-      await store.remove(ROWS, name);
-      this.#lengths.delete(name);
-      total -= length;
-    }
+    if (this.#due.size > 0) await this.#pageSide().writeRows(store, views, this.#due, this.#lengths);
   }
 }

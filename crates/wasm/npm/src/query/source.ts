@@ -1,7 +1,7 @@
 // The part that `Everview` and `Rows` have in common, as the hooks use it.
 
-import type { Connection } from "../host.js";
 import type { LiveQuery, LiveRows } from "../live.js";
+import type { Connection } from "../messages/news.js";
 import type { OptionalQuery } from "./table.js";
 
 export interface Source {

@@ -3,9 +3,9 @@
 import type { Condition } from "../app/condition.js";
 import type { AnyRow, AppTypes, Checked, Found } from "../app/typing.js";
 import { coded } from "../border.js";
-import type { Connection } from "../host.js";
 import { Listeners } from "../listeners.js";
 import { type LiveQuery, LiveRows, waitingQuery } from "../live.js";
+import type { Connection } from "../messages/news.js";
 import { type InitialRows, initialRowsOf, type SavedRows } from "../query/initial-rows.js";
 import type { RowQuery } from "../query/query.js";
 import { keyOf } from "../query/table.js";

@@ -3,7 +3,7 @@
 import { coded } from "../border.js";
 import { ConnectionLimit } from "../host/connection-limit.js";
 import { type PageChange, watchPage } from "../host/page.js";
-import type { Connection } from "../host.js";
+import type { Connection } from "../messages/news.js";
 import { type Change, summaryOf } from "../query/change.js";
 import { type Asked, fromJson } from "../query/table.js";
 import type { Watch } from "../watched.js";

@@ -1,0 +1,21 @@
+// Aggregates by their names, such as `{ cents: "SUM(cents)" }`.
+
+import { coded } from "../border.js";
+import type { Cell } from "../query/cell.js";
+import type { Table } from "../query/table.js";
+
+/** Returns the values of aggregates. `find` computes a list of them in SQL. Throws `argument-invalid`. */
+export function findAggregates(
+  aggregates: Readonly<Record<string, string>>,
+  find: (list: string) => Table,
+): Record<string, Cell> {
+  const named = typeof aggregates === "object" ? Object.entries(aggregates ?? {}) : [];
+  if (named.length === 0 || named.some(([, text]) => typeof text !== "string")) throw invalidAggregates();
+  const [cells] = find(named.map(([, text], at) => `${text} AS result${at}`).join(", ")).rows;
+  if (cells?.length !== named.length) throw invalidAggregates();
+  return Object.fromEntries(named.map(([name], at) => [name, cells[at]]));
+}
+
+function invalidAggregates(): Error {
+  return coded("argument-invalid", 'expected one aggregate for each name, such as { cents: "SUM(cents)" }');
+}

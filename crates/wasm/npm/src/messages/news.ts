@@ -1,0 +1,58 @@
+// What the engine of an `Everview` tells its page.
+
+import type { Outdated } from "../app/outdated.js";
+import type { Intake, LoadProgress } from "../exports.js";
+import type { BackendRequest } from "../host/backend-messages.js";
+import type { OfflineState } from "../keep/state.js";
+import type { Watch } from "../watched.js";
+
+/** An event that a command is expected to cause. */
+export interface Expected<EventType extends string = string> {
+  /** By default, the stream of the command. */
+  stream?: string | undefined;
+  type: EventType;
+  data?: unknown;
+}
+
+/** The state of a connection to a server. */
+export interface Connection {
+  /** `stale` means that the server has been silent for longer than it should. */
+  readonly status: "live" | "stale" | "reconnecting" | "closed";
+  /** The cause of a wait for events or for a command, or what else is wrong. */
+  readonly problem: string | undefined;
+  /** The address of the Everview node that is followed, or the name of the backend. */
+  readonly node?: string;
+  /** Present while the log of a node is loaded, and while the engine is at least 1,000 events behind. */
+  readonly progress?: LoadProgress;
+  /** Present while the rows come from a snapshot, and the events before it are loaded. Predictions and the past wait for them. */
+  readonly past?: LoadProgress;
+  /** Present if the node runs another version of something that this page uses of its `app`, or of a projector. */
+  readonly outdated?: Outdated;
+}
+
+/** The state of the engine, with the changes since it was last told. */
+export interface News {
+  position: number;
+  head: number;
+  /** The position of the last event that is not predicted, and its position in the log of a followed node. */
+  confirmed: number;
+  serverPosition: number | undefined;
+  reloads: number;
+  connection: Connection | undefined;
+  /** True while the views are still those of definitions that the followed node has replaced. */
+  hasOldViews?: boolean | undefined;
+  /** True while the followed node lacks the latest changes of its database, or a visit those since the last one. */
+  lacksLatest?: boolean | undefined;
+  /** The views of the application whose rows differ from the node's. */
+  outdatedViews?: readonly string[] | undefined;
+  /** Changes by the numbers of queries. */
+  queries: (readonly [number, Watch])[];
+  /** The numbers of new requests for a token, which `giveToken` answers. A function cannot be passed to a worker. */
+  tokens: number[];
+  backendRequests?: BackendRequest[] | undefined;
+  /** The commands and the storage, if they have changed. */
+  keeping: OfflineState | undefined;
+}
+
+/** The result of adding events. */
+export type Added = Pick<Intake, "accepted" | "duplicates" | "refused" | "refusals">;
