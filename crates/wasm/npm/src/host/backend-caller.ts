@@ -81,16 +81,17 @@ function wellFormed(json: string | undefined): string | undefined {
   return json?.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash) => backslash ?? "\u{fffd}");
 }
 
-/** Returns the reason for a rejection. Throws for a result that may mean a failure, since accepting it loses the command. */
+/** Returns the reason for a rejection. Throws for a result that does not say success, since accepting it may lose the command. */
 function rejectionOf(outcome: unknown): string | undefined {
-  const { rejected, ok, status } = Object(outcome);
+  if (outcome === undefined || outcome === null) return undefined;
+  const { rejected, ok, statusCode, status = statusCode } = Object(outcome);
   if (rejected || rejected === "") return messageOf(rejected) || "the backend has rejected the command";
   if (outcome instanceof Error) throw outcome;
-  if (ok === false || outcome === false || (outcome && typeof outcome === "string")) {
-    const found = status === undefined ? JSON.stringify(outcome).slice(0, 60) : `a response with the status ${status}`;
-    throw new Error(`expected nothing or { rejected } from \`push\`, found ${found}`);
-  }
-  return undefined;
+  const isOutcome = outcome.constructor === Object && Object.keys(outcome).every((name) => name === "rejected");
+  const isSuccess = status === undefined ? ok === true : ok !== false && status >= 200 && status < 300;
+  if (isOutcome || isSuccess) return undefined;
+  const found = status === undefined ? messageOf(outcome).slice(0, 60) : `a response with the status ${status}`;
+  throw new Error(`expected nothing, { rejected } or a successful response from \`push\`, found ${found}`);
 }
 
 /** Returns the text of anything that a program may throw. */

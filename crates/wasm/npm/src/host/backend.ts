@@ -31,9 +31,9 @@ export interface EventPage<Cursor extends BackendCursor = string> {
   generation?: string | number | undefined;
 }
 
-/** The result of `push`: nothing if the backend has accepted the command, or the reason for its rejection. */
+/** The result of `push`: nothing or a successful response if the backend has accepted the command, or the reason for its rejection. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a function without `return` gives `void`, which is not `undefined`
-export type PushOutcome = void | { rejected?: string | null | undefined };
+export type PushOutcome = void | { rejected?: string | null | undefined } | { status: number } | { ok: boolean };
 
 /** Your own server, for `follow`. A function that throws is called again, and its message is the connection's `problem`. */
 export interface Backend<Cursor extends BackendCursor = string> {

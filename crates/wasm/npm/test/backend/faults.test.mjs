@@ -25,6 +25,10 @@ const BAD_PAGES = {
 
 const BAD_PUSHES = {
   "returns an HTTP error": [() => new Response(HTML, { status: 502 }), /502/],
+  "returns the failure of another HTTP client": [() => ({ status: 503, data: "" }), /status 503/],
+  "returns a failure as `statusCode`": [() => ({ statusCode: 429 }), /status 429/],
+  "returns the body of a failure": [() => ({ error: "try later" }), /try later/],
+  "returns a number": [() => 500, /500/],
   "returns HTML": [() => HTML, /doctype/],
   "reads HTML as JSON": [() => new Response(HTML).json(), /JSON/],
   "throws something else than an error": [() => Promise.reject({ status: 503 }), /503/],
@@ -64,6 +68,17 @@ describe("a faulty backend", { concurrency: true }, () => {
       assert.deepEqual([shown, bank.log.at(-1).commandKey], [[1, 3], "k"]);
     });
   }
+
+  test("an outcome without a rejection and a successful response accept a command", async (context) => {
+    const bank = new Bank();
+    const { deposit } = await follow(context, bank);
+    const results = [null, {}, { rejected: null }, new Response(), { status: 204, data: "" }, { statusCode: 200 }];
+    for (const result of results) {
+      bank.aroundPush = () => result;
+      await deposit(1);
+    }
+    assert.equal(bank.pushes.length, results.length);
+  });
 
   test("half an emoji stops no client", async (context) => {
     const bank = new Bank([1]);
