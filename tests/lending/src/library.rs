@@ -120,7 +120,7 @@ fn functions_see_the_context_and_keep_typed_rows() -> Result<()> {
 
 #[test]
 fn mistakes_are_named_and_leave_the_log_alone() -> Result<()> {
-    let mut library = furnished(Everview::in_memory())?;
+    let mut library = furnished(crate::with_node())?;
     library.dispatch(borrow("copy"))?;
     let row = library.view("loans")?.get("copy")?;
     let huge = Borrow { member: "x".repeat(20 << 20) };

@@ -191,6 +191,7 @@ fn a_figure_is_explained_by_its_last_events_and_a_query_by_its_rows() {
     let mut engine = shop(VIEWS);
     let bars =
         tile(Kind::Bars, "revenue_by_region", Some("revenue_cents"), Some("region"), Reach::Period);
+    let bars = TileSpec { time: Some(TileTime::Events), ..bars };
     let TileContent::Bars { bars: mut figures, .. } = shown(&mut engine, bars.clone()) else {
         panic!()
     };
