@@ -34,6 +34,7 @@ pub(crate) fn append(engine: &mut Engine, subject: &str, data: &str) {
         subject: subject.into(),
         time: None,
         data: data.into(),
+        attributes: Vec::new(),
     };
     engine.append(Epoch::new(1), &event).unwrap();
 }

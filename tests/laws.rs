@@ -101,6 +101,7 @@ pub(crate) fn events() -> impl Strategy<Value = Vec<NewEvent>> {
                 // The times are not in order, and some are missing.
                 time: (id % 5 != 0).then(|| Timestamp::from_millis(id * 7_919 % 60 * 1_000 + id)),
                 data,
+                attributes: Vec::new(),
             })
             .collect()
     })

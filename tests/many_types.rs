@@ -21,6 +21,7 @@ fn names_are_checked_against_many_types_sooner_than_the_events_are_read() {
             subject: "s".into(),
             time: None,
             data: r#"{"amount":1}"#.into(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
     }

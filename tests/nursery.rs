@@ -54,6 +54,7 @@ fn append(engine: &mut Engine, Change { table, row, is_deletion }: &Change) {
         subject: name.into(),
         time: None,
         data: serde_json::to_string(&data).unwrap(),
+        attributes: Vec::new(),
     };
     engine.append(Epoch::new(1), &event).unwrap();
 }

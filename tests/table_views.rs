@@ -19,6 +19,7 @@ fn send(engine: &mut Engine, event_type: &str, subject: &str, data: &str) {
         subject: subject.into(),
         time: Some(format!("2026-01-02T03:{number:02}:00Z").parse().unwrap()),
         data: data.into(),
+        attributes: Vec::new(),
     };
     engine.append(Epoch::new(1), &event).unwrap();
 }

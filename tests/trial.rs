@@ -36,6 +36,7 @@ fn event(rng: &mut Rng, id: u64) -> NewEvent {
         subject: format!("s-{}", id / 50 + rng.below(8)),
         time: Some(Timestamp::from_millis(1_000 * (id + rng.below(30)).cast_signed())),
         data: format!(r#"{{"n":{n}}}"#),
+        attributes: Vec::new(),
     }
 }
 

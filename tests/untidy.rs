@@ -107,6 +107,7 @@ fn interrupt(engine: &mut Engine, rng: &mut Rng, out: &mut String) {
                 subject: "s\"1".into(),
                 time: None,
                 data: "{ \"cents\": 5,\n\"count\": [1,\n2] }".into(),
+                attributes: Vec::new(),
             };
             writeln!(out, "{:?}", engine.append(Epoch::new(1), &event)).unwrap();
         }

@@ -203,6 +203,7 @@ pub(super) fn take(engine: &mut Engine, step: &Step) {
                     subject: (*key).into(),
                     time: None,
                     data: data.clone(),
+                    attributes: Vec::new(),
                 };
                 engine.append(Epoch::new(1), &event).unwrap();
             }

@@ -190,6 +190,7 @@ impl Happened {
             subject: self.subject.into(),
             time: None,
             data: format!("{{\"items\":{items}, {}}}", object(&self.data)),
+            attributes: Vec::new(),
         }
     }
 }

@@ -17,7 +17,7 @@ fn event() -> impl Strategy<Value = NewEvent> {
     (any::<[String; 5]>(), any::<Option<i64>>()).prop_map(|(texts, time)| {
         let [id, source, event_type, subject, data] = texts;
         let time = time.map(Timestamp::from_micros);
-        NewEvent { id, source, event_type, subject, time, data }
+        NewEvent { id, source, event_type, subject, time, data, attributes: Vec::new() }
     })
 }
 

@@ -37,6 +37,7 @@ fn fitted(shape: &[(usize, usize, usize)], log: &[Recorded], label: &str) -> Vec
                 subject: ["a", "b"][index % 2].into(),
                 time: None,
                 data: data.into(),
+                attributes: Vec::new(),
             }
         };
         let events = (0..*added).map(come).collect();
@@ -209,6 +210,7 @@ fn event(id: &str, subject: &str) -> NewEvent {
         subject: subject.into(),
         time: None,
         data: r#"{"part":"x","amount":3,"label":"l"}"#.into(),
+        attributes: Vec::new(),
     }
 }
 

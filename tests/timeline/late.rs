@@ -225,6 +225,7 @@ fn event(id: &str, subject: &str) -> NewEvent {
         subject: subject.into(),
         time: None,
         data: r#"{"part":"x","amount":3,"label":null}"#.into(),
+        attributes: Vec::new(),
     }
 }
 

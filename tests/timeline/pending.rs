@@ -206,6 +206,7 @@ impl World {
             subject: "a".into(),
             time: Some(NOW),
             data: r#"{"part":"x","amount":1,"label":"l","version":1}"#.into(),
+            attributes: Vec::new(),
         };
         let mut server = empty();
         for (epoch, event) in &events {

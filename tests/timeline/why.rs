@@ -161,6 +161,7 @@ fn shop() -> Engine {
             subject: subject.into(),
             time: None,
             data: data.into(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(number / 5 + 1), &event).unwrap();
     }
@@ -252,6 +253,7 @@ fn the_largest_of_thousands_are_found_wherever_they_are() {
             subject: "s".into(),
             time: None,
             data: format!("{{\"n\":{}}}", number * 7 % 3_001),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
     }

@@ -71,6 +71,7 @@ pub struct Follow {
     poll_ms: Option<u32>,
     views: Option<String>,
     token: Token,
+    user: Option<String>,
     domain: Domain,
     keeps_commands: bool,
     #[cfg(not(target_family = "wasm"))]
@@ -85,6 +86,7 @@ impl Follow {
             poll_ms: None,
             views: None,
             token: Token::None,
+            user: None,
             domain: Domain::new(),
             keeps_commands: true,
             #[cfg(not(target_family = "wasm"))]
@@ -117,6 +119,12 @@ impl Follow {
             Box::pin(async { token.await.map_err(|error| error.to_string().into()) })
         }));
         Self { token, ..self }
+    }
+
+    /// Sets the sender with whom commands are predicted: the name that a backend gives them as `identity`. It is
+    /// not sent, and the name that a node reports counts before it.
+    pub fn user(self, name: &str) -> Self {
+        Self { user: Some(name.into()), ..self }
     }
 
     /// Sets the deciders that predict commands, and the views in Rust. The domain's definitions count for a

@@ -37,6 +37,7 @@
 //!         subject: "customer-7".into(),
 //!         time: None,
 //!         data: "{}".into(),
+//!         attributes: Vec::new(),
 //!     }),
 //!     deed: Deed::write([("address", Write::Put(Value::text(text)))]),
 //! };

@@ -134,6 +134,7 @@ pub use time_travel::why::{Cause, Contribution, SourceRow, Why, WhyError};
 ///             subject: format!("order-{id}"),
 ///             time: None,
 ///             data: format!(r#"{{"total":{total}}}"#),
+///             attributes: Vec::new(),
 ///         },
 ///     )?;
 /// }

@@ -115,6 +115,7 @@ pub(crate) const ERASED_STREAM: &str = "$erased-";
 ///     subject: "order-1".into(),
 ///     time: None,
 ///     data: r#"{"total":1299}"#.into(),
+///     attributes: Vec::new(),
 /// };
 /// assert_eq!(log.append(Epoch::new(1), &event)?, Position::new(1));
 /// assert!(log.append(Epoch::new(1), &event).is_err(), "it is there already");

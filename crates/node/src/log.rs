@@ -41,7 +41,7 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use everview_cluster::Lineage;
-use everview_core::{Epoch, NewEvent, Position, RefuseReason, Timestamp};
+use everview_core::{Epoch, EventParser, NewEvent, Position, RefuseReason, Timestamp};
 use everview_sync::wire::AUDIT_STREAM;
 
 pub use error::LogError;
@@ -128,6 +128,7 @@ pub(crate) fn erased_json(
         subject: erased_name(slot),
         time,
         data: "null".into(),
+        attributes: Vec::new(),
     };
     event.to_json()
 }
@@ -182,13 +183,13 @@ pub struct Record {
 }
 
 impl Record {
-    /// Parses the event.
+    /// Parses the event, without the attributes that only its JSON has.
     ///
     /// # Errors
     ///
     /// When the JSON is not a `CloudEvent`. A log accepts no such events.
     pub fn event(&self) -> Result<NewEvent, RefuseReason> {
-        NewEvent::from_json(&self.json)
+        EventParser::default().parse(&self.json)
     }
 
     /// Parses the event of a log. One that cannot be parsed is damage.

@@ -88,11 +88,14 @@ pub use source::table_of;
 pub(crate) use source::{SourceBatch, SourceReceipt};
 pub use trial::BrokenView;
 use trial::CriticalViews;
-pub(crate) use user::with_user;
+pub(crate) use user::{program_line, with_user};
 
 /// The maximum number of events in a group, and their maximum size. Only a single request may have more.
 const MAX_GROUP_EVENTS: usize = 4_096;
 const MAX_GROUP_BYTES: usize = 8 << 20;
+
+/// The attribute with the [`EventStamp`] of a region.
+const STAMP_ATTRIBUTE: &str = "everviewstamp";
 
 /// How long a write is tried again while the views are late.
 const VIEWS_TIMEOUT: Duration = Duration::from_secs(10);
@@ -110,7 +113,7 @@ impl AppendRequest {
     fn check_unreserved(&self) -> Result<(), WriteError> {
         for (event, json) in &self.events {
             if EventStamp::of(json).is_some() {
-                return Err(WriteError::Reserved("everviewstamp".into()));
+                return Err(WriteError::Reserved(STAMP_ATTRIBUTE.into()));
             }
             check_unreserved(&event.subject)?;
             check_unreserved(&event.source)?;

@@ -172,6 +172,7 @@ fn failure(text: &str, types: &[TypeFields]) -> Option<String> {
             subject: "1".into(),
             time: None,
             data: known.example.clone(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).ok()?;
         let error = engine.quarantine().next()?.error.to_string();

@@ -45,6 +45,7 @@ pub fn play(definitions: &Definitions) -> Result<(), DefineError> {
             subject: subject.to_owned(),
             time: (id % 3 != 0).then(|| Timestamp::from_millis(id * 70_000)),
             data: data.to_owned(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).expect("the events of the scene are well formed");
         digests.push(engine.digest());

@@ -62,7 +62,7 @@ fn orders() -> Domain {
 fn raw(id: &str, stream: &str, event_type: &str, data: &str) -> NewEvent {
     let [id, source, subject, event_type, data] =
         [id, "/old", stream, event_type, data].map(String::from);
-    NewEvent { id, source, subject, event_type, time: None, data }
+    NewEvent { id, source, subject, event_type, time: None, data, attributes: Vec::new() }
 }
 
 fn server(folder: &Path) -> Server {

@@ -3,7 +3,7 @@
 //! `tests/plain` runs this file without any feature.
 
 use everview::Toml;
-use everview::engine::AppendError;
+use everview::engine::{AppendError, Event};
 use everview::prelude::*;
 
 use crate::all_hosts;
@@ -89,8 +89,8 @@ fn another_event_with_a_known_id_is_refused() {
         };
         bank.append([noted("a b")]).unwrap();
 
-        for other in [noted("ab"), imported("1"), NewEvent { subject: "cy".into(), ..noted("a b") }]
-        {
+        let elsewhere = NewEvent { subject: "cy".into(), ..noted("a b") };
+        for other in [noted("ab"), imported("1"), elsewhere, noted("a b").by("eve")] {
             let error = bank.append([imported("2"), other]).unwrap_err();
             assert!(matches!(error, Error::Append(AppendError::OtherEvent { .. })), "{error}");
         }
@@ -173,4 +173,28 @@ fn a_function_that_uses_its_own_everview_gets_an_error_and_does_not_wait() {
     let inner = bank.clone();
     let error = bank.ask(move |_| inner.view("sums").err()).unwrap().unwrap();
     assert!(error.to_string().contains("must not use it"));
+}
+
+#[test]
+fn a_saved_and_restored_log_keeps_its_senders_and_other_attributes() {
+    let export = |bank: &Everview| -> Vec<(String, NewEvent)> {
+        let saved = |event: Event<'_>| (event.to_json(), event.to_new());
+        bank.ask(move |engine| engine.log().after(Position::START).map(saved).collect()).unwrap()
+    };
+    for ((first, from_json), from_events) in banks().zip(banks()).zip(banks()) {
+        first.dispatch(book("ada", 5).metadata("identity", "eve")).unwrap();
+        let attributes = vec![("trace".into(), "[7]".into())];
+        first.append([NewEvent { attributes, ..imported("1") }.by("cy").by("di")]).unwrap();
+        let (lines, events): (Vec<_>, Vec<_>) = export(&first).into_iter().unzip();
+        from_json.append(lines.iter().map(|line| NewEvent::from_json(line).unwrap())).unwrap();
+        from_events.append(events).unwrap();
+
+        for bank in [first, from_json, from_events] {
+            let user = |account| bank.view("sums").unwrap().get(account).unwrap().get("user");
+            assert_eq!(["ada", "bo"].map(user), ["eve", "di"].map(|it| Ok(it.to_owned())));
+            assert!(export(&bank)[1].0.contains(r#""trace":[7]"#));
+            let attributes = vec![("trace".into(), "[".into())];
+            assert!(bank.append([NewEvent { attributes, ..imported("2") }]).is_err());
+        }
+    }
 }

@@ -163,6 +163,7 @@ impl ForkSet {
                     subject: stream.clone(),
                     time,
                     data: data.clone(),
+                    attributes: Vec::new(),
                 };
                 let name = format!("{event_type} after #{after}");
                 (Edit::add(Position::new(*after), vec![added]), name)

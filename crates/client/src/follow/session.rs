@@ -39,6 +39,8 @@ pub(crate) struct FollowerSession {
     driver: Rc<Driver>,
     outbox: Outbox,
     predictions: Predictions,
+    /// The sender of predicted commands, unless a node names one.
+    user: Option<String>,
     pub(super) queue: CommandQueue,
     /// The tickets that the client has to drop in this step.
     cancelled: Vec<u64>,
@@ -69,7 +71,7 @@ impl FollowerSession {
     pub(super) fn start(shared: &SharedState, settings: Follow) -> Result<Live<Connection>> {
         let weak = Rc::downgrade(shared);
         let storage = settings.open_storage(move || update_if_running(&weak, |_| {}))?;
-        let Follow { mut urls, backend, poll_ms, views, token, mut domain, .. } = settings;
+        let Follow { mut urls, backend, poll_ms, views, token, user, mut domain, .. } = settings;
         let own = domain.take_definitions().filter(|_| backend.is_some());
         let views = views.or_else(|| Some(own?.text().into()));
         let mut client = if backend.is_some() {
@@ -107,6 +109,7 @@ impl FollowerSession {
             driver: Rc::clone(&driver),
             outbox: Outbox::new(&state.engine),
             predictions: Predictions::default(),
+            user,
             queue,
             cancelled: Vec::new(),
             finished: Vec::new(),
@@ -171,7 +174,9 @@ impl FollowerSession {
     /// Brings the engine up to date.
     fn receive(&mut self, state: &mut ClientState, client: &mut Client) -> Result<()> {
         self.panic().map_or(Ok(()), Err)?;
-        self.predict(state, |all, ahead| all.set_identity(ahead, client.identity()));
+        let mut identity = client.identity().clone();
+        identity.name = identity.name.or_else(|| self.user.clone());
+        self.predict(state, |all, ahead| all.set_identity(ahead, &identity));
         while client.has_news() && self.error.is_none() {
             let (applied, _) = self.outbox.confirmed(&mut state.engine, &mut state.bus, |engine| {
                 let applied = client.apply(engine);

@@ -26,6 +26,7 @@ fn change(region: u8, number: u64, seen: [u64; 2], deed: Deed) -> Change {
         subject: "row-1".into(),
         time: Some(wall),
         data: "{}".into(),
+        attributes: Vec::new(),
     };
     let seen = (1..).map(Region::new).zip(seen).collect();
     Change { stamp, seen, event: Arc::new(event), deed }

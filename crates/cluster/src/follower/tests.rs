@@ -39,6 +39,7 @@ fn entry(position: u64, epoch: u64, id: &str) -> Entry {
         subject: "it".into(),
         time: None,
         data: "null".into(),
+        attributes: Vec::new(),
     };
     Entry { position: Position::new(position), epoch: Epoch::new(epoch), event: Arc::new(event) }
 }

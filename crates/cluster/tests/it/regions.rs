@@ -43,6 +43,7 @@ impl Site {
             subject: format!("account-{account}"),
             time: Some(now),
             data: format!(r#"{{"amount":{amount}}}"#),
+            attributes: Vec::new(),
         };
         let letter = Letter { stamp, seen, event };
         self.fold(letter.clone());

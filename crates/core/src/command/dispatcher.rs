@@ -204,6 +204,7 @@ impl Dispatcher<'_> {
                 subject,
                 time: Some(self.now),
                 data: draft.data,
+                attributes: Vec::new(),
             });
         }
         self.log.append_all(self.epoch, expected.unwrap_or(version), &events).map_err(|error| {

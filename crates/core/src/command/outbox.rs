@@ -87,6 +87,7 @@ use read_set::{ReadSet, RecordingStore, StreamSummary};
 ///     subject: "seat-1".into(),
 ///     time: None,
 ///     data: r#"{"by":"you"}"#.into(),
+///     attributes: Vec::new(),
 /// };
 /// let take = |engine: &mut Engine| engine.append(engine.log().epoch(), &other);
 /// outbox.confirmed(&mut engine, &mut bus, take).0?;

@@ -27,6 +27,7 @@ use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position, UpcastEr
 ///     subject: "order-1".into(),
 ///     time: None,
 ///     data: "{}".into(),
+///     attributes: Vec::new(),
 /// };
 /// let mut log = Log::new();
 /// log.append(Epoch::new(1), &event("a"))?;

@@ -110,6 +110,7 @@ fn an_accepted_command_appends_its_events() {
         subject: "glass-1".to_owned(),
         time: Some(NOW),
         data: format!("{{\"amount\":{amount}}}"),
+        attributes: Vec::new(),
     };
     assert_eq!(events, [expected("stream/glass-1/1", 5), expected("stream/glass-1/2", 2)]);
 }
@@ -297,6 +298,7 @@ fn events_that_do_not_all_fit_leave_none() {
         subject: "glass-2".to_owned(),
         time: None,
         data: "null".to_owned(),
+        attributes: Vec::new(),
     };
     log.append(Epoch::new(1), &taken).unwrap();
     let error = send(&mut bus, &mut log, &pour(7)).unwrap_err();
@@ -350,6 +352,7 @@ fn events_of_other_types_in_the_stream_do_not_matter_and_broken_ones_do() {
         subject: "glass-1".to_owned(),
         time: None,
         data: "null".to_owned(),
+        attributes: Vec::new(),
     };
     log.append(Epoch::new(1), &event).unwrap();
     assert_eq!(send(&mut bus, &mut log, &pour(1)), Ok(accepted(&[2], 2)));

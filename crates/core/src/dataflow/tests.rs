@@ -48,7 +48,15 @@ fn feed(engine: &mut Engine, lines: &[&str]) {
         let comma = if data == "{}" { "" } else { "," };
         let data = format!("{{\"id\":\"{subject}\"{comma}{}", &data[1..]);
         let id = engine.head().next().get().to_string();
-        let event = NewEvent { id, source: "/test".into(), event_type, subject, time: None, data };
+        let event = NewEvent {
+            id,
+            source: "/test".into(),
+            event_type,
+            subject,
+            time: None,
+            data,
+            attributes: Vec::new(),
+        };
         engine.append(Epoch::new(1), &event).unwrap();
     }
 }

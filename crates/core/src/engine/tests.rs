@@ -112,6 +112,7 @@ fn feed(engine: &mut Engine, events: &[(&str, &str, &str)]) {
             subject: (*subject).into(),
             time: Some("2026-01-02T03:04:05Z".parse().unwrap()),
             data: (*data).into(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
     }
@@ -488,6 +489,7 @@ fn a_fork_shares_the_rows_that_its_edits_do_not_change() {
                 subject: "new".into(),
                 time: None,
                 data: r#"{"region":"r1","total":1}"#.into(),
+                attributes: Vec::new(),
             }],
         ),
     ];
@@ -512,6 +514,7 @@ fn an_event_inserted_before_earlier_ones_is_out_of_order() {
         subject: "order-1".into(),
         time: format!("2026-01-0{day}T00:00:00Z").parse().ok(),
         data: "{}".into(),
+        attributes: Vec::new(),
     };
     let mut engine = Engine::default();
     for day in [1, 2] {

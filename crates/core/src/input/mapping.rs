@@ -11,7 +11,7 @@ use super::times::{self, TimeDetector};
 use super::{NoticeKind, Reader, RefuseReason};
 use crate::NewEvent;
 use crate::encoding::json::{Json, JsonError, JsonScanner, ScannedValue};
-use crate::log::event::DEFAULT_TYPE;
+use crate::log::event::{DEFAULT_TYPE, attributes_of};
 use crate::log::{EnvelopePaths, EnvelopeRole, ParsedRecord};
 use crate::suggest::closest;
 
@@ -105,8 +105,8 @@ impl Reader {
 }
 
 impl NewEvent {
-    /// Reads an event from CloudEvents 1.0 JSON. Without `data`, its data is `null`. Without
-    /// `subject`, its stream is named like its source.
+    /// Reads an event with all its attributes from CloudEvents 1.0 JSON. Without `data`, its data is `null`.
+    /// Without `subject`, its stream is named like its source.
     ///
     /// ```
     /// use everview_core::NewEvent;
@@ -122,11 +122,13 @@ impl NewEvent {
     ///
     /// Returns the reason if it cannot be read.
     pub fn from_json(json: &str) -> Result<Self, RefuseReason> {
-        EventParser::default().parse(json)
+        let event = EventParser::default().parse(json)?;
+        Ok(Self { attributes: attributes_of(Json::parse(json)?), ..event })
     }
 }
 
-/// Reads events like [`NewEvent::from_json`], but more quickly if they have the same attributes.
+/// Reads events like [`NewEvent::from_json`], but more quickly and without [`NewEvent::attributes`]. It serves
+/// those who keep the JSON beside the event.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct EventParser(CompiledMapping);
@@ -168,6 +170,7 @@ impl EventParser {
             subject: subject.into(),
             time,
             data: data.into(),
+            attributes: Vec::new(),
         })
     }
 }

@@ -13,8 +13,8 @@ use super::{
     AppendError, EnvelopeRole, EventKey, Gap, KindCode, Log, MAX_EVENTS, ParsedRecord, index_of,
     sequence_after, version_bits,
 };
-use crate::encoding::json::{Json, quote};
-use crate::{Epoch, NewEvent, Position, USER_ATTRIBUTE};
+use crate::encoding::json::Json;
+use crate::{Epoch, NewEvent, Position};
 
 /// The id for a record without one: a text followed by a number.
 #[derive(Debug, Clone, Copy, Default)]
@@ -47,16 +47,12 @@ impl Log {
         event: &NewEvent,
         user: Option<&str>,
     ) -> Result<Position, AppendError> {
-        let data = Json::parse(&event.data)
-            .map_err(|error| AppendError::InvalidData { id: event.id.clone(), error })?;
-        let mut raw = event.to_json();
-        if let Some(user) = user {
-            let mut start = format!("{{\"{USER_ATTRIBUTE}\":");
-            quote(user, &mut start);
-            start.push(',');
-            raw.replace_range(..1, &start);
+        let invalid = |error| AppendError::InvalidData { id: event.id.clone(), error };
+        let data = Json::parse(&event.data).map_err(invalid)?;
+        for (_, value) in &event.attributes {
+            Json::parse(value).map_err(invalid)?;
         }
-        let end = raw.len() - 1;
+        let (raw, end) = event.to_json_by(user);
         let record = ParsedRecord {
             id: Cow::Borrowed(&event.id),
             source: Cow::Borrowed(&event.source),

@@ -15,6 +15,9 @@ pub const USER_ATTRIBUTE: &str = "everviewuser";
 /// The type of events whose mapping has no type field.
 pub(crate) const DEFAULT_TYPE: &str = "record";
 
+/// The members of CloudEvents JSON that every event has a field for, or that are the same in all.
+const ENVELOPE: [&str; 7] = ["specversion", "id", "source", "type", "subject", "time", "data"];
+
 /// An event that is not in a log yet.
 ///
 /// `source` and `id` together identify it. A log adds it only once.
@@ -32,6 +35,8 @@ pub struct NewEvent {
     pub time: Option<Timestamp>,
     /// The event's data as JSON text.
     pub data: String,
+    /// The names of its other attributes, such as its [sender](NewEvent::by), with their values as JSON text.
+    pub attributes: Vec<(String, String)>,
 }
 
 impl NewEvent {
@@ -52,6 +57,7 @@ impl NewEvent {
             subject,
             time: None,
             data: event.data(),
+            attributes: Vec::new(),
         }
     }
 
@@ -61,8 +67,37 @@ impl NewEvent {
         Self { time: Some(time), ..self }
     }
 
-    /// Returns the event as CloudEvents 1.0 JSON, in one line if its data is in one line.
+    /// Returns the same event with a sender, whom views read as `caused_by`.
+    ///
+    /// ```
+    /// use everview_core::NewEvent;
+    ///
+    /// let event = NewEvent::from_json(r#"{"id":"1","source":"/shop","type":"Paid"}"#)?.by("ada");
+    /// assert!(event.to_json().ends_with(r#""everviewuser":"ada"}"#));
+    /// # Ok::<(), everview_core::RefuseReason>(())
+    /// ```
+    #[must_use]
+    pub fn by(mut self, user: &str) -> Self {
+        let mut quoted = String::new();
+        quote(user, &mut quoted);
+        self.attributes.retain(|(name, _)| name != USER_ATTRIBUTE);
+        self.attributes.push((USER_ATTRIBUTE.into(), quoted));
+        self
+    }
+
+    /// Returns the event's sender, if it has one.
+    pub fn caused_by(&self) -> Option<Cow<'_, str>> {
+        let (_, user) = self.attributes.iter().rfind(|(name, _)| name == USER_ATTRIBUTE)?;
+        Json::parse(user).ok()?.as_str()
+    }
+
+    /// Returns the event as CloudEvents 1.0 JSON, in one line if its data and attributes are.
     pub fn to_json(&self) -> String {
+        self.to_json_by(None).0
+    }
+
+    /// Returns the JSON with this sender, if there is one, and the offset at which the data ends.
+    pub(super) fn to_json_by(&self, user: Option<&str>) -> (String, usize) {
         let mut out = String::with_capacity(160 + self.data.len());
         out.push_str("{\"specversion\":\"1.0\"");
         let attributes = [
@@ -79,9 +114,27 @@ impl NewEvent {
         if let Some(time) = self.time {
             let _ = write!(out, ",\"time\":\"{time}\"");
         }
-        let _ = write!(out, ",\"data\":{}}}", self.data.trim_ascii());
-        out
+        out.extend([",\"data\":", self.data.trim_ascii()]);
+        let data_end = out.len();
+        for (name, value) in self.attributes.iter().filter(|(name, _)| !ENVELOPE.contains(&&**name))
+        {
+            out.push(',');
+            quote(name, &mut out);
+            out.extend([":", value]);
+        }
+        if let Some(user) = user {
+            out.extend([",\"", USER_ATTRIBUTE, "\":"]);
+            quote(user, &mut out);
+        }
+        out.push('}');
+        (out, data_end)
     }
+}
+
+/// Returns the members of a record for [`NewEvent::attributes`].
+pub(crate) fn attributes_of(record: Json<'_>) -> Vec<(String, String)> {
+    let others = record.members().filter(|(name, _)| !ENVELOPE.contains(&&**name));
+    others.map(|(name, value)| (name.into(), value.text().into())).collect()
 }
 
 /// An event in a log.
@@ -126,6 +179,24 @@ impl Event<'_> {
 
     /// Returns the event without its position, to be appended to another log.
     pub fn to_new(&self) -> NewEvent {
+        // A record that is the data, such as a row of CSV, has no other attributes.
+        if self.raw == self.data {
+            return self.with_sender_only();
+        }
+        self.with_attributes(attributes_of(self.record()))
+    }
+
+    fn with_sender_only(&self) -> NewEvent {
+        let event = self.with_attributes(Vec::new());
+        match self.caused_by() {
+            Some(user) => event.by(&user),
+            None => event,
+        }
+    }
+
+    /// Returns the event without its position, and with these attributes in place of its own.
+    #[doc(hidden)]
+    pub fn with_attributes(&self, attributes: Vec<(String, String)>) -> NewEvent {
         NewEvent {
             id: (*self.id).into(),
             source: self.source.into(),
@@ -133,6 +204,7 @@ impl Event<'_> {
             subject: self.subject.into(),
             time: self.time,
             data: (*self.data).into(),
+            attributes,
         }
     }
 
@@ -140,7 +212,9 @@ impl Event<'_> {
     /// `epoch`. It is in one line if the event's data is. An event that came in as CloudEvents JSON
     /// keeps all its attributes, including its own `sequence` and `epoch`.
     pub fn to_json(&self) -> String {
-        let mut out = self.original_cloud_event().unwrap_or_else(|| self.to_new().to_json());
+        // The other fields of a mapped record need not be valid as attributes.
+        let mut out =
+            self.original_cloud_event().unwrap_or_else(|| self.with_sender_only().to_json());
         let has = |name: &str| Json::from_checked(&out).get(name).is_some();
         let has_sequence = has("sequence");
         let has_epoch = has("epoch");
@@ -159,11 +233,10 @@ impl Event<'_> {
     /// Returns the original record in one line, if it is CloudEvents JSON with the same content as
     /// this event.
     fn original_cloud_event(&self) -> Option<String> {
-        const NAMES: [&str; 7] = ["specversion", "id", "source", "type", "subject", "time", "data"];
-        let mut found = [None; NAMES.len()];
+        let mut found = [None; ENVELOPE.len()];
         // Of several members with one name, the last one counts.
         for (name, value) in Json::from_checked(&self.raw).members() {
-            if let Some(index) = NAMES.iter().position(|known| *known == name) {
+            if let Some(index) = ENVELOPE.iter().position(|known| *known == name) {
                 found[index] = Some(value);
             }
         }

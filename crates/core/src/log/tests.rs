@@ -14,6 +14,7 @@ fn event(id: u64, subject: &str) -> NewEvent {
         subject: subject.into(),
         time: Some("2026-01-01".parse().unwrap()),
         data: format!("{{\"id\":{id}}}"),
+        attributes: Vec::new(),
     }
 }
 

@@ -219,6 +219,7 @@ mod tests {
             subject: id.to_string(),
             time: millis.map(|millis| Timestamp::from_millis(millis.cast_signed())),
             data: "{}".into(),
+            attributes: Vec::new(),
         }
     }
 

@@ -3,6 +3,7 @@
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use super::catalogue::{
     ARTICLES, CARRIERS, CUSTOMERS, METHODS, REASONS, REGIONS, Zipf, customer, pick,
@@ -49,6 +50,7 @@ impl Generated {
             subject: stream.clone(),
             time: Some(self.time),
             data: self.event.data(),
+            attributes: Vec::new(),
         }
     }
 }

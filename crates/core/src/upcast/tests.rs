@@ -32,6 +32,7 @@ fn lift(upcasters: &mut Upcasters, event_type: &str, data: &str) -> String {
         subject: "a".into(),
         time: None,
         data: data.into(),
+        attributes: Vec::new(),
     };
     let mut log = Log::new();
     log.append(Epoch::new(1), &event).unwrap();

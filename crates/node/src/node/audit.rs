@@ -209,5 +209,6 @@ fn event(action: &AuditAction) -> NewEvent {
         subject: AUDIT_STREAM.into(),
         time: Some(now),
         data: action["data"].to_string(),
+        attributes: Vec::new(),
     }
 }

@@ -25,7 +25,7 @@ use crate::reads::{self, RowsError};
 use crate::rules::EventsDescription;
 use crate::services::{ServiceSettings, Services};
 use crate::views::{NodeStopped, PastEngine, PastError, PointInTime, notices};
-use crate::writer::{AppendRequest, NodeLog, WriteError, add_deciders, as_line};
+use crate::writer::{AppendRequest, NodeLog, WriteError, add_deciders, program_line};
 
 /// The views cannot follow the log, or cannot show the position that was asked for.
 #[derive(Debug, thiserror::Error)]
@@ -198,7 +198,7 @@ impl EmbeddedNode {
         &self,
         events: &[NewEvent],
     ) -> Result<Result<Vec<Position>, TimeAhead>, WriteError> {
-        let events = events.iter().map(as_line).collect::<Result<Vec<_>, _>>()?;
+        let events = events.iter().map(program_line).collect::<Result<Vec<_>, _>>()?;
         if let Err(ahead) = self.node().check_times(&events) {
             return Ok(Err(ahead));
         }

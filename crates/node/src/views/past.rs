@@ -41,6 +41,7 @@ impl RewoundViews<'_> {
                     time: event.time,
                     source: event.source.into(),
                     data: String::new(),
+                    attributes: Vec::new(),
                 };
                 (envelope, is_end(&event.raw))
             })

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use everview_core::json::Json;
-use everview_core::{NewEvent, Position};
+use everview_core::{NewEvent, Position, USER_ATTRIBUTE};
 use everview_sync::wire::EventStamp;
 
 use super::{AppendReceipt, AppendRequest, CommitBatch, WriteError, WriterThread};
@@ -88,7 +88,9 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let is_same = |known: &NewEvent, known_json: &str| {
             // An equal event of the other region may belong before the known one.
             let stamp = EventStamp::of(json);
-            known == event
+            let known_sender = || attribute_of(known_json, USER_ATTRIBUTE);
+            NewEvent { attributes: event.attributes.clone(), ..known.clone() } == *event
+                && event.caused_by().is_none_or(|user| known_sender() == Some(user))
                 && (known_json == json || bytes_of(known_json) == bytes_of(json))
                 && (stamp.is_none() || stamp == EventStamp::of(known_json))
         };
@@ -120,7 +122,11 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     }
 }
 
-/// Returns the `data_base64` of an event, which a [`NewEvent`] does not have.
+/// Returns the `data_base64` of an event, which the writer does not parse.
 fn bytes_of(json: &str) -> Option<Cow<'_, str>> {
-    Json::parse(json).ok()?.get("data_base64")?.as_str()
+    attribute_of(json, "data_base64")
+}
+
+fn attribute_of<'a>(json: &'a str, name: &str) -> Option<Cow<'a, str>> {
+    Json::parse(json).ok()?.get(name)?.as_str()
 }

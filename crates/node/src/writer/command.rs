@@ -208,11 +208,17 @@ impl StreamEvent {
 
     pub(super) fn copy_of(event: &Event<'_>) -> Self {
         let Event { position, epoch, version, .. } = *event;
-        Self { position, epoch, version, event: event.to_new(), json: event.raw.to_string() }
+        Self {
+            position,
+            epoch,
+            version,
+            event: event.with_attributes(Vec::new()),
+            json: event.raw.to_string(),
+        }
     }
 
     pub(super) fn as_event(&self) -> Event<'_> {
-        let NewEvent { id, source, event_type, subject, time, data } = &self.event;
+        let NewEvent { id, source, event_type, subject, time, data, .. } = &self.event;
         Event {
             position: self.position,
             epoch: self.epoch,

@@ -155,6 +155,7 @@ fn events(ids: std::ops::Range<u64>) -> AppendRequest {
             subject: "notes".into(),
             time: None,
             data: format!("\"{}\"", "x".repeat(1_000_000)),
+            attributes: Vec::new(),
         };
         let json = event.to_json();
         (event, json)

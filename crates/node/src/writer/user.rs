@@ -1,10 +1,10 @@
 //! Notes in an event who caused it.
 
 use everview_core::json::{Json, quote};
-use everview_core::{RefuseReason, USER_ATTRIBUTE};
+use everview_core::{NewEvent, RefuseReason, USER_ATTRIBUTE};
 use everview_sync::wire::transaction;
 
-use super::check_length;
+use super::{STAMP_ATTRIBUTE, as_line, check_length};
 
 /// The attributes that only a node sets.
 const OWN: [&str; 2] = [USER_ATTRIBUTE, transaction::ATTRIBUTE];
@@ -35,4 +35,20 @@ pub(crate) fn with_user(mut json: String, user: Option<&str>) -> Result<String, 
         check_length(&json)?;
     }
     Ok(json)
+}
+
+/// Returns an event of the node's own program with its line. It keeps its sender, but not what another node has
+/// noted about its place in a transaction or a region.
+pub(crate) fn program_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReason> {
+    let mut event = event.clone();
+    event
+        .attributes
+        .retain(|(name, _)| ![transaction::ATTRIBUTE, STAMP_ATTRIBUTE].contains(&&**name));
+    let (read, json) = as_line(&event)?;
+    // Unlike the sender that a node notes, one that the program names tells the event from a known one.
+    let read = match event.caused_by() {
+        Some(user) => read.by(&user),
+        None => read,
+    };
+    Ok((read, json))
 }

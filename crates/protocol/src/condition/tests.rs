@@ -14,7 +14,8 @@ fn log() -> Log {
         let subject = format!("o-{}", number % 2);
         let source = "/t".into();
         let event_type = event_type.into();
-        let event = NewEvent { id, source, event_type, subject, time: None, data };
+        let event =
+            NewEvent { id, source, event_type, subject, time: None, data, attributes: Vec::new() };
         log.append(Epoch::new(number / 4 + 1), &event).unwrap();
     }
     log

@@ -28,6 +28,7 @@ fn engine(text: &str) -> Engine {
             subject: subject.into(),
             time: None,
             data: format!(r#"{{"quantity":{quantity}}}"#),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
     }

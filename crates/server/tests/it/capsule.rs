@@ -21,6 +21,7 @@ fn capsule() -> Capsule {
             subject: "order-1".into(),
             time: None,
             data: "{}".into(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
     }

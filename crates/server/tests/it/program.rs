@@ -32,6 +32,7 @@ fn run_program(folder: &Path, definitions: &str) {
             event_type: event_type.into(),
             time: "2020-01-01T00:00:00Z".parse().ok(),
             data: "2".into(),
+            attributes: Vec::new(),
         });
     node.everview().append(events).unwrap();
     node.stop();

@@ -103,6 +103,7 @@ fn event(node: &TreeNode<'_>) -> Result<core::NewEvent, UnplacedError> {
         subject: need("subject")?,
         time,
         data: need("data")?,
+        attributes: Vec::new(),
     })
 }
 

@@ -440,5 +440,6 @@ fn event_from(json: String, needs_subject: bool) -> Option<NewEvent> {
         subject,
         time: None,
         data: json,
+        attributes: Vec::new(),
     })
 }

@@ -72,6 +72,7 @@ fn measure(engine: &mut Engine, size: usize, has_types: bool) -> Result<[(&'stat
         subject: format!("s{number}"),
         time: None,
         data: format!(r#"{{"v":{number},"g":{}}}"#, number % 100),
+        attributes: Vec::new(),
     };
     let events: Vec<NewEvent> = (0..size + GROUPS * GROUP_EVENTS).map(event).collect();
     let (first, more) = events.split_at(size);

@@ -1,5 +1,6 @@
 //! Followers of a backend of the program's own.
 
+use everview::command::Draft;
 use everview::follow::{Backend, BackendError, EventPage, PulledEvent, PushOutcome};
 use tokio::sync::watch;
 
@@ -28,6 +29,7 @@ impl Backend for BoxOffice {
                 subject: command.stream.clone(),
                 time: None,
                 data: command.data.clone(),
+                attributes: Vec::new(),
             };
             PulledEvent::new(&event, format!("{cursor}")).command_key(&event.id)
         });
@@ -135,4 +137,22 @@ fn declared_views_replace_those_of_a_node() {
 
     assert_eq!(ann.query::<Seat>(Selection::new("own")).unwrap().len(), 1);
     assert!(ann.view("guests").is_err());
+}
+
+#[test]
+fn a_rule_that_reads_the_sender_is_predicted_with_the_user() {
+    let office = BoxOffice::default();
+    office.0.send_modify(|bookings| bookings.refuses_pushes = true);
+    let sign = |context: &Context<'_>, (): ()| {
+        context.metadata("identity").ok_or("sign in first")?;
+        Ok(vec![Draft { event_type: "Signed".into(), data: "{}".into() }])
+    };
+    let follow = Everview::follow_backend("lists", office).user("ada");
+    let follow = follow.domain(Domain::new().on("Sign", sign));
+    let ada = follow.views("[views.signers]\nkey = 'caused_by'\non.Signed = {}").start().unwrap();
+    wait(ada.ready()).unwrap();
+
+    drop(ada.dispatch(Command::named("list-1", "Sign", &())));
+
+    assert!(ada.view("signers").unwrap().find("ada").unwrap().is_some());
 }

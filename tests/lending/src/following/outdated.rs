@@ -47,6 +47,7 @@ fn append(node: &Running, event_type: &str) {
         subject: user.into(),
         time: None,
         data: r#"{"cents":5}"#.into(),
+        attributes: Vec::new(),
     };
     node.everview().append(["ann", "bob"].map(event)).unwrap();
 }

@@ -29,6 +29,7 @@ fn trips() -> Engine {
                 subject: trip.into(),
                 time: None,
                 data: "{}".into(),
+                attributes: Vec::new(),
             };
             engine.append(Epoch::new(1), &event).unwrap();
         }

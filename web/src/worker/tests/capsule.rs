@@ -123,6 +123,7 @@ fn futures_that_do_not_fit_are_left_out() {
         subject: "x".into(),
         time: None,
         data: "{".into(),
+        attributes: Vec::new(),
     };
     let plan = everview_core::ForkPlan {
         name: "wrong".into(),

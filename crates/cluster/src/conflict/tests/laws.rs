@@ -76,6 +76,7 @@ fn history(start: u64, policy: &Policy) -> (Vec<Change>, [Row; 3]) {
                 subject: "row-1".into(),
                 time: None,
                 data: "{}".into(),
+                attributes: Vec::new(),
             };
             let deed = deed(&mut rng, policy);
             let change = Change { stamp, seen, event: Arc::new(event), deed };

@@ -219,7 +219,15 @@ impl Site {
                 let event_type = "Written".into();
                 let id = String::new();
                 let source = String::new();
-                let event = NewEvent { id, source, event_type, subject, time: None, data };
+                let event = NewEvent {
+                    id,
+                    source,
+                    event_type,
+                    subject,
+                    time: None,
+                    data,
+                    attributes: Vec::new(),
+                };
                 self.make(now, event, deed, out);
             }
             SiteInput::Restore { stamp } => {

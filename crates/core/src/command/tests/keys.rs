@@ -261,6 +261,7 @@ fn a_key_follows_its_events_when_others_are_inserted_before_them() {
         subject: "glass-1".to_owned(),
         time: None,
         data: r#"{"amount":8}"#.to_owned(),
+        attributes: Vec::new(),
     };
     engine.insert(Position::START, Epoch::new(1), &[late]).unwrap();
     assert_eq!(send(&mut engine, &first), Ok(accepted(&[2, 3], 3)), "though it would not fit now");

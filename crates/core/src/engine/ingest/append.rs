@@ -48,6 +48,7 @@ impl Engine {
             (known.event_type, known.subject, known.time)
                 != (&*event.event_type, &*event.subject, event.time)
                 || without_spaces(&known.data).ne(without_spaces(&event.data))
+                || event.caused_by().is_some_and(|user| known.caused_by() != Some(user))
         })
     }
 

@@ -114,6 +114,7 @@ impl Engine {
     ///     subject: "order-1".into(),
     ///     time: None,
     ///     data: "{}".into(),
+    ///     attributes: Vec::new(),
     /// };
     /// let mut engine = Engine::default();
     /// for id in ["a", "c"] {
@@ -166,6 +167,7 @@ impl Engine {
     ///     subject: "order-1".into(),
     ///     time: None,
     ///     data: format!(r#"{{"clock":{id}}}"#),
+    ///     attributes: Vec::new(),
     /// };
     /// let mut engine = Engine::default();
     /// for id in [10, 20, 30] {

@@ -24,6 +24,7 @@ impl Engine {
     /// #     subject: "order-1".into(),
     /// #     time: None,
     /// #     data: "{}".into(),
+    /// #     attributes: Vec::new(),
     /// # };
     /// engine.append(Epoch::new(1), &event)?;
     /// let stored = engine.store(Position::START);

@@ -83,6 +83,7 @@ fn happen(engine: &mut Engine, event_type: &str, order: &str, data: &str) {
         subject: order.into(),
         time: format!("2026-01-01T00:00:{:02}Z", number % 60).parse().ok(),
         data: data.into(),
+        attributes: Vec::new(),
     };
     engine.append(Epoch::new(3), &event).unwrap();
 }

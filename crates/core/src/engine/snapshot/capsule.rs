@@ -304,7 +304,7 @@ fn read_event(blob: &mut BlobReader<'_, CapsuleError>) -> Result<NewEvent, Capsu
     let subject = text()?;
     let data = text()?;
     let time = blob.option()?.map(|micros| Timestamp::from_micros(micros.cast_signed()));
-    Ok(NewEvent { id, source, event_type, subject, time, data })
+    Ok(NewEvent { id, source, event_type, subject, time, data, attributes: Vec::new() })
 }
 
 impl Engine {

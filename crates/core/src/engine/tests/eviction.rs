@@ -67,6 +67,7 @@ fn a_window_has_the_rows_the_events_and_the_histories_of_its_positions() {
                 subject: format!("s-{stream}"),
                 time: None,
                 data: format!(r#"{{"n":{}}}"#, rng.below(7)),
+                attributes: Vec::new(),
             };
             let after = whole.head();
             let epoch = Epoch::new(1 + number / 400);

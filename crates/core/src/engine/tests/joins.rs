@@ -30,6 +30,7 @@ fn append(engine: &mut Engine, event_type: &str, subject: u64, data: String) {
         subject: format!("s{subject}"),
         time: None,
         data,
+        attributes: Vec::new(),
     };
     engine.append(Epoch::new(1), &event).unwrap();
 }

@@ -36,6 +36,7 @@ fn append(engine: &mut Engine, events: &[TimedEvent]) {
             subject: (*subject).into(),
             time: seconds.map(|seconds| Timestamp::from_millis(seconds * 1_000)),
             data: "{}".into(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
     }

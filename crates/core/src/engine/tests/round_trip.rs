@@ -106,6 +106,7 @@ fn give(engine: &mut Engine, inputs: &mut [Reader; INPUTS], number: usize, given
                 subject: format!("s{subject}"),
                 time: None,
                 data: data.clone(),
+                attributes: Vec::new(),
             };
             engine.append(Epoch::new(1 + number as u64 / 20), &event).unwrap();
         }

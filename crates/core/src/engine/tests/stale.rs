@@ -70,6 +70,7 @@ pub(super) fn append(engine: &mut Engine, event_type: &str, subject: &str, field
         subject: subject.into(),
         time: None,
         data: format!("{{{fields}}}"),
+        attributes: Vec::new(),
     };
     engine.append(Epoch::new(1), &event).unwrap();
 }

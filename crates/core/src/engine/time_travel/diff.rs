@@ -76,6 +76,7 @@ impl Engine {
     ///             subject: order.into(),
     ///             time: None,
     ///             data: format!(r#"{{"cents":{cents}}}"#),
+    ///             attributes: Vec::new(),
     ///         },
     ///     )?;
     /// }

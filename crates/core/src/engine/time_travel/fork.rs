@@ -150,6 +150,7 @@ impl Engine {
     ///     subject: format!("order-{id}"),
     ///     time: None,
     ///     data: format!(r#"{{"cents":{cents}}}"#),
+    ///     attributes: Vec::new(),
     /// };
     /// for (id, cents) in [("1", 500), ("2", 700), ("3", 250)] {
     ///     engine.append(Epoch::new(1), &priced(id, cents))?;

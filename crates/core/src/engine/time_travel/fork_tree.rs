@@ -53,6 +53,7 @@ impl Fork {
 ///             subject: "order-1".into(),
 ///             time: None,
 ///             data: "{}".into(),
+///             attributes: Vec::new(),
 ///         },
 ///     )?;
 /// }

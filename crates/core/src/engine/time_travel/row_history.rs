@@ -63,6 +63,7 @@ impl Engine {
     ///             subject: order.into(),
     ///             time: None,
     ///             data: format!(r#"{{"cents":{cents}}}"#),
+    ///             attributes: Vec::new(),
     ///         },
     ///     )?;
     /// }

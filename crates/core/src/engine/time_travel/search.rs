@@ -53,6 +53,7 @@ impl Engine {
     ///             subject: "nails".into(),
     ///             time: None,
     ///             data: format!(r#"{{"level":{level}}}"#),
+    ///             attributes: Vec::new(),
     ///         },
     ///     )?;
     /// }
@@ -110,6 +111,7 @@ impl Engine {
     ///             subject: "nails".into(),
     ///             time: None,
     ///             data: format!(r#"{{"level":{level}}}"#),
+    ///             attributes: Vec::new(),
     ///         },
     ///     )?;
     /// }
@@ -223,6 +225,7 @@ impl Engine {
     ///             subject: format!("order-{id}"),
     ///             time: None,
     ///             data: format!(r#"{{"total":{total}}}"#),
+    ///             attributes: Vec::new(),
     ///         },
     ///     )?;
     /// }

@@ -64,6 +64,7 @@ fn event(id: u64, stream: u64) -> NewEvent {
             1_770_000_000_000 + (id * 7_919 % 100_000).cast_signed(),
         )),
         data: data(id),
+        attributes: Vec::new(),
     }
 }
 

@@ -24,6 +24,7 @@ fn event(id: u64, subject: &str, data: &str) -> NewEvent {
             1_770_000_000_000 + (id * 7_919 % 100_000).cast_signed(),
         )),
         data: data.into(),
+        attributes: Vec::new(),
     }
 }
 

@@ -244,6 +244,7 @@ mod tests {
                     subject: format!("s{id}"),
                     time: None,
                     data: format!(r#"{{"k":{k},"a":{a},"b":{b}}}"#),
+                    attributes: Vec::new(),
                 };
                 for engine in &mut engines {
                     engine.append(Epoch::new(1), &event).unwrap();

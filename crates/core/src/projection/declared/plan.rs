@@ -335,6 +335,7 @@ mod tests {
             subject: "s".into(),
             time: None,
             data: format!(r#"{{"x":"{x}","y":"{y}"}}"#),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
         engine.view("v").unwrap().rows().count() == 1

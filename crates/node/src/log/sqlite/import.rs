@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use everview_cluster::History;
 use everview_core::json::Json;
-use everview_core::{NewEvent, Position};
+use everview_core::{EventParser, NewEvent, Position};
 use rusqlite::Connection;
 
 use super::bulk_load::BulkLoad;
@@ -98,7 +98,7 @@ impl MovedEvent {
     fn is_same(&self, json: &str) -> bool {
         let bytes = |json| Some(Json::parse(json).ok()?.get("data_base64")?.text());
         json == self.json
-            || NewEvent::from_json(json).is_ok_and(|known| known == self.event)
+            || EventParser::default().parse(json).is_ok_and(|known| known == self.event)
                 && bytes(json) == bytes(&self.json)
     }
 }

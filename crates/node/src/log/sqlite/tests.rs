@@ -25,6 +25,7 @@ fn draft(stream: &str, version: u64) -> Draft {
         subject: stream.into(),
         time: None,
         data: format!("{{\"cents\":{version}}}"),
+        attributes: Vec::new(),
     };
     Draft { json: event.to_json(), event, version }
 }
@@ -247,6 +248,7 @@ fn an_encrypted_log_shows_nothing_of_its_events_and_its_keys_can_change() {
             subject: "marker".into(),
             time: None,
             data: r#"{"text":"marker"}"#.into(),
+            attributes: Vec::new(),
         };
         Draft { json: event.to_json(), event, version: number }
     };

@@ -152,6 +152,7 @@ fn event_about(
         subject: stream_of(id),
         time: Some(time),
         data: serde_json::to_string(&data).unwrap_or_default(),
+        attributes: Vec::new(),
     }
 }
 

@@ -110,6 +110,7 @@ impl StampedEvent {
                 subject: self.event.subject.clone(),
                 time: self.event.time,
                 data: format!(r#"{{"by":"{}","event":{original}}}"#, winner.stamp()),
+                attributes: Vec::new(),
             })
         };
         // An event at the limits has no room for a wrapper, and must not hold up the exchange.

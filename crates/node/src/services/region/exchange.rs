@@ -12,7 +12,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use everview_cluster::Role;
-use everview_core::{Epoch, Limits, NewEvent, Position};
+use everview_core::{Epoch, EventParser, Limits, Position};
 use everview_sync::wire::{EventStamp, Resume};
 use futures_executor::block_on;
 use reqwest::Url;
@@ -177,7 +177,8 @@ impl RegionExchange {
                 check_clock(json)?;
                 position = position.next();
                 bytes += json.len();
-                let event = StampedEvent { event: NewEvent::from_json(json)?, json: json.into() };
+                let event =
+                    StampedEvent { event: EventParser::default().parse(json)?, json: json.into() };
                 events.push((position, event));
             }
             if is_end && 0 < bytes || BATCH_BYTES < bytes && may_end_batch(json, bytes) {

@@ -93,7 +93,7 @@ struct ConflictEvent {
 
 impl ConflictEvent {
     fn new((stamp, event): (EventStamp, Event<'_>), value: Option<&String>) -> Self {
-        let NewEvent { id, source, event_type, subject, time, data } =
+        let NewEvent { id, source, event_type, subject, time, data, .. } =
             superseded_in(&event).unwrap_or_else(|| event.to_new());
         Self {
             region: stamp.region,

@@ -68,6 +68,7 @@ impl Node {
             subject: stream.into(),
             time: None,
             data: format!("{{{fields}}}"),
+            attributes: Vec::new(),
         };
         let version = self.log.version(stream).unwrap() + 1;
         self.log.append(&[Draft { json: event.to_json(), event, version }], &[]).unwrap();

@@ -72,6 +72,7 @@ fn event(rng: &mut Rng, position: u64) -> NewEvent {
             r#"{{"k":{k},"n":{n},"note":"{name} {n}","items":[{k},9],"more":{{"{field}":1}}}}"#
         ),
         subject: name,
+        attributes: Vec::new(),
     }
 }
 

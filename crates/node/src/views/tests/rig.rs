@@ -167,6 +167,7 @@ fn event(rng: &mut Rng, position: u64) -> NewEvent {
         subject: format!("s-{stream}"),
         time: (rng.below(50) > 0).then(|| Timestamp::from_millis(1_000 * second.cast_signed())),
         data,
+        attributes: Vec::new(),
     }
 }
 

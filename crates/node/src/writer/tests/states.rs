@@ -64,6 +64,7 @@ fn deposits(first: u64, count: u64, stream: &str, event_type: &str) -> AppendReq
         subject: stream.into(),
         time: None,
         data: "7".into(),
+        attributes: Vec::new(),
     };
     let events = (first..first + count).map(|id| as_line(&event(id)).unwrap());
     AppendRequest { events: events.collect(), expected: None }

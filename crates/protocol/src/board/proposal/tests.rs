@@ -116,6 +116,7 @@ fn logged(data: fn(usize) -> Value, views: fn(&Log) -> String) -> Engine {
             subject: if is_audit { "$audit".into() } else { format!("case-{}", at % 50) },
             time: Some(Timestamp::from_millis(hour * 3_600_000)),
             data: data(at).to_string(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
     }

@@ -51,6 +51,7 @@ fn engine(more_views: &str) -> Engine {
             subject: till.into(),
             time: Some(Timestamp::from_millis(time(at))),
             data: json!({ "cents": cents }).to_string(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
     }
@@ -133,6 +134,7 @@ fn steady_shop(sales: i64, minutes: i64) -> Engine {
             subject: "a".into(),
             time: Some(Timestamp::from_millis(time("03-20T09:00") - back * minutes * 60_000)),
             data: r#"{"cents":2}"#.into(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
     }
@@ -315,6 +317,7 @@ fn a_running_total_says_that_it_lacks_events_without_a_time() {
         subject: "a".into(),
         time: None,
         data: r#"{"cents":60000}"#.into(),
+        attributes: Vec::new(),
     };
     engine.append(Epoch::new(1), &undated).unwrap();
     let tile = tile("tills", "cents", json!({ "kind": "columns" }));

@@ -45,6 +45,7 @@ fn event(id: u64, event_type: &str, subject: &str, data: &str) -> NewEvent {
         subject: subject.into(),
         time: None,
         data: data.into(),
+        attributes: Vec::new(),
     }
 }
 

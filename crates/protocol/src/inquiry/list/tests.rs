@@ -12,6 +12,7 @@ fn log(events: u64) -> Log {
             subject: format!("stream-{}", number % 2),
             time: Some(Timestamp::from_millis(i64::try_from(number).unwrap() * 10)),
             data: format!(r#"{{"word":"Café {number}"}}"#),
+            attributes: Vec::new(),
         };
         log.append(Epoch::new(1), &event).unwrap();
     }

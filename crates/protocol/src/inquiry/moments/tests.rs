@@ -16,6 +16,7 @@ fn log(gaps: impl IntoIterator<Item = i64>) -> Log {
             subject: "one".into(),
             time: (0 <= gap).then(|| Timestamp::from_millis(now)),
             data: "{}".into(),
+            attributes: Vec::new(),
         };
         log.append(Epoch::new(1), &event).unwrap();
     }

@@ -28,6 +28,7 @@ fn tickets() -> Engine {
             subject: stream.into(),
             time: Some(Timestamp::from_millis(minute * 60_000)),
             data: data.into(),
+            attributes: Vec::new(),
         };
         engine.append(Epoch::new(1), &event).unwrap();
     }

@@ -107,7 +107,8 @@ impl<'a> EventBatch<'a> {
         tally: &mut ImportTally,
     ) -> Result<(), ImportError> {
         let event: Event<'_> = engine.log().get(position).ok_or(ReplayError::Dropped)?;
-        self.add(&event.to_new(), &event.raw, tally)
+        // The attributes are copied from the record, as they were written.
+        self.add(&event.with_attributes(Vec::new()), &event.raw, tally)
     }
 
     /// Adds an event that was read from this record.

@@ -61,6 +61,7 @@ fn event(id: u64, event_type: &str) -> NewEvent {
         subject: "s".into(),
         time: None,
         data: r#"{"name":"kim"}"#.into(),
+        attributes: Vec::new(),
     }
 }
 

@@ -17,6 +17,7 @@ fn item(id: u64, order: u64, price: u64) -> NewEvent {
         subject: format!("o-{order}"),
         time: None,
         data: format!(r#"{{"price":{price}}}"#),
+        attributes: Vec::new(),
     }
 }
 

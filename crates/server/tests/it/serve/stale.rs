@@ -17,6 +17,7 @@ fn item(order: &str, price: &Value) -> NewEvent {
         subject: order.into(),
         time: None,
         data: json!({ "price": price }).to_string(),
+        attributes: Vec::new(),
     }
 }
 

@@ -38,6 +38,7 @@ fn entry(position: u64, epoch: u64) -> Entry {
         subject: "it".into(),
         time: None,
         data: "null".into(),
+        attributes: Vec::new(),
     };
     Entry { position, epoch, event: Arc::new(event) }
 }

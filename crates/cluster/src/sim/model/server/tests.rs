@@ -49,6 +49,7 @@ fn paid(position: u64, amount: i64, id: &str) -> Response {
         subject: "alice".into(),
         time: None,
         data: format!(r#"{{"amount":{amount}}}"#),
+        attributes: Vec::new(),
     };
     let position = Position::new(position);
     let epoch = Epoch::new(1);

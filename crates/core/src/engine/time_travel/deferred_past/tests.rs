@@ -39,6 +39,7 @@ fn event(rng: &mut Rng, id: u64) -> NewEvent {
         subject: format!("s{}", rng.below(25)),
         time: None,
         data: format!(r#"{{"region":"e{}","total":1,"price":{price},"quantity":2}}"#, rng.below(4)),
+        attributes: Vec::new(),
     }
 }
 

@@ -235,6 +235,7 @@ impl FollowedTable {
             subject: stream,
             time: None,
             data,
+            attributes: Vec::new(),
         }
     }
 

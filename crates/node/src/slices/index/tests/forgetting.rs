@@ -107,6 +107,7 @@ impl Node {
             subject,
             time: None,
             data,
+            attributes: Vec::new(),
         };
         self.log.append(&[Draft { json: event.to_json(), event, version }], &[]).unwrap();
     }

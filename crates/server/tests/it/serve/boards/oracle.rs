@@ -82,6 +82,7 @@ fn orders(rng: &mut Rng, shop: &str, end: i64) -> Vec<NewEvent> {
                 time: Some(Timestamp::from_millis((placed + step * 9 * HOUR).min(end.max(placed)))),
                 data: json!({ "region": region, "cents": rng.below(90_000).cast_signed() - 5_000 })
                     .to_string(),
+                attributes: Vec::new(),
             });
         }
     }

@@ -60,6 +60,7 @@ fn sales(rng: &mut Rng) -> Vec<NewEvent> {
             subject: format!("sale-{id}"),
             time: Some(Timestamp::from_millis(time)),
             data: data.to_string(),
+            attributes: Vec::new(),
         }
     };
     (0..600).map(sale).collect()
