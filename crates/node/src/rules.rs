@@ -30,11 +30,9 @@ mod console;
 mod decider;
 mod description;
 pub mod development;
-mod exact_numbers;
 mod host_messages;
 mod issues;
 mod module;
-mod number_notices;
 mod page_views;
 #[cfg(feature = "quickjs")]
 mod quickjs;
@@ -63,7 +61,6 @@ pub(crate) use decider::{FEW_EVENTS, FOLD_PAGE};
 pub(crate) use description::{AppDescription, EventsDescription};
 pub(crate) use issues::FieldIssue;
 pub(crate) use module::AppModule;
-use number_notices::NumberNotices;
 use sandbox::Sandbox;
 pub(crate) use sandbox::{AbandonedThreads, RulesError};
 pub(crate) use state_cache::LastFoldedEvent;
@@ -294,7 +291,6 @@ impl Rules {
         let critical = description.critical.clone();
         let loaded = Rc::new(RefCell::new(LoadedModule {
             sandbox,
-            number_notices: NumberNotices::new(description.numbers),
             description,
             kept: StateCache::default(),
             keeps_states: !self.has_regions,
@@ -423,9 +419,6 @@ impl Rules {
                 let now = Instant::now();
                 status.slow.entry(name.into()).or_insert_with(|| (now, Arc::default())).0 = now;
             });
-        }
-        if let Some(notices) = loaded.number_notices.take_changed() {
-            self.status.send_modify(|status| status.events.number_notices = notices);
         }
         loaded.unavailable.take()
     }

@@ -13,10 +13,8 @@ use everview_core::json::{Json, quote};
 use everview_core::{Event, Position};
 
 use super::description::AppDescription;
-use super::exact_numbers::{NumberOptions, write_data};
 use super::host_messages::HostCall;
 use super::issues::{FieldIssue, issues_in};
-use super::number_notices::NumberNotices;
 use super::page_views::read_hint;
 use super::sandbox::{CallTerms, RulesError, Sandbox};
 use super::state_cache::{LastFoldedEvent, StateCache};
@@ -54,7 +52,6 @@ pub(super) struct LoadedModule {
     pub(super) unavailable: Option<String>,
     /// The problems in the data of the last command.
     pub(super) issues: Vec<FieldIssue>,
-    pub(super) number_notices: NumberNotices,
 }
 
 pub(super) fn key_of(decider: usize, stream: &str) -> String {
@@ -79,7 +76,7 @@ impl LoadedModule {
         let key = key_of(decider, context.stream);
         let version = self.kept.get(&key).version;
         let events = &events[..events.len().min(FOLD_PAGE)];
-        let call = host_call(decider, version, context, events, &mut self.number_notices)?;
+        let call = host_call(decider, version, context, events)?;
         let count: usize = self.call(call, command_type, context)?.parse().unwrap_or_default();
         let last = count.checked_sub(1).and_then(|index| events.get(index));
         let last = last.ok_or_else(|| undecided(command_type, "no event was folded".into()))?;
@@ -114,13 +111,8 @@ impl LoadedModule {
             folded += count as u64;
         }
         let may_keep = self.keeps_states && CACHED_FROM <= version;
-        let mut call = host_call(decider, folded, context, events, &mut self.number_notices)?;
-        match context.metadata("reaction") {
-            Some(reaction) => self.number_notices.check_reaction(reaction, data),
-            None => self.number_notices.check_message("command", command_type, data.text()),
-        }
-        call.command =
-            Some((command_json(context, command_type, data, self.description.numbers), may_keep));
+        let mut call = host_call(decider, folded, context, events)?;
+        call.command = Some((command_json(context, command_type, data), may_keep));
         let reply = self.call(call, command_type, context)?;
         if let (true, Some(last)) = (reply.starts_with('+'), context.events.last()) {
             self.keep(key, LastFoldedEvent { version, position: last.position });
@@ -181,7 +173,6 @@ fn host_call(
     version: u64,
     context: &Context<'_>,
     events: &[Event<'_>],
-    notices: &mut NumberNotices,
 ) -> Result<HostCall, DispatchError> {
     let mut out = String::from("[");
     // With regions, the order of the views is not that of the stored versions.
@@ -190,7 +181,6 @@ fn host_call(
         let (event_type, data) = upcast
             .as_ref()
             .map_or((event.event_type, &*event.data), |it| (&it.event_type, &it.data));
-        notices.check_message("event", event_type, data);
         out.push_str(if 1 < out.len() { ",{\"type\":" } else { "{\"type\":" });
         quote(event_type, &mut out);
         // Writing to a `String` cannot fail.
@@ -210,18 +200,8 @@ fn host_call(
     Ok(HostCall { decider, key, is_new: version == 0, events: out, command: None })
 }
 
-fn command_json(
-    context: &Context<'_>,
-    command_type: &str,
-    data: Json<'_>,
-    numbers: NumberOptions,
-) -> String {
-    let mut out = format!("{{\"time\":\"{}\",\"data\":", context.time);
-    if context.metadata("reaction").is_some() {
-        write_data(data, numbers, &mut out);
-    } else {
-        out.push_str(data.text());
-    }
+fn command_json(context: &Context<'_>, command_type: &str, data: Json<'_>) -> String {
+    let mut out = format!("{{\"time\":\"{}\",\"data\":{}", context.time, data.text());
     for (name, text) in [
         ("type", Some(command_type)),
         ("stream", Some(context.stream)),

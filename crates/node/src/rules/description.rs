@@ -8,7 +8,6 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::VersionAmbiguity;
-use super::exact_numbers::NumberOptions;
 use super::module::{AppModule, ModulePlace};
 use super::page_views::{FunctionView, page_views};
 use super::sandbox::{AbandonedThreads, RulesError, Sandbox};
@@ -21,7 +20,6 @@ pub(crate) struct AppDescription {
     pub(crate) definitions: String,
     pub(super) deciders: Vec<DeciderDescription>,
     pub(super) critical: Vec<String>,
-    pub(super) numbers: NumberOptions,
     function_views: Vec<FunctionView>,
     /// The views that the node lacks, unless it has their sources in Rust.
     #[serde(skip)]
@@ -37,9 +35,6 @@ pub(crate) struct EventsDescription {
     pub(crate) ambiguities: Vec<VersionAmbiguity>,
     /// True if it has schemas of events, against which its build has checked the names in its views.
     pub(crate) has_event_schemas: bool,
-    /// The notices about the numbers that its deciders have got so far.
-    #[serde(skip)]
-    pub(crate) number_notices: Vec<String>,
     /// The events of the deciders in Rust.
     #[serde(skip)]
     pub(crate) usage: everview_core::command::EventUsage,

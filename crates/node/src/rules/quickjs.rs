@@ -25,6 +25,9 @@ pub(super) const MEMORY_BYTES: usize = 256 << 20;
 /// The maximum number of bytes of JSON that a decision or a description may have.
 const MAX_REPLY_BYTES: usize = 16 << 20;
 
+/// A number of JavaScript holds each integer with fewer digits.
+const MIN_UNSAFE_DIGITS: usize = 16;
+
 /// How long one call folds events.
 const FOLD_TIME: Duration = Duration::from_millis(20);
 
@@ -180,9 +183,14 @@ fn natives<'js>(
     natives.set("print", Function::new(new(), |text: String| console::print(&text))?)?;
     let parse = |text: String, base: Option<String>| parse_url(&text, base.as_deref());
     natives.set("parseUrl", Function::new(new(), parse)?)?;
+    natives.set("hasLongDigits", Function::new(new(), |text: String| has_long_digits(&text))?)?;
     natives.set("isDue", Function::new(new(), move || FOLD_TIME < begun.get().elapsed())?)?;
     natives.set("isStopped", Function::new(new(), move || is_stopped.load(Ordering::Relaxed))?)?;
     Ok(natives)
+}
+
+fn has_long_digits(text: &str) -> bool {
+    text.as_bytes().split(|byte| !byte.is_ascii_digit()).any(|run| MIN_UNSAFE_DIGITS <= run.len())
 }
 
 fn parse_url(text: &str, base: Option<&str>) -> Option<String> {

@@ -136,8 +136,7 @@ fn found(engine: &Engine, slices: &Slices, events: &EventsDescription) -> Vec<Vi
     let closed = slices.notices().into_iter();
     let closed = closed.map(|(name, text)| ViewsNotice { name, text, line: line.into() });
     let ambiguous = events.ambiguities.iter().filter(|it| it.needs_notice(engine.log()));
-    let of_module = ambiguous.map(|it| &it.notice).chain(&events.number_notices);
-    let of_module = of_module.map(|text| ViewsNotice::plain(text.clone(), text.clone()));
+    let of_module = ambiguous.map(|it| ViewsNotice::plain(it.notice.clone(), it.notice.clone()));
     let of_domain = events.usage.notices(engine, |stored| stored.starts_with(AUDIT_TYPE));
     let of_domain = AbsentCode::of(engine).map(|it| it.to_string()).into_iter().chain(of_domain);
     let first = refused

@@ -110,8 +110,6 @@ export interface App {
   writes?: Readonly<Record<string, "own-groups" | "any-group">> | undefined;
   /** The views that no command may break, beside those that slices and reactions read. List those that rules read. */
   critical?: readonly string[] | undefined;
-  /** True gives deciders, function views and schemas each integer beyond 2^53 as a `bigint`. Otherwise such integers are rounded. */
-  bigints?: boolean | undefined;
 }
 
 /** The sender of a command. Only a server knows more than `id`, so a rule that reads more is not predicted. */
@@ -285,7 +283,7 @@ export function defineApp<
   const Tables extends App["tables"] = undefined,
   Strict extends boolean = false,
 >(
-  app: Pick<App, "upcasters" | "writes" | "critical" | "conversions" | "eventTables" | "bigints"> & {
+  app: Pick<App, "upcasters" | "writes" | "critical" | "conversions" | "eventTables"> & {
     slices?: Slices | OwnedSlices | undefined;
     /** True lets the compiler check the names of events in `on`, `add` and `expect`, and each plain `data.field`. */
     strict?: Strict;

@@ -34,7 +34,7 @@ import { inVersion, submittedOf } from "./app/outgoing-command.js";
 import { type PageSide, type Running, start } from "./start.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./app/typing.js";
 import type { EventName, Found, Opened, RowOf, RowsOf, Sent, SqlRowOf, ViewName } from "./app/typing.js";
-import { jsonCodecOf } from "./app/exact-json.js";
+import { exactJson } from "./app/exact-json.js";
 import { upcastersOf } from "./app/versions.js";
 import { developmentWarnings } from "./warnings.js";
 
@@ -207,7 +207,7 @@ export class Everview<Types extends AppTypes = any> {
     if (!old) throw coded("argument-invalid", `expected the key of a command in \`rejected\`, found ${key}`);
     // Two clicks or tabs make the same key, so it is done once.
     const next = key.replace(/(?:~(\d+))?$/, (_, count = 0) => `~${Number(count) + 1}`);
-    const command = { type: old.type, stream: old.stream, data: jsonCodecOf(this.#app).stringify(data ?? old.data ?? {}), key: next };
+    const command = { type: old.type, stream: old.stream, data: exactJson(data ?? old.data ?? {}), key: next };
     const submitted = data === undefined ? inVersion(command, old.version) : submittedOf(this.#app, command);
     return (await Promise.all([this.#decide(old.type, { ...submitted, isResent: true }), this.dismiss(key)]))[0];
   }
@@ -229,7 +229,7 @@ export class Everview<Types extends AppTypes = any> {
     events: EventInput<EventName<Types>> | readonly EventInput<EventName<Types>>[] | Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>,
     options?: ReadOptions,
   ): Promise<Added> {
-    const added = await this.#inputs.send(this.#engine, () => this.#pageSide, events, jsonCodecOf(this.#app), options);
+    const added = await this.#inputs.send(this.#engine, () => this.#pageSide, events, options);
     this.#queries.loaded();
     return added;
   }
@@ -453,8 +453,8 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   async #send({ type, stream, data, key }: SentCommand, { expect, post, signal }: PostOptions): Promise<unknown> {
-    const expected = expect && jsonCodecOf(this.#app).stringify([expect].flat());
-    const submitted = { ...submittedOf(this.#app, { type, stream, data: jsonCodecOf(this.#app).stringify(data), key }), expected };
+    const expected = expect && exactJson([expect].flat());
+    const submitted = { ...submittedOf(this.#app, { type, stream, data: exactJson(data), key }), expected };
     this.#warnings?.expect();
     if (!post) this.#backend?.requirePush();
     if (!post) return this.#decide(type, submitted, signal);

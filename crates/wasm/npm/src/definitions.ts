@@ -80,8 +80,6 @@ export interface Definitions {
   ofNode?: string | undefined;
   /** True for an application whose build checks the names in its views against the schemas of its events. */
   hasEventSchemas?: boolean;
-  /** True for an application with `bigints`. */
-  hasBigints?: boolean | undefined;
 }
 
 /** Separates views that are functions from those that can be written down. */

@@ -1,6 +1,6 @@
 // Events as programs write them, and as the engine reads them.
 
-import type { JsonCodec } from "./app/exact-json.js";
+import { exactJson } from "./app/exact-json.js";
 import { coded } from "./border.js";
 
 /** An event. What is left out is filled in. */
@@ -31,8 +31,8 @@ export function newId(): string {
 }
 
 /** Returns events as lines of JSON. */
-export function linesOf(events: readonly EventInput[], json: JsonCodec): string {
-  return events.map((event) => lineOf(event, json)).join("\n");
+export function linesOf(events: readonly EventInput[]): string {
+  return events.map((event) => lineOf(event)).join("\n");
 }
 
 /** Returns true unless the way in which an event's time is written has to be detected. */
@@ -47,14 +47,14 @@ export function requireType(event: EventInput): void {
   }
 }
 
-function lineOf(event: EventInput, json: JsonCodec): string {
+function lineOf(event: EventInput): string {
   requireType(event);
   try {
     // Copying the event to fill it in would take longer than writing it.
     const id = event.id === undefined ? `"id":"${newId()}",` : "";
     const source = event.source === undefined ? '"source":"/",' : "";
     const version = event.specversion === undefined ? '"specversion":"1.0",' : "";
-    return `{${version}${id}${source}${json.stringify(event).slice(1)}`;
+    return `{${version}${id}${source}${exactJson(event).slice(1)}`;
   } catch (cause) {
     throw coded("argument-invalid", `expected JSON values in \`${event.type}\`: ${(cause as Error).message}`, cause);
   }

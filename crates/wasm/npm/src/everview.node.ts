@@ -2,6 +2,7 @@
 // the copy in its scripts takes longer than all the rest, so that is only a fallback.
 
 import { type Input, whole } from "./compile.js";
+import { installExactData } from "./engine/exact-data.js";
 import { loadOnce } from "./load.js";
 import { MODULE_BYTES } from "./module-size.js";
 import { unpack } from "./unpack.js";
@@ -37,5 +38,6 @@ whole.replacement = findModule;
 
 /** Loads the engine, like the `init` of `index.ts`. */
 export function init(input?: Input | Promise<Input>): Promise<void> {
+  installExactData();
   return loadOnce(() => whole.compile(() => input ?? (whole.replacement ?? findModule)()));
 }

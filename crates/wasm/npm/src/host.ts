@@ -5,9 +5,9 @@ import { coded } from "./border.js";
 import type { BackendResponse, BackendSettings } from "./host/backend-messages.js";
 import { BackendProxy } from "./host/backend-proxy.js";
 import { ConnectionLimit } from "./host/connection-limit.js";
-import { DataParsers } from "./host/data-parsers.js";
 import type { Definitions } from "./definitions.js";
 import { findAggregates } from "./engine/aggregates.js";
+import { installExactData } from "./engine/exact-data.js";
 import { PastBuilder } from "./engine/past-builder.js";
 import { appNotices, definitionsText, eventLines, findRows, followWith, forgetUser, notePosted, predictedRejections, quarantineNotices, ruleExceptions, showPosted } from "./everview_bg.js";
 import { Engine } from "./exports.js";
@@ -61,7 +61,6 @@ export class Host {
   #deciders: readonly ContextDecider[] = [];
   #queries = new Map<number, Watched>();
   #states = new ProjectionStates();
-  #parsers = new DataParsers();
   #notices = new QueryNotices();
   #inputs = new Map<number, InputReader>();
   /** True if the latest part of an input was long, and more may follow. */
@@ -190,7 +189,7 @@ export class Host {
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
     [this.#definitions, this.#deciders] = definitions.imported ? withImported(definitions, this.app) : [definitions, deciders];
     this.#states.arePosted = definitions.imported !== undefined;
-    this.#parsers.hasBigints = definitions.hasBigints ?? false;
+    installExactData();
     this.#prepare(this.#engine);
   }
 
@@ -344,7 +343,7 @@ export class Host {
     const unread = types.map((type) => `no view reads events of the type \`${type}\``);
     const notices = appNotices(this.#engine, this.#definitions.hasEventSchemas ?? false);
     notices.push(...(this.#node?.__connection.notices() ?? []));
-    return [...ruleExceptions(this.#engine), ...quarantineNotices(this.#engine), ...this.#parsers.notices(), ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
+    return [...ruleExceptions(this.#engine), ...quarantineNotices(this.#engine), ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */
@@ -501,9 +500,9 @@ export class Host {
 
   #prepare(engine: HostedEngine): void {
     const { text } = this.#definitions;
-    this.#definitions.projectors.forEach(([name, projector]) => engine.register(name, this.#states.projectorOf(this.#parsers.addToView(name, projector))));
+    this.#definitions.projectors.forEach(([name, projector]) => engine.register(name, this.#states.projectorOf(projector)));
     if (text !== undefined) engine.define(text);
-    this.#deciders.forEach((decider) => engine.registerDecider(this.#states.deciderOf(this.#parsers.addToDecider(decider))));
+    this.#deciders.forEach((decider) => engine.registerDecider(this.#states.deciderOf(decider)));
   }
 
   /** Returns true if the followed server may decide otherwise, since it has events that are not here. */

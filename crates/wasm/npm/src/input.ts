@@ -1,4 +1,3 @@
-import type { JsonCodec } from "./app/exact-json.js";
 import { type EventInput, type hasPlainTime, linesOf, requireType } from "./events.js";
 import type { ReadOptions } from "./exports.js";
 import type { InputForm } from "./host/input-reader.js";
@@ -17,15 +16,15 @@ export interface Parts {
 }
 
 /** Returns an input in parts that take little time each. Until `isPlain` has loaded, the engine detects all forms. */
-export function partsOf(input: EventInput | readonly EventInput[] | Bytes, json: JsonCodec, options?: ReadOptions, isPlain?: typeof hasPlainTime): Parts {
+export function partsOf(input: EventInput | readonly EventInput[] | Bytes, options?: ReadOptions, isPlain?: typeof hasPlainTime): Parts {
   const form = options && { ...options };
   if (isBuffer(input)) return { first: new Uint8Array(input), form };
   if (ArrayBuffer.isView(input)) return { first: input as Uint8Array, form };
   if (input instanceof ReadableStream) return { first: "", rest: input, form };
-  if (input instanceof Blob) return partsOf(input.stream(), json, options);
+  if (input instanceof Blob) return partsOf(input.stream(), options);
   const events = isList(input) ? input : [input];
   const ofLines = !options && isPlain && events.every(isPlain) ? "plain" : ({ format: "ndjson", ...options } as const);
-  if (events.length <= AT_ONCE) return { first: linesOf(events, json), form: ofLines };
+  if (events.length <= AT_ONCE) return { first: linesOf(events), form: ofLines };
   events.forEach(requireType);
   return { first: "", rest: [...events], form: ofLines };
 }

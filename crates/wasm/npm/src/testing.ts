@@ -3,7 +3,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { withIssues } from "./app/command-invalid.js";
-import { exactJson, jsonCodecOf } from "./app/exact-json.js";
+import { exactJson, parseExact } from "./app/exact-json.js";
 import { eventChecker } from "./app/schema.js";
 import { isRowEvent, type RowEvent } from "./app/source-tables.js";
 import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./app/typing.js";
@@ -140,9 +140,8 @@ export class TestApp<Module = Unknown> {
   /** Appends events without asking the rules. Throws for one that does not fit the application's `events`. */
   async given(...events: (TestEvent<Module> | RowEvent<Module>)[]): Promise<void> {
     const { events: schemas, deciders, tables } = this.#app;
-    const json = jsonCodecOf(this.#app);
     const all = (events as TestEvent<Unknown>[]).map(({ type, stream, data = {} }) => {
-      if (schemas && !isRowEvent(type, tables)) eventChecker(schemas)(type, json.parse(exactJson(data)));
+      if (schemas && !isRowEvent(type, tables)) eventChecker(schemas)(type, parseExact(exactJson(data)));
       const source = deciders?.[0]?.source ?? "/test";
       return { specversion: "1.0", id: newId(), source, type, subject: stream, time: this.#time, data };
     });
@@ -228,9 +227,8 @@ export class TestApp<Module = Unknown> {
 
   async #send(type: string, stream: string, data: unknown, token: string): Promise<unknown[]> {
     const path = `/commands/${encodeURIComponent(type)}?${new URLSearchParams({ stream })}`;
-    const json = jsonCodecOf(this.#app);
     const response = await this.#node
-      .request(path, { method: "POST", body: json.stringify(data) }, token)
+      .request(path, { method: "POST", body: exactJson(data) }, token)
       .catch(async (error) => {
         if (error.code === "command-invalid") throw withIssues(error, type);
         throw error.code === "command-undecided" ? coded(error.code, await this.#node.exception(type, stream)) : error;
@@ -240,7 +238,7 @@ export class TestApp<Module = Unknown> {
     if (positions.length === 0) return [];
     const lines = (await this.#node.request(`/events?after=${positions[0] - 1}`)).split("\n", positions.length);
     return lines
-      .map((line) => json.parse(line) as EventInput)
+      .map((line) => parseExact(line) as EventInput)
       .map(({ type, subject, data }) => ({ type, stream: subject, data }));
   }
 

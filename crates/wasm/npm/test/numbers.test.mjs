@@ -6,11 +6,11 @@ import { test } from "node:test";
 import { Dice } from "../../../../tests/cluster/together/dice.mjs";
 import { Everview, inPackage } from "./ledger.mjs";
 import { until } from "./network.mjs";
-import { EVERVIEW, Project } from "./project.mjs";
 import { moduleOf, opened, Site, told } from "./reactions/site.mjs";
 import { event } from "./server.mjs";
 
 const { defineApp, projection, sql } = await inPackage("app.js");
+const { Engine, init } = await inPackage("everview.js");
 const { Rows } = await inPackage("rows/index.js");
 
 const FULL = Boolean(process.env.EVERVIEW_FULL);
@@ -23,7 +23,7 @@ function spelling(text) {
   return { digits: (whole + fraction).replace(/^0+|0+$/g, ""), places: fraction.length - exponent };
 }
 
-/** Returns numbers that a decimal holds. Unsafe integers of 64 bits are left out, since they are bigints in cells. */
+/** Returns numbers that a decimal holds. Those that JavaScript writes as unsafe integers are left out. */
 function numbers(count) {
   const dice = new Dice(SEED);
   const mantissa = () => 2 ** 52 + dice.below(2 ** 26) * 2 ** 26 + dice.below(2 ** 26);
@@ -37,19 +37,18 @@ function numbers(count) {
     // The gap below a power of two is half as wide as the one above.
     () => 2 ** (dice.below(1_040) - 17),
   ];
-  const edges = [3 * 1.1, 0.1 + 0.2, 1e-18, 2 ** 50 + 0.25, 2 ** 53 - 1, 2 ** 63, 1e21, 1e23, Number.MAX_VALUE];
+  const edges = [3 * 1.1, 0.1 + 0.2, 1e-18, 2 ** 50 + 0.25, 2 ** 53 - 1, 1e21, 1e23, Number.MAX_VALUE];
   const random = Array.from({ length: count }, () => dice.pick([1, -1]) * dice.pick(kinds)() + 0);
-  const isBigInt = (number) => 2 ** 53 <= Math.abs(number) && Math.abs(number) < 2 ** 63;
+  const isBigInt = (number) => 2 ** 53 <= Math.abs(number) && Math.abs(number) < 1e21;
   return [...edges, ...random].filter((number) => spelling(number).places <= 18 && !isBigInt(number));
 }
 
 /** The text of this function goes to the node. Each `Seen` event has a value as a decider got it. */
-function application({ receiver, bigints }) {
+function application({ receiver }) {
   const seen = (values) =>
     Object.entries(values).map(([way, n]) => ({ type: "Seen", data: { way, n, kind: typeof n } }));
   const schema = { "~standard": { validate: (value) => ({ value }) } };
   return {
-    bigints,
     events: { Put: schema, Seen: schema },
     conversions: { "Look.v1": ({ old }) => ({ n: old }) },
     views: {
@@ -87,10 +86,10 @@ async function openPage(context, options) {
 }
 
 /** Sends numbers, given as JSON, to a node's deciders in all six ways. */
-async function throughNode(context, bigints, texts) {
+async function throughNode(context, texts) {
   const site = await Site.open(context);
   site.respond = ({ body }) => ({ bytes: body });
-  await site.ask("PUT", "/app", `export default (${application})(${JSON.stringify({ receiver: site.url, bigints })})`);
+  await site.ask("PUT", "/app", `export default (${application})(${JSON.stringify({ receiver: site.url })})`);
   const post = (path, text) => site.ask("POST", path, new Blob([text], { type: "application/json" }));
   await post("/events", `[${texts.map(putText)}]`);
   await Promise.all(texts.map((text, at) => post(`/commands/Look?stream=${put(0, at).subject}`, `{"old":${text}}`)));
@@ -121,16 +120,15 @@ test(`every number returns from the views of a page, seed ${SEED}`, async (conte
   assert.deepEqual(await column(db, "written", "n"), all.filter(isSmall));
 });
 
-test(`a decimal is a number only if that prints its digits, seed ${SEED}`, async (context) => {
+test(`a fraction is the nearest number, whatever its digits, seed ${SEED}`, async (context) => {
   const fractions = numbers(600).filter((number) => /^-?\d+\.\d+$/.test(number));
   const texts = fractions.flatMap((number) => Array.from("123456789", (last) => `${number}`.slice(0, -1) + last));
   const db = await openPage(context, { views: application({}).views });
 
   await db.add(Buffer.from(texts.map(putText).join("\n")));
 
-  const expected = texts.map((text) => (spelling(Number(text)).digits === spelling(text).digits ? Number(text) : text));
-  assert.ok(expected.some((cell) => typeof cell === "string"));
-  assert.deepEqual(await column(db, "cells", "n"), expected);
+  assert.ok(texts.some((text) => spelling(Number(text)).digits !== spelling(text).digits));
+  assert.deepEqual(await column(db, "cells", "n"), texts.map(Number));
 });
 
 test("a condition finds an integer beyond 64 bits, also by its own cell", async (context) => {
@@ -143,51 +141,48 @@ test("a condition finds an integer beyond 64 bits, also by its own cell", async 
   }
 });
 
-for (const bigints of [false, true]) {
-  test(`every number returns through Rows, deciders and reactions, bigints ${bigints}, seed ${SEED}`, async (context) => {
-    // QuickJS writes some powers of two from 2^89 on with a spare digit, which makes their cells strings.
-    const isLargePower = (n) => 2 ** 89 <= n && /^10+$/.test(BigInt(n).toString(2));
-    const all = numbers(FULL ? 150 : 60).filter((n) => !isLargePower(Math.abs(n)));
+test("an average is a number, so JavaScript adds to it", async (context) => {
+  const views = { ...application({}).views, mean: { sql: "SELECT AVG(n) AS n FROM cells" } };
+  const db = await openPage(context, { views });
+  await db.add([1, 2, 2].map(put));
 
-    const { site, cells, seen } = await throughNode(context, bigints, all.map(String));
+  assert.deepEqual(await db.query({ view: "mean" }), [{ n: 5 / 3 }]);
+});
 
-    assert.deepEqual(cells, all);
-    for (const { subject, way, n, kind } of seen) {
-      const sent = all[Number(subject)];
-      // In a response, every unsafe integer that is written without an exponent is a bigint.
-      const isBigInt = ["row", "body"].includes(way) && 2 ** 53 <= Math.abs(sent) && Math.abs(sent) < 2 ** 127;
-      assert.deepEqual([way, n, kind], [way, sent, isBigInt ? "bigint" : "number"]);
-    }
-    assert.doesNotMatch((await site.server.views()).notices.join(), /gets rounded|joins strings/);
-  });
-}
+test(`every number returns through Rows, deciders and reactions, seed ${SEED}`, async (context) => {
+  // QuickJS writes some powers of two from 2^89 on with a spare digit, which makes their cells bigints.
+  const isLargePower = (n) => 2 ** 89 <= n && /^10+$/.test(BigInt(n).toString(2));
+  const all = numbers(FULL ? 150 : 60).filter((n) => !isLargePower(Math.abs(n)));
 
-test("with `bigints`, the deciders of a node get large integers exactly", async (context) => {
-  const all = [ACCOUNT, 2n ** 53n, -(2n ** 63n), 2n ** 63n - 1n, 10n ** 18n, 10n ** 30n + 1n];
+  const { cells, seen } = await throughNode(context, all.map(String));
 
-  const { site, seen } = await throughNode(context, true, all.map(String));
-
+  assert.deepEqual(cells, all);
   for (const { subject, way, n, kind } of seen) {
     const sent = all[Number(subject)];
-    // A cell beyond 64 bits is a decimal.
-    assert.deepEqual([way, BigInt(n), kind], [way, sent, way === "lookup" && sent > 2n ** 63n ? "string" : "bigint"]);
+    // The row of a reaction has no exponent for a number of up to 38 digits.
+    const isOfRow = ["reaction", "row", "body"].includes(way);
+    const isBigInt = isOfRow && 2 ** 53 <= Math.abs(sent) && Math.abs(sent) < 2 ** 127;
+    assert.deepEqual([way, n, kind], [way, sent, isBigInt ? "bigint" : "number"]);
   }
-  assert.doesNotMatch((await site.server.views()).notices.join(), /bigints/);
 });
 
-test("without `bigints`, a node names each place that rounds an integer", async (context) => {
-  const { site, seen } = await throughNode(context, undefined, [`${ACCOUNT}`]);
+test("the deciders of a node get large integers exactly", async (context) => {
+  const all = [ACCOUNT, 2n ** 53n, -(2n ** 63n), 2n ** 63n - 1n, 10n ** 18n, 10n ** 19n, 10n ** 30n + 1n];
 
-  const rounded = seen.filter(({ n }) => n !== ACCOUNT).map(({ way }) => way);
-  assert.deepEqual(rounded.sort(), ["command", "reaction", "state"]);
-  await site.hasNotice(/the reaction `payout` has an integer beyond 2\^53 in `n`.*`bigints: true`/);
-  await site.hasNotice(/the command `Look` has an integer beyond 2\^53 in `old`/);
-  await site.hasNotice(/the event `Put` has an integer beyond 2\^53 in `n`/);
-  await site.hasNotice(/the reaction `bill` gives its decider a long number in `row.n`/);
+  const { seen } = await throughNode(context, all.map(String));
+
+  for (const { subject, way, n, kind } of seen) assert.deepEqual([way, n, kind], [way, all[Number(subject)], "bigint"]);
 });
 
-test("with `bigints`, a page sends and predicts large integers, and leaves strings alone", async (context) => {
-  const db = await openPage(context, { app: defineApp(application({ bigints: true })) });
+test("a node loads a module with `bigints`, which `defineApp` refuses", async (context) => {
+  const site = await Site.open(context);
+
+  assert.equal((await site.ask("PUT", "/app", "export default { bigints: false }")).detail, undefined);
+  assert.throws(() => defineApp({ bigints: true }), { code: "argument-invalid" });
+});
+
+test("a page sends and predicts large integers, and leaves strings alone", async (context) => {
+  const db = await openPage(context, { app: defineApp(application({})) });
   await db.add(Buffer.from(putText(ACCOUNT, 0)));
 
   for (const n of [-ACCOUNT, "~1", `": ${ACCOUNT}, \\`, 0.1234567890123456]) {
@@ -201,74 +196,44 @@ test("with `bigints`, a page sends and predicts large integers, and leaves strin
   }
 });
 
-/** Opens a local application whose functions copy the `n` of each `Put`. */
-function openCopies(context, bigints) {
-  const views = {
-    reduced: projection({ key: ({ subject }) => subject, evolve: (_, { data }) => data, events: ["Put"] }),
-    written: {
-      key: ["subject"],
-      columns: ["n"],
-      on: { Put: (it, rows) => rows.set([it.subject], { n: `${it.data.n}` }) },
-    },
-  };
-  const app = application({ bigints });
-  return openPage(context, { app: defineApp({ ...app, views: { ...app.views, ...views } }), local: true });
-}
+const COPY = {
+  key: ["subject"],
+  columns: ["n"],
+  on: { Put: ({ subject, data }, rows) => rows.set([subject], { n: `${data.n}` }) },
+};
 
-test("with `bigints`, `add` takes large integers, and function views get them exactly", async (context) => {
-  const db = await openCopies(context, true);
+test("`add` takes large integers, and function views get them exactly, also as keys", async (context) => {
+  const evolve = (_, { data }) => ({ list: [data.n] });
+  const reduced = projection({ key: ({ data }) => data.n, evolve, columns: ["list"] });
+  const lists = { sql: "SELECT id AS subject, json(list) AS list FROM reduced" };
+  const db = await openPage(context, { views: { reduced, lists, written: COPY } });
+  const all = [ACCOUNT, ACCOUNT + 1n];
 
-  await db.add(put(ACCOUNT, 0));
+  await db.add(all.map(put));
 
-  assert.equal((await db.query({ view: "reduced" }))[0].n, ACCOUNT);
-  assert.deepEqual(await column(db, "written", "n"), [`${ACCOUNT}`]);
-  assert.doesNotMatch((await db.ignored()).join(), /rounded/);
+  const rows = all.map((id) => ({ id, list: [id] }));
+  assert.deepEqual(await db.query({ view: "reduced", orderBy: "id" }), rows);
+  assert.deepEqual((await column(db, "lists", "list")).flat(), all);
+  assert.deepEqual(await column(db, "written", "n"), all.map(String));
 });
 
-test("without `bigints`, a page names each function that gets an integer rounded", async (context) => {
-  const db = await openCopies(context, undefined);
-  const named = async () =>
-    (await db.ignored()).flatMap((it) => it.match(/^(.*) gets the integer (\d+)/)?.slice(1) ?? []);
-  await db.add([put(2 ** 53, 1), put(`${ACCOUNT}`, 2)]);
-  assert.deepEqual(await named(), []);
+test("the handlers and deciders of an engine get large integers exactly", async (context) => {
+  await init();
+  const engine = new Engine();
+  context.after(() => engine.free());
+  engine.register("written", COPY);
+  const decide = { Set: (_, data) => [{ type: "Put", data }] };
+  engine.registerDecider({ source: "/shop", initial() {}, evolve() {}, decide });
 
-  await db.add(Buffer.from(putText(ACCOUNT, 0)));
-  await db.send("Look", "000000", { n: 1 });
+  engine.dispatch({ type: "Set", stream: "a", data: `{"n":${ACCOUNT}}`, key: "k" }, 0);
 
-  const readers = ["the view `reduced`", "the view `written`", "the decider `/shop`"];
-  assert.deepEqual(
-    await named(),
-    readers.flatMap((reader) => [reader, `${ACCOUNT}`]),
-  );
-  const refusal = { code: "argument-invalid", message: /`bigints: true`/ };
-  await assert.rejects(db.add(put(ACCOUNT, 3)), refusal);
-  await assert.rejects(db.send("Look", "000000", { n: ACCOUNT }), refusal);
+  assert.deepEqual(engine.rows("written").rows, [["a", `${ACCOUNT}`]]);
 });
 
-const NET = { tasks: { key: "subject", on: { Opened: { set: { net: "data.due / 1.19" } } } } };
-const ADDS_FEE = "(_, { row }) => [{ type: 'Told', data: row.net + 5 }]";
-
-test("build and node name a quotient that the decider of a response gets as a string", async (context) => {
+test("the decider of a response gets a quotient as a number", async (context) => {
   const site = await Site.open(context);
-  const module = moduleOf(site, { views: NET }, ADDS_FEE);
-  const project = new Project(context);
-  const build = (value) => {
-    project.write("app.ts", module.replace("data.due / 1.19", value));
-    return project.run([EVERVIEW, "build", "app.ts"]);
-  };
-  assert.match(build("data.due / 1.19"), /reactions\.r: its decider gets `row\.net` as a string/);
-  assert.doesNotMatch(build("round(data.due / 1.19, 2)"), /as a string/);
-
-  await site.ask("PUT", "/app", module);
-  await site.server.post(opened("a", 100));
-
-  await site.hasNotice(/the reaction `r` gives its decider `row\.net` as a string/);
-});
-
-test("a module that c269da46 built gets that quotient as a number", async (context) => {
-  const site = await Site.open(context);
-  const marks = '"~check"() {}, "~versions"() {}';
-  await site.ask("PUT", "/app", moduleOf(site, { views: NET }, ADDS_FEE).replace("initial()", `${marks}, initial()`));
+  const views = { tasks: { key: "subject", on: { Opened: { set: { net: "data.due / 1.19" } } } } };
+  await site.ask("PUT", "/app", moduleOf(site, { views }, "(_, { row }) => [{ type: 'Told', data: row.net + 5 }]"));
 
   await site.server.post(opened("a", 100));
 

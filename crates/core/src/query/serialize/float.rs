@@ -1,4 +1,4 @@
-//! Finds the float that JavaScript prints as a decimal.
+//! Finds the number or the `bigint` that JavaScript gets for a decimal.
 //!
 //! JavaScript prints the shortest digits that round to a float, and of several the nearest. This is
 //! checked here by exact comparisons. Parsing and printing the float with `core` would be shorter,
@@ -8,11 +8,14 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use super::MAX_SAFE_INTEGER;
+use super::is_safe_integer;
 use crate::Decimal;
 
 /// JavaScript prints at most 17 digits of a number, not counting the zeros around them.
-const MAX_PRINTED_DIGITS: u64 = 10_u64.pow(17) - 1;
+const MAX_PRINTED_DIGITS: u128 = 10_u128.pow(17) - 1;
+
+/// JavaScript writes a number from this one on with an exponent, and so not as an integer.
+const FIRST_WITH_EXPONENT: u128 = 10_u128.pow(21);
 
 /// The bits of a float that hold its fraction, and the bias of the exponent for a whole mantissa.
 const FRACTION_BITS: u32 = 52;
@@ -22,57 +25,65 @@ const EXPONENT_BIAS: i32 = 1075;
 const MAX_LIMB_POWER: u32 = 27;
 
 impl Decimal {
-    /// Returns the float that JavaScript prints with the same digits, if there is one.
-    pub fn to_exact_f64(self) -> Option<f64> {
-        self.unshared_f64().or_else(|| {
-            let float = Spelling::of(self)?.printed_float()?;
-            Some(if self.mantissa() < 0 { -float } else { float })
-        })
+    /// Returns the nearest float, or an infinity beyond the largest one.
+    #[expect(clippy::cast_precision_loss, reason = "both are below 2^53, or a power of ten")]
+    pub fn to_nearest_f64(self) -> f64 {
+        if let Ok(mantissa) = i64::try_from(self.mantissa())
+            && is_safe_integer(mantissa)
+            && self.exponent() == 0
+        {
+            // Both are exact, so the quotient is the float nearest to the number.
+            return mantissa as f64 / 10_i64.pow(self.scale()) as f64;
+        }
+        let float = Spelling::of(self).nearest_float().map_or(f64::INFINITY, f64::from_bits);
+        if self.mantissa() < 0 { -float } else { float }
     }
 
-    /// Returns the nearest float, unless a neighbour with as many digits has it too. This settles all
-    /// short numbers quickly.
-    #[expect(clippy::cast_precision_loss, reason = "both are below 2^53, or a power of ten")]
-    fn unshared_f64(self) -> Option<f64> {
-        let mantissa = i64::try_from(self.mantissa()).ok()?;
-        if mantissa.unsigned_abs() >= MAX_SAFE_INTEGER || self.exponent() > 0 {
-            return None;
-        }
-        // Both are exact, so the quotient is the float nearest to the number.
-        let float = |mantissa: i64| mantissa as f64 / 10_i64.pow(self.scale()) as f64;
-        let nearest = float(mantissa);
-        (float(mantissa - 1) < nearest && nearest < float(mantissa + 1)).then_some(nearest)
+    /// Returns the float that JavaScript prints with the same digits, if there is one.
+    pub fn to_exact_f64(self) -> Option<f64> {
+        (self == Self::ZERO || Spelling::of(self).is_printed()).then(|| self.to_nearest_f64())
+    }
+
+    /// Returns the integer if JavaScript gets it as a `bigint`: from 2^53 on, up to 38 digits. The
+    /// exception is a number such as `6.02e23`, which JavaScript itself writes as a float.
+    pub fn to_bigint(self) -> Option<i128> {
+        let is_long = self.places() == 0 && !self.to_i64().is_some_and(is_safe_integer);
+        let is_float = || {
+            FIRST_WITH_EXPONENT <= self.mantissa().unsigned_abs() && self.to_exact_f64().is_some()
+        };
+        (is_long && !is_float()).then(|| self.mantissa())
     }
 }
 
 /// The number `digits × 10^exponent`. Floats are passed as their bits, which count them in order.
 #[derive(Debug, Clone, Copy)]
 struct Spelling {
-    digits: u64,
+    digits: u128,
     exponent: i32,
 }
 
 impl Spelling {
-    /// Returns the magnitude of a number without trailing zeros. Returns none for zero, and if it is too long.
-    fn of(number: Decimal) -> Option<Self> {
-        let mut digits = Some(number.mantissa().unsigned_abs()).filter(|digits| *digits > 0)?;
+    /// Returns the magnitude of a number without trailing zeros.
+    fn of(number: Decimal) -> Self {
+        let mut digits = number.mantissa().unsigned_abs();
         let mut exponent = -number.places();
-        while digits.is_multiple_of(10) {
+        while 0 < digits && digits.is_multiple_of(10) {
             digits /= 10;
             exponent += 1;
         }
-        let digits = u64::try_from(digits).ok().filter(|digits| *digits <= MAX_PRINTED_DIGITS)?;
-        Some(Self { digits, exponent })
+        Self { digits, exponent }
     }
 
-    fn printed_float(self) -> Option<f64> {
-        let float = self.nearest_float()?;
+    /// Returns true if JavaScript prints the nearest float with these digits.
+    fn is_printed(self) -> bool {
+        let float = self.nearest_float().filter(|_| self.digits <= MAX_PRINTED_DIGITS);
+        let Some(float) = float else { return false };
         let spells_float = |digits| Self { digits, ..self }.rounds_to(float);
         let shorter = self.digits - self.digits % 10;
         if spells_float(shorter) || spells_float(shorter + 10) {
-            return None;
+            return false;
         }
-        let is_beaten_by = |neighbour: u64| {
+        let is_beaten_by = |neighbour: u128| {
             let halfway =
                 Self { digits: (self.digits + neighbour) * 5, exponent: self.exponent - 1 };
             let (mantissa, twos) = parts(float);
@@ -82,8 +93,7 @@ impl Spelling {
             }
         };
         let neighbours = [self.digits - 1, self.digits + 1];
-        let has_nearer = neighbours.into_iter().any(|it| spells_float(it) && is_beaten_by(it));
-        (!has_nearer).then(|| f64::from_bits(float))
+        !neighbours.into_iter().any(|it| spells_float(it) && is_beaten_by(it))
     }
 
     /// Returns none if the number is beyond the largest float.
@@ -118,7 +128,7 @@ impl Spelling {
     fn compare(self, mantissa: u64, twos: i32) -> Ordering {
         let Self { digits, exponent } = self;
         let own = product(digits, exponent, exponent - twos);
-        let other = product(mantissa, -exponent, twos - exponent);
+        let other = product(mantissa.into(), -exponent, twos - exponent);
         own.len().cmp(&other.len()).then_with(|| own.iter().rev().cmp(other.iter().rev()))
     }
 }
@@ -132,8 +142,10 @@ const fn parts(float: u64) -> (u64, i32) {
 /// Returns the limbs of `number × 5^fives × 2^twos`, the lowest first. A negative power counts as 0,
 /// since the other side of a comparison has it.
 #[expect(clippy::cast_possible_truncation, reason = "a limb takes the low half")]
-fn product(number: u64, fives: i32, twos: i32) -> Vec<u64> {
-    let mut limbs = vec![number];
+fn product(number: u128, fives: i32, twos: i32) -> Vec<u64> {
+    let high = (number >> u64::BITS) as u64;
+    let mut limbs = vec![number as u64];
+    limbs.extend((high > 0).then_some(high));
     for (base, power) in [(5_u64, fives), (2, twos)] {
         let mut remaining = u32::try_from(power).unwrap_or(0);
         while remaining > 0 {
@@ -193,7 +205,29 @@ mod tests {
         assert_eq!("9e308".parse::<Decimal>().unwrap().to_exact_f64(), None);
     }
 
+    #[test]
+    fn only_a_long_integer_is_a_bigint() {
+        let bigint = |text: &str| text.parse::<Decimal>().unwrap().to_bigint();
+        for long in ["-9007199254740992", "10000000000000000000", "1000000000000000000001"] {
+            assert_eq!(bigint(long), long.parse().ok());
+        }
+        for other in ["0", "9007199254740991", "12345678901234567.8", "6.02e23", "1e300"] {
+            assert_eq!(bigint(other), None, "{other}");
+        }
+    }
+
     proptest! {
+        #[test]
+        fn the_nearest_float_is_the_one_that_a_parser_finds(
+            mantissa in any::<i128>(), shift in 0_u32..128, exponent in -18..270,
+        ) {
+            for exponent in [exponent, exponent % 19 - 18] {
+                let number: Decimal = format!("{}e{exponent}", mantissa >> shift).parse().unwrap();
+                let parsed: f64 = number.to_string().parse().unwrap();
+                prop_assert_eq!(number.to_nearest_f64().to_bits(), parsed.to_bits());
+            }
+        }
+
         #[test]
         fn a_decimal_is_exact_if_its_float_prints_it(
             mantissa in -(1_i64 << 53)..1 << 53, power in prop_oneof![-90..20, 20..970],

@@ -11,6 +11,8 @@ export interface Natives {
   parseUrl(text: string, base: string | undefined): string | undefined;
   /** Returns the rows of a key or a range as JSON, each as pairs of column and cell. A `bigint` is a list of its digits. */
   row(view: string, question: string): string | undefined;
+  /** Returns true if a text has 16 digits in a row, as each large integer does. */
+  hasLongDigits(text: string): boolean;
   /** Returns true if a fold should pause. */
   isDue(): boolean;
   /** Returns true if the node has asked the rules to stop. */

@@ -1,8 +1,8 @@
 // Runs the deciders of an application inside QuickJS. `../quickjs.rs` calls it, from the bundle `../host.bundle`.
 
-import { commandChecker, decidersOf } from "../../../../wasm/npm/src/app/deciders.js";
+import { decidersOf } from "../../../../wasm/npm/src/app/deciders.js";
 import { APP_PARTS, checkDeclarations } from "../../../../wasm/npm/src/app/declarations.js";
-import { jsonCodecOf } from "../../../../wasm/npm/src/app/exact-json.js";
+import { parseExact } from "../../../../wasm/npm/src/app/exact-json.js";
 import { ambiguitiesOf } from "../../../../wasm/npm/src/app/version-ambiguities.js";
 import { type Conversions, detectionOf, upcastersOf, versionedTypes } from "../../../../wasm/npm/src/app/versions.js";
 import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/query/cell.js";
@@ -10,11 +10,13 @@ import { Decider } from "../../../../wasm/src/decider.js";
 import { setClock } from "./clock.js";
 import { describe } from "./describe.js";
 import { type Natives, prepareGlobals } from "./globals.js";
-import { withBigInts } from "./response.js";
 import { Watch } from "./watch.js";
 
 /** The most rows that one command reads. All other writes wait for each. */
 const MOST_ROWS = 1_000;
+
+/** The parts that stored modules may have, and that have no effect. */
+const SKIPPED_PARTS = ["bigints"];
 
 interface Functions {
   source: string;
@@ -36,7 +38,6 @@ interface App {
   deciders?: Functions[];
   writes?: Record<string, string>;
   critical?: string[];
-  bigints?: boolean;
 }
 
 /** Returns the line and the column at which a function begins. */
@@ -49,7 +50,7 @@ function check(app: App) {
   if (app === null || typeof app !== "object") {
     throw new TypeError("expected the application as the default export: `export default defineApp({ … })`");
   }
-  const unknown = Object.keys(app).find((part) => !APP_PARTS.includes(part));
+  const unknown = Object.keys(app).find((part) => !APP_PARTS.includes(part) && !SKIPPED_PARTS.includes(part));
   if (unknown !== undefined) throw new TypeError(`expected only ${APP_PARTS.join(", ")}, found \`${unknown}\``);
   const { views = {}, commands, deciders = [] } = app;
   if (typeof views !== "object") throw new TypeError(`expected an object for \`views\`, found ${typeof views}`);
@@ -95,7 +96,9 @@ export function start(natives: Natives) {
   /** The state for the command that is decided. */
   let current: unknown;
   let rows = 0;
-  let parseEvents: (events: string) => { time?: string }[];
+  // A regular expression of QuickJS would take a noticeable part of a command's time.
+  const parse = (text: string) => (natives.hasLongDigits(text) ? parseExact(text) : JSON.parse(text));
+  const parseEvents: (events: string) => { time?: string }[] = parse;
 
   function row(view: string, question: string) {
     const answer = rows < MOST_ROWS ? natives.row(view, question) : undefined;
@@ -117,11 +120,7 @@ export function start(natives: Natives) {
     /** Returns the description of the application, as JSON. */
     open(app: App) {
       check(app);
-      parseEvents = jsonCodecOf(app).parse as typeof parseEvents;
       const given = app.deciders ?? [];
-      const checkData = commandChecker(app);
-      const checkExact: typeof checkData = (type, data, version) =>
-        checkData(type, version === Infinity ? withBigInts(data) : data, version);
       deciders = decidersOf(app).map((rules, index) => {
         const functions = given[index];
         // The node's log is never rewound, so it keeps states by cheaper means than `Decider`.
@@ -133,7 +132,7 @@ export function start(natives: Natives) {
         return {
           initial: () => functions.initial(),
           evolve,
-          decider: new Decider({ ...rules, initial, "~check": checkExact }),
+          decider: new Decider({ ...rules, initial, "~parse": parse }),
         };
       });
       const described = given.map(({ source, evolve, decide }) => ({
@@ -155,7 +154,6 @@ export function start(natives: Natives) {
           .map(([name, view]) => ({ name, is_projection: "~reducer" in Object(view) })),
         deciders: described,
         critical: app.critical ?? [],
-        numbers: { has_bigints: app.bigints === true, rounds_decimals: detectionOf(app) === "deciders" },
         has_event_schemas: app.events !== undefined,
         ambiguities: ambiguitiesOf(app, (type) => describe(app.events?.[type])),
       });

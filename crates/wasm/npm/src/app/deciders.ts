@@ -1,6 +1,5 @@
 // The deciders of an application, as an engine takes them. The server runs this file too.
 
-import { jsonCodecOf } from "./exact-json.js";
 import { checker, eventChecker, refusal, unknownFields, type ValidationResult } from "./schema.js";
 import { type Conversions, converted, versionedTypes } from "./versions.js";
 
@@ -9,7 +8,6 @@ interface Rules<Decider> {
   conversions?: Conversions | undefined;
   events?: Readonly<Record<string, object>> | undefined;
   writes?: object | undefined;
-  bigints?: boolean | undefined;
   deciders?: readonly Decider[] | undefined;
 }
 
@@ -28,7 +26,6 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
     "~checkEvent": events && eventChecker(events),
     "~versions": (type: string) => versionedTypes(type, conversions),
     "~writes": writes,
-    "~parse": jsonCodecOf(rules).parse,
     // This shows a node that no earlier package built the module: see `detectionOf`.
     "~anySource": true,
   };
@@ -41,11 +38,10 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
 }
 
 /** Returns the check for the data of a command in a version. For a reaction's row, the version is `Infinity`. */
-export function commandChecker({ commands, conversions, events, bigints }: Rules<unknown>) {
-  const json = jsonCodecOf({ bigints });
+export function commandChecker({ commands, conversions, events }: Rules<unknown>) {
   const check = checker(commands);
   return (type: string, data: unknown, version: number): ValidationResult => {
-    const latest = converted(type, version, data, json, conversions);
+    const latest = converted(type, version, data, conversions);
     const checked = check(type, latest);
     // A row has more columns than its command needs.
     if (checked.problem !== undefined || version === Infinity) return checked;

@@ -16,7 +16,6 @@ export const APP_PARTS = [
   "tables",
   "eventTables",
   "strict",
-  "bigints",
 ];
 
 interface Declarations {
@@ -26,7 +25,6 @@ interface Declarations {
   conversions?: Conversions | undefined;
   writes?: object | undefined;
   critical?: readonly string[] | undefined;
-  bigints?: boolean | undefined;
 }
 
 /** Calls `refuse` for the first mistake. A misspelt name would leave a view or a command without its rule. */
@@ -51,7 +49,6 @@ export function checkDeclarations(app: Declarations, refuse: (expected: string, 
     if (!isDecided(type)) refuse("a command with a decider in `writes`", type);
     if (reach !== "own-groups" && reach !== "any-group") refuse('"own-groups" or "any-group" in `writes`', reach);
   }
-  if (typeof (app.bigints ?? false) !== "boolean") refuse("true or false as `bigints`", app.bigints);
   if (!Array.isArray(critical)) refuse("a list of views as `critical`", critical);
   for (const name of critical) if (!Object.hasOwn(views ?? {}, name)) refuse("one of its views in `critical`", name);
 }

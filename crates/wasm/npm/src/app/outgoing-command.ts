@@ -6,7 +6,7 @@ import type { Command } from "../exports.js";
 import type { Submitted } from "../keep/state.js";
 import { errorPrefix } from "./command-invalid.js";
 import { commandChecker } from "./deciders.js";
-import { jsonCodecOf } from "./exact-json.js";
+import { parseExact } from "./exact-json.js";
 import type { ValidationResult } from "./schema.js";
 import { latestVersion, versionedType } from "./versions.js";
 
@@ -16,7 +16,7 @@ export function submittedOf(app: App | undefined, command: Command): Submitted {
   const version = latestVersion(type, app?.conversions);
   let checked: ValidationResult;
   try {
-    checked = commandChecker(app ?? {})(type, jsonCodecOf(app).parse(data), version);
+    checked = commandChecker(app ?? {})(type, parseExact(data), version);
   } catch (error) {
     throw coded("command-undecided", String((error as Error)?.message ?? error), error);
   }

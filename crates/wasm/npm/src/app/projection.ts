@@ -67,7 +67,7 @@ export function projection<
   First = Unknown,
   State = First,
   Event extends { type: string } = AnyEvent,
-  Key extends string | number = string,
+  Key extends string | number | bigint = string,
   Column extends FieldName<State> = never,
 >(
   options: ProjectionOptions<First, State, Event, Key, Column> & (null extends State ? unknown : { initial: unknown }),

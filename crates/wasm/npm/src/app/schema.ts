@@ -1,6 +1,6 @@
 // Checks the data of commands and events by their Standard Schemas. The server runs this file too.
 
-import { exactJson, parseLossless } from "./exact-json.js";
+import { exactJson, parseExact } from "./exact-json.js";
 
 /** A problem that a schema has found. */
 export interface FieldIssue {
@@ -71,7 +71,7 @@ export function eventChecker(events: Readonly<Record<string, object>>): (type: s
  */
 export function unknownFields(data: unknown, output: unknown, checkAgain: (data: unknown) => unknown): string[] {
   if (droppedFields(data, output).length === 0) return [];
-  const copy = parseLossless(exactJson(data));
+  const copy = parseExact(exactJson(data));
   const unread = new Set<string>();
   for (const { parent, name, path } of droppedFields(copy, output)) {
     const value: unknown = Reflect.get(parent, name);

@@ -1,6 +1,6 @@
 // The versions of an application's commands and events. Pages and the server both run this file.
 
-import type { JsonCodec } from "./exact-json.js";
+import { exactJson, parseExact } from "./exact-json.js";
 
 /** Functions by the version of the command whose data they convert to the next one, such as `Spend.v1`. */
 // biome-ignore lint/suspicious/noExplicitAny: the schema of the old data is gone
@@ -29,18 +29,12 @@ export function plainType(type: string): string {
 }
 
 /** Returns the data of a version as the latest version would send it. */
-export function converted(
-  type: string,
-  version: number,
-  data: unknown,
-  json: JsonCodec,
-  conversions: Conversions = {},
-): unknown {
+export function converted(type: string, version: number, data: unknown, conversions: Conversions = {}): unknown {
   const name = `${type}.v${version}`;
   if (!Object.hasOwn(conversions, name)) return data;
-  const next = json.stringify(conversions[name](data));
+  const next = exactJson(conversions[name](data));
   if (next === undefined) throw new TypeError(`expected data from the conversion \`${name}\`, found undefined`);
-  return converted(type, version + 1, json.parse(next), json, conversions);
+  return converted(type, version + 1, parseExact(next), conversions);
 }
 
 export interface UpcasterSteps {

@@ -1,6 +1,6 @@
 // What the dashboard may read of an `Everview`.
 
-import { jsonCodecOf } from "../app/exact-json.js";
+import { exactJson } from "../app/exact-json.js";
 import type { App } from "../app.js";
 import { coded } from "../border.js";
 import type { Everview, SendOptions } from "../client.js";
@@ -119,7 +119,7 @@ function described({ key, type, stream, data, time }: Command, reason: string | 
   // A command may have failed just because its parts are not what they should be.
   let json = "null";
   try {
-    json = jsonCodecOf({ bigints: true }).stringify(data ?? {}) ?? json;
+    json = exactJson(data ?? {}) ?? json;
   } catch {}
   return { key: String(key), type: String(type), stream: String(stream), data: json, timeMs: Math.round(time), reason };
 }

@@ -64,7 +64,7 @@ export class LogSender {
       this.reset();
       const { app } = this.#page;
       const projectors = read.projectors ?? definitionsOf(app?.views).projectors;
-      this.#recorder = await ViewRecorder.open({ text: definitions, projectors, hasBigints: app?.bigints });
+      this.#recorder = await ViewRecorder.open({ text: definitions, projectors });
       this.#post({ type: "start", version: VERSION, definitions, recorded: this.#recorder?.views ?? [] });
       this.#definitions = definitions;
       return undefined;

@@ -3,10 +3,10 @@
 // It folds them again on an engine of its own, one event at a time. So the page's engine needs no code for this, its
 // playhead stays, and it makes no difference whether it runs in a worker.
 
+import { parseExact } from "../app/exact-json.js";
 import { common, whole } from "../compile.js";
 import type { Definitions } from "../definitions.js";
 import type { Cell, Projector } from "../exports.js";
-import { DataParsers } from "../host/data-parsers.js";
 import { fieldsOf, ProjectionStates } from "../host/projection.js";
 import { cellText } from "../host/projection-batch.js";
 import { Engine, init } from "../index.js";
@@ -31,10 +31,9 @@ export class ViewRecorder {
     return recorder;
   }
 
-  private constructor({ projectors, hasBigints = false }: Definitions) {
-    const parsers = Object.assign(new DataParsers(), { hasBigints });
+  private constructor({ projectors }: Definitions) {
     for (const [name, view] of projectors) {
-      this.#engine.register(name, this.#states.projectorOf(parsers.addToView(name, view)));
+      this.#engine.register(name, this.#states.projectorOf(view));
     }
     this.views = this.#engine.views().map(({ name, columns, keyColumns }) => ({
       name,
@@ -86,7 +85,6 @@ export class ViewRecorder {
   #valuesOf({ key, columns }: RecordedView, row: Cell[]): unknown[] {
     if (columns.at(-1) !== STATE_INDEX) return row.slice(key.length);
     const state = this.#states.stateAt(row.at(-1));
-    // The engine returns a long decimal as a string, which the dashboard could not tell from a text.
     return [...columns.slice(0, -1).map((column) => fieldsOf(state)[column]), showable(state)];
   }
 }
@@ -98,7 +96,7 @@ function listText(values: unknown[], columns: string[]): string {
 /** Returns a state, or a text in place of one that has no JSON, such as a cycle. */
 function showable(state: unknown): unknown {
   try {
-    return JSON.parse(cellText(state, "state"));
+    return parseExact(cellText(state, "state"));
   } catch (error) {
     return `this state has no JSON: ${(error as Error).message}`;
   }

@@ -1,7 +1,7 @@
 // The engine's end of a backend. It passes the calls that the follower decides on to the page's `BackendCaller`, and
 // turns their results into the follower's inputs.
 
-import { parseLossless } from "../app/exact-json.js";
+import { parseExact } from "../app/exact-json.js";
 import type { Command, Outcome } from "../exports.js";
 import type { PushLock } from "../keep/push-lock.js";
 import type { BackendCall, BackendRequest, BackendResponse, BackendSettings } from "./backend-messages.js";
@@ -64,7 +64,7 @@ export class BackendProxy {
     const push = async () => {
       request.step("sent");
       try {
-        return await this.#call(request, { kind: "push", command: { type, stream, data: parseLossless(data), key } });
+        return await this.#call(request, { kind: "push", command: { type, stream, data: parseExact(data), key } });
       } catch (error) {
         // A slow push is aborted when its events arrive. Other tabs still need its receipt.
         if (sender.outcome?.status === "accepted") return undefined;

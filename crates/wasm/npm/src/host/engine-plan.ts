@@ -30,7 +30,6 @@ export function planOf({ app, worker = true, ...given }: OpenOptions): EnginePla
     ? definitionsOf(app.views, upcastersOf(app), app.tables)
     : definitionsOf(given.views, given.upcasters);
   definitions.hasEventSchemas = app?.events !== undefined;
-  definitions.hasBigints = app?.bigints;
   if (typeof app?.views === "object" || app?.tables) {
     definitions.ofNode = JSON.stringify({ ...JSON.parse(`${definitions.text}`), slices: app.slices });
   }

@@ -1,6 +1,5 @@
 // Passes a stream or a long array to an engine in chunks. A page needs this only once its engine runs.
 
-import type { JsonCodec } from "../app/exact-json.js";
 import { type EventInput, linesOf } from "../events.js";
 import { AT_ONCE } from "../input.js";
 import type { Added } from "../messages/news.js";
@@ -12,12 +11,11 @@ export async function sendChunks(
   number: number,
   input: ReadableStream<Uint8Array> | readonly EventInput[],
   form: InputForm,
-  json: JsonCodec,
 ): Promise<Added> {
   // The page prepares the next chunk while the worker reads the last one.
   let last: Promise<void> | undefined;
   try {
-    for await (const chunk of input instanceof ReadableStream ? chunksOf(input) : slicesOf(input, json)) {
+    for await (const chunk of input instanceof ReadableStream ? chunksOf(input) : slicesOf(input)) {
       await last;
       last = call("read", number, chunk, form);
       // A stream may fill the same buffer again.
@@ -38,8 +36,8 @@ async function* chunksOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uin
   for (let read = await reader.read(); !read.done; read = await reader.read()) yield read.value;
 }
 
-function* slicesOf(events: readonly EventInput[], json: JsonCodec): Generator<string> {
+function* slicesOf(events: readonly EventInput[]): Generator<string> {
   for (let from = 0; from < events.length; from += AT_ONCE) {
-    yield `${linesOf(events.slice(from, from + AT_ONCE), json)}\n`;
+    yield `${linesOf(events.slice(from, from + AT_ONCE))}\n`;
   }
 }

@@ -1,6 +1,5 @@
 // Passes the inputs of `add` to an engine one after the other.
 
-import type { JsonCodec } from "../app/exact-json.js";
 import type { ReadOptions } from "../exports.js";
 import { partsOf } from "../input.js";
 import type { Added } from "../messages/news.js";
@@ -17,11 +16,10 @@ export class InputSender {
     { call }: Running,
     pageSide: () => PageSide,
     input: Parameters<typeof partsOf>[0],
-    json: JsonCodec,
     options?: ReadOptions,
   ): Promise<Added> {
     // The program may change its objects while they wait.
-    const { first, rest, form } = partsOf(input, json, options, pageSide()?.hasPlainTime);
+    const { first, rest, form } = partsOf(input, options, pageSide()?.hasPlainTime);
     while (this.#reading) await this.#reading;
     if (this.#closed) throw this.#closed;
     const number = ++this.#lastNumber;
@@ -30,7 +28,7 @@ export class InputSender {
       this.#abort = reject;
       // The empty chunk waits for the engine, with which the rest of the code loads.
       call("read", number, first, form)
-        .then(() => pageSide().sendChunks(call, number, rest, form, json))
+        .then(() => pageSide().sendChunks(call, number, rest, form))
         .then(resolve, reject);
     });
     const next = () => (this.#reading = undefined);

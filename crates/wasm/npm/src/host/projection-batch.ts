@@ -1,6 +1,6 @@
 // The texts that a projection exchanges with `projector.rs`: events come in, and cells go out.
 
-import type { ParseData } from "./data-parsers.js";
+import { exactJson, parseExact } from "../app/exact-json.js";
 
 /** The texts of an event, in this order. The last has its other attributes, as JSON without the braces. */
 const [ID, SOURCE, TYPE, SUBJECT, TIME, DATA, ATTRIBUTES, TEXTS] = [0, 1, 2, 3, 4, 5, 6, 7];
@@ -25,7 +25,7 @@ export interface EventBatch {
 
 export type PlainEvent = { type: string; subject: string };
 
-export function eventsOf({ text, ends, numbers }: EventBatch, parse: ParseData): PlainEvent[] {
+export function eventsOf({ text, ends, numbers }: EventBatch): PlainEvent[] {
   const events: PlainEvent[] = [];
   const field = (offset: number) => {
     const at = events.length * TEXTS + offset;
@@ -38,12 +38,12 @@ export function eventsOf({ text, ends, numbers }: EventBatch, parse: ParseData):
       type: field(TYPE),
       subject: field(SUBJECT),
       time: field(TIME) || undefined,
-      data: parse(field(DATA)),
+      data: parseExact(field(DATA)),
       position: numbers[first + POSITION],
       version: numbers[first + VERSION],
     };
     const attributes = field(ATTRIBUTES);
-    events.push(attributes ? withAttributes(event, parse(`{${attributes}}`) as object) : event);
+    events.push(attributes ? withAttributes(event, parseExact(`{${attributes}}`) as object) : event);
   }
   return events;
 }
@@ -62,7 +62,7 @@ function withAttributes(event: PlainEvent & { data: unknown }, attributes: objec
 export function cellText(value: unknown, column: string): string {
   if (typeof value === "string") return PLAIN_TEXT.test(value) ? `"${value}"` : JSON.stringify(wellFormed(value));
   if (typeof value !== "bigint" && !Number.isFinite(value)) {
-    const json = JSON.stringify(value, asJson) ?? "null";
+    const json = exactJson(value, asJson) ?? "null";
     // In a string, no depth of nesting can make the engine refuse the results of the whole batch.
     return json[0] === "[" || json[0] === "{" ? JSON.stringify(json) : json;
   }
@@ -78,6 +78,5 @@ function wellFormed(text: string): string {
 function asJson(_name: string, value: unknown): unknown {
   if (typeof value === "string") return wellFormed(value);
   if (value instanceof Set) return [...value];
-  if (value instanceof Map) return Object.fromEntries(value);
-  return typeof value === "bigint" ? String(value) : value;
+  return value instanceof Map ? Object.fromEntries(value) : value;
 }

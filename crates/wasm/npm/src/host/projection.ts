@@ -9,7 +9,6 @@ import { isProjection, type Projection } from "../app/projection.js";
 import type { AnyRow } from "../app/typing.js";
 import type { ContextDecider, DecideContext, Projector } from "../exports.js";
 import { type Change, hasStates, STATE_INDEX } from "../query/change.js";
-import type { ParseData } from "./data-parsers.js";
 import { evolveFrozen, freezeState, hasFields } from "./frozen-state.js";
 import { cellText, type EventBatch, eventsOf, type PlainEvent } from "./projection-batch.js";
 
@@ -25,7 +24,7 @@ interface BatchRow {
   state: unknown;
 }
 
-type ParsingProjection = Projection & { "~parse"?: ParseData };
+type RowId = string | number | bigint;
 
 type RowContext = DecideContext & { rows(view: string, range: object): AnyRow[] };
 
@@ -86,9 +85,9 @@ export class ProjectionStates {
   }
 
   /** Folds a batch. Returns JSON with the changes of each event, or the message of its exception. */
-  #run(view: ParsingProjection, batch: EventBatch, find: FindIndex, messageOf: (error: unknown) => string): string {
-    const rows = new Map<string | number, BatchRow>();
-    const rowWith = (key: string | number) => {
+  #run(view: Projection, batch: EventBatch, find: FindIndex, messageOf: (error: unknown) => string): string {
+    const rows = new Map<RowId, BatchRow>();
+    const rowWith = (key: RowId) => {
       let row = rows.get(key);
       if (!row) {
         const keyText = `[${cellText(key, "id")}]`;
@@ -99,7 +98,7 @@ export class ProjectionStates {
       return row;
     };
     const heldStreams = new Set<string>();
-    const results = eventsOf(batch, view["~parse"] ?? JSON.parse).map((event) => {
+    const results = eventsOf(batch).map((event) => {
       const { subject } = event;
       if (heldStreams.has(subject)) return UNCHANGED;
       try {
@@ -134,11 +133,13 @@ export function fieldsOf(state: unknown): Record<string, unknown> {
   return hasFields(state) ? state : { value: state };
 }
 
-function keyOf(view: Projection, event: PlainEvent): string | number | undefined {
+function keyOf(view: Projection, event: PlainEvent): RowId | undefined {
   // A node writes its audit into the log, and no existing reducer expects that.
   if (view.events === "*" && event.type.startsWith("everview.")) return undefined;
   const key = view["~reducer"].key(event);
   if (key === undefined || typeof key === "string" || (typeof key === "number" && Number.isFinite(key))) return key;
+  // 7n and 7 name the same row.
+  if (typeof key === "bigint") return Number.isSafeInteger(Number(key)) ? Number(key) : key;
   throw new TypeError(`expected a string, a number or undefined from \`key\`, found ${String(key)}`);
 }
 

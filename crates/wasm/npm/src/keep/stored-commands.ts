@@ -1,6 +1,6 @@
 // The records of commands, which a page and its engine both write. docs/internals/formats.md describes them.
 
-import { parseLossless } from "../app/exact-json.js";
+import { parseExact } from "../app/exact-json.js";
 import { plainType } from "../app/versions.js";
 import { type DecryptionCache, type EncryptedStore, nameOf } from "./encrypted-store.js";
 import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
@@ -39,7 +39,7 @@ export function shownOf({
   return {
     type,
     stream,
-    data: parseLossless(data ?? "null"),
+    data: parseExact(data ?? "null"),
     key,
     time,
     ...(version > 1 && { type: plainType(type), version }),

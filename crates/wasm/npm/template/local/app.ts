@@ -34,7 +34,6 @@ const GONE = { rejected: "This task was deleted." };
 
 export default defineApp({
   strict: true, // the compiler also checks the names of events
-  bigints: true, // deciders get large integers exactly
   views: {
     tasks: projection({ key: (event) => event.subject, evolve, columns: ["isDone", "addedAt"] }),
     progress: { sql: "SELECT COUNT(*) AS total, COUNT(*) FILTER (WHERE isDone) AS done FROM tasks" },

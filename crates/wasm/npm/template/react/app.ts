@@ -5,7 +5,6 @@ import * as v from "valibot";
 
 export default defineApp({
   strict: true, // the compiler checks the names of events and their fields
-  bigints: true, // deciders get large integers exactly
   views: {
     posts: {
       key: "subject", // a row for each stream

@@ -43,9 +43,9 @@ test("a decider predicts a command, and the backend has the last word", async (c
   assert.deepEqual(shown, [2, 1, 11]);
 });
 
-test("with `bigints`, `push` gets a large integer exactly", async (context) => {
+test("`push` gets a large integer exactly", async (context) => {
   const bank = new Bank();
-  const { db } = await follow(context, bank, { views: undefined, app: { views, bigints: true } });
+  const { db } = await follow(context, bank, { views: undefined, app: { views } });
   const data = { cents: 1, account: 1234567890123456789n };
   await db.send("Deposit", "ann", data, { expect: { type: "Deposited", data } });
   assert.deepEqual(bank.pushes[0].data, data);

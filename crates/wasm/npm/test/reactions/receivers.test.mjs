@@ -244,9 +244,9 @@ test("the rules get a response in any compression and charset, with all digits",
     ["-9007199254740993", "bigint -9007199254740993"],
     [`[\n${"9".repeat(50)}, 1.50]`, `object ${"9".repeat(50)},1.5`],
     ["0.10000000000000001", "number 0.1"],
-    ["1.000000000000000001", "string 1.000000000000000001"],
+    ["1.000000000000000001", "number 1"],
     [JSON.stringify({ all: Array(30_000).fill(0.5), id: 2 ** 60 }), "object [object Object]"],
-    ["1e400", "string 1e400"],
+    ["1e400", "number Infinity"],
     [gzipSync(Buffer.alloc(1 << 20)), undefined, { "content-encoding": "gzip" }],
     [text, undefined, { "content-encoding": "gzip" }],
     ["[".repeat(500) + "]".repeat(500)],
@@ -265,7 +265,7 @@ test("the rules get a response in any compression and charset, with all digits",
   );
 });
 
-test("the rules get the decimals of a row with all digits", async (context) => {
+test("the rules get the decimals of a row as the nearest numbers", async (context) => {
   const site = await Site.open(context);
   await release(site);
   const amounts = ["12345678901234567.89", "1.123456789012345678", "0.10000000000000001", 19.99];
@@ -274,5 +274,5 @@ test("the rules get the decimals of a row with all digits", async (context) => {
   await site.ask("POST", "/events", new Blob([`[${events}]`], { type: "application/json" }));
 
   await site.has("r", { done: amounts.length });
-  assert.deepEqual(new Set((await told(site)).map(({ row }) => row.due)), new Set(amounts));
+  assert.deepEqual(new Set((await told(site)).map(({ row }) => row.due)), new Set(amounts.map(Number)));
 });
