@@ -21,7 +21,6 @@ pub mod devtools;
 mod event_line;
 #[cfg(feature = "javascript")]
 pub mod javascript;
-pub mod number;
 pub mod wire;
 
 #[doc(hidden)]

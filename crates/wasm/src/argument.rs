@@ -1,8 +1,8 @@
 //! The arguments of a program. Objects cross as their JSON, in one step. `npm/src/border.ts` has
 //! already checked that texts are texts, numbers are numbers and so on.
 
-use everview_core::Value;
 use everview_core::json::Json;
+use everview_core::{Decimal, Value};
 use everview_sync::javascript::ArgumentError;
 use js_sys::{JSON, Number};
 use wasm_bindgen::JsValue;
@@ -34,14 +34,15 @@ pub(crate) fn value(cell: &JsValue) -> Result<Value, JsValue> {
         None => !cell.is_object() && !cell.is_function() && !cell.is_symbol(),
     };
     let value = if cell.is_bigint() {
-        i64::try_from(cell.clone()).ok().map(Value::Int)
+        let integer = i128::try_from(cell.clone()).ok().and_then(|it| Decimal::new(it, 0));
+        integer.map(|it| it.to_i64().map_or(Value::Decimal(it), Value::Int))
     } else if is_plain {
         Json::parse(&json(cell)?).ok().and_then(Value::from_json)
     } else {
         None
     };
     value.ok_or_else(|| {
-        let expected = "null, a boolean, an exact number, a bigint of 64 bits or a string";
+        let expected = "null, a boolean, an exact number, a bigint of 128 bits or a string";
         let digits = |_| Number::from(cell.clone()).to_string_with_radix(10).ok();
         let digits = cell.as_f64().and_then(digits).map(String::from);
         let found = digits.or_else(|| cell.js_typeof().as_string()).unwrap_or_default();

@@ -178,7 +178,7 @@ class Rows {
   }
 }
 
-/** Returns a value as the engine reads it: as JSON, with integers of up to 64 bits. */
+/** Returns a value as the engine reads it: as JSON, with integers of up to 38 digits. */
 function written(value) {
   switch (typeof value) {
     case "string":
@@ -189,8 +189,8 @@ function written(value) {
     case "number":
       return writtenNumber(value);
     case "bigint":
-      if (BigInt.asIntN(64, value) !== value) {
-        throw new RangeError(`${value} needs more than 64 bits`);
+      if ((value < 0n ? -value : value) >= 10n ** 38n) {
+        throw new RangeError(`${value} has more than 38 digits`);
       }
       return String(value);
     case "boolean":

@@ -207,10 +207,7 @@ fn written(row: &[Value]) -> String {
         if out.len() > 1 {
             out.push(',');
         }
-        match value {
-            Value::Int(_) => value.write_exact(false, &mut out),
-            _ => value.write_json(false, &mut out),
-        }
+        value.write_exact(false, &mut out);
     }
     out.push(']');
     out

@@ -81,15 +81,15 @@ impl Value {
         }
     }
 
-    /// Appends the value as JSON in which JavaScript rounds no number. A large integer becomes
-    /// `{"integer":"…"}`, and a long decimal a string. So an object is inside `{"object":…}`.
+    /// Appends the value as JSON in which JavaScript rounds no integer. A long one becomes
+    /// `{"integer":"…"}`, so an object is inside `{"object":…}`.
     pub fn write_exact(&self, is_nested: bool, out: &mut String) {
         if let Some(json) = is_nested.then(|| self.as_json()).flatten() {
             return write_exact_json(json, out);
         }
         let (before, after) = match self {
             Self::Int(number) if !is_safe_integer(*number) => ("{\"integer\":\"", "\"}"),
-            Self::Decimal(number) if number.to_exact_f64().is_none() => ("\"", "\""),
+            Self::Decimal(number) if number.to_bigint().is_some() => ("{\"integer\":\"", "\"}"),
             _ => ("", ""),
         };
         out.push_str(before);
@@ -201,7 +201,7 @@ mod tests {
         );
         assert_eq!(
             written(&|out| columns.write_exact(&row, out)),
-            r#"[null,true,{"integer":"9223372036854775807"},0.5,"0.333333333333333333","ä\n\"","{\"a\": [9007199254740993, \"x\"]}",{"object":{"a":[{"integer":"9007199254740993"},"x"]}}]"#
+            r#"[null,true,{"integer":"9223372036854775807"},0.5,0.333333333333333333,"ä\n\"","{\"a\": [9007199254740993, \"x\"]}",{"object":{"a":[{"integer":"9007199254740993"},"x"]}}]"#
         );
         assert_eq!(
             written(&|out| write_csv(&row[..7], out)),

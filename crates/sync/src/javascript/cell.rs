@@ -2,16 +2,13 @@
 
 use std::fmt;
 
-use everview_core::Value;
+use everview_core::{Value, is_safe_integer};
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tsify::Tsify;
 
-use crate::number::{exact_float, is_safe};
-
-/// A value of a row. It is never rounded. An integer is a `number` if that is exact, otherwise a
-/// `bigint`. A decimal is a `number` if that prints the same digits, as with up to 15 of them,
-/// otherwise a `string`.
+/// A value of a row. An integer is a `number` up to 2^53, and a `bigint` beyond. A fraction is the
+/// nearest `number`: cast it to text for more digits.
 #[derive(Debug, Clone, PartialEq, Eq, Tsify)]
 #[tsify(missing_as_null, type = "null | boolean | number | bigint | string")]
 pub struct Cell(pub Value);
@@ -25,7 +22,7 @@ impl From<&Value> for Cell {
 impl Cell {
     /// Returns true if a JavaScript number holds the integer exactly.
     pub const fn is_safe(integer: i64) -> bool {
-        is_safe(integer)
+        is_safe_integer(integer)
     }
 }
 
@@ -37,9 +34,9 @@ impl Serialize for Cell {
             Value::Int(number) if Self::is_safe(*number) => serializer.serialize_i64(*number),
             // A value of 128 bits becomes a bigint.
             Value::Int(number) => serializer.serialize_i128(i128::from(*number)),
-            Value::Decimal(number) => match exact_float(*number) {
-                Some(float) => serializer.serialize_f64(float),
-                None => serializer.collect_str(number),
+            Value::Decimal(number) => match number.to_bigint() {
+                Some(integer) => serializer.serialize_i128(integer),
+                None => serializer.serialize_f64(number.to_nearest_f64()),
             },
             Value::Text(text) => serializer.serialize_str(text),
         }
@@ -95,44 +92,25 @@ impl Visitor<'_> for CellVisitor {
 
 #[cfg(test)]
 mod tests {
-    use everview_core::{Decimal, Value};
-    use proptest::prelude::*;
+    use everview_core::Value;
 
-    use super::{Cell, exact_float};
+    use super::Cell;
 
     #[test]
-    fn a_number_that_is_not_exact_becomes_a_text_with_its_digits() {
+    fn a_fraction_is_a_number_and_a_long_integer_keeps_its_digits() {
         let decimal = |text: &str| Value::Decimal(text.parse().unwrap());
         for (value, json) in [
             (Value::Int(-5), "-5"),
             (decimal("524.96"), "524.96"),
             (decimal("3.3000000000000003"), "3.3000000000000003"),
             (decimal("0.000000000000000001"), "1e-18"),
-            (decimal("12345678901234567.8"), "\"12345678901234567.8\""),
             (decimal("-4503599627370.497"), "-4503599627370.497"),
-            (decimal("8.123456789012345"), "\"8.123456789012345\""),
             (decimal("9007199254740990"), "9007199254740990.0"),
-            (decimal("0.333333333333333333"), "\"0.333333333333333333\""),
+            (decimal("0.333333333333333333"), "0.3333333333333333"),
+            (decimal("18446744073709551617"), "18446744073709551617"),
             (Value::text("1"), "\"1\""),
         ] {
             assert_eq!(serde_json::to_string(&Cell(value)).unwrap(), json);
-        }
-    }
-
-    proptest! {
-        #[test]
-        fn a_decimal_that_is_a_number_prints_the_same_digits(
-            mantissa in any::<i64>(), shift in 0_u32..60, scale in 0_u32..19,
-        ) {
-            let number = Decimal::new(i128::from(mantissa >> shift), scale).unwrap();
-            if let Some(float) = exact_float(number) {
-                // Only with a precision does Rust break a tie between two spellings as JavaScript does.
-                let even = format!("{float:.*}", number.scale() as usize);
-                prop_assert!([float.to_string(), even].contains(&number.to_string()), "{number}");
-            } else {
-                // A float has all numbers of 15 digits.
-                prop_assert!(10_u128.pow(15) <= number.mantissa().unsigned_abs(), "{number}");
-            }
         }
     }
 

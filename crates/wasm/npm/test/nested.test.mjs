@@ -35,7 +35,7 @@ test("the engine gives objects and lists with exact numbers, and other texts sta
   const subscription = engine.subscribe({ view: "orders" });
   const events = [added("1", "a", "@9007199254740993"), added("2", "a", "@0.333333333333333333"), added("3", "a", 1.5)];
   engine.read(Buffer.from(events.map((one) => JSON.stringify(one).replace(/"@(.*?)"/, "$1")).join("\n")));
-  const lines = [9007199254740993n, "0.333333333333333333", 1.5].map(line);
+  const lines = [9007199254740993n, 1 / 3, 1.5].map(line);
 
   for (const row of [
     engine.rows("orders").rows[0],

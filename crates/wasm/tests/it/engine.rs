@@ -406,10 +406,10 @@ fn an_argument_of_another_shape_is_refused_with_what_was_found() {
         property(error, "message").as_string().unwrap()
     };
     let expected =
-        "expected null, a boolean, an exact number, a bigint of 64 bits or a string, found";
+        "expected null, a boolean, an exact number, a bigint of 128 bits or a string, found";
     assert_eq!(refusal(f64::NAN.into()), format!("{expected} NaN"));
     assert_eq!(refusal(f64::INFINITY.into()), format!("{expected} Infinity"));
-    assert_eq!(refusal(u64::MAX.into()), format!("{expected} bigint"));
+    assert_eq!(refusal(u128::MAX.into()), format!("{expected} bigint"));
     assert_eq!(refusal(js_sys::Object::new().into()), format!("{expected} object"));
     for key in [JsValue::NULL, true.into(), 0.5.into(), i64::MIN.into(), "a".into()] {
         let row = engine.row("orders", vec![Ts::new_unchecked(key.clone())]).unwrap();

@@ -160,7 +160,10 @@ fn values_that_a_row_cannot_hold_refuse_their_event() {
         ("NaN", "RangeError: NaN is no number that a row can hold"),
         ("1 / 0", "RangeError: Infinity is no number that a row can hold"),
         ("2 ** 53", "RangeError: 9007199254740992 is not exact: use a bigint"),
-        ("2n ** 63n", "RangeError: 9223372036854775808 needs more than 64 bits"),
+        (
+            "10n ** 38n",
+            "RangeError: 100000000000000000000000000000000000000 has more than 38 digits",
+        ),
         ("1.5e-18", "RangeError: 1.5e-18 has more than 18 digits after the point"),
         ("'\\ud800'", "RangeError: a text with half of a surrogate pair is no Unicode"),
         (

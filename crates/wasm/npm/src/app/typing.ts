@@ -21,11 +21,11 @@ export type Unknown = any;
 /** A row whose columns are not known. */
 export type AnyRow = Record<string, Cell>;
 
-/** The cells of a column, by its type. Numbers that a `number` cannot hold exactly are bigints or texts. */
+/** The cells of a column, by its type. Integers beyond 2^53 are bigints. */
 export interface Cells {
   boolean: boolean | null;
   integer: number | bigint | null;
-  decimal: number | bigint | string | null;
+  decimal: number | bigint | null;
   text: string | null;
   time: string | null;
   json: Nested;

@@ -59,9 +59,9 @@ const SELECTS = {
   [`title, text FROM posts p RIGHT ${JOIN}`]: "string | null, string",
   "note FROM posts JOIN replies ON note = text": "string",
   "COUNT(*) a, SUM(price) b, AVG(price) c, round(AVG(price), 2) d FROM posts GROUP BY state":
-    "number, number, number | string, number",
+    "number, number, number, number",
   "COUNT(*) a, SUM(price) b, json_group_array(title) c FROM posts": "number, number | null, string[]",
-  "price / 100 a, price / 3 b, length(title) / 3 c FROM posts": "number, number | string, number",
+  "price / 100 a, price / 3 b, length(title) / 3 c FROM posts": "number, number, number",
   [`(SELECT COUNT(*) ${REPLIES}) a, (SELECT text ${REPLIES}) b FROM posts p`]: "number, string | null",
   [`(SELECT COUNT(*) ${REPLIES}) a, COUNT(*) b FROM posts p GROUP BY p.subject`]: "number, number",
   "(SELECT COUNT(*) FROM replies) a, subject IN (SELECT post FROM replies) b FROM posts": "number, boolean",

@@ -7,7 +7,6 @@ import { definitionsOf, type TableView } from "../../definitions.js";
 import { inferViews } from "../types/view-types.js";
 import { lostGroups } from "./lost-groups.js";
 import { pageViewsOf } from "./page-views.js";
-import { responseQuotients } from "./response-quotients.js";
 import { eventSchemas, type JsonSchema, type LoadedApp, loadInSandbox } from "./sandbox.js";
 
 /** The calls that fail in a node. */
@@ -27,11 +26,10 @@ export async function lintApp(
 ): Promise<Record<"errors" | "warnings" | "pageViews", string[]>> {
   const loaded = loadInSandbox(text, folder);
   const schemas = eventSchemas(loaded.app, loaded.describe);
-  const { errors, warnings, views, outlines } = await inSql(loaded, schemas);
+  const { errors, warnings, outlines } = await inSql(loaded, schemas);
   const ofPages = pageViewsOf(loaded.app, outlines);
   const mistakes = [...errors, ...unknownNames(loaded.app, schemas), ...inRules(loaded, text), ...inUpcasters(loaded)];
-  const ambiguities = loaded.ambiguities.filter(({ isLikely }) => isLikely).map(({ notice }) => notice);
-  const risks = [...ambiguities, ...responseQuotients(loaded.app, views)];
+  const risks = loaded.ambiguities.filter(({ isLikely }) => isLikely).map(({ notice }) => notice);
   const { events } = loaded.app;
   const doubts = events ? [...warnings, ...risks] : [...mistakes, ...risks, ...unmatchedEvents(loaded)];
   return {
@@ -43,10 +41,10 @@ export async function lintApp(
 
 async function inSql({ app, definitions }: LoadedApp, schemas: ReadonlyMap<string, JsonSchema>) {
   try {
-    const { warnings, views, outlines } = await inferViews({ ...definitionsOf(app.views), text: definitions }, schemas);
-    return { errors: [], warnings, views, outlines };
+    const { warnings, outlines } = await inferViews({ ...definitionsOf(app.views), text: definitions }, schemas);
+    return { errors: [], warnings, outlines };
   } catch (error) {
-    return { errors: [(error as Error).message], warnings: [], views: new Map(), outlines: [] };
+    return { errors: [(error as Error).message], warnings: [], outlines: [] };
   }
 }
 

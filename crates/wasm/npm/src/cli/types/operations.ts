@@ -20,7 +20,6 @@ import {
   nonNull,
   nullOf,
   onlyLiteral,
-  QUOTIENT,
   recordOf,
   TEXT,
   UNKNOWN,
@@ -50,7 +49,8 @@ export function strictResult(operation: StrictOperation, operands: ValueType[]):
     case "integer":
       return INTEGER;
     case "decimal":
-      return numeric(first, DECIMAL);
+    case "/":
+      return DECIMAL;
     case "+":
     case "-":
       return sumOrTime(operation, first, second);
@@ -58,8 +58,6 @@ export function strictResult(operation: StrictOperation, operands: ValueType[]):
     case "%":
     case "number":
       return numeric(...operands);
-    case "/":
-      return numeric(first, second) === INTEGER || dividesEvenly(second) ? numeric(first, second) : QUOTIENT;
     case "round":
       return numeric(first) === INTEGER ? INTEGER : DECIMAL;
     case "least":
@@ -77,9 +75,7 @@ export function strictResult(operation: StrictOperation, operands: ValueType[]):
 
 /** Returns the type of a sum or product. Operands that are no numbers give an error, and so no cell. */
 export function numeric(...operands: ValueType[]): ValueType {
-  const all = operands.flat();
-  if (has(all, "quotient")) return QUOTIENT;
-  return has(all, "decimal", "unknown") ? DECIMAL : INTEGER;
+  return has(operands.flat(), "decimal", "unknown") ? DECIMAL : INTEGER;
 }
 
 /** A time is a text. Days can be added to it, and the difference of two is a fraction of days. */
@@ -87,15 +83,10 @@ export function sumOrTime(operation: "+" | "-", left: ValueType, right: ValueTyp
   return mapVariants(left, (a) =>
     mapVariants(right, (b) => {
       if (has([a, b], "unknown")) return UNKNOWN;
-      if (operation === "-" && b.kind === "text") return QUOTIENT;
+      if (operation === "-" && b.kind === "text") return DECIMAL;
       return has([a, b], "text") ? TEXT : numeric([a, b]);
     }),
   );
-}
-
-/** Returns true for a divisor such as 100, which adds only a few digits. */
-function dividesEvenly(divisor: ValueType): boolean {
-  return 1_000_000 % Number(onlyLiteral(divisor)) === 0;
 }
 
 /** Returns the values of a condition. A number counts as one too. */
@@ -153,9 +144,9 @@ export function aggregateResult(aggregate: Aggregate, values: ValueType, mayBeEm
     case "median":
       return union(numeric(values, DECIMAL), ofNothing);
     case "AVG":
-      return union(QUOTIENT, ofNothing);
+      return union(DECIMAL, ofNothing);
     case "variance":
-      return union(QUOTIENT, NULL);
+      return union(DECIMAL, NULL);
     case "MAX":
       return union(nonNull(values), ofNothing);
     case "group_concat":

@@ -36,8 +36,6 @@ function variantTexts(variant: Variant): string[] {
       if (variant.others.length > 0) fields.push("[other: string]: unknown");
       return [`{ ${fields.join("; ")} }`];
     }
-    case "quotient":
-      return ["number", "string"];
     case "jsonText":
       return ["string"];
     case "text":

@@ -3,8 +3,8 @@
 import type { Step } from "./outline.js";
 
 export type Variant =
-  /** `unknown` is any value but null. A `quotient` often has more digits than a `number`, and is a string then. */
-  | { kind: "null" | "unknown" | "quotient" | "boolean" | "integer" | "decimal" | "text"; value?: Literal }
+  /** `unknown` is any value but null. */
+  | { kind: "null" | "unknown" | "boolean" | "integer" | "decimal" | "text"; value?: Literal }
   /** A cell holds an array or an object only as a text. */
   | { kind: "jsonText"; content: ValueType }
   | { kind: "array"; element: ValueType }
@@ -27,7 +27,6 @@ export const ANY: ValueType = [...UNKNOWN, ...NULL];
 export const BOOLEAN: ValueType = [...literal(true), ...literal(false)];
 export const INTEGER: ValueType = [{ kind: "integer" }];
 export const DECIMAL: ValueType = [{ kind: "decimal" }];
-export const QUOTIENT: ValueType = [{ kind: "quotient" }];
 export const TEXT: ValueType = [{ kind: "text" }];
 
 /** The longest description of a variant. JSON that is nested into itself would double with each step. */
