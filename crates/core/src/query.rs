@@ -35,12 +35,15 @@ mod serialize;
 mod subquery;
 mod subscription;
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::spill::ColdError;
-use crate::{Digest, Epoch, EvaluateError, Key, OverBudget, Position, Row, SqlError, Timestamp};
+use crate::{
+    Digest, Epoch, EvaluateError, Key, OverBudget, Position, Row, SqlError, Stale, Timestamp,
+};
 pub(crate) use aggregate::{aggregate, bind_aggregates};
 pub use cursor::CursorError;
 pub(crate) use cursor::{RowReference, RowValues};
@@ -203,6 +206,9 @@ pub enum ReadError {
         /// The reason.
         reason: OverBudget,
     },
+    /// The result has a [doubt](Found::doubt). Repair the view, or read the rows together with their doubt.
+    #[error("the result may be wrong, since {0}")]
+    Stale(Box<Stale>),
     /// A [`Selection::select`] has outgrown its budget.
     #[error("the SELECT has failed: {0}")]
     SelectFailed(OverBudget),

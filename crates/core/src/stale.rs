@@ -21,7 +21,8 @@ pub(crate) const ROW_WORK: usize = 32;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Stale {
-    /// The view that has quarantined an event, cannot compute a row, or lacks changes of its source.
+    /// The view that has quarantined an event, cannot compute a row, or lacks changes of its source. It is
+    /// empty if a query itself cannot compute a row.
     pub view: String,
     /// The quarantined event, if it is a table view.
     pub event: Option<Position>,
@@ -32,7 +33,11 @@ pub struct Stale {
 /// The alternate form leaves out the error, which may have data of events.
 impl fmt::Display for Stale {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the view `{}` ", self.view)?;
+        if self.view.is_empty() {
+            f.write_str("the query ")?;
+        } else {
+            write!(f, "the view `{}` ", self.view)?;
+        }
         match (self.event, &self.error) {
             (Some(event), _) => write!(f, "has quarantined event {event}"),
             (_, Some(error)) if !f.alternate() => write!(f, "cannot compute a row ({error})"),

@@ -329,7 +329,7 @@ impl StaleSearch<'_> {
     }
 
     /// Returns false if a part of some conditions is known not to hold.
-    pub(super) fn may_hold(&mut self, conditions: &[Expr<Operand>], row: &[Option<Value>]) -> bool {
+    pub(crate) fn may_hold(&mut self, conditions: &[Expr<Operand>], row: &[Option<Value>]) -> bool {
         conditions.iter().all(|condition| {
             condition.operands(Operator::And).into_iter().all(|part| {
                 let value = self.evaluate(part, row);

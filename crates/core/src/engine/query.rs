@@ -1,8 +1,8 @@
 //! The engine's calls for reading: single queries, subscriptions and live lists.
 //!
 //! [`crate::query`] runs a query on one view. This module finds that view ([`RowSource`]), resolves
-//! cursors that refer to earlier positions, and adds the position, the digest and the number of
-//! stale rows to the result. [`scan`] spreads a long query over steps. [`lookup`] serves deciders,
+//! cursors that refer to earlier positions, and adds the position, the digest, the number of stale
+//! rows and the [`doubt`] to the result. [`scan`] spreads a long query over steps. [`lookup`] serves deciders,
 //! which get an error instead of a row that may be wrong.
 //!
 //! [`Subscriptions`] has all live queries. Those on a view record its changed rows whenever the
@@ -19,6 +19,7 @@
 //! - A query at another position leaves the playhead where it is, and subscriptions see no change.
 
 mod cursors;
+mod doubt;
 mod lists;
 pub(super) mod lookup;
 pub(crate) mod lookup_result;
@@ -43,6 +44,7 @@ use crate::{
     Answer, AsOf, Batch, Columns, DefineError, Delta, Digest, Explain, Found, IndexDefinition, Key,
     LeftOut, Position, Read, ReadError, Selection, SqlError, Timestamp, Violation,
 };
+use doubt::Shortfall;
 use lists::OpenLists;
 pub use lists::{ListEdit, ListUpdate, LiveList};
 pub use scan::{Scan, ScanStep};
@@ -127,7 +129,14 @@ impl Engine {
         })?;
         let keys = keys(views, view, &rows.slots);
         let found = views.found(view, selection, rows, as_of);
-        Ok(Found { keys, next, since, stale: self.count_stale(selection), ..found })
+        Ok(self.with_doubt(Found { keys, next, since, ..found }, source, selection))
+    }
+
+    /// Adds what is known about stale rows to the result of a single read.
+    fn with_doubt(&mut self, found: Found, source: &mut RowSource, selection: &Selection) -> Found {
+        let stale = self.count_stale(selection);
+        let shortfall = Shortfall { stale, left_out: found.left_out.as_ref() };
+        Found { stale, doubt: self.doubt_once(source, selection, shortfall), ..found }
     }
 
     /// Answers a query at another position. The playhead stays where it is, and subscriptions see
@@ -207,7 +216,6 @@ impl Engine {
         now: Option<Timestamp>,
     ) -> Result<Found, ReadError> {
         let selection = &*self.resolve_cursor(selection)?;
-        let stale_rows = self.count_stale(selection);
         let mut as_of = self.as_of(now);
         let mut source = RowSource::filled(selection, &mut self.views, &self.log)?;
         let (views, view) = source.views(&mut self.views);
@@ -216,7 +224,7 @@ impl Engine {
         let of_view = views.left_out(view, selection);
         let nesting = state.nesting().to_vec();
         let order = state.shape().order.map(<[_]>::to_vec);
-        views.with_source(view, |source, dictionary| {
+        let found = views.with_source(view, |source, dictionary| {
             let (_, _, found) = find(selection, source, dictionary)?;
             let columns = &*source.table.columns;
             let key_width = source.table.key_width();
@@ -234,7 +242,7 @@ impl Engine {
             let made = aggregate(query, names, source.table, &found.slots, dictionary)?;
             let mut errors = found.errors;
             errors.extend(made.errors);
-            Ok(Found {
+            Ok::<_, ReadError>(Found {
                 as_of,
                 columns: Columns { names: made.columns, nested, ..Columns::default() },
                 keys: alloc::vec![Key::default()],
@@ -243,11 +251,13 @@ impl Engine {
                 next: None,
                 since: None,
                 left_out: LeftOut::of(errors.iter().map(|(_, error)| error), of_view),
-                stale: stale_rows,
+                stale: 0,
+                doubt: None,
                 errors,
                 explain: found.explain,
             })
-        })
+        })?;
+        Ok(self.with_doubt(found, &mut source, selection))
     }
 
     /// Adds an index. It is built when it is first used. It stays when the views are defined again,

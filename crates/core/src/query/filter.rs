@@ -14,6 +14,7 @@ use crate::dataflow::{Operand, RowScope};
 use crate::sql::{
     EnumLabels, EvaluateError, Expr, Function, Leaf, Operator, PathStep, QualifiedName, SqlError,
 };
+use crate::stale::StaleSearch;
 use crate::value::cell::{Cell, Dictionary};
 pub(super) use crate::value::collation::has_only_ascii_cases;
 use crate::{Row, SqlProblem, Value, sql};
@@ -163,6 +164,21 @@ impl QueryFilter {
             }
         }
         Ok(true)
+    }
+
+    /// Returns false if no row with these known values meets all parts.
+    pub(super) fn may_pass(&self, row: &[Option<Value>], search: &mut StaleSearch<'_>) -> bool {
+        self.parts.iter().all(|part| match &part.test {
+            RowTest::Sql(expr) => search.may_hold(core::slice::from_ref(expr), row),
+            RowTest::Among(column, bits) => row[*column].as_ref().is_none_or(|value| {
+                let cell = search.dictionary.find(&value.canonical());
+                cell.is_some_and(|cell| bits.binary_search(&cell.bits()).is_ok())
+            }),
+            RowTest::Except(_) => true,
+            RowTest::Contains(lower) => {
+                row.iter().any(|value| value.as_ref().is_none_or(|value| value.contains(lower)))
+            }
+        })
     }
 }
 

@@ -4,8 +4,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::cursor::PageCursor;
-use super::{Answer, AsOf, Columns, Explain, Since};
-use crate::{Digest, EvaluateError, Key, Row};
+use super::{Answer, AsOf, Columns, Explain, ReadError, Since};
+use crate::{Digest, EvaluateError, Key, Row, Stale};
 
 /// The rows of a [`Selection`](super::Selection).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,8 +29,11 @@ pub struct Found {
     pub errors: Vec<(Key, EvaluateError)>,
     /// Present if rows may be missing, because of `errors` or of errors in the view and its sources.
     pub left_out: Option<LeftOut>,
-    /// The number of [stale source rows](crate::Engine::count_stale). Above 0, the rows may be wrong.
+    /// The number of [stale source rows](crate::Engine::count_stale). The selection's conditions do not
+    /// reduce it.
     pub stale: usize,
+    /// Present if the rows may be wrong: a row that is stale, or cannot be computed, may meet the conditions.
+    pub doubt: Option<Stale>,
     /// The way in which the rows were found.
     pub explain: Explain,
 }
@@ -59,9 +62,23 @@ impl LeftOut {
             .map(|error| Self { rows, error: error.clone(), is_of_view: false })
             .or(of_view)
     }
+
+    /// Returns the doubt that the errors of a condition or of an aggregate cause.
+    pub(crate) fn doubt(&self) -> Option<Stale> {
+        (!self.is_of_view).then(|| Stale::of_query(&self.error))
+    }
 }
 
 impl Found {
+    /// Returns itself for a reader who gets only the rows.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ReadError::Stale`] if it has a [doubt](Found::doubt).
+    pub fn certain(mut self) -> Result<Self, ReadError> {
+        self.doubt.take().map_or(Ok(self), |cause| Err(ReadError::Stale(cause.into())))
+    }
+
     /// Sets the view's digest to zero, also in the cursor. A reader who may see only some rows could
     /// try guesses about the others against it.
     pub fn conceal_digest(&mut self) {

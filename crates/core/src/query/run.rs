@@ -20,9 +20,10 @@ use super::{ReadError, Selection};
 use crate::collections::sort;
 use crate::dataflow::{Dataflow, SortCollation, TopKSortKey};
 use crate::sql::{EnumLabels, Expr, Function, Leaf, SortTerm, SqlError, parse_order};
+use crate::stale::StaleSearch;
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
-use crate::{Digest, EvaluateError, Key, Position};
+use crate::{Digest, EvaluateError, Key, Position, Value};
 use reference::PageEnd;
 pub(crate) use reference::ReferenceCache;
 pub(crate) use scan::ScanState;
@@ -114,7 +115,7 @@ impl CompiledQuery {
             .chain(columns.iter().chain(&selection.select).chain(&selection.texts).map(Some))
         {
             identity.push(u8::from(part.is_some()));
-            crate::Value::encode_text(part.map_or(&[], String::as_bytes), &mut identity);
+            Value::encode_text(part.map_or(&[], String::as_bytes), &mut identity);
         }
         for labels in source.enums.iter().flatten() {
             identity.extend_from_slice(labels.as_bytes());
@@ -203,6 +204,11 @@ impl CompiledQuery {
         dictionary: &mut Dictionary,
     ) -> Result<bool, EvaluateError> {
         self.filter.passes(row, &[], dictionary)
+    }
+
+    /// Returns false if no row with these known values meets the condition.
+    pub(crate) fn may_pass(&self, row: &[Option<Value>], search: &mut StaleSearch<'_>) -> bool {
+        self.filter.may_pass(row, search)
     }
 
     pub(crate) const fn is_limited(&self) -> bool {

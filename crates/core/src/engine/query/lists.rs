@@ -5,12 +5,13 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Range;
 
+use super::doubt::Shortfall;
 use super::source::RowSource;
 use crate::engine::{Engine, ViewSet, ViewState};
 use crate::query::{CompiledQuery, FoundRows, ListState, SlotEdit};
 use crate::{
     Access, Columns, Contribution, Explain, Found, Key, LeftOut, Log, OverBudget, Position,
-    ReadError, Row, Selection, SqlError, Value, WhyError,
+    ReadError, Row, Selection, SqlError, Stale, Value, WhyError,
 };
 
 /// A selection that an engine follows until this is dropped.
@@ -51,13 +52,16 @@ pub struct ListUpdate {
     pub left_out: Option<LeftOut>,
     /// The number of [stale source rows](Engine::count_stale). A change of it is an update too.
     pub stale: usize,
+    /// The [doubt](Found::doubt) about the rows. A change of it is an update too.
+    pub doubt: Option<Stale>,
 }
 
 /// The update that gives these rows to a reader who has none.
 impl From<Found> for ListUpdate {
-    fn from(Found { as_of, columns, rows, matching, left_out, stale, .. }: Found) -> Self {
+    fn from(Found { as_of, columns, rows, matching, left_out, stale, doubt, .. }: Found) -> Self {
         let edits = rows.into_iter().map(ListEdit::Insert).collect();
-        Self { position: as_of.position, columns, is_reset: true, edits, matching, left_out, stale }
+        let position = as_of.position;
+        Self { position, columns, is_reset: true, edits, matching, left_out, stale, doubt }
     }
 }
 
@@ -97,6 +101,7 @@ struct ListSummary {
     matching: Option<usize>,
     left_out: Option<LeftOut>,
     stale: usize,
+    doubt: Option<Stale>,
 }
 
 /// A list that is up to date, with the view that has its rows.
@@ -145,16 +150,24 @@ impl Engine {
     /// Returns an error if the list belongs to another engine, or while its selection does not fit the views.
     pub fn poll_list(&mut self, list: &LiveList) -> Result<Option<ListUpdate>, ReadError> {
         let position = self.position();
-        let stale = self.count_stale_of_list(list)?;
-        self.subscriptions.lists.get(list)?.poll(&mut self.views, &self.log, position, stale)
+        let summary = self.summarise(list)?;
+        self.subscriptions.lists.get(list)?.poll(&mut self.views, position, summary)
     }
 
-    fn count_stale_of_list(&mut self, list: &LiveList) -> Result<usize, ReadError> {
-        if !self.has_stale_tables() {
-            return Ok(0);
-        }
-        let selection = self.subscriptions.lists.get(list)?.selection.clone();
-        Ok(self.count_stale(&selection))
+    /// Brings a list up to date, and returns what is known of it beside its rows.
+    fn summarise(&mut self, list: &LiveList) -> Result<ListSummary, ReadError> {
+        let at = self.subscriptions.lists.index(list)?;
+        let CurrentList { views, view, selection, rows, .. } =
+            self.subscriptions.lists.all[at].refresh(&mut self.views, &self.log)?;
+        let columns = views.all[view].columns();
+        let left_out = LeftOut::of(rows.errors.values(), views.left_out(view, selection));
+        let OpenList { selection, bound, rows, .. } = &self.subscriptions.lists.all[at];
+        let stale = self.count_stale(selection);
+        let shortfall = Shortfall { stale, left_out: left_out.as_ref() };
+        let doubt = bound
+            .as_ref()
+            .and_then(|(source, query)| self.doubt(source, selection, query, shortfall));
+        Ok(ListSummary { columns, matching: rows.matching, left_out, stale, doubt })
     }
 
     /// Returns the present rows of a list that have these indexes. This does not count as a poll.
@@ -164,10 +177,10 @@ impl Engine {
     ///
     /// Returns the errors of [`Engine::poll_list`].
     pub fn read_list(&mut self, list: &LiveList, part: Range<usize>) -> Result<Found, ReadError> {
-        let stale = self.count_stale_of_list(list)?;
+        let ListSummary { stale, doubt, .. } = self.summarise(list)?;
         let mut as_of = self.as_of(None);
         let CurrentList { views, view, query, selection, rows } =
-            self.subscriptions.lists.get(list)?.refresh(&mut self.views, &self.log)?;
+            self.subscriptions.lists.get(list)?.current(&mut self.views)?;
         let found = FoundRows {
             slots: rows.slots(query, part),
             following: None,
@@ -184,7 +197,7 @@ impl Engine {
         };
         as_of.digest = views.digest_of(view);
         let keys = views.keys(view, &found.slots);
-        Ok(Found { keys, stale, ..views.found(view, selection, found, as_of) })
+        Ok(Found { keys, stale, doubt, ..views.found(view, selection, found, as_of) })
     }
 
     /// Returns the keys of the rows that a list has at some indexes.
@@ -240,11 +253,17 @@ impl Engine {
 }
 
 impl OpenLists {
-    fn get(&mut self, list: &LiveList) -> Result<&mut OpenList, ReadError> {
+    fn index(&self, list: &LiveList) -> Result<usize, ReadError> {
         let number = *list.number;
-        let is_own = |open: &&mut OpenList| open.handle.as_ptr() == Arc::as_ptr(&list.number);
+        let is_own = |open: &OpenList| open.handle.as_ptr() == Arc::as_ptr(&list.number);
         let at = self.all.partition_point(|open| open.number < number);
-        self.all.get_mut(at).filter(is_own).ok_or(ReadError::UnknownSubscription { number })
+        let is_open = self.all.get(at).is_some_and(is_own);
+        is_open.then_some(at).ok_or(ReadError::UnknownSubscription { number })
+    }
+
+    fn get(&mut self, list: &LiveList) -> Result<&mut OpenList, ReadError> {
+        let at = self.index(list)?;
+        Ok(&mut self.all[at])
     }
 
     fn drop_closed(&mut self) {
@@ -377,28 +396,27 @@ impl OpenList {
         log: &Log,
     ) -> Result<CurrentList<'a>, ReadError> {
         while !self.advance(engine, log, usize::MAX)? {}
+        let CurrentList { views, view, query, selection, rows } = self.current(engine)?;
+        views.with_source(view, |source, dictionary| rows.refresh(query, source, dictionary));
+        Ok(CurrentList { views, view, query, selection, rows })
+    }
+
+    /// Returns the list as its last refresh has left it.
+    fn current<'a>(&'a mut self, engine: &'a mut ViewSet) -> Result<CurrentList<'a>, ReadError> {
         let unknown = ReadError::UnknownSubscription { number: self.number };
         let (source, query) = self.bound.as_mut().ok_or(unknown)?;
         let (views, view) = source.views(engine);
-        views.with_source(view, |source, dictionary| self.rows.refresh(query, source, dictionary));
         Ok(CurrentList { views, view, query, selection: &self.selection, rows: &mut self.rows })
     }
 
     fn poll(
         &mut self,
         engine: &mut ViewSet,
-        log: &Log,
         position: Position,
-        stale: usize,
+        summary: ListSummary,
     ) -> Result<Option<ListUpdate>, ReadError> {
         let before = self.delivered.take();
-        let CurrentList { views, view, query, selection, rows } = self.refresh(engine, log)?;
-        let summary = ListSummary {
-            columns: views.all[view].columns(),
-            matching: rows.matching,
-            left_out: LeftOut::of(rows.errors.values(), views.left_out(view, selection)),
-            stale,
-        };
+        let CurrentList { views, view, query, rows, .. } = self.current(engine)?;
         let table = &views.all[view].table;
         let dictionary = &views.dictionary;
         let is_reset = before.as_ref().is_none_or(|before| before.columns != summary.columns);
@@ -423,7 +441,8 @@ impl OpenList {
             edits: edits.into_iter().map(edit).collect(),
             matching: summary.matching,
             left_out: summary.left_out.clone(),
-            stale,
+            stale: summary.stale,
+            doubt: summary.doubt.clone(),
         });
         self.delivered = Some(summary);
         Ok(update)

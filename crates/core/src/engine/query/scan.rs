@@ -7,10 +7,13 @@ use alloc::vec::Vec;
 use core::mem::take;
 use core::panic::{RefUnwindSafe, UnwindSafe};
 
+use super::doubt::Shortfall;
 use super::source::RowSource;
 use crate::engine::ViewSet;
 use crate::query::{CompiledQuery, ScanState};
-use crate::{Access, Answer, AsOf, Engine, Explain, Found, LeftOut, Read, ReadError, Selection};
+use crate::{
+    Access, Answer, AsOf, Engine, Explain, Found, LeftOut, Read, ReadError, Selection, Stale,
+};
 
 /// A query that is answered in steps by [`Engine::scan`], as of the position at which it began. A
 /// condition with a subquery is answered as of its last step.
@@ -21,6 +24,7 @@ pub struct Scan {
     /// The rows that the view left out when the scan began.
     left_out: Option<LeftOut>,
     stale: usize,
+    doubt: Option<Stale>,
     /// The views that it reads. Cells and slots of others mean something else.
     identity: Rc<()>,
     progress: ScanProgress,
@@ -90,12 +94,23 @@ impl Engine {
                 Ok::<_, ReadError>(is_long.then(begin))
             })?
         };
+        let Some(progress) = progress else { return Ok(None) };
         let selection = &*selection;
-        Ok(progress.map(|progress| Scan {
+        let left_out = self.views.left_out(view, selection);
+        let stale = self.count_stale(selection);
+        let shortfall = Shortfall { stale, left_out: left_out.as_ref() };
+        let doubt = match progress {
+            ScanProgress::Rows(_) => {
+                self.doubt_once(&mut RowSource::View(view), selection, shortfall)
+            }
+            ScanProgress::Subquery(_) => None,
+        };
+        Ok(Some(Scan {
             selection: selection.clone(),
             as_of: AsOf { digest: self.views.digest_of(view), ..self.as_of(None) },
-            left_out: self.views.left_out(view, selection),
-            stale: self.count_stale(selection),
+            left_out,
+            stale,
+            doubt,
             identity: Rc::clone(&self.views.identity),
             progress,
         }))
@@ -119,7 +134,7 @@ impl Engine {
     ///
     /// Returns the errors of [`Engine::find`].
     pub fn find_step(&mut self, scan: &mut Scan, rows: usize) -> Result<ScanStep, ReadError> {
-        let Scan { selection, as_of, left_out, stale, identity, progress } = scan;
+        let Scan { selection, as_of, left_out, stale, doubt, identity, progress } = scan;
         if !Rc::ptr_eq(identity, &self.views.identity) {
             return Ok(ScanStep::Outdated);
         }
@@ -163,6 +178,7 @@ impl Engine {
                 since: after.map(|cursor| cursor.since(as_of.digest)),
                 left_out: LeftOut::of(state.errors.values(), left_out.take()),
                 stale: *stale,
+                doubt: state.errors.values().next().map(Stale::of_query).or(doubt.take()),
                 errors: take(&mut state.errors).into_iter().collect(),
                 explain: Explain {
                     access: Access::Scan,

@@ -8,11 +8,12 @@ mod copy;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use crate::engine::{FoldStrategy, ViewSet};
+use crate::dataflow::DataflowView;
+use crate::engine::{Engine, FoldStrategy, ViewSet, ViewState};
 use crate::sql::{SourceKind, parse_select};
-use crate::stale::WantedRows;
+use crate::stale::{StaleSearch, WantedRows};
 use crate::{
-    DefineError, DefineProblem, Log, OverBudget, ReadError, Selection, SqlError, dataflow,
+    DefineError, DefineProblem, Log, OverBudget, ReadError, Selection, SqlError, StaleRow, dataflow,
 };
 pub(in crate::engine) use copy::CopiedShape;
 use copy::CopiedSource;
@@ -124,6 +125,27 @@ impl PrivateSelect {
             (source.view, wanted)
         };
         self.sources.iter().map(request).collect()
+    }
+
+    /// Returns the rows that its result may have wrongly or may lack.
+    pub(super) fn stale_rows(&self, engine: &Engine) -> Vec<StaleRow> {
+        let mut rows = alloc::vec![Vec::new(); self.views.all.len()];
+        let search = &mut StaleSearch::new(&engine.views.dictionary);
+        for (source, (view, wanted)) in self.sources.iter().zip(self.source_requests(&engine.views))
+        {
+            let stale = engine.stale_in(view, &wanted, search);
+            rows[source.copy] = source.stale_copies(stale, &engine.views);
+        }
+        let search = &mut StaleSearch::new(&self.views.dictionary);
+        for &index in &self.views.derived {
+            let ViewState { fold, table, .. } = &self.views.all[index];
+            let FoldStrategy::Query { sources, query, .. } = fold else { continue };
+            let wanted = WantedRows::new(table.key_width(), table.columns.len(), true);
+            let inputs = sources.iter().map(|source| rows[*source].clone()).collect();
+            rows[index] =
+                query.stale(DataflowView { name: RESULT, table }, &wanted, inputs, search);
+        }
+        rows.pop().unwrap_or_default()
     }
 
     /// Returns true if it has read changes by events that the engine's views do not include.

@@ -82,7 +82,7 @@ impl ViewSet {
         left_out
     }
 
-    /// Returns the values of rows that were found in a view, without their keys and the number of stale rows.
+    /// Returns the values of rows that were found in a view, without their keys and anything about stale rows.
     pub(super) fn found(
         &self,
         view: usize,
@@ -103,6 +103,7 @@ impl ViewSet {
             since: None,
             left_out: LeftOut::of(errors, self.left_out(view, selection)),
             stale: 0,
+            doubt: None,
             errors: rows.errors,
             explain: rows.explain,
         }

@@ -31,12 +31,15 @@ pub(in crate::engine) struct StaleCache {
     counts: RefCell<Vec<(CountedRows, Rc<StaleCount>)>>,
     /// The results of [`Engine::leaving_rows`], each after the index of its view.
     leaving: RefCell<Vec<(usize, Arc<[Row]>)>>,
+    /// The stale rows of views, each after its index.
+    rows: RefCell<Vec<(usize, Rc<[StaleRow]>)>>,
 }
 
 impl StaleCache {
     pub(in crate::engine) fn clear(&mut self) {
         self.counts.get_mut().clear();
         self.leaving.get_mut().clear();
+        self.rows.get_mut().clear();
     }
 }
 
@@ -116,7 +119,18 @@ impl Engine {
         rows
     }
 
-    pub(super) fn has_stale_tables(&self) -> bool {
+    /// Returns [`Engine::stale_rows`] of the view with an index.
+    pub(super) fn cached_stale_rows(&self, view: usize) -> Rc<[StaleRow]> {
+        let cache = &self.views.stale_cache.rows;
+        if let Some((_, rows)) = cache.borrow().iter().find(|(other, _)| *other == view) {
+            return Rc::clone(rows);
+        }
+        let rows: Rc<[StaleRow]> = self.stale_rows(&self.views.all[view].name).into();
+        cache.borrow_mut().push((view, Rc::clone(&rows)));
+        rows
+    }
+
+    fn has_stale_tables(&self) -> bool {
         self.views.all.iter().any(ViewState::lacks_events)
     }
 

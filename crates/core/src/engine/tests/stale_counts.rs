@@ -1,12 +1,14 @@
-//! The number of stale rows that readers get is that of a model, which knows nothing of the search.
+//! The number of stale rows that readers get is that of a model, which knows nothing of the search. A result has a
+//! doubt only if such a row may match.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use super::stale::append;
 use super::{definitions, query, table};
-use crate::{Engine, LiveList, Position, Rng, Selection, Value};
+use crate::{Engine, Found, LiveList, Position, Rng, Selection, Value};
 
 const TOTAL: &str = "SELECT SUM(n) AS n FROM accounts";
 
@@ -23,6 +25,8 @@ fn bank() -> Engine {
             "ranks",
             query("SELECT team, RANK() OVER (PARTITION BY team ORDER BY n) AS r FROM accounts"),
         ),
+        ("shares", query("SELECT subject, 100 / (n - 1) AS share FROM other")),
+        ("all_shares", query("SELECT SUM(share) AS share FROM shares")),
         ("broken", query("SELECT 1 / (n - n) AS n FROM other")),
     ];
     let mut engine = Engine::default();
@@ -98,7 +102,7 @@ fn queries_scans_and_lists_have_the_number_of_stale_rows_after_any_events_seeks_
                     engine.read_list(list, 0..1).unwrap().stale,
                     engine.find(&selection, None).unwrap().stale,
                     engine.find_aggregates(&selection, "COUNT(*)", None).unwrap().stale,
-                    scanned(&mut engine, &selection).unwrap_or(count),
+                    scanned(&mut engine, &selection).map_or(count, |found| found.stale),
                 ];
                 assert_eq!(found, [count; 5], "seed {seed}, step {step}: {selection:?}");
             }
@@ -106,12 +110,96 @@ fn queries_scans_and_lists_have_the_number_of_stale_rows_after_any_events_seeks_
     }
 }
 
-/// Returns the number that a query in steps has, if the selection can be read so.
-fn scanned(engine: &mut Engine, selection: &Selection) -> Option<usize> {
+/// Returns the result of a query in steps, if the selection can be read so.
+fn scanned(engine: &mut Engine, selection: &Selection) -> Option<Found> {
     let mut scan = engine.begin_find(selection, 1).unwrap()?;
     loop {
         if let crate::ScanStep::Found(found) = engine.find_step(&mut scan, 2).unwrap() {
-            return Some(found.stale);
+            return Some(*found);
         }
     }
+}
+
+/// Returns a bank in which the account `ann` of team 0 is stale, and the share of `cy` divides by zero.
+fn troubled_bank() -> Engine {
+    let mut engine = bank();
+    let deposits = [
+        ("ann", "5", 0),
+        ("ann", "\"5 EUR\"", 0),
+        ("bob", "5", 1),
+        ("bob", "5", 1),
+        ("cy", "0", 2),
+    ];
+    for (account, amount, team) in deposits {
+        append(&mut engine, "Added", account, &format!(r#""n":{amount},"team":{team}"#));
+    }
+    engine
+}
+
+#[test]
+fn a_result_has_a_doubt_only_if_a_stale_or_failed_row_may_match() {
+    let of = |view, condition| Selection::new(view).filter(condition);
+    let select = Selection::select;
+    let team = |team| Selection::new("accounts").within("team", [Value::Int(team)]);
+    let cases = [
+        (Selection::new("accounts"), true),
+        (Selection::new("total"), true),
+        (of("accounts", "subject = 'ann'"), true),
+        (of("accounts", "n > 1000"), true),
+        (of("accounts", "subject IN ('bob', 'cy') AND n > 0"), false),
+        (of("accounts", "subject > 'b'"), false),
+        (of("accounts", "subject IN (SELECT subject FROM other WHERE n = 1)"), false),
+        (of("accounts", "subject IN (SELECT subject FROM other WHERE n = 2)"), true),
+        (of("teams", "team = 0"), true),
+        (of("teams", "team = 1"), false),
+        (team(0), true),
+        (team(0).filter("subject = 'dan'"), false),
+        (team(1), false),
+        (select(TOTAL), true),
+        (select("SELECT SUM(n) AS n FROM accounts WHERE team <> 0"), false),
+        (select("SELECT COUNT(*) AS n FROM accounts"), false),
+        (select("SELECT team, SUM(n) AS n FROM accounts GROUP BY team").filter("team = 2"), false),
+        (select("SELECT n FROM changes(accounts) WHERE subject = 'ann'"), true),
+        (select("SELECT n FROM changes(accounts) WHERE subject = 'bob'"), false),
+        (Selection::new("shares"), true),
+        (Selection::new("all_shares"), true),
+        (of("shares", "subject = 'bob'"), false),
+        (of("other", "10 / (n - 1) > 0"), true),
+        (select("SELECT SUM(share) AS n FROM shares WHERE subject <> 'cy'"), false),
+        (select("SELECT subject, 1 / (n - 1) AS x FROM other"), true),
+        (select("SELECT subject, 1 / (n - 1) AS x FROM other").filter("subject = 'bob'"), false),
+    ];
+    let mut engine = troubled_bank();
+    for (selection, is_doubtful) in cases {
+        let list = engine.open_list(&selection).unwrap();
+        let doubts = [
+            engine.find(&selection, None).unwrap().doubt.is_some(),
+            engine.find_aggregates(&selection, "COUNT(*)", None).unwrap().doubt.is_some(),
+            scanned(&mut engine, &selection).map_or(is_doubtful, |found| found.doubt.is_some()),
+            engine.poll_list(&list).unwrap().unwrap().doubt.is_some(),
+            engine.read_list(&list, 0..1).unwrap().doubt.is_some(),
+        ];
+        assert_eq!(doubts, [is_doubtful; 5], "{selection:?}");
+    }
+}
+
+#[test]
+fn a_doubt_names_its_cause_and_is_absent_before_it() {
+    let mut engine = troubled_bank();
+    let total = Selection::new("total");
+
+    let refused = engine.find(&total, None).unwrap().certain().unwrap_err().to_string();
+
+    assert!(refused.contains("since the view `accounts` has quarantined event"), "{refused}");
+    assert_eq!(engine.find_at(Position::new(1), &total, None).unwrap().doubt, None);
+}
+
+#[test]
+fn a_limited_reader_cannot_guess_the_values_of_a_missing_row() {
+    let mut engine = bank();
+    append(&mut engine, "Added", "ann", r#""n":"5 EUR","team":0"#);
+    let mut has_doubt = |selection| engine.find(&selection, None).unwrap().doubt.is_some();
+    let guess = Selection::new("accounts").filter("subject = 'bob'");
+
+    assert_eq!([has_doubt(guess.clone()), has_doubt(guess.without_sources())], [false, true]);
 }

@@ -11,9 +11,10 @@ use crate::dataflow::TopKSortKey;
 use crate::engine::{FoldStrategy, ViewSet};
 use crate::query::is_excluded;
 use crate::sql::{EnumLabels, JsonNesting, changed_view};
+use crate::stale::unknown;
 use crate::table::{EventCursor, RowCursor, Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
-use crate::{Log, Position, ReadError, Row, Selection, SqlError, Value};
+use crate::{Log, Position, ReadError, Row, Selection, SqlError, StaleRow, Value};
 
 /// The columns of `changes(view)` after those of the view.
 const CHANGE_COLUMNS: [&str; 3] = ["change_position", "change_time", "change_sign"];
@@ -35,7 +36,7 @@ pub(in crate::engine) struct CopiedShape {
 pub(super) struct CopiedSource {
     /// Its index among the engine's views, and that of its copy.
     pub(super) view: usize,
-    copy: usize,
+    pub(super) copy: usize,
     /// The columns that are copied. The others stay NULL.
     pub(super) columns: BTreeSet<usize>,
     /// False if the rows are only added up in groups. The copy then passes them on, and takes no memory.
@@ -125,6 +126,22 @@ impl CopiedSource {
     /// Returns true if it is a copy of `changes(view)`.
     pub(super) const fn reads_history(&self) -> bool {
         matches!(self.cursor, SourceCursor::Changes(_))
+    }
+
+    /// Returns the stale rows of the copy, from those of its view.
+    pub(super) fn stale_copies(&self, rows: Vec<StaleRow>, engine: &ViewSet) -> Vec<StaleRow> {
+        if !self.reads_history() {
+            return rows;
+        }
+        // Any change of a stale row may be wrong or missing, so only its key columns are known.
+        let view = &engine.all[self.view];
+        let changes = |row: &StaleRow| {
+            let mut cells = row.cells[..view.key_columns].to_vec();
+            cells.resize(row.cells.len() + CHANGE_COLUMNS.len(), None);
+            let change = row.with([unknown(2), row.key.clone()].concat(), cells);
+            [change.opposite(), change]
+        };
+        rows.iter().flat_map(changes).collect()
     }
 
     pub(super) fn is_ahead_of(&self, engine: &ViewSet) -> bool {

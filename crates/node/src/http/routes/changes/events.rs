@@ -45,6 +45,9 @@ pub(super) fn list_event<Edit>(
     out.push(']');
     write_summary(update.matching, update.left_out.as_ref(), &mut out);
     write_stale(update.stale, &mut out);
+    if update.doubt.is_none() && (update.stale > 0 || update.left_out.is_some()) {
+        out.push_str(",\"unaffected\":true");
+    }
     out + "}\n\n"
 }
 
