@@ -70,6 +70,15 @@ function written(value) {
   }
 }
 
+/** A replacer that throws for the values which JSON would turn into null or an empty object. */
+function refuseLost(name, part) {
+  const isCollection = (part instanceof Map || part instanceof Set) && part.size > 0;
+  if (isCollection || (typeof part === "number" && !Number.isFinite(part))) {
+    throw new TypeError(`expected JSON values in an event, found ${isCollection ? "a Map or a Set" : part} in \`${name}\``);
+  }
+  return typeof part === "bigint" ? 0 : part;
+}
+
 const COMPARISONS = ["eq", "lt", "lte", "gt", "gte"];
 
 /** Returns true if a range has nothing that JSON would drop or change, which would find other rows. */
@@ -129,20 +138,18 @@ export class Decider {
   #evolve;
   /** For each type under which a command is sent: its plain type, its version and its function. */
   #commands = new Map();
+  /** `check(type, data, version)` returns `{ value }` or `{ field, problem, issues }`. The package's `deciders.ts` makes it. */
   #check;
   #checkEvent;
   #parse;
   /** The part `writes` of its application. */
   #writes;
-  /** The types of commands whose events had unknown fields. */
-  #warned = new Set();
   /** For each stream, the states after its confirmed events and after all. The stream that was used last is last. */
   #kept = new Map();
   /** The stream whose latest state `folded` has put back, until the program gets that state. */
   #ready;
 
-  /** `check(type, data, version)` returns `{ value }` or `{ field, problem, issues }`. The package's `deciders.ts` makes it. */
-  constructor(definition, check = definition?.["~check"] ?? ((_, value) => ({ value }))) {
+  constructor(definition) {
     if (!isObject(definition)) {
       throw new TypeError("expected a decider: an object with `source`, `initial`, `evolve` and `decide`");
     }
@@ -163,7 +170,7 @@ export class Decider {
       for (const [at, sent] of (definition["~versions"]?.(type) ?? [type]).entries()) this.#commands.set(sent, { type, version: at + 1, run });
     }
     this.#checkEvent = definition["~checkEvent"];
-    this.#check = check;
+    this.#check = definition["~check"] ?? ((_, value) => ({ value }));
     this.#parse = definition["~parse"] ?? JSON.parse;
     this.#writes = definition["~writes"] ?? {};
   }
@@ -247,16 +254,16 @@ export class Decider {
     if (!Array.isArray(decided) || !decided.every((event) => typeof event?.type === "string")) {
       throw new TypeError("expected a list of events, each with a `type`, or `{ rejected: reason }`");
     }
-    return written(decided.map((event) => this.#draftOf(event, asked)));
+    const drafts = decided.map((event) => this.#draftOf(event, asked));
+    const json = written(drafts);
+    // A replacer is slow, and a lost value leaves one of these.
+    if (json.includes("null") || json.includes("{}")) JSON.stringify(drafts, refuseLost);
+    return json;
   }
 
   #draftOf(event, command) {
     const unknown = Object.keys(event).find((name) => name !== "type" && name !== "data" && name !== "stream");
-    if (unknown !== undefined && this.#checkEvent) throw new TypeError(`expected only type, data and stream in an event, found \`${unknown}\``);
-    if (unknown !== undefined && !this.#warned.has(command.type)) {
-      this.#warned.add(command.type);
-      globalThis.console?.warn(`the field \`${unknown}\` in an event of \`${command.type}\` is ignored: expected only type, data and stream`);
-    }
+    if (unknown !== undefined) throw new TypeError(`expected only type, data and stream in an event, found \`${unknown}\`: move it into \`data\``);
     const draft = [event.type.toWellFormed(), event.data ?? {}];
     this.#checkEvent?.(event.type, this.#parse(written(draft[1])));
     const { stream } = event;

@@ -20,9 +20,6 @@ use crate::values::out_cell;
 /// The user of a node that asks for no key, and of an engine without a server.
 pub(crate) const ANONYMOUS: &str = "$anonymous";
 
-/// The property in which a decider of an application has the check of its commands' data.
-const CHECK: &str = "~check";
-
 #[wasm_bindgen(typescript_custom_section)]
 const TYPES: &str = r#"
 /** An event of a stream, as a decider gets it. */
@@ -67,7 +64,7 @@ export interface Decider<State = any> {
     source: string;
     /** Returns the state of a stream without events. */
     initial(): State;
-    /** Returns the state after an event. It gets events of unknown types too. */
+    /** Returns the state after an event, which is upcast. It gets events of unknown types too. */
     evolve(state: State, event: DecidedEvent): State;
     /** For each type of command, a function that returns its events, or why it is rejected. */
     decide: Readonly<Record<
@@ -105,7 +102,7 @@ extern "C" {
     type Functions;
 
     #[wasm_bindgen(constructor, catch, js_class = "Decider")]
-    fn new(definition: &DeciderDefinition, check: &JsValue) -> Result<Functions, JsValue>;
+    fn new(definition: &DeciderDefinition) -> Result<Functions, JsValue>;
 
     #[wasm_bindgen(method, getter)]
     fn source(this: &Functions) -> String;
@@ -172,8 +169,6 @@ pub(crate) struct Decider {
     source: String,
     functions: Functions,
     environment: Rc<DeciderEnvironment>,
-    /// True if it is of an application. Others see events as they were recorded.
-    upcasts: bool,
 }
 
 impl Decider {
@@ -182,11 +177,9 @@ impl Decider {
         definition: &DeciderDefinition,
         environment: Rc<DeciderEnvironment>,
     ) -> Result<Self, JsValue> {
-        let check = Reflect::get(definition, &CHECK.into()).unwrap_or_default();
-        let functions = Functions::new(definition, &check)?;
+        let functions = Functions::new(definition)?;
         let source = functions.source();
-        let upcasts = check.is_function();
-        Ok(Self { source, functions, environment, upcasts })
+        Ok(Self { source, functions, environment })
     }
 
     /// Returns a digest of 53 bits for each beginning of a stream, from the empty one. A kept state
@@ -224,7 +217,7 @@ impl Decider {
     fn events(&self, context: &Context<'_>, after: usize) -> Result<String, DispatchError> {
         let mut out = String::from("[");
         for event in context.events.iter().skip(after) {
-            let upcast = if self.upcasts { context.upcast(event)? } else { None };
+            let upcast = context.upcast(event)?;
             let (event_type, data) = match &upcast {
                 Some(draft) => (&*draft.event_type, &*draft.data),
                 None => (event.event_type, &*event.data),

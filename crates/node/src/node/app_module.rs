@@ -48,6 +48,7 @@ impl Node {
         let description =
             tokio::task::spawn_blocking(move || AppDescription::of(&own, abandoned, is_in_rust));
         let description = description.await.map_err(|_| NodeStopped)??;
+        description.check_deployment(module)?;
         self.check_beside_rust(module, &description).await??;
         Ok(description)
     }

@@ -1,8 +1,8 @@
 //! The events whose version an upcaster of the module cannot tell from their fields.
 //!
 //! The host finds the kinds of such events in the application (`version-ambiguities.ts` of the npm
-//! package). A node gives the notice about a kind if its log has such an event, or if releases
-//! read that kind differently.
+//! package). A node gives the notice about a kind if its log has such an event, or if it would
+//! refuse to deploy the module.
 
 use everview_core::Log;
 use serde::Deserialize;
@@ -18,21 +18,31 @@ pub(crate) struct VersionAmbiguity {
     /// The fields that such an event has, and those that it lacks.
     present: Vec<String>,
     absent: Vec<String>,
-    /// The sources whose events are not meant.
-    except_sources: Vec<String>,
-    differs_by_release: bool,
+    severity: AmbiguitySeverity,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum AmbiguitySeverity {
+    Possible,
+    Likely,
+    /// A stored module goes on running, but no such module is deployed.
+    Refused,
 }
 
 impl VersionAmbiguity {
+    pub(super) fn is_refused(&self) -> bool {
+        self.severity == AmbiguitySeverity::Refused
+    }
+
     pub(crate) fn needs_notice(&self, log: &Log) -> bool {
-        self.differs_by_release || self.occurs_in(log)
+        self.is_refused() || self.occurs_in(log)
     }
 
     fn occurs_in(&self, log: &Log) -> bool {
         log.has_event_with(&self.event_type, |source, has_field| {
             // Erased events have the node's source, and no data in any version.
             source != OWN_SOURCE
-                && self.except_sources.iter().all(|excepted| excepted != source)
                 && self.present.iter().all(|field| has_field(field))
                 && !self.absent.iter().any(|field| has_field(field))
         })

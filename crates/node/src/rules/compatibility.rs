@@ -37,8 +37,6 @@ pub(crate) struct CommandChange {
 enum CommandFate {
     /// Some or all of its data would be refused.
     Refused,
-    /// It would be accepted without one of its fields.
-    Trimmed,
     /// A function converts it, whose result is not known.
     Converted,
     /// Its schema cannot be described.
@@ -58,12 +56,7 @@ impl AppDescription {
             Some(new) if *new == json!({}) || old["deprecated"] == true => {
                 (CommandFate::Unknown, "it has no schema that can be compared".into())
             }
-            Some(new) => match refusal(old, new, "data") {
-                Some(reason) => (CommandFate::Refused, reason),
-                None => {
-                    (CommandFate::Trimmed, format!("`data{}` would be dropped", dropped(old, new)?))
-                }
-            },
+            Some(new) => (CommandFate::Refused, refusal(old, new, "data")?),
         };
         Some(CommandChange { r#type: name, change, reason })
     }
@@ -95,29 +88,13 @@ fn refusal(old: &Value, new: &Value, path: &str) -> Option<String> {
     let mut fields = old["properties"].as_object().into_iter().flatten();
     let of_field = fields.find_map(|(name, old)| match new.get("properties")?.get(name) {
         Some(new) => refusal(old, new, &field(name)),
-        None => (new["additionalProperties"] == false)
+        // A field that a schema neither lists nor allows makes a command invalid.
+        None => new
+            .get("additionalProperties")
+            .is_none_or(|others| *others == false)
             .then(|| format!("`{}` is unknown now", field(name))),
     });
     of_field.or_else(|| refusal(&old["items"], &new["items"], &format!("{path}[]")))
-}
-
-/// Returns the path of a field that only the old schema has.
-fn dropped(old: &Value, new: &Value) -> Option<String> {
-    if old == new {
-        return None;
-    }
-    if let Some(options) = options(old) {
-        return options.iter().find_map(|option| dropped(option, new));
-    }
-    if let Some(options) = options(new) {
-        return dropped(old, options.iter().find(|option| refusal(old, option, "").is_none())?);
-    }
-    let mut fields = old["properties"].as_object().into_iter().flatten();
-    let of_field = fields.find_map(|(name, old)| match new.get("properties")?.get(name) {
-        Some(new) => Some(format!(".{name}{}", dropped(old, new)?)),
-        None => Some(format!(".{name}")),
-    });
-    of_field.or_else(|| Some(format!("[]{}", dropped(&old["items"], &new["items"])?)))
 }
 
 fn options(schema: &Value) -> Option<&Vec<Value>> {

@@ -108,6 +108,13 @@ impl AppDescription {
         Ok((sandbox, description))
     }
 
+    /// Returns an error for a module that may run only if it is deployed already.
+    pub(crate) fn check_deployment(&self, module: &AppModule) -> Result<(), RulesError> {
+        let refused = self.events.ambiguities.iter().find(|it| it.is_refused());
+        refused
+            .map_or(Ok(()), |it| Err(RulesError::Failed(format!("{}: {}", module.name, it.notice))))
+    }
+
     pub(super) fn commands(&self) -> impl Iterator<Item = &CommandDescription> {
         self.deciders.iter().flat_map(|decider| &decider.commands)
     }

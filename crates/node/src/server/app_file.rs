@@ -93,7 +93,7 @@ impl AppFile {
     }
 }
 
-fn refused(error: impl std::fmt::Display) -> ServeError {
+pub(super) fn refused(error: impl std::fmt::Display) -> ServeError {
     ServeError::App(printable(&error.to_string()))
 }
 

@@ -90,7 +90,8 @@ impl NodeSettings {
             expect(unused_variables, reason = "only that feature uses it")
         )]
         let source = report.unless_failed(self.checked_source());
-        let definitions = report.unless_failed(self.check_definitions());
+        let definitions = self.check_definitions(&mut report);
+        let definitions = report.unless_failed(definitions);
         if let Some(Some(CheckedDefinitions { file, .. })) = &definitions {
             report.pass(format!("{file} defines views; they were not folded"));
         }
@@ -189,10 +190,18 @@ impl NodeSettings {
     }
 
     /// Checks the file with definitions, if there is one.
-    fn check_definitions(self) -> Result<Option<CheckedDefinitions>, ServeError> {
+    fn check_definitions(
+        self,
+        report: &mut CheckReport,
+    ) -> Result<Option<CheckedDefinitions>, ServeError> {
         let reactions = self.reactions.clone().checked()?;
         let (path, text) = match (self.open_app()?, self.definitions) {
-            (Some(app), _) => (app.path, app.description.definitions),
+            (Some(app), _) => {
+                if let Err(error) = app.description.check_deployment(&app.module) {
+                    report.note(format!("the module runs only if it is deployed already: {error}"));
+                }
+                (app.path, app.description.definitions)
+            }
             (None, Some(path)) => (path.clone(), DefinitionsText::of_file(&path, None)?),
             (None, None) => return Ok(None),
         };

@@ -13,9 +13,9 @@ use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
-use super::app_file::AppFile;
-use crate::log::metadata::{metadata_key, module_of, text_metadata};
-use crate::log::{CHOSEN, EventLog as _, LAST_READ, LogError, LogKeys};
+use super::app_file::{self, AppFile};
+use crate::log::metadata::{head_metadata, metadata_key, module_of, text_metadata};
+use crate::log::{CHOSEN, EventLog, LAST_READ, LogError, LogKeys};
 use crate::node::{AuditAction, DefinitionsText, Node, OwnDefinitions, Publication};
 use crate::platform::logging;
 use crate::platform::logging::printable;
@@ -48,9 +48,12 @@ impl ViewsFile {
         log: &mut NodeLog,
         keys: Option<&LogKeys>,
     ) -> Result<(Option<OwnDefinitions>, Option<Self>), ServeError> {
-        let (text, module, path) = match files {
-            (_, Some(AppFile { path, module, description })) => {
-                (description.definitions.clone(), Some(Arc::clone(module)), path.clone())
+        let (views, app) = files;
+        let (text, module, path) = match (views, app) {
+            (_, Some(app)) => {
+                let text = deployed_definitions(app, folder, log)
+                    .unwrap_or_else(|| app.description.definitions.clone());
+                (text, Some(Arc::clone(&app.module)), app.path.clone())
             }
             (Some(path), None) => (DefinitionsText::of_file(&path, keys)?, None, path),
             (None, None) => return Ok((None, None)),
@@ -59,6 +62,7 @@ impl ViewsFile {
             NodeLog::Own(_) => DefinitionsText::of_file(&folder.join(CHOSEN), keys).ok(),
             NodeLog::Shared(replica) => replica.cluster.definitions.borrow().clone(),
         };
+        let is_in_use = last.as_ref() == Some(&text);
         let replaced = last.filter(|last| *last != text);
         let mut own = OwnDefinitions {
             path: path.clone(),
@@ -68,13 +72,18 @@ impl ViewsFile {
         };
         let file = Self { path, text, module, replaced, folder: folder.into() };
         let file = Self::unless_outdated(file, log)?;
+        if let Some(app) = app.filter(|_| file.is_some() && !is_in_use) {
+            app.description.check_deployment(&app.module).map_err(app_file::refused)?;
+        }
         own.was_passed_over = file.is_none();
         Ok((Some(own), file))
     }
 
     fn unless_outdated(file: Self, log: &mut NodeLog) -> Result<Option<Self>, ServeError> {
         let folder = &file.folder;
-        let recorded = metadata_key(&text_metadata(&digest(&file.text)));
+        // The text of a module's definitions depends on the release that has derived it.
+        let mut records = vec![text_metadata(&digest(&file.text))];
+        records.extend(file.module.as_ref().map(|module| head_metadata(&module.hash)));
         let is_outdated = match (fs::read_to_string(folder.join(LAST_READ)), log) {
             _ if file.replaced.is_none() => false,
             (Ok(last), _) => last == digest(&file.text),
@@ -86,11 +95,10 @@ impl ViewsFile {
             // A new node often comes with the file that the cluster began with. After a compaction or an import, only
             // the record of that version is left.
             (Err(_), NodeLog::Shared(replica)) => {
-                replica.copy.answer(&recorded)?.is_some()
-                    || replica.has_had_definitions(&file.text)?
+                has_any(&mut replica.copy, &records)? || replica.has_had_definitions(&file.text)?
             }
             // So does a node whose log was restored.
-            (Err(_), NodeLog::Own(log)) => log.answer(&recorded)?.is_some(),
+            (Err(_), NodeLog::Own(log)) => has_any(&mut **log, &records)?,
         };
         if !is_outdated {
             let last = file.replaced.as_deref().unwrap_or_default();
@@ -159,6 +167,35 @@ impl ViewsFile {
         }
         Some(self)
     }
+}
+
+/// Returns true if a log has one of these metadata records.
+fn has_any(log: &mut dyn EventLog, names: &[String]) -> Result<bool, LogError> {
+    for name in names {
+        if log.answer(&metadata_key(name))?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns the definitions that a module got at its deployment, if the node has last read that module.
+/// Deriving them again could give its upcasters another `version`, and so change rows at an update.
+fn deployed_definitions(app: &AppFile, folder: &Path, log: &mut NodeLog) -> Option<String> {
+    let key = metadata_key(&text_metadata(&fs::read_to_string(folder.join(LAST_READ)).ok()?));
+    let text = match log {
+        NodeLog::Own(log) => log.answer(&key),
+        NodeLog::Shared(replica) => replica.copy.answer(&key),
+    };
+    let text = text.ok()?.filter(|text| module_of(text).as_ref() == Some(&app.module.hash))?;
+    if text != app.description.definitions {
+        logging::warn!(
+            "{} keeps the definitions of its deployment. The next one may recognise other events \
+             as old: try it with POST /app/dry-run",
+            app.path.display()
+        );
+    }
+    Some(text)
 }
 
 fn digest(definitions: &str) -> String {

@@ -78,7 +78,7 @@ export interface Definitions {
   imported?: string;
   /** For an application: the text with its slices, which tells its versions apart. */
   ofNode?: string | undefined;
-  /** True for an application whose build checks the names in its views against the schemas of its events. */
+  /** True for an application whose views are checked against the schemas of its events. */
   hasEventSchemas?: boolean;
 }
 
@@ -98,7 +98,7 @@ export function definitionsOf(given: string | Views | undefined, upcasters?: Upc
   return { text: JSON.stringify({ views: Object.fromEntries(written), upcasters, tables }), projectors };
 }
 
-function isProjector(view: Views[string]): view is Projector {
+export function isProjector(view: Views[string]): view is Projector {
   const { project, on } = (view ?? {}) as { project?: unknown; on?: object };
   return [project, ...Object.values(on ?? {})].some((handler) => typeof handler === "function");
 }

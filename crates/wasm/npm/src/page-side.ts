@@ -2,6 +2,7 @@
 
 export { withIssues } from "./app/command-invalid.js";
 export { withOutdated } from "./app/outdated.js";
+export { requireKnownNames } from "./app/unknown-names.js";
 export { versionNotices } from "./app/version-ambiguities.js";
 export { hasPlainTime } from "./events.js";
 export { BackendCaller } from "./host/backend-caller.js";

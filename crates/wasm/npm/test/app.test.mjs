@@ -143,10 +143,8 @@ test("a worker without the application, and parts that do not fit, are refused",
   }
 });
 
-test("a module in the place of its application causes a warning", async (context) => {
-  const warn = context.mock.method(console, "warn", () => {});
-  await opened(context, { app: { default: app } });
-  assert.match(warn.mock.calls[0].arguments[0], /pass its `default` export/);
+test("a module in the place of its application is refused", async () => {
+  await assert.rejects(Everview.open({ app: { default: app } }), { message: /pass its `default` export/ });
 });
 
 test("a followed node gives its positions and counts reloads, and its views are not replaced", async (context) => {

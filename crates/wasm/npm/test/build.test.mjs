@@ -80,11 +80,11 @@ test("with --watch, each good change is written, and a bad one leaves the file",
   };
   await until(() => /part\.ts:1.*stays as it was/s.test(said));
 
-  await change('export default { views: { first: "SELECT 1 AS n FROM events" } };', /is in app\.js/);
+  await change('export default { views: { first: { key: "id", on: { A: {} } } } };', /is in app\.js/);
   await change("\nexport default ];", /part\.ts:2.*stays as it was/s);
-  assert.match(read("app.js"), /first: "SELECT/);
-  await change('export default { views: { second: "SELECT 2 AS n FROM events" } };', /is in app\.js/);
-  assert.match(read("app.js"), /second: "SELECT/);
+  assert.match(read("app.js"), /first: \{ key/);
+  await change('export default { views: { second: { key: "id", on: { A: {} } } } };', /is in app\.js/);
+  assert.match(read("app.js"), /second: \{ key/);
 
   // The output closes only when the process of esbuild has ended too.
   child.kill();

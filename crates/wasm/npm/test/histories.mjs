@@ -24,6 +24,7 @@ const CHANGES = [
   },
   {
     rename: { payer: "payee", payee: "payer" },
+    isInPlace: true,
     write: (pick) =>
       ((name) => [
         { payer: name, payee: "cy" },
@@ -91,11 +92,8 @@ const CHANGES = [
 /** The amount has another name and unit in each version, and is in cents in the last. */
 const UNITS = ["euros", "dimes", "cents"];
 
-/**
- * The ways in which an event says its version: by its fields in an application of either release, by a number in its
- * data, by a number in its type, or by another type.
- */
-export const STYLES = ["fields", "fields of the first release", "number", "numbered type", "other type"];
+/** The ways in which an event says its version: by its fields, by a number in its data or its type, or by another type. */
+export const STYLES = ["fields", "number", "numbered type", "other type"];
 
 export const STREAMS = ["a", "b", "c"];
 
@@ -104,17 +102,18 @@ export function history(seed, style) {
   const pick = picker(seed);
   const units = UNITS.slice(pick(0, 0, 1));
   const last = units.length - 1;
-  const stepOf = CHANGES.map(() => pick(0, last - 1));
+  const all = CHANGES.filter(({ isInPlace }) => !isInPlace || style !== "fields");
+  const stepOf = all.map(() => pick(0, last - 1));
   const nameOf = (version) =>
     version === last ? "Spent" : style === "other type" ? ["Cost", "Expense"][version] : `Spent.v${version + 1}`;
 
   const upcasters = {};
   for (let step = 0; step < last; step += 1) {
-    const changes = CHANGES.filter((_, index) => stepOf[index] === step);
+    const changes = all.filter((_, index) => stepOf[index] === step);
     const merged = (part) => Object.assign({}, ...changes.map((change) => change[part]));
     upcasters[nameOf(step)] = {
       to: nameOf(step + 1),
-      version: style === "number" ? "data.version" : undefined,
+      version: { number: "data.version", "numbered type": "NULL" }[style],
       rename: { ...merged("rename"), ...(step === 0 && { flat: "home" }) },
       split: merged("split"),
       default: merged("default"),
@@ -130,7 +129,7 @@ export function history(seed, style) {
     const subject = pick(...STREAMS);
     const envelope = { specversion: "1.0", id: `${id}`, source: pick("/wallet", "history.csv"), subject };
     const cents = pick(1, 50, 1250, 9000);
-    const forms = CHANGES.map((change) => change.write(pick));
+    const forms = all.map((change) => change.write(pick));
     const dataIn = (version) => ({
       ...Object.assign({}, ...forms.map(([before, after], index) => (version <= stepOf[index] ? before : after))),
       [units[version]]: cents / 10 ** (last - version),
@@ -141,13 +140,12 @@ export function history(seed, style) {
     logs.old.push({ ...envelope, type: style.endsWith("type") ? nameOf(version) : "Spent", data: dataIn(version) });
     logs.latest.push({ ...envelope, type: "Spent", data: dataIn(last) });
   }
-  const reads = CHANGES.flatMap((change) => change.reads);
-  const conversions = style === "fields" ? {} : undefined;
-  return { logs, settings: { old: { reads, upcasters, conversions }, latest: { reads } } };
+  const reads = all.flatMap((change) => change.reads);
+  return { logs, settings: { old: { reads, upcasters }, latest: { reads } } };
 }
 
 /** Returns an application that shows all it gets of its events. Its text goes to the node, so it uses nothing outside. */
-export function wallet({ reads, upcasters, conversions }) {
+export function wallet({ reads, upcasters }) {
   const sorted = (value) =>
     Object(value) !== value
       ? value
@@ -160,7 +158,6 @@ export function wallet({ reads, upcasters, conversions }) {
   const set = { ...columns, stream: "subject", kind: "type", cents: "data.cents", home: "data.home" };
   return {
     upcasters,
-    conversions,
     views: {
       spent: { key: "id", on: { Spent: { set } } },
       sums: { key: "subject", on: { Spent: { add: { cents: "data.cents" } } } },

@@ -42,17 +42,14 @@ const look = decider({
   Look: (events, { key }, { row, ...context }) => [{ type: "Saw", data: { events, row: row("names", key), context } }],
 });
 
-test("a decider gets its context, and that of an application upcast events, also in a fork", () => {
+test("a decider gets its context, and upcast events, also in a fork", () => {
   const old = { ...event("1", "Named.v1", "a", { name: "x", n: 1 }), time, everviewuser: "ann" };
   const lines = [old, event("2", "Named", "b", { title: "x", n: 2 })].map((one) => JSON.stringify(one));
   const command = (key) => ({ type: "Look", stream: "a", data: '{"key":"x"}', key });
   const first = { version: 1, time, user: { id: "ann" } };
   const context = { user: { id: "$anonymous" }, time, stream: "a" };
-  const [upcasting] = defineApp({ deciders: [look] }).deciders;
-  for (const [given, seen] of [
-    [upcasting, { type: "Named", data: { title: "x", n: 1 } }],
-    [look, { type: "Named.v1", data: old.data }],
-  ]) {
+  const seen = { type: "Named", data: { title: "x", n: 1 } };
+  for (const given of [defineApp({ deciders: [look] }).deciders[0], look]) {
     const engine = new Engine(JSON.stringify({ views: NAMES, upcasters: UPCASTERS }));
     engine.registerDecider(given);
     engine.read(Buffer.from(lines.join("\n")));
@@ -68,6 +65,45 @@ test("a decider gets its context, and that of an application upcast events, also
     engine.define(JSON.stringify({ views: NAMES }));
     engine.dispatch(command("l"), 0);
     assert.equal(JSON.parse(engine.event(4).data).events[0].type, "Named.v1");
+  }
+});
+
+test("a field that an event or a command would lose fails the command, also without `events`", async (context) => {
+  const validate = ({ n }) => ({ value: { n } });
+  const decide = { Flat: (_, { n }) => [{ type: "Named", n }], Name: (_, data) => [{ type: "Named", data }] };
+  const commands = { Flat: { "~standard": { validate } }, Name: { "~standard": { validate } } };
+  const app = defineApp({ views: NAMES, commands, deciders: [decider(decide)] });
+  const db = await opened(context, { app, local: true });
+  const plain = await opened(context, { views: NAMES, deciders: [decider(decide)], local: true });
+
+  for (const page of [db, plain]) {
+    await assert.rejects(page.send("Flat", "a", { n: 1 }), { code: "command-undecided", message: /found `n`/ });
+  }
+  await assert.rejects(db.send("Name", "a", { n: 1, title: "x" }), { code: "command-invalid", field: "title" });
+  assert.deepEqual([db.head, plain.head], [0, 0]);
+});
+
+test("an event with a value that JSON would lose fails its command", async (context) => {
+  const values = [Number.NaN, 1 / 0, new Set([1]), new Map([[1, 2]])];
+  const Put = (_, at) => [{ type: "Named", data: { title: "x", n: values[at] ?? null, id: 1n, more: {} } }];
+  const db = await opened(context, { views: NAMES, deciders: [decider({ Put })], local: true });
+
+  for (const at of values.keys()) await assert.rejects(db.send("Put", "a", at), /JSON values in an event.* in `n`/);
+  await db.send("Put", "a", values.length);
+  assert.equal(db.head, 1);
+});
+
+test("a page refuses a view or an upcaster that names what the schemas of events lack", async () => {
+  const input = () => ({ type: "object", properties: { title: {}, n: {} } });
+  const events = { Named: { "~standard": { validate: (value) => ({ value }), jsonSchema: { input } } } };
+  const viewOn = (on) => ({ views: { names: { key: "subject", on } } });
+  for (const [parts, message] of [
+    [viewOn({ Named: { add: { n: "data.m + 1" } } }), /on.Named.add.n: the event has no field `data.m`/],
+    [viewOn({ Nmaed: {} }), /found `Nmaed`/],
+    [{ upcasters: { "Named.v1": { to: "Named", rename: { name: "titel" } } } }, /no field `titel`/],
+  ]) {
+    const app = defineApp({ events, views: NAMES, ...parts });
+    await assert.rejects(Everview.open({ app, local: true }), { code: "definitions-invalid", message });
   }
 });
 

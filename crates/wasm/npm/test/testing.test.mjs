@@ -20,6 +20,8 @@ function changed(right, wrong) {
   return APP.replace(right, wrong);
 }
 
+const withoutSchemas = (text) => text.replace(/events: \{.*?\n {2}\},/s, "");
+
 test("schemas type deciders and rows", (context) => {
   const project = new Project(context);
   project.write("app.ts", APP);
@@ -38,27 +40,29 @@ test("schemas type deciders and rows", (context) => {
   }
 });
 
-test("the build fails for misspelt names, and only warns without schemas", (context) => {
+test("the build fails for misspelt names, as far as it can tell without schemas", (context) => {
   const project = new Project(context);
   project.write("app.ts", APP);
   assert.equal(project.run(BUILD), "The application is in app.js\n");
-  for (const [right, wrong, told, warned] of [
-    ["Dropped: { delete", "Droped: { delete", /on.Droped: expected one of the events/, /no view reads `Dropped`/],
+  for (const [right, wrong, told, needsNoSchemas] of [
+    ["Dropped: { delete", "Droped: { delete", /on.Droped: expected one of the events/],
     ['"data.memo"', '"data.meno"', /views.debts.on.Spent.set.memo: the event has no field `data.meno`/],
     ['key: "data.by"', 'key: "data.who"', /no field `data.who`/],
     ['type: "Dropped"', 'type: "Droped"', /writes `Droped`/],
-    ["AVG(cents)", "AVG(cent)", /no column `cent`/, /no column `cent`/],
-    ["Drop: v.object", "Undo: v.null(), Drop: v.object", /`Undo` has no decider/, /`Undo` has no decider/],
+    ["AVG(cents)", "AVG(cent)", /no column `cent`/, true],
+    ["Drop: v.object", "Undo: v.null(), Drop: v.object", /`Undo` has no decider/, true],
     ["events: {", 'upcasters: { "Spent.v1": { to: "Spent", rename: { note: "meno" } } }, events: {', /v1: .*`meno`/],
-    ["> 50", "> Math.random()", /`Spend` uses `Math.random`/],
+    ["> 50", "> Math.random()", /`Spend` uses `Math.random`/, true],
     ["export default", "crypto.randomUUID();\nexport default", /app.ts:\d+: a node cannot load the module: .*crypto/],
   ]) {
     project.write("app.ts", changed(right, wrong));
     assert.match(project.run(BUILD, 1), told);
-    if (!warned) continue;
-    project.write("app.ts", changed(right, wrong).replace(/events: \{.*?\n {2}\},/s, ""));
-    assert.match(project.run(BUILD), warned);
+    if (!needsNoSchemas) continue;
+    project.write("app.ts", withoutSchemas(changed(right, wrong)));
+    assert.match(project.run(BUILD, 1), told);
   }
+  project.write("app.ts", withoutSchemas(changed("Dropped: { delete", "Droped: { delete")));
+  assert.match(project.run(BUILD), /no view reads `Dropped`/);
 });
 
 test("the build takes code that only looks like a mistake, and warns of an upcaster that skips events", (context) => {

@@ -1,7 +1,7 @@
 // An old log with upcasters gives every reader what the same log in the latest version gives it.
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -141,7 +141,7 @@ test("a filter gets the older events when an upcaster comes, also with kept even
   await until(async () => (await centsOf(withNodesViews)) === 1_000);
 });
 
-/** `amount` was the price, and the first release let new events use it for the number of pieces. */
+/** `amount` was the price, and new events may use it for the number of pieces. */
 function shop({ readsAmount = true, ...parts } = {}) {
   const set = { cents: "data.cents", currency: "data.currency", ...(readsAmount && { pieces: "data.amount" }) };
   return {
@@ -168,89 +168,100 @@ const summary = (rows) =>
 
 const askedByPage = async (db) => (await db.ignored()).filter((notice) => notice.includes("`version`"));
 
-const FIRST_RELEASE = "900 EUR, 2500 NOK, null NOK, 4 null, 5 NOK, null NOK";
+const BY_FIELDS = "900 EUR, 2500 NOK, 3 NOK, 4 EUR, 5 NOK, 6 NOK";
+const BY_NUMBER = "900 EUR, 2500 NOK, null NOK, 4 null, 5 NOK, null NOK";
+const NUMBERED = { "Placed.v1": { ...shop().upcasters["Placed.v1"], version: "NULL" } };
 const built = (release) => readFileSync(join(RELEASED, release, "upcasting-shop.bundle"), "utf8");
+const moduleWith = (parts) => `export default (${shop})(${JSON.stringify(parts)});`;
+const ordersOf = async (server) => summary((await (await fetch(`${server.url}/views/orders`)).json()).rows);
 
-for (const [name, parts, rows, notices] of [
-  ["an application that uses an old field again", {}, FIRST_RELEASE, [/with `amount`/, /without `currency`/]],
-  [
-    "an application of either release",
-    { readsAmount: false },
-    "900 EUR, 2500 NOK, 3 NOK, 4 null, 5 NOK, 6 NOK",
-    [/with `amount`/, /without `currency`/],
-  ],
-  [
-    "an application with a later part",
-    { readsAmount: false, conversions: {} },
-    "900 EUR, 2 NOK, 3 NOK, 4 EUR, 5 NOK, 6 NOK",
-    [/with `amount` and `cents`/],
-  ],
-  [
-    "an application with a version",
-    { upcasters: { "Placed.v1": { ...shop().upcasters["Placed.v1"], version: "NULL" } }, conversions: {} },
-    FIRST_RELEASE,
-    [],
-  ],
-  ["a module of 19b6db7", built("19b6db7"), FIRST_RELEASE, [/with `amount`/, /without `currency`/]],
-  [
-    "a module of c269da46",
-    built("c269da46"),
-    "900 EUR, 2 NOK, 3 NOK, 4 EUR, 5 NOK, null NOK",
-    [/with `amount` and `cents`/, /with `amount` as they are .* build it again/],
-  ],
+for (const [name, parts, rows, notice] of [
+  ["an application that uses an old field again", {}, BY_FIELDS, /with `amount` is old/],
+  ["an application without deciders", { readsAmount: false, deciders: [] }, BY_FIELDS, /with `amount` and `cents`/],
+  ["an application with conversions", { readsAmount: false, conversions: {} }, BY_FIELDS, /with `amount` and `cents`/],
+  ["an application with a version", { upcasters: NUMBERED }, BY_NUMBER],
+  ["a module of 19b6db7", built("19b6db7"), BY_FIELDS, /with `amount` and `cents`/],
+  ["a module of c269da46", built("c269da46"), BY_FIELDS, /with `amount` and `cents`/],
 ]) {
-  test(`${name} keeps its rows, and a node asks for a version where its log needs one`, async (context) => {
+  test(`${name} has the one rule for old events, and a node asks for a version where its log needs one`, async (context) => {
     const { server, put } = await startNode(context);
     const isBuilt = typeof parts === "string";
-    await put("/app", isBuilt ? parts : `export default (${shop})(${JSON.stringify(parts)});`);
-    const asked = async () => (await server.views()).notices.filter((notice) => notice.includes("`version`"));
+    await put("/app", isBuilt ? parts : moduleWith(parts));
+    const asked = async () => (await server.views()).notices.filter((text) => text.includes("`version`"));
     await server.post(ORDERS[0], event("0", "Placed", "new", { cents: 1, currency: "NOK" }));
     // A node has the notices of its module when it decides the module's commands.
-    assert.ok((await fetch(`${server.url}/commands/Place?stream=a`, { method: "POST", body: "{}" })).ok);
-    // Releases disagree about an application without a later part, whatever its log has.
-    const isOfEitherRelease = !isBuilt && !parts.conversions;
-    assert.equal((await asked()).length, isOfEitherRelease ? notices.length : 0);
+    await fetch(`${server.url}/commands/Place?stream=a`, { method: "POST", body: "{}" });
+    assert.deepEqual(await asked(), []);
 
     await server.post(...ORDERS.slice(1));
 
-    assert.equal(summary((await (await fetch(`${server.url}/views/orders`)).json()).rows), rows);
+    assert.equal(await ordersOf(server), rows);
+    await until(async () => (await asked()).length === (notice ? 1 : 0));
     const found = await asked();
-    assert.equal(found.length, notices.length, found.join("\n"));
-    for (const [index, notice] of notices.entries()) assert.match(found[index], notice);
-    await until(() => found.every((notice) => server.log.includes(notice)));
+    if (notice) assert.match(found[0], notice);
+    await until(() => found.every((text) => server.log.includes(text)));
     if (isBuilt) return;
     const app = defineApp(shop(parts));
+    const { views, upcasters } = app;
     const db = await open(context, { app });
-    assert.deepEqual(await askedByPage(db), isOfEitherRelease ? found : []);
-    await db.add(ORDERS);
-    assert.equal(summary(await db.query({ view: "orders" })), rows);
-    await db.define({
-      views: { ...app.views, more: { sql: "SELECT 1 AS one FROM orders" } },
-      upcasters: app.upcasters,
-    });
+    assert.deepEqual(await askedByPage(db), parts.readsAmount === false ? [] : found);
+    for (const page of [db, await open(context, { views, upcasters })]) {
+      await page.add(ORDERS);
+      assert.equal(summary(await page.query({ view: "orders" })), rows);
+    }
+    await db.define({ views: { ...views, more: { sql: "SELECT 1 AS one FROM orders" } }, upcasters });
     assert.equal(summary(await db.query({ view: "orders" })), rows);
   });
 }
 
-for (const [name, readsAmount, rows] of [
-  ["gives the rows of c269da46", true, "900 EUR, 2 NOK, 3 NOK, 4 EUR, 5 NOK, null NOK"],
-  ["still converts imported events", false, "900 EUR, 2 NOK, 3 NOK, 4 EUR, 5 NOK, 6 NOK"],
-]) {
-  test(`the version that a page proposes ${name}`, async (context) => {
-    const [notice] = await askedByPage(await open(context, { app: defineApp(shop({ readsAmount })) }));
-    const version = JSON.parse(notice.match(/write `version: (.*)`$/)[1]);
-    const upcasters = { "Placed.v1": { ...shop().upcasters["Placed.v1"], version } };
-    const db = await open(context, { app: defineApp(shop({ readsAmount, upcasters })) });
+test("an upcaster that rewrites a field in place needs a version in a build, a page and a node", async (context) => {
+  const { server } = await startNode(context);
+  const project = new Project(context);
+  const message = /`Placed.v1` rewrites `cents` in place.*give it a `version`/;
+  for (const steps of [
+    { compute: { cents: "data.cents * 100" } },
+    { compute: { cents: "data.cents * 100" }, remove: ["in_euros"] },
+    { rename: { gross: "cents", cents: "gross" } },
+    { split: { cents: { by: " ", into: ["cents", "currency"] } } },
+  ]) {
+    const parts = (version) => ({ upcasters: { "Placed.v1": { to: "Placed", ...steps, version } } });
+    const deploy = (version) => fetch(`${server.url}/app`, { method: "PUT", body: moduleWith(parts(version)) });
+    project.write("app.ts", moduleWith(parts()));
 
-    await db.add(ORDERS);
+    assert.match(project.run([EVERVIEW, "build", "app.ts"], 1), message);
+    await assert.rejects(Everview.open({ app: shop(parts()) }), { code: "definitions-invalid", message });
+    assert.match((await (await deploy()).json()).detail, message);
+    assert.ok((await deploy("NULL")).ok);
+  }
+  project.write("app.js", project.read("app.ts"));
+  const refusing = new Server("--app", join(project.folder, "app.js"));
+  context.after(() => refusing.end());
+  await assert.rejects(refusing.start(), message);
+});
 
-    assert.equal(summary(await db.query({ view: "orders" })), rows);
-    assert.deepEqual(await askedByPage(db), []);
-  });
-}
+test("a module keeps the `version` of its deployment when another release starts with its file", async (context) => {
+  const project = new Project(context);
+  project.write("app.js", moduleWith({}));
+  const server = await new Server("--app", join(project.folder, "app.js")).start();
+  context.after(() => server.end());
+  const get = async (path) => (await fetch(server.url + path)).json();
+  await server.post(...ORDERS);
+  // This leaves what a release with another rule would have left.
+  const body = JSON.stringify({ ...(await get("/definitions/versions/1")), upcasters: NUMBERED });
+  assert.ok((await fetch(`${server.url}/definitions`, { method: "PUT", body })).ok);
+  await until(async () => (await get("/definitions/versions")).in_use === 2);
+  const [{ hash }] = (await get("/definitions/versions")).versions;
+  await server.kill();
+  writeFileSync(join(server.dataFolder, "views.read"), hash);
+
+  await server.start();
+
+  assert.equal(await ordersOf(server), BY_NUMBER);
+  assert.match(server.log, /keeps the definitions of its deployment/);
+});
 
 test("an imported row with both columns is old if the new one is empty", async (context) => {
-  const db = await open(context, { app: defineApp(shop({ readsAmount: false, conversions: {} })) });
+  const db = await open(context, { app: defineApp(shop({ readsAmount: false })) });
   const row = (id, data) => ({ ...event(id, "Placed", id, { currency: "NOK", ...data }), source: "file" });
   await db.add([row("old", { amount: 2, cents: null }), row("recent", { amount: null, cents: 3 })]);
 
@@ -267,7 +278,6 @@ test("the build asks for a version if the application suggests that an event cou
     project.write("app.ts", `export default (${shop})(${JSON.stringify(parts)});`);
     return project.run([EVERVIEW, "build", "app.ts"]).match(/with(out)? `\w+`(?=.*give it a `version`)/g);
   };
-  assert.deepEqual(warnings({ readsAmount: false }), ["with `amount`", "without `currency`"]);
-  assert.deepEqual(warnings({ conversions: {} }), ["with `amount`"]);
-  assert.equal(warnings({ readsAmount: false, conversions: {} }), null);
+  assert.deepEqual(warnings({}), ["with `amount`"]);
+  assert.equal(warnings({ readsAmount: false }), null);
 });

@@ -117,7 +117,7 @@ test("a dry run names the commands and rows that would differ, to operators, and
   assert.deepEqual(await site.sums(), [2]);
 
   const optional = moduleOf({ ...CENTS, converts: false }).replace("required: [field]", "");
-  assert.deepEqual(await changes(optional), ["Close unknown", "Spend trimmed"]);
+  assert.deepEqual(await changes(optional), ["Close unknown", "Spend refused"]);
   await site.release(CENTS);
   assert.deepEqual(await changes(moduleOf(CENTS)), ["Close unknown"]);
   assert.deepEqual(await changes(moduleOf()), ["Close unknown", "Spend unknown", "Spend.v2 refused"]);
@@ -133,17 +133,10 @@ test("an old command is refused if its conversion writes a field that the schema
   assert.deepEqual([code, field], ["command-invalid", "meno"]);
 });
 
-test("with `events`, a command whose field the new schema lacks stays rejected, unless a transformation takes that field", async (context) => {
+test("a command whose field the new schema lacks stays rejected, unless a transformation takes that field", async (context) => {
   const site = await Site.open(context);
   const db = await site.page();
-  const release = (output) =>
-    site.ask(
-      "PUT",
-      "/app",
-      moduleOf()
-        .replace("? { value }", `? { value: ${output} }`)
-        .replace("commands: {", 'events: { Spent: { "~standard": { validate } } }, commands: {'),
-    );
+  const release = (output) => site.ask("PUT", "/app", moduleOf().replace("? { value }", `? { value: ${output} }`));
   await release("{ euros: value.euros }");
 
   await assert.rejects(db.send("Spend", "a", { euros: 7, tip: 1 }), { code: "command-invalid", field: "tip" });

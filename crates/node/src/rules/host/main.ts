@@ -3,12 +3,12 @@
 import { decidersOf } from "../../../../wasm/npm/src/app/deciders.js";
 import { APP_PARTS, checkDeclarations } from "../../../../wasm/npm/src/app/declarations.js";
 import { parseExact } from "../../../../wasm/npm/src/app/exact-json.js";
+import { describe } from "../../../../wasm/npm/src/app/json-schema.js";
 import { ambiguitiesOf } from "../../../../wasm/npm/src/app/version-ambiguities.js";
-import { type Conversions, detectionOf, upcastersOf, versionedTypes } from "../../../../wasm/npm/src/app/versions.js";
+import { type Conversions, versionedTypes, withVersions } from "../../../../wasm/npm/src/app/versions.js";
 import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/query/cell.js";
 import { Decider } from "../../../../wasm/src/decider.js";
 import { setClock } from "./clock.js";
-import { describe } from "./describe.js";
 import { type Natives, prepareGlobals } from "./globals.js";
 import { Watch } from "./watch.js";
 
@@ -81,7 +81,14 @@ function definitionsOf(app: App) {
     if (isCode) console.log(`the view \`${name}\` is a function, so only pages have it`);
     return !isCode;
   });
-  const parts = { views: Object.fromEntries(declared), upcasters: upcastersOf(app), slices, reactions, tables, events };
+  const parts = {
+    views: Object.fromEntries(declared),
+    upcasters: withVersions(app.upcasters),
+    slices,
+    reactions,
+    tables,
+    events,
+  };
   return JSON.stringify(parts, (name, value) => {
     if (typeof value === "function") throw new TypeError(`expected data for \`${name}\`, found a function`);
     return value;
@@ -155,7 +162,7 @@ export function start(natives: Natives) {
         deciders: described,
         critical: app.critical ?? [],
         has_event_schemas: app.events !== undefined,
-        ambiguities: ambiguitiesOf(app, (type) => describe(app.events?.[type])),
+        ambiguities: ambiguitiesOf(app),
       });
     },
 
@@ -186,9 +193,6 @@ export function start(natives: Natives) {
       states.set(key, state);
       return `+${decided}`;
     },
-
-    /** Returns the JSON Schema of a schema, for the checks of `npx everview build`. */
-    describe,
 
     forget(key: string) {
       states.delete(key);

@@ -13,10 +13,7 @@ interface Rules<Decider> {
 
 const UNKNOWN_FIELD = "its schema has no such field";
 
-/** The types of commands that had unknown fields. */
-const warned = new Set<string>();
-
-/** Returns the deciders with what `decider.js` needs of their application. By `~check`, an engine also knows to give them upcast events. */
+/** Returns the deciders with what `decider.js` needs of their application. */
 export function decidersOf<Decider extends Record<"source" | "initial" | "evolve" | "decide", unknown>>(
   rules: Rules<Decider>,
 ): Decider[] {
@@ -26,8 +23,6 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
     "~checkEvent": events && eventChecker(events),
     "~versions": (type: string) => versionedTypes(type, conversions),
     "~writes": writes,
-    // This shows a node that no earlier package built the module: see `detectionOf`.
-    "~anySource": true,
   };
   return deciders.map((decider) => {
     // The engine says what is wrong with a decider.
@@ -38,7 +33,7 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
 }
 
 /** Returns the check for the data of a command in a version. For a reaction's row, the version is `Infinity`. */
-export function commandChecker({ commands, conversions, events }: Rules<unknown>) {
+export function commandChecker({ commands, conversions }: Rules<unknown>) {
   const check = checker(commands);
   return (type: string, data: unknown, version: number): ValidationResult => {
     const latest = converted(type, version, data, conversions);
@@ -46,13 +41,6 @@ export function commandChecker({ commands, conversions, events }: Rules<unknown>
     // A row has more columns than its command needs.
     if (checked.problem !== undefined || version === Infinity) return checked;
     const unknown = unknownFields(latest, checked.value, (again) => check(type, again));
-    // The senders of applications without `events` have always been free to add fields. A conversion is not.
-    const refused = unknown.filter((path) => events || (latest !== data && !(path.split(".")[0] in Object(data))));
-    if (refused.length > 0) return refusal(refused.map((field) => ({ field, reason: UNKNOWN_FIELD })));
-    if (unknown.length > 0 && !warned.has(type)) {
-      warned.add(type);
-      globalThis.console?.warn(`the field \`${unknown[0].slice(0, 60)}\` of \`${type}\` is ignored: ${UNKNOWN_FIELD}`);
-    }
-    return checked;
+    return unknown.length > 0 ? refusal(unknown.map((field) => ({ field, reason: UNKNOWN_FIELD }))) : checked;
   };
 }

@@ -48,9 +48,9 @@ export interface UpcasterSteps {
 }
 
 /** The parts of an application that decide which events its upcasters convert. */
-export interface Upcasting<Upcaster = UpcasterSteps> {
-  upcasters?: Readonly<Record<string, Upcaster>> | undefined;
-  deciders?: readonly { source: string }[] | undefined;
+export interface Upcasting {
+  upcasters?: Readonly<Record<string, UpcasterSteps>> | undefined;
+  events?: Readonly<Record<string, object>> | undefined;
   views?: unknown;
 }
 
@@ -68,30 +68,6 @@ export function writtenFields(steps: UpcasterSteps): string[] {
     ...Object.values(steps.split ?? {}).flatMap(({ into }) => into),
     ...Object.keys({ ...steps.default, ...steps.compute }),
   ];
-}
-
-/** The parts that the first release did not have. Its upcasters never told versions apart by fields. */
-const LATER_PARTS = ["events", "conversions", "writes", "critical", "tables", "eventTables"];
-
-/**
- * The ways in which the fields of an event tell its version:
- *
- * - `never`: not at all, as in the first release.
- * - `cautious`: only if the event has an old field and none of those that replace it. The application may have been
- *   written for the first release, which let it use an old field again.
- * - `deciders`: for the events of the deciders' sources, as in the second release.
- * - `all`: for events of any source.
- */
-type VersionDetection = "never" | "cautious" | "deciders" | "all";
-
-/** Returns how an application detects versions. A built module keeps its package's rule, and so its rows. */
-export function detectionOf(app: Upcasting<unknown>): VersionDetection {
-  const { deciders = [] } = app;
-  // `decidersOf` of each release has left its own properties.
-  const has = (property: string) => property in Object(deciders[0]);
-  if (has("~check") && !has("~anySource")) return has("~versions") ? "deciders" : "never";
-  if (LATER_PARTS.some((part) => Reflect.get(app, part) !== undefined)) return "all";
-  return deciders.length > 0 ? "cautious" : "never";
 }
 
 /** The fields by which an event without a number is known to need an upcaster. */
@@ -114,7 +90,7 @@ function fieldsIn(part: unknown): string[] {
 }
 
 /** Returns the fields that declared views read of a type of event. */
-export function fieldsReadByViews({ views }: Upcasting<unknown>, type: string): string[] {
+export function fieldsReadByViews({ views }: Upcasting, type: string): string[] {
   const applies = (types: string) => types.split(",").some((name) => [type, "*"].includes(name.trim()));
   return Object.values(views ?? {}).flatMap((view) => {
     const clauses = Object.entries(view?.on ?? {}).filter(([types]) => applies(types));
@@ -122,12 +98,34 @@ export function fieldsReadByViews({ views }: Upcasting<unknown>, type: string): 
   });
 }
 
-/** Returns the marks for the upcaster from a version such as `Spent.v1`. It has none if it leads to another type. */
+/** Returns true if an upcaster leads from a version such as `Spent.v1` to a later one of the same type. */
+const isWithinType = (from: string, upcaster: UpcasterSteps) =>
+  plainType(from) !== from && plainType(String(upcaster?.to)) === plainType(from);
+
+/** Returns the names of the upcasters whose `version` is derived. */
+export function derivedOnes(upcasters: Upcasting["upcasters"] = {}): string[] {
+  return Object.keys(upcasters).filter(
+    (from) => isWithinType(from, upcasters[from]) && upcasters[from].version === undefined,
+  );
+}
+
+/** Returns why no `version` can be derived for an upcaster, if it writes a field that it also reads. */
+export function inPlaceRefusal(from: string, steps: UpcasterSteps): string | undefined {
+  const renamed = Object.values(steps.rename ?? {});
+  // A split sees the fields under their new names.
+  const split = Object.keys(steps.split ?? {}).filter((field) => !renamed.includes(field));
+  const read = [...Object.keys(steps.rename ?? {}), ...split, ...fieldsIn(steps.compute)];
+  const field = writtenFields({ ...steps, default: {} }).find((written) => read.includes(written));
+  return (
+    field &&
+    `the upcaster \`${from}\` rewrites \`${field}\` in place, so a new event could be taken for an old one: give it a \`version\`, or \`version: "NULL"\` if the type of old events has the number`
+  );
+}
+
+/** Returns the marks for one of `derivedOnes`. */
 export function marksOf(upcasters: Readonly<Record<string, UpcasterSteps>>, from: string): VersionMarks {
   const type = plainType(from);
   const upcaster = upcasters[from];
-  if (type === from || plainType(String(upcaster?.to)) !== type)
-    return { oldFields: [], replacements: [], defaults: [] };
   const chain = inOrder(upcasters)
     .filter(([other]) => plainType(other) === type && numberOf(other) >= numberOf(from))
     .map(([, steps]) => steps);
@@ -167,52 +165,31 @@ function replacementsOf(fields: string[], chain: UpcasterSteps[]): string[] {
 }
 
 /**
- * Returns the upcasters of an application, so that they also convert old events without a number in their type. A
- * decider writes such events, and a stored one cannot get any number. So its fields tell its version.
+ * Returns the upcasters so that they also convert old events without a number in their type. A decider writes such
+ * events, and a stored one cannot get any number. So its fields tell its version.
  */
-export function upcastersOf<Upcaster extends UpcasterSteps>(app: Upcasting<Upcaster>) {
-  const { upcasters } = app;
-  if (!upcasters || detectionOf(app) === "never") return upcasters;
-  const withVersion = (from: string, upcaster: Upcaster): Upcaster => {
-    const version = upcaster?.version === undefined && derivedVersion(app, from, [detectionOf(app)]);
-    return version ? { ...upcaster, version } : upcaster;
-  };
-  return Object.fromEntries(inOrder(upcasters).map(([from, upcaster]) => [from, withVersion(from, upcaster)]));
-}
-
-/** Returns the `version` for the events that any of these ways detects, or an empty text if there are none. */
-export function derivedVersion(app: Upcasting, from: string, detections: VersionDetection[]): string {
-  const marks = marksOf(app.upcasters ?? {}, from);
-  const conditions = detections.map((detection) => conditionOf(app, plainType(from), marks, detection));
-  const condition = conditions.filter(Boolean).join(" OR ");
-  return condition && `CASE WHEN ${condition} THEN ${numberOf(from)} END`;
-}
-
-/** Returns the SQL that holds for the old events of a type, or an empty text if nothing tells them. */
-function conditionOf(app: Upcasting<unknown>, type: string, marks: VersionMarks, detection: VersionDetection): string {
-  const { oldFields, replacements, defaults } = marks;
-  // Unlike a path, `->` tells a field with null from a missing one.
-  const member = (field: string) => `data -> ${literal(`$."${field}"`)}`;
-  const hasOld = oldFields.map((field) => `${member(field)} IS NOT NULL`);
-  const isEmpty = (field: string) => `data."${field.replaceAll('"', '""')}" IS NULL`;
-  const lacksDefault = defaults.map(isEmpty);
-  const anyMark = [...hasOld, ...lacksDefault].join(" OR ");
-  if (detection === "cautious") {
-    const lacksNew = replacements.map((field) => ` AND ${member(field)} IS NULL`).join("");
-    const isUsedAgain = fieldsReadByViews(app, type).some((field) => oldFields.includes(field));
-    return lacksNew && !isUsedAgain ? `(${hasOld.join(" OR ")})${lacksNew}` : "";
+export function withVersions<Upcaster extends UpcasterSteps>(
+  upcasters: Readonly<Record<string, Upcaster>> | undefined,
+) {
+  if (!upcasters) return upcasters;
+  const all = Object.fromEntries(inOrder(upcasters));
+  for (const from of derivedOnes(upcasters)) {
+    const condition = conditionOf(marksOf(upcasters, from));
+    if (condition) all[from] = { ...all[from], version: `CASE WHEN ${condition} THEN ${numberOf(from)} END` };
   }
-  if (!anyMark) return "";
-  const sources = [...new Set(app.deciders?.map((decider) => literal(String(decider?.source))))].sort();
-  // Pages of the second release compare this text with their own.
-  const ofDeciders = `source IN (${sources}) AND (${anyMark})`;
-  if (detection === "deciders") return ofDeciders;
+  return all;
+}
+
+/** Returns the SQL that holds for old events, or an empty text if nothing tells them. */
+function conditionOf({ oldFields, replacements, defaults }: VersionMarks): string {
+  // Unlike a path, `->` tells a field with null from a missing one.
+  const hasOld = oldFields.map((field) => `data -> ${literal(`$."${field}"`)} IS NOT NULL`);
+  const isEmpty = (field: string) => `data."${field.replaceAll('"', '""')}" IS NULL`;
   // An imported table has the old columns and the new ones, so a new field with null counts as missing.
   const hasNoNew = replacements.map((field) => ` AND ${isEmpty(field)}`).join("");
-  // Other writers were always free to use an old field again. An erased event lacks all fields in any version.
-  const ofAnySource = [
+  return [
     ...(hasOld.length > 0 ? [`(${hasOld.join(" OR ")})${hasNoNew}`] : []),
-    ...lacksDefault.map((lacks) => `${lacks} AND source <> '$everview'`),
-  ];
-  return [...(sources.length > 0 ? [ofDeciders] : []), ...ofAnySource].join(" OR ");
+    // An erased event lacks all fields in any version.
+    ...defaults.map((field) => `${isEmpty(field)} AND source <> '$everview'`),
+  ].join(" OR ");
 }

@@ -6,12 +6,11 @@ import process from "node:process";
 import { pathToFileURL } from "node:url";
 
 import { build } from "esbuild";
-
+import { eventSchemas, type JsonSchema } from "../app/json-schema.js";
+import { unknownNames } from "../app/unknown-names.js";
 import type { App } from "../app.js";
 import { type Definitions, definitionsOf } from "../definitions.js";
 import { formatMessage } from "./build.js";
-import { unknownNames } from "./check/lint.js";
-import { eventSchemas, type JsonSchema, startHost } from "./check/sandbox.js";
 import { outlineOf } from "./types/outline.js";
 
 /** A command as a node lists it, with the JSON Schema of the fields that its decider needs. */
@@ -47,8 +46,7 @@ export async function readTypeSource(source: string, out: string): Promise<TypeS
   const read = moduleTypeSource(app, path, out);
   if (!read.schemas) return read;
   const warn = (mistake: string) => console.error(`warning: ${source}: ${mistake}`);
-  // A misspelt field would only show as a column that is always null.
-  for (const mistake of unknownNames(app, read.schemas)) warn(mistake);
+  for (const mistake of unknownNames(app)) warn(mistake);
   try {
     await outlineOf(read.definitions);
     return read;
@@ -70,7 +68,7 @@ export function moduleTypeSource(app: App, path: string, out: string): TypeSourc
   const module = { app, path: from.startsWith("../") ? from : `./${from}` };
   if (typeof app.views === "string") return { definitions, module };
   const text = JSON.stringify({ views: {}, ...JSON.parse(definitions.text ?? "{}"), slices: app.slices });
-  return { definitions: { ...definitions, text }, module, schemas: eventSchemas(app, startHost().describe) };
+  return { definitions: { ...definitions, text }, module, schemas: eventSchemas(app.events) };
 }
 
 async function get(node: string, name: string): Promise<string> {

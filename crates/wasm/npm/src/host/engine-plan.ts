@@ -1,11 +1,11 @@
 // Decides what the engine of an `Everview` gets, and where it runs.
 
 import { decidersOf } from "../app/deciders.js";
-import { upcastersOf } from "../app/versions.js";
+import { derivedOnes, inPlaceRefusal, withVersions } from "../app/versions.js";
 import type { App } from "../app.js";
 import { coded } from "../border.js";
 import type { OpenOptions } from "../client.js";
-import { type Definitions, definitionsOf } from "../definitions.js";
+import { type Definitions, definitionsOf, type Upcasters } from "../definitions.js";
 import type { ContextDecider } from "../exports.js";
 import type { PageWorker } from "../platform.js";
 
@@ -24,11 +24,11 @@ export function planOf({ app, worker = true, ...given }: OpenOptions): EnginePla
     );
   }
   if (app && "default" in app && !app.views)
-    console.warn("everview: `app` is a module, so its views and deciders are ignored: pass its `default` export");
+    throw coded("argument-invalid", "expected an application for `app`, found a module: pass its `default` export");
   const deciders = app ? decidersOf(app) : (given.deciders ?? []);
   const definitions = app
-    ? definitionsOf(app.views, upcastersOf(app), app.tables)
-    : definitionsOf(given.views, given.upcasters);
+    ? definitionsOf(app.views, upcastersOf(app.upcasters), app.tables)
+    : definitionsOf(given.views, upcastersOf(given.upcasters));
   definitions.hasEventSchemas = app?.events !== undefined;
   if (typeof app?.views === "object" || app?.tables) {
     definitions.ofNode = JSON.stringify({ ...JSON.parse(`${definitions.text}`), slices: app.slices });
@@ -36,6 +36,16 @@ export function planOf({ app, worker = true, ...given }: OpenOptions): EnginePla
   if (definitions.projectors.length + deciders.length === 0) return { definitions, deciders, worker };
   if (!app || typeof worker !== "object") return { definitions, deciders, worker: false };
   return { definitions: { ...definitions, projectors: [], imported: functionNames(app) }, deciders: [], worker };
+}
+
+/** Returns the upcasters with their derived versions. Throws for one whose version cannot be derived. */
+export function upcastersOf(upcasters: Upcasters | undefined): Upcasters | undefined {
+  if (!upcasters) return upcasters;
+  for (const from of derivedOnes(upcasters)) {
+    const refusal = inPlaceRefusal(from, upcasters[from]);
+    if (refusal) throw coded("definitions-invalid", refusal);
+  }
+  return withVersions(upcasters);
 }
 
 /** Returns the definitions with the functions that the worker has imported, and its deciders. */

@@ -120,7 +120,8 @@ test("a mistake is named as it was written, by the package and by the node", asy
 
   const [[app, expected]] = MISTAKES;
   const project = projectWith(context, `export default ${JSON.stringify(app)};`);
-  check(project.run([EVERVIEW, "build", "app.ts"]), expected);
+  check(project.run([EVERVIEW, "build", "app.ts"], 1), expected);
+  project.write("app.js", project.read("app.ts"));
   const serve = ["serve", "--app", "app.js", "--data", "data", "--listen", "127.0.0.1:0"];
   check(
     spawnSync(process.env.EVERVIEW, serve, { cwd: project.folder, encoding: "utf8", timeout: 60_000 }).stderr,

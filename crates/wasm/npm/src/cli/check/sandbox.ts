@@ -5,7 +5,6 @@ import { SourceMap } from "node:module";
 import { join } from "node:path";
 import { createContext, runInContext } from "node:vm";
 
-import type { VersionAmbiguity } from "../../app/version-ambiguities.js";
 import type { App } from "../../app.js";
 
 /** The timeout for the module's top-level code. */
@@ -16,28 +15,10 @@ const URL_PARTS = "href origin protocol username password host hostname port pat
 /** The list with which esbuild ends a module. */
 const EXPORTS = /^export \{([^{}]*)\};$(?![\s\S]*^export \{)/m;
 
-export interface JsonSchema {
-  type?: string | string[];
-  properties?: Record<string, JsonSchema>;
-  required?: string[];
-  additionalProperties?: JsonSchema | boolean;
-  items?: JsonSchema;
-  anyOf?: JsonSchema[];
-  oneOf?: JsonSchema[];
-  allOf?: JsonSchema[];
-  prefixItems?: JsonSchema[];
-  patternProperties?: Record<string, JsonSchema>;
-  const?: unknown;
-  enum?: unknown[];
-  $ref?: string;
-}
-
 export interface LoadedApp {
   app: App;
   /** The text of the definitions that a node would take. */
   definitions: string;
-  ambiguities: VersionAmbiguity[];
-  describe(schema: object): JsonSchema;
 }
 
 /** Returns a built module with a statement in place of its exports. That gets the name of the default export. */
@@ -45,13 +26,8 @@ export function withLastStatement(text: string, statement: (name: string) => str
   return text.replace(EXPORTS, (_, list) => statement(list.match(/([\w$]+) as default/)?.[1] ?? list.trim()));
 }
 
-/** Returns the JSON Schema of each type of event. */
-export function eventSchemas({ events = {} }: App, describe: LoadedApp["describe"]): Map<string, JsonSchema> {
-  return new Map(Object.entries(events).map(([type, schema]) => [type, describe(schema)]));
-}
-
 /** Starts the node's host in a new context. `run` evaluates a built module there. */
-export function startHost() {
+function startHost() {
   const parseUrl = (url: string, base?: string) => {
     if (!URL.canParse(url, base)) return undefined;
     const parsed = new URL(url, base);
@@ -68,17 +44,16 @@ export function startHost() {
     return end.value;
   };
   const start = run(readFileSync(new URL("../../host.bundle", import.meta.url), "utf8"), "host");
-  const { open, describe } = start({ print() {}, parseUrl, isStopped: () => false });
-  return { run, open, describe };
+  const { open } = start({ print() {}, parseUrl, isStopped: () => false });
+  return { run, open };
 }
 
 /** Throws the error with which a node would refuse the module, after its file and line. It is built for `folder`. */
 export function loadInSandbox(text: string, folder = "."): LoadedApp {
-  const { run, open, describe } = startHost();
+  const { run, open } = startHost();
   try {
     const app = run(text, "built-module");
-    const { definitions, ambiguities } = JSON.parse(open(app));
-    return { app, definitions, ambiguities, describe };
+    return { app, definitions: JSON.parse(open(app)).definitions };
   } catch (error) {
     throw new Error(`${sourceLocation(error as Error, text, folder)}a node cannot load the module: ${error}`);
   }

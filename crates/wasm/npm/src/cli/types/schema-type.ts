@@ -1,6 +1,6 @@
 // Reads a JSON Schema as a type.
 
-import type { JsonSchema } from "../check/sandbox.js";
+import type { JsonSchema } from "../../app/json-schema.js";
 import {
   ANY,
   arrayOf,

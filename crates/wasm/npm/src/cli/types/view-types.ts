@@ -1,7 +1,7 @@
 // Infers the cells of all views of a module from the schemas of its events.
 
+import type { JsonSchema } from "../../app/json-schema.js";
 import type { Clause, Definitions } from "../../definitions.js";
-import type { JsonSchema } from "../check/sandbox.js";
 import { outlineOf, type TableOutline, type ViewOutline } from "./outline.js";
 import { schemaType } from "./schema-type.js";
 import { type RelationType, selectTypes } from "./select-types.js";

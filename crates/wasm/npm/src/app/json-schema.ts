@@ -1,10 +1,27 @@
-// Describes the data of a command as JSON Schema, as far as its schema tells.
+// Describes the data of a command or an event as JSON Schema, as far as its schema tells. The server runs this file too.
 
-type JsonSchema = Record<string, unknown>;
+/** The keywords that the checks and the inference of types read. */
+export interface JsonSchema {
+  type?: string | string[];
+  properties?: Record<string, JsonSchema>;
+  required?: string[];
+  additionalProperties?: JsonSchema | boolean;
+  items?: JsonSchema;
+  anyOf?: JsonSchema[];
+  oneOf?: JsonSchema[];
+  allOf?: JsonSchema[];
+  prefixItems?: JsonSchema[];
+  patternProperties?: Record<string, JsonSchema>;
+  const?: unknown;
+  enum?: unknown[];
+  $ref?: string;
+}
+
+type Keywords = Record<string, unknown>;
 
 /** A schema of any library, with the fields that valibot's have. */
 interface Schema {
-  "~standard"?: { vendor?: string; jsonSchema?: { input(options: object): JsonSchema } };
+  "~standard"?: { vendor?: string; jsonSchema?: { input(options: object): Keywords } };
   kind?: string;
   type: string;
   entries?: Record<string, Schema>;
@@ -28,7 +45,7 @@ const FORMATS = new Map(
 );
 
 /** Returns the keywords for a step of a pipe. */
-function ofAction({ type, requirement, title, description }: Schema, { type: of }: JsonSchema): JsonSchema {
+function ofAction({ type, requirement, title, description }: Schema, { type: of }: Keywords): Keywords {
   const [least, most] = of === "array" ? ["minItems", "maxItems"] : ["minLength", "maxLength"];
   if (FORMATS.has(type)) return { format: FORMATS.get(type) };
   if (type === "integer" || type === "safe_integer") return { type: "integer" };
@@ -40,7 +57,7 @@ function ofAction({ type, requirement, title, description }: Schema, { type: of 
   return Object.hasOwn(names, type) ? { [names[type as keyof typeof names]]: requirement } : {};
 }
 
-function ofType(schema: Schema): JsonSchema {
+function ofType(schema: Schema): Keywords {
   const { type, entries, wrapped, item, items, value, rest, options = [], literal, default: usual } = schema;
   if (["string", "number", "boolean", "null"].includes(type)) return { type };
   if (type === "literal") return { const: literal };
@@ -68,7 +85,7 @@ function ofType(schema: Schema): JsonSchema {
   };
 }
 
-function ofValibot(schema: Schema): JsonSchema {
+function ofValibot(schema: Schema): Keywords {
   const described = ofType(schema);
   for (const action of schema.pipe?.slice(1) ?? []) {
     // Later steps check something else than the data that is sent.
@@ -88,4 +105,9 @@ export function describe(given: object | undefined): JsonSchema {
   } catch {
     return {};
   }
+}
+
+/** Returns the JSON Schema of each type of event. */
+export function eventSchemas(events: Readonly<Record<string, object>> = {}): Map<string, JsonSchema> {
+  return new Map(Object.entries(events).map(([type, schema]) => [type, describe(schema)]));
 }
