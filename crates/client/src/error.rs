@@ -29,14 +29,12 @@ pub enum Error {
     #[error("{0}")]
     Rejected(String),
     /// A view has no row with a key.
-    #[error("the view `{view}` has no row with the key `{key}`{hint}")]
+    #[error("the view `{view}` has no row with the key `{key}`")]
     NoRow {
         /// The view.
         view: String,
         /// The values of the key.
         key: String,
-        /// A likely reason after a full stop, or nothing.
-        hint: String,
     },
     /// The views cannot follow the log.
     #[error("{0}")]
@@ -93,7 +91,7 @@ pub enum Error {
     /// A view cannot be defined.
     #[error(transparent)]
     Define(#[from] Box<DefineError>),
-    /// A view is unknown, or a read is invalid.
+    /// A view is unknown, a read is invalid, or its rows may be wrong.
     #[error(transparent)]
     Read(#[from] ReadError),
     /// A row is not what the program expects.

@@ -17,6 +17,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::host::{AnyHost, Host as _, MemoryHost, on_host};
+use crate::view::certain_row;
 use crate::{Error, NamedView, Result};
 
 /// Clones share the log, and each seeks on its own. Calls block until they are done. With the
@@ -149,11 +150,11 @@ impl Everview {
     ///
     /// # Errors
     ///
-    /// When there is no such view, or the row is no `R`.
+    /// When there is no such view, the row is no `R`, or it is stale or may be missing.
     pub fn find<R: ViewRow>(&self, key: impl AsKey<R::Key>) -> Result<Option<R>> {
         let key = key.to_key().to_values();
         let row = self.read(move |engine| {
-            engine.check_key::<R>().map(|()| engine.named_row(R::VIEW, &key))
+            engine.check_key::<R>().map(|()| certain_row(engine, R::VIEW, &key))
         })???;
         Ok(row.map(|row| row.to()).transpose()?)
     }
@@ -162,7 +163,7 @@ impl Everview {
     ///
     /// # Errors
     ///
-    /// When there is no such view, or a row is no `R`.
+    /// When there is no such view, a row is no `R`, or one is stale or may be missing.
     pub fn rows<R: ViewRow>(&self) -> Result<Vec<R>> {
         self.view(R::VIEW)?.rows()
     }
@@ -172,13 +173,18 @@ impl Everview {
         NamedView::new(self.clone(), name)
     }
 
-    /// Returns the rows that a read selects, each as a `T`.
+    /// Returns the rows that a read selects, each as a `T`. Fails if a stale row may meet its conditions.
     pub fn query<T: DeserializeOwned>(&self, read: Read) -> Result<Vec<T>> {
-        Ok(self.page(read)?.rows)
+        self.certain_rows(read.into())
     }
 
-    /// Returns the rows of a selection with the cursor of the next page, and with the numbers of rows that
-    /// are left out or stale.
+    pub(crate) fn certain_rows<T: DeserializeOwned>(&self, selection: Selection) -> Result<Vec<T>> {
+        let found = on_host!(self.find(self.playhead, selection))?;
+        Ok(RowPage::try_from(found.certain()?)?.rows)
+    }
+
+    /// Returns the rows of a selection with the cursor of the next page, also if they may be wrong: see
+    /// [`RowPage::doubt`].
     pub fn page<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<RowPage<T>> {
         Ok(RowPage::try_from(on_host!(self.find(self.playhead, selection.into()))?)?)
     }

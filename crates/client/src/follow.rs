@@ -312,12 +312,12 @@ impl Follower {
         Live(receiver)
     }
 
-    /// Returns the row with a key, if its view has one.
+    /// Returns the row with a key, if its view has one. Fails if it is stale or may be missing.
     pub fn find<R: ViewRow>(&self, key: impl AsKey<R::Key>) -> Result<Option<R>> {
         self.everview.find(key)
     }
 
-    /// Returns all rows of a view, in order.
+    /// Returns all rows of a view, in order. Fails if one is stale or may be missing.
     pub fn rows<R: ViewRow>(&self) -> Result<Vec<R>> {
         self.everview.rows()
     }
@@ -327,13 +327,13 @@ impl Follower {
         self.everview.view(name)
     }
 
-    /// Returns the rows of a selection, each as a `T`.
+    /// Returns the rows of a selection, each as a `T`. Fails if a stale row may meet its conditions.
     pub fn query<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<Vec<T>> {
-        Ok(self.page(selection)?.rows)
+        self.everview.certain_rows(selection.into())
     }
 
-    /// Returns the rows of a selection with the cursor of the next page, and with the numbers of rows that
-    /// are left out or stale.
+    /// Returns the rows of a selection with the cursor of the next page, also if they may be wrong: see
+    /// [`RowPage::doubt`].
     pub fn page<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<RowPage<T>> {
         self.everview.page(selection)
     }

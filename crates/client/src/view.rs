@@ -1,6 +1,5 @@
 //! A view whose rows are read by name and type.
 
-use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
@@ -27,24 +26,29 @@ impl NamedView {
         Ok(view)
     }
 
-    /// Returns the row with a key, if there is one.
+    /// Returns the row with a key, if there is one. Fails with [`ReadError::Stale`] if it may be wrong or missing.
     pub fn find(&self, key: impl IntoKey) -> Result<Option<NamedRow>> {
         let key = key.into_key();
-        self.read(move |engine, name| engine.named_row(name, &key))
+        self.read(move |engine, name| certain_row(engine, name, &key))
     }
 
     /// Returns the row with a key, or [`Error::NoRow`].
     pub fn get(&self, key: impl IntoKey) -> Result<NamedRow> {
         let key = key.into_key();
         self.read(move |engine, name| {
-            engine.named_row(name, &key)?.ok_or_else(|| missing_row(engine, name, &key))
+            certain_row(engine, name, &key)?.ok_or_else(|| {
+                let key = key.iter().map(Value::to_string).collect::<Vec<_>>().join(", ");
+                Error::NoRow { view: name.into(), key }
+            })
         })
     }
 
-    /// Returns all rows in order, each as a struct whose fields are named like columns.
+    /// Returns all rows in order, each as a struct whose fields are named like columns. Fails with
+    /// [`ReadError::Stale`] if one may be wrong or missing.
     pub fn rows<T: DeserializeOwned>(&self) -> Result<Vec<T>> {
         // A query would link SQL into programs that have none.
         let rows = self.read(|engine, name| -> Result<Vec<_>, ReadError> {
+            engine.check_certain(name, None)?;
             Ok(engine.readable_view(name)?.named_rows().collect())
         })?;
         Ok(rows.iter().map(NamedRow::to).collect::<Result<_, _>>()?)
@@ -74,11 +78,12 @@ impl NamedView {
     }
 }
 
-/// Returns the error for a row that a view lacks.
-pub(crate) fn missing_row(engine: &Engine, view: &str, key: &[Value]) -> Error {
-    let refused = engine.quarantine().find(|refused| refused.view == view);
-    let hint = refused
-        .map(|refused| format!(". It refused event {}: {}", refused.position, refused.error));
-    let key = key.iter().map(Value::to_string).collect::<Vec<_>>().join(", ");
-    Error::NoRow { view: view.into(), key, hint: hint.unwrap_or_default() }
+/// Returns the row with a key, or an error if it may be wrong or missing.
+pub(crate) fn certain_row(
+    engine: &Engine,
+    view: &str,
+    key: &[Value],
+) -> Result<Option<NamedRow>, ReadError> {
+    engine.check_certain(view, Some(key))?;
+    engine.named_row(view, key)
 }

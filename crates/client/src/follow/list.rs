@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use everview_core::typed::RowError;
-use everview_core::{Engine, Key, LeftOut, ListEdit, ListUpdate, LiveList, ReadError, Selection};
+use everview_core::{
+    Engine, Key, LeftOut, ListEdit, ListUpdate, LiveList, ReadError, Selection, Stale,
+};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
@@ -25,8 +27,10 @@ pub struct LiveRows<T> {
     pub matching: Option<usize>,
     /// Present if rows may be missing, because they could not be computed.
     pub left_out: Option<LeftOut>,
-    /// The number of [stale source rows](Engine::count_stale). Above 0, the rows may be wrong.
+    /// The number of [stale source rows](Engine::count_stale), whatever the conditions are.
     pub stale: usize,
+    /// Present if the rows may be wrong, because such a row may meet the conditions.
+    pub doubt: Option<Stale>,
 }
 
 /// A row of a live query. It derefs to `T`.
@@ -85,6 +89,7 @@ impl<T> Default for LiveRows<T> {
             matching: None,
             left_out: None,
             stale: 0,
+            doubt: None,
         }
     }
 }
@@ -95,6 +100,7 @@ impl<T> Clone for LiveRows<T> {
             rows: self.rows.clone(),
             error: self.error.clone(),
             left_out: self.left_out.clone(),
+            doubt: self.doubt.clone(),
             ..*self
         }
     }
@@ -142,7 +148,8 @@ impl<T: DeserializeOwned> TypedList<T> {
             }
             update => update?,
         };
-        let Some(ListUpdate { columns, edits, matching, left_out, stale, .. }) = update else {
+        let Some(ListUpdate { columns, edits, matching, left_out, stale, doubt, .. }) = update
+        else {
             return Ok(None);
         };
         let mut keys = engine.list_keys(list, &inserted_places(&edits))?.into_iter();
@@ -157,7 +164,15 @@ impl<T: DeserializeOwned> TypedList<T> {
             }
         }
         let rows = self.rows.iter().cloned().collect::<Result<_, _>>()?;
-        Ok(Some(LiveRows { rows, is_loading: false, error: None, matching, left_out, stale }))
+        Ok(Some(LiveRows {
+            rows,
+            is_loading: false,
+            error: None,
+            matching,
+            left_out,
+            stale,
+            doubt,
+        }))
     }
 }
 

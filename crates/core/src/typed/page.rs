@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use serde::de::DeserializeOwned;
 
 use super::RowError;
-use crate::{Found, LeftOut};
+use crate::{Found, LeftOut, Stale};
 
 /// The rows of a selection, each as a `T`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,15 +22,17 @@ pub struct RowPage<T> {
     pub left_out: Option<LeftOut>,
     /// The number of [stale source rows](crate::Engine::count_stale).
     pub stale: usize,
+    /// Present if the rows may be wrong, because such a row may meet the conditions.
+    pub doubt: Option<Stale>,
 }
 
 impl<T: DeserializeOwned> TryFrom<Found> for RowPage<T> {
     type Error = RowError;
 
     fn try_from(found: Found) -> Result<Self, RowError> {
-        let Found { columns, rows, next, matching, left_out, stale, .. } = found;
+        let Found { columns, rows, next, matching, left_out, stale, doubt, .. } = found;
         let rows =
             rows.into_iter().map(|row| columns.deserialize(row)).collect::<Result<_, _>>()?;
-        Ok(Self { rows, next, matching, left_out, stale })
+        Ok(Self { rows, next, matching, left_out, stale, doubt })
     }
 }

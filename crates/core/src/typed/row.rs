@@ -203,6 +203,19 @@ impl Engine {
         let view = self.readable_view(view)?;
         Ok(view.get(key).map(|cells| NamedRow { columns: view.into(), cells }))
     }
+
+    /// Returns an error if the row with a key is stale or may be missing, or without a key any row of the view.
+    /// Unlike [`Found::certain`](crate::Found::certain), it links no SQL.
+    #[doc(hidden)]
+    pub fn check_certain(&self, view: &str, key: Option<&[Value]>) -> Result<(), ReadError> {
+        let width = self.readable_view(view)?.key_width();
+        let doubt = match key {
+            Some(key) if key.len() == width => self.stale_row(view, key),
+            Some(_) => None,
+            None => self.stale_rows(view).first().map(|row| (*row.cause).clone()),
+        };
+        doubt.map_or(Ok(()), |cause| Err(ReadError::Stale(cause.into())))
+    }
 }
 
 /// The key of a row: a text, a number, or an array with a value for each of its columns.

@@ -57,5 +57,6 @@ fn the_live_rows_of_a_follower_get_a_change_of_only_that_number() {
     let live = wait(orders.wait_for(|live| live.stale == 1)).unwrap();
 
     assert_eq!(live.rows[0]["total"], 1);
+    assert!(live.doubt.is_some() && follower.query::<Value>(Read::new("orders")).is_err());
     assert_eq!(follower.page::<Value>(Read::new("orders")).unwrap().stale, 1);
 }
