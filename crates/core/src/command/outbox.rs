@@ -106,7 +106,7 @@ pub struct Outbox {
     key_prefix: String,
     /// The upcasters with which the pending commands were decided.
     upcasters: Vec<(String, Upcaster)>,
-    hides_halves: bool,
+    hides_refused: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -145,7 +145,7 @@ impl Outbox {
             identity: None,
             key_prefix: String::new(),
             upcasters: Vec::new(),
-            hides_halves: false,
+            hides_refused: false,
         }
     }
 
@@ -175,19 +175,15 @@ impl Outbox {
         }
     }
 
-    /// From now on, a command with several events is [`DispatchError::Undecided`] if a view
-    /// quarantines one of them. That view would show the others alone, such as half a transfer.
+    /// From now on, a command is [`DispatchError::Undecided`] if a view quarantines one of its events. A
+    /// command that a server will refuse then makes no row stale, and shows no half of a transfer.
     pub const fn hide_halves(&mut self) {
-        self.hides_halves = true;
-    }
-
-    fn may_be_half(&self, engine: &Engine, head: Position) -> bool {
-        self.hides_halves && head.get() + 1 < engine.head().get()
+        self.hides_refused = true;
     }
 
     /// Takes the events of a prediction back to `head` if it has to be hidden.
-    fn hide_half(&self, entry: &mut PendingEntry, engine: &mut Engine, head: Position) {
-        if self.may_be_half(engine, head)
+    fn hide_if_refused(&self, entry: &mut PendingEntry, engine: &mut Engine, head: Position) {
+        if self.hides_refused
             && let Some(view) = engine.refusing_after(head, self.position)
         {
             let problem = format!("the view `{view}` cannot fold one of its events");
@@ -264,7 +260,7 @@ impl Outbox {
             let pending = Pending { command: command.clone(), now, prediction, until: None };
             PendingEntry { pending, read_set }
         });
-        self.hide_half(&mut entry, engine, head);
+        self.hide_if_refused(&mut entry, engine, head);
         let outcome = entry.pending.prediction.clone()?;
         if !self.is_confirmed(&entry.pending) {
             self.entries.push(entry);

@@ -11,6 +11,14 @@ use super::{Outbox, Pending, PendingEntry};
 use crate::command::store::UserStore;
 use crate::{CommandBus, Digest, Engine, Outcome};
 
+/// When the events of pending commands are folded.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Folding {
+    Together,
+    /// This tells which commands a view refuses.
+    EachCommand,
+}
+
 impl PendingEntry {
     fn lookups(&self) -> &[RowLookup] {
         self.read_set.as_ref().map_or(&[], |read_set| &read_set.lookups)
@@ -19,8 +27,22 @@ impl PendingEntry {
 
 impl Outbox {
     /// Shows the pending commands again, and returns those that are confirmed. Their events are folded in one go,
-    /// unless a decider has read rows that they can change.
+    /// unless a decider has read rows that they can change, or a view refuses one.
     pub(super) fn rebase(&mut self, engine: &mut Engine, bus: &CommandBus) -> Vec<Pending> {
+        let mut confirmed = self.show_again(engine, bus, Folding::Together);
+        if self.hides_refused && engine.refusing_after(self.position, self.position).is_some() {
+            engine.rewind(self.position);
+            confirmed.extend(self.show_again(engine, bus, Folding::EachCommand));
+        }
+        confirmed
+    }
+
+    fn show_again(
+        &mut self,
+        engine: &mut Engine,
+        bus: &CommandBus,
+        folding: Folding,
+    ) -> Vec<Pending> {
         let playhead = Some(engine.position()).filter(|it| *it < engine.head());
         let mut streams = HashMap::<String, StreamSummary, FixedState>::default();
         let mut confirmed = Vec::new();
@@ -46,10 +68,10 @@ impl Outbox {
             } else {
                 self.decide_again(&mut entry, stream.digest, engine, bus);
             }
-            if self.may_be_half(engine, head) {
+            if folding == Folding::EachCommand {
                 engine.seek(engine.head());
+                self.hide_if_refused(&mut entry, engine, head);
             }
-            self.hide_half(&mut entry, engine, head);
             for event in entry.read_set.iter().flat_map(|read_set| &read_set.events) {
                 if !unfolded_types.contains(&event.event_type) {
                     unfolded_types.push(event.event_type.clone());
