@@ -1,5 +1,7 @@
 //! Events on trial leave no trace, and their errors are those that appending them gives.
 
+use std::collections::BTreeMap;
+
 use everview_core::{Engine, Epoch, Limits, NewEvent, Position, Read, Rng, Timestamp};
 use everview_sync::definitions;
 
@@ -40,12 +42,13 @@ fn event(rng: &mut Rng, id: u64) -> NewEvent {
     }
 }
 
-/// Returns true if appending an event causes an error in `shares` or its sources, now or after a repair.
+/// Returns true if appending an event causes an error in `shares` or in a table view, now or after a repair.
 fn breaks(engine: &Engine, event: &NewEvent) -> bool {
     let mut after = engine.clone();
     after.append(Epoch::new(1), event).unwrap();
     let is_known = |key| engine.view("shares").unwrap().errors().any(|(known, _)| known == key);
     after.view("shares").unwrap().errors().any(|(key, _)| !is_known(key))
+        || after.quarantine().any(|it| it.position == after.head() && it.behind().is_none())
         || event.event_type == "Added" && event.data.contains('x')
 }
 
@@ -97,4 +100,64 @@ fn an_engine_with_trials_equals_one_without() {
         tried.seek(position);
         assert_eq!(tried.digest(), plain.digest());
     }
+}
+
+const USERS: &str = r#"
+[views.users]
+key = "subject"
+unique = ["n"]
+on.Added.set.n = "data.n"
+on.Gone.delete = true
+[views.signs]
+sql = "SELECT subject, n * n AS square FROM users"
+unique = ["square"]
+"#;
+
+/// Returns how many rows of `signs` have each square.
+fn squares(engine: &Engine) -> BTreeMap<String, usize> {
+    let mut counts = BTreeMap::new();
+    for row in engine.view("signs").unwrap().rows() {
+        *counts.entry(row[1].to_string()).or_default() += 1;
+    }
+    counts
+}
+
+#[test]
+fn only_new_duplicates_are_refused_whether_events_are_tried_or_checked_afterwards() {
+    let mut rng = Rng::new(2);
+    let mut engine = Engine::default();
+    engine.define(&definitions::parse(USERS).unwrap()).unwrap();
+    let mut refused = 0;
+    for id in 0..300 {
+        let mut new = event(&mut rng, id);
+        new.subject = format!("s-{}", rng.below(4));
+        new.data = format!(r#"{{"n":{}}}"#, rng.below(7).cast_signed() - 3);
+        let before = squares(&engine);
+        let mut plain = engine.clone();
+        plain.append(Epoch::new(1), &new).unwrap();
+        let is_more = |(square, count): (&String, &usize)| {
+            1 < *count && before.get(square).is_none_or(|known| known < count)
+        };
+        let is_duplicate = squares(&plain).iter().any(is_more);
+
+        let tried = engine.trial(&[]).unwrap().fold(&[(new.clone(), 1)], None).unwrap();
+        let mut checked = engine.clone();
+        checked.append(Epoch::new(1), &new).unwrap();
+        let found = checked.check_appended(engine.head(), &[]).unwrap();
+
+        // Two rows may be equal in `n` now, although their squares were equal before.
+        let is_of_users = tried.as_ref().is_some_and(|it| it.view == "users");
+        assert_eq!(tried.is_some(), is_duplicate || is_of_users, "{id}: {tried:?}");
+        assert_eq!(found, tried, "{id}");
+        assert_eq!(
+            checked.digest(),
+            if found.is_some() { engine.digest() } else { plain.digest() }
+        );
+        refused += usize::from(found.is_some());
+        // Appended events are not checked, so some duplicates stay.
+        if found.is_none() || rng.below(4) == 0 {
+            engine.append(Epoch::new(1), &new).unwrap();
+        }
+    }
+    assert!(20 < refused);
 }

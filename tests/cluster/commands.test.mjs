@@ -1,4 +1,4 @@
-// A command is one transaction: over several streams, within its sender's rights, and without breaking a critical view.
+// A command is one transaction: over several streams, within its sender's rights, and without breaking a view.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -22,6 +22,8 @@ function application() {
       shares: { sql: "SELECT sku, 10 / n AS share FROM lines" },
       dues: { key: "subject", on: { Planned: { set: { due: "date(data.due)" } } } },
       statistics: { key: "subject", on: { Added: { set: { day: "date(data.day)" } } } },
+      ratios: { sql: "SELECT sku, 10 / (n - 1) AS ratio FROM lines" },
+      badges: { key: "id", unique: ["code"], on: { Badged: { set: { code: "data.code" } } } },
       bookings: {
         key: "id",
         indexes: ["room"],
@@ -118,7 +120,7 @@ async function start(context, store = new Disk()) {
 }
 
 describe("a command", { concurrency: 2, timeout: 300_000 }, () => {
-  test("is refused with view, column and value if it would break a critical view, and only then", async (context) => {
+  test("is refused with view, column and value if it would break a view, and only then", async (context) => {
     const { node, send, log } = await start(context);
     const sold = (...lines) => ({ type: "Sold", data: { lines } });
     for (const [event, expected] of [
@@ -127,6 +129,7 @@ describe("a command", { concurrency: 2, timeout: 300_000 }, () => {
       [{ type: "Joined", data: { team: "red" } }, ["members", "key", { "data.user": null, "data.team": "red" }]],
       [sold({ sku: "a", n: 1 }, { sku: "b", n: "x" }), ["lines", "n", "x"]],
       [sold({ sku: "a", n: 0 }), ["shares", null, null]],
+      [{ type: "Added", data: { n: 1, day: "" } }, ["statistics", "day", ""]],
     ]) {
       const { code, view, column, value, text } = await send(ANN, "One", "red-1", { events: [added("red-1"), event] });
       assert.deepEqual([code, view, column, value], ["command-breaks-view", ...expected], text);
@@ -140,8 +143,20 @@ describe("a command", { concurrency: 2, timeout: 300_000 }, () => {
       subject: "old",
     }));
     assert.equal((await node.ask("/events", { body, headers: { "content-type": "application/json" } })).status, 201);
-    const events = [sold({ sku: "b", n: 1 }), sold({ sku: "c", n: 1 }), { type: "Added", data: { n: 1, day: "" } }];
+    // Nothing relies on `ratios`, which divides by zero here.
+    const events = [sold({ sku: "b", n: 1 }), sold({ sku: "c", n: 1 })];
     assert.equal((await send(ANN, "One", "red-1", { events })).status, 200);
+  });
+
+  test("adds no duplicate to a unique index, also among others in its group", async (context) => {
+    const { send } = await start(context);
+    const events = [{ type: "Badged", data: { code: "x-1" } }];
+    const responses = await Promise.all(Array.from({ length: 6 }, (_, at) => send(ROOT, "One", `s-${at}`, { events })));
+    const refusals = responses.filter(({ status }) => status !== 200);
+    assert.deepEqual(
+      refusals.map(({ code, view, column, value }) => [code, view, column, value]),
+      Array(5).fill(["command-breaks-view", "badges", "code", "x-1"]),
+    );
   });
 
   test("writes only to streams that its sender may write to, all or none", async (context) => {

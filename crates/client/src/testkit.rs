@@ -1,6 +1,6 @@
 //! Tests rules and views without a server: given these events, when this command, then those events and rows.
 //!
-//! A [`Scenario`] has a real command bus and a real engine, so upcasters, critical views and stale rows work as on
+//! A [`Scenario`] has a real command bus and a real engine, so upcasters, refusals of views and stale rows work as on
 //! a node. Every call panics if it does not get what it expects. No reactions run.
 
 #![expect(clippy::missing_panics_doc, reason = "a panic is how each call fails a test")]
@@ -320,23 +320,11 @@ impl Dispatched {
         self.scenario
     }
 
-    /// Expects that the command gets an error whose message contains a text, as when it would break a critical view.
+    /// Expects that the command gets an error whose message contains a text, as when it would break a view.
     #[track_caller]
     pub fn then_error(self, part: &str) -> Scenario {
         let is_it = self.outcome.as_ref().is_err_and(|error| error.to_string().contains(part));
         self.expect(is_it, &format_args!("an error with `{part}`"));
-        self.scenario
-    }
-
-    /// Expects that a view quarantines an event of the command.
-    #[track_caller]
-    pub fn then_quarantined(self, view: &str) -> Scenario {
-        let is_it = self
-            .scenario
-            .engine
-            .quarantine()
-            .any(|it| self.before < it.position && it.view == view);
-        self.expect(is_it, &format_args!("the view `{view}` to quarantine an event"));
         self.scenario
     }
 

@@ -237,9 +237,23 @@ pub enum DispatchError {
         /// The decider's message.
         problem: String,
     },
+    /// A view cannot take the command's events. Its idempotency key stays unused.
+    #[error("the command would break the view `{view}`: {problem}")]
+    BreaksView {
+        /// The view.
+        view: String,
+        /// The reason.
+        problem: String,
+    },
     /// The log refuses the events.
     #[error(transparent)]
     Append(#[from] AppendError),
+}
+
+impl From<crate::Breakage> for DispatchError {
+    fn from(breakage: crate::Breakage) -> Self {
+        Self::BreaksView { view: breakage.view, problem: alloc::format!("{}", breakage.error) }
+    }
 }
 
 /// The command type already has a decider. The bus is unchanged.

@@ -220,7 +220,7 @@ pub(crate) struct ViewSet {
     /// The maximum number of refused events to keep for each view.
     kept: usize,
     budget: ViewBudget,
-    /// True for each view that takes no part in a [`Trial`]. Empty outside of one.
+    /// True for each view that takes no part in a [`Trial`]. Empty, except in an engine that is made for one.
     is_outside_trial: Vec<bool>,
     /// Among the views of a private `SELECT`: the rows that its sources lack.
     left_out_of_copies: Option<crate::LeftOut>,

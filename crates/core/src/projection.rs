@@ -36,12 +36,14 @@ mod scope;
 mod streams;
 
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use crate::log::message::MessageError;
 use crate::sql::EvaluateError;
 use crate::unwind::CaughtPanic;
-use crate::{Position, UpcastError};
+use crate::{Position, Row, UpcastError, Value};
 pub(crate) use batch::{BATCH_EVENTS, BatchEvent, BatchSource, BatchValues, EventBatch, KindOf};
 pub use batched::{BatchProjector, RowChange};
 pub(crate) use batched::{BatchedProjection, PendingEvent};
@@ -89,6 +91,14 @@ pub enum ProjectError {
         /// The position of the refused event.
         first: Position,
     },
+    /// Two rows would be equal in the columns of a unique index. Only a command is refused for this.
+    #[error("expected each `{columns}` once, found {} in another row too", quoted(values))]
+    Duplicate {
+        /// The names of the columns, separated by commas.
+        columns: String,
+        /// The values in these columns.
+        values: Row,
+    },
     /// An upcaster could not convert the event to its current version.
     #[error("{0}")]
     Upcast(#[from] UpcastError),
@@ -119,6 +129,10 @@ pub enum ProjectError {
         /// The type of the event, after upcasters.
         found: String,
     },
+}
+
+fn quoted(values: &[Value]) -> String {
+    values.iter().map(|value| format!("`{value}`")).collect::<Vec<_>>().join(", ")
 }
 
 impl From<String> for ProjectError {

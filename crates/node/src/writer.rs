@@ -18,10 +18,9 @@
 //! - **A decider reads rows from the views, which have only written events** (`rows`). So the open group
 //!   is written first if it has a type of event that the row's view reads. Commands that change what they
 //!   read thus cost a sync each, and other commands cost no extra sync.
-//! - **Commands whose events a critical view reads are tried in the engine that serves reads**
-//!   (`trial`), once for a group, and rolled back within the same task. This protects the critical
-//!   views: those that permissions, rules or reactions read. A second engine for the writer would
-//!   double the memory of these views.
+//! - **Commands whose events a view reads are tried in the engine that serves reads** (`trial`), once for
+//!   a group, and rolled back within the same task. A second engine for the writer would double the memory
+//!   of the views.
 //! - **The thread waits for the views only with a timeout**, since it also renews the lease. If views or
 //!   rules are late, `Writer` waits in the caller's task and sends the command again, so other writes go on.
 
@@ -404,10 +403,10 @@ impl Writer {
             let mut bus = CommandBus::new();
             add_deciders(&mut bus, register);
             let clock = region.map(RegionClock::new);
+            let critical = CriticalViews::new(views.rust_code.subscribe());
             let views = WriterViews::new(views);
             let rules = Rules::new(status, module, is_shared, clock.is_some());
             let failure = failure_sender;
-            let critical = CriticalViews::default();
             let mut thread = WriterThread {
                 log,
                 reader,

@@ -10,7 +10,7 @@ use wasm_bindgen::{JsCast as _, JsValue};
 pub(crate) enum Code {
     /// An argument has another type than declared.
     ArgumentInvalid,
-    /// A critical view cannot fold the events of a command.
+    /// A view cannot take the events of a command.
     CommandBreaksView,
     /// A schema refuses the data of a command.
     CommandInvalid,

@@ -48,8 +48,8 @@ pub fn draft_command(
         outcome = Outbox::new(inner).dispatch(inner, bus, moment(now), &command);
     }
     let draft = draft_after(inner, after);
-    let checked = check_critical_views(inner, after, &critical_views);
-    // This removes the drafted events, and shows the predicted ones again.
+    let checked = check_views(inner, after, &critical_views);
+    // This shows the predicted events again.
     engine.take(|_| ())?;
     let outcome = outcome.map_err(|error| match error {
         DispatchError::InvalidCommand { .. } => undecided(error),
@@ -109,28 +109,23 @@ fn draft_after(engine: &core::Engine, after: Position) -> Result<Array, JsValue>
     Ok(Array::of2(&lines.into(), &exact(count).into()))
 }
 
-/// Tries the events after a position in the views that must be able to fold them.
-fn check_critical_views(
+/// Removes the events after a position. Returns an error if a view could not take them.
+fn check_views(
     engine: &mut core::Engine,
     after: Position,
-    views: &[String],
+    critical: &[String],
 ) -> Result<(), JsValue> {
-    if views.is_empty() {
-        return Ok(());
-    }
-    let views: Vec<&str> = views.iter().map(String::as_str).collect();
-    let events: Vec<_> = engine.log().after(after).map(|it| (it.to_new(), it.version)).collect();
+    let critical: Vec<&str> = critical.iter().map(String::as_str).collect();
+    let playhead = engine.position().min(after);
+    engine.seek(engine.head());
+    let checked = engine.check_appended(after, &critical);
     engine.rewind(after);
-    let playhead = engine.position();
-    engine.seek(after);
-    let folded = engine.trial(&views).map_or(Ok(None), |mut trial| trial.fold(&events, None));
     engine.seek(playhead);
-    let Some(breakage) = folded.map_err(with_code(Code::CommandUndecided))? else { return Ok(()) };
-    let message =
-        format!("the command would break the view `{}`: {}", breakage.view, breakage.error);
-    let error = Code::CommandBreaksView.error(message);
+    let Some(breakage) = checked.map_err(with_code(Code::CommandUndecided))? else { return Ok(()) };
+    let view = JsValue::from(&breakage.view);
+    let error = Code::CommandBreaksView.error(DispatchError::from(breakage));
     // Setting a property of a fresh object cannot fail.
-    let _ = Reflect::set(&error, &"view".into(), &breakage.view.into());
+    let _ = Reflect::set(&error, &"view".into(), &view);
     Err(error)
 }
 

@@ -1,5 +1,6 @@
 //! A panic, an error or an unknown version costs one command or one event.
 
+use everview::Selection;
 use everview::command::DispatchError;
 use everview::engine::{Engine, Epoch, Event};
 use everview::prelude::*;
@@ -85,7 +86,7 @@ fn domain() -> Domain {
 
 /// Returns the cents of each row, and the reason of each quarantined event.
 fn state(db: &Everview, view: &'static str) -> (Vec<i64>, Vec<String>) {
-    let rows = db.view(view).unwrap().rows::<Share>().unwrap();
+    let rows = db.page::<Share>(Selection::new(view)).unwrap().rows;
     let reasons = move |engine: &mut Engine| {
         engine.quarantine().filter(|it| it.view == view).map(|it| it.error.to_string()).collect()
     };
@@ -199,14 +200,13 @@ fn a_scenario_fails_for_each_wrong_expectation() {
         Scenario::of::<Share>().when(Shared { among })
     }
     type Test = fn() -> Scenario;
-    let wrong: [(Test, &str); 7] = [
+    let wrong: [(Test, &str); 6] = [
         (
             || shared(4).then([Measured { root: 6.0 }]),
             r#"found the events [Measured {"root":5.0}]"#,
         ),
         (|| shared(4).then_nothing(), "expected no events"),
         (|| shared(4).then_rejected("no"), "expected the rejection `no`"),
-        (|| shared(4).then_quarantined("table"), "to quarantine"),
         (|| shared(-1).then_nothing(), "found the error"),
         (|| shared(-1).then_error("another"), "expected an error with `another`"),
         (|| Scenario::new(domain()).given([Shared { among: 0 }]), "has quarantined event"),

@@ -177,8 +177,15 @@ fn bad_commands_bad_events_and_a_missing_token_are_told() {
 
     let nameless = wait(ann.dispatch(Command::named("A1", "..", &1)));
     assert!(matches!(&nameless, Err(Error::Node(it)) if it.code == "argument-invalid"));
-    wait(ann.dispatch(book("A1", "ann"))).unwrap();
-    assert!(ann.connection().get().notices[0].starts_with("the view `sums` has stale rows"));
+    let refused = wait(ann.dispatch(book("A1", "ann")));
+    assert!(matches!(&refused, Err(Error::Node(it)) if it.code == "command-breaks-view"));
+    let event =
+        r#"{"id":"1","source":"/old","type":"Booked","subject":"A1","data":{"guest":"bo"}}"#;
+    node.everview().append([NewEvent::from_json(event).unwrap()]).unwrap();
+    let mut connection = ann.connection();
+    let noticed = wait(connection.wait_for(|it| !it.notices.is_empty())).unwrap();
+    assert!(noticed.notices[0].starts_with("the view `sums` has stale rows"));
+    assert!(matches!(ann.view("sums").unwrap().find("A1"), Err(Error::Read(_))));
     assert!(
         matches!(wait(waiting.ready()), Err(Error::Unreachable(it)) if it.ends_with("nobody has logged in"))
     );

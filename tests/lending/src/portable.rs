@@ -3,8 +3,10 @@
 //! `tests/plain` runs this file without any feature.
 
 use everview::Toml;
+use everview::command::DispatchError;
 use everview::engine::{AppendError, Event};
 use everview::prelude::*;
+use everview::views::ReadError;
 
 use crate::all_hosts;
 
@@ -21,7 +23,6 @@ pub(crate) struct Account {
 impl Aggregate for Account {
     type Event = Booked;
     type Command = Booked;
-    const CRITICAL_VIEWS: &[&str] = &["sums"];
 
     fn evolve(&mut self, _: Booked) {
         self.bookings += 1;
@@ -64,6 +65,72 @@ fn a_command_is_carried_out_once_and_only_if_its_rules_and_views_allow_it() {
 
         let row = bank.view("sums").unwrap().get("ada").unwrap();
         assert_eq!((row.get("cents"), row.get("user")), (Ok(i64::MAX), Ok("eve".to_owned())));
+    }
+}
+
+fn broken_view(result: Result<Vec<Position>>) -> Option<String> {
+    match result {
+        Err(Error::Dispatch(DispatchError::BreaksView { view, .. })) => Some(view),
+        _ => None,
+    }
+}
+
+#[test]
+fn a_command_that_a_projector_refuses_leaves_no_trace() {
+    for mut bank in all_hosts() {
+        bank.register(Account::decider()).unwrap();
+        // No view reads its type yet.
+        bank.dispatch(book("ada", 1)).unwrap();
+        let count = |row: &mut Account, event: Booked| {
+            row.bookings += 1;
+            if event.cents == 13 { Err("it is unlucky") } else { Ok(()) }
+        };
+        bank.project("counts", Projection::new().try_on_event(count)).unwrap();
+
+        assert_eq!(broken_view(bank.dispatch(book("ada", 13).key("k"))).unwrap(), "counts");
+        assert_eq!(bank.dispatch(book("ada", 2).key("k")).unwrap(), [Position::new(2)]);
+        assert_eq!(bank.view("counts").unwrap().get("ada").unwrap().get("bookings"), Ok(2));
+    }
+}
+
+#[test]
+fn a_command_adds_no_duplicate_to_a_unique_index_but_an_append_may() {
+    for mut bank in banks() {
+        bank.define_toml(&format!("{VIEWS}\nunique = ['cents']")).unwrap();
+        bank.dispatch(book("ada", 1)).unwrap();
+
+        assert_eq!(broken_view(bank.dispatch(book("cy", 1))).unwrap(), "sums");
+        bank.append([imported("1")]).unwrap();
+        bank.dispatch(book("cy", 2)).unwrap();
+        assert_eq!(broken_view(bank.dispatch(book("ada", 1))).unwrap(), "sums");
+        bank.dispatch(book("ada", 2)).unwrap();
+    }
+}
+
+#[test]
+fn a_read_fails_if_a_stale_row_may_match_it() {
+    fn is_stale<T>(result: Result<T>) -> bool {
+        result.err().is_some_and(|error| matches!(error, Error::Read(ReadError::Stale(_))))
+    }
+    #[derive(Deserialize, ViewRow)]
+    #[view(name = "sums")]
+    struct Sum {
+        #[key]
+        subject: String,
+        cents: i64,
+    }
+    for bank in banks() {
+        bank.dispatch(book("ada", 5)).unwrap();
+        bank.append([NewEvent { data: r#"{"cents":"7 EUR"}"#.into(), ..imported("1") }]).unwrap();
+        let of = |name: &str| Read::new("sums").filter(format!("subject = '{name}'"));
+
+        assert!(is_stale(bank.rows::<Sum>()) && is_stale(bank.find::<Sum>("bo")));
+        assert!(is_stale(bank.query::<Sum>(of("bo"))));
+        assert!(is_stale(bank.view("accounts").unwrap().get("bo")));
+        assert_eq!(bank.find::<Sum>("ada").unwrap().unwrap().cents, 5);
+        assert_eq!(bank.query::<Sum>(of("ada")).unwrap()[0].subject, "ada");
+        let page = bank.page::<Sum>(Sum::select_all()).unwrap();
+        assert_eq!((page.rows.len(), page.doubt.unwrap().event), (1, Some(Position::new(2))));
     }
 }
 

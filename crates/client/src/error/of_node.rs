@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::{fmt, io};
 
-use everview_core::AppendError;
+use everview_core::{AppendError, DispatchError};
 use everview_node::log::TimeBeforeCut;
 use everview_node::server::{ReplaceError, ViewsUnavailable};
 use everview_node::{ServeError, TimeAhead, WriteError};
@@ -57,6 +57,9 @@ impl From<WriteError> for Error {
     fn from(error: WriteError) -> Self {
         match error {
             WriteError::Command(error) => error.into(),
+            WriteError::BreaksView(broken) => {
+                DispatchError::BreaksView { view: broken.view, problem: broken.problem }.into()
+            }
             WriteError::OtherEvent { source_name, id, position } => {
                 AppendError::OtherEvent { source_name, id, position }.into()
             }

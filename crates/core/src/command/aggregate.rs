@@ -35,8 +35,8 @@ pub trait Aggregate: Default {
     /// Commands for other streams are rejected. By default it takes any stream.
     const STREAMS: &'static [&'static str] = &[];
 
-    /// The views that no command may break, such as those whose rows it reads. A node refuses a
-    /// command whose events one of them could not fold.
+    /// The derived views in which no command may cause an error, such as those whose rows it reads. Table views
+    /// need no entry, since a command that one of them cannot take is always refused.
     const CRITICAL_VIEWS: &'static [&'static str] = &[];
 
     /// The types of the commands with which a user may write into groups that they lack.

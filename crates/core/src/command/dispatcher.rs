@@ -212,7 +212,7 @@ impl Dispatcher<'_> {
                 StoreError::Append(error) => {
                     append_error(error, command.idempotency_key.as_deref())
                 }
-                StoreError::Breaks(_) => undecided(&error.to_string()),
+                StoreError::Breaks(breakage) => (*breakage).into(),
                 StoreError::Version { expected, found } => {
                     DispatchError::Conflict { stream: command.stream.clone(), expected, found }
                 }

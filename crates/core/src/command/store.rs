@@ -152,7 +152,7 @@ pub enum StoreError {
     /// The log refuses one of the events.
     #[error(transparent)]
     Append(#[from] AppendError),
-    /// A critical view cannot fold one of the events.
+    /// A view cannot take the events.
     #[error("it would break the view `{}`: {}", .0.view, .0.error)]
     Breaks(Box<Breakage>),
 }
@@ -261,32 +261,19 @@ impl EventStore for Engine {
 pub(super) struct UserStore<'a> {
     engine: &'a mut Engine,
     user: Option<&'a str>,
-    /// The views that the events must not break.
-    pub(super) critical_views: &'a [&'a str],
+    /// The critical views, if the events are to be [checked](Engine::check_appended).
+    pub(super) critical_views: Option<&'a [&'a str]>,
     has_read: Cell<bool>,
 }
 
 impl<'a> UserStore<'a> {
     pub(crate) const fn new(engine: &'a mut Engine, user: Option<&'a str>) -> Self {
-        Self { engine, user, critical_views: &[], has_read: Cell::new(false) }
+        Self { engine, user, critical_views: None, has_read: Cell::new(false) }
     }
 
     pub(super) fn read_views(&self) -> &Engine {
         self.has_read.set(true);
         self.engine
-    }
-
-    fn check_critical_views(&mut self, events: &[NewEvent]) -> Result<(), StoreError> {
-        if self.critical_views.is_empty() {
-            return Ok(());
-        }
-        let mut versioned = Vec::new();
-        for (index, event) in events.iter().enumerate() {
-            let count = events[..=index].iter().filter(|it| it.subject == event.subject).count();
-            versioned.push((event.clone(), self.version(&event.subject) + count as u64));
-        }
-        let Some(mut trial) = self.engine.trial(self.critical_views) else { return Ok(()) };
-        trial.fold(&versioned, self.user)?.map_or(Ok(()), |it| Err(StoreError::Breaks(it.into())))
     }
 
     /// Runs a decision. If it needs rows while the views show the past, it is run again at the head.
@@ -329,14 +316,15 @@ impl EventStore for UserStore<'_> {
         events: &[NewEvent],
     ) -> Result<Vec<Position>, StoreError> {
         self.check_version(expected_version, events)?;
-        self.check_critical_views(events)?;
         let head = self.engine.head();
-        let appended: Result<_, _> =
-            events.iter().map(|event| self.engine.append_by(epoch, event, self.user)).collect();
-        appended.map_err(|error| {
-            self.engine.rewind(head);
-            StoreError::Append(error)
-        })
+        let mut append = || {
+            let appended = events.iter().map(|it| self.engine.append_by(epoch, it, self.user));
+            let positions: Vec<_> = appended.collect::<Result<_, _>>()?;
+            let Some(critical) = self.critical_views else { return Ok(positions) };
+            let breakage = self.engine.check_appended(head, critical)?;
+            breakage.map_or(Ok(positions), |it| Err(StoreError::Breaks(it.into())))
+        };
+        append().inspect_err(|_| self.engine.rewind(head))
     }
 
     fn has_event(&mut self, source: &str, id: &str) -> bool {

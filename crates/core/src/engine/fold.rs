@@ -8,7 +8,7 @@
 //! 3. [`ViewSet::settle`] passes the net changes to the derived views, sources first, and to the
 //!    indexes. It may follow many batches, so a row that changed often is passed on once.
 //!
-//! A [`trial`] folds events into some views and undoes them, to find errors before a commit.
+//! A [`trial`] folds events and undoes them, to find errors before a commit.
 //!
 //! Rows are folded one by one. Passes over whole columns would save 4 % in WebAssembly, which does
 //! not pay for a second way to fold.

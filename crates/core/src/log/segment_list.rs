@@ -7,7 +7,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::ops::Deref;
 
-use super::block::{BLOCK_EVENTS, BlockMark};
+use super::block::BLOCK_EVENTS;
 use super::segment::{OpenSegment, Segment};
 use super::{AppendError, Log};
 use crate::Position;
@@ -292,8 +292,7 @@ impl Log {
             && kept < last.len()
         {
             self.change_last_segment(&mut |log, OpenSegment { block, entries, types }| {
-                let mark = block.mark_after(kept, BlockMark::default());
-                log.writer.roll_back(block, mark);
+                log.writer.cut(block, kept);
                 entries.truncate(kept);
                 types.truncate(block.layouts().len());
             });

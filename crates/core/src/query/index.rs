@@ -12,7 +12,7 @@ use super::index_chunks::{EntryPlace, SortedEntries};
 use super::interval::{IntervalCut, IntervalSet, ValueInterval};
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
-use crate::{Key, Value};
+use crate::{Key, Row, Value};
 
 /// An index. It is built when it is first read.
 #[derive(Debug, Clone)]
@@ -30,8 +30,7 @@ struct BuiltIndex {
     repeated: usize,
 }
 
-/// Rows that are equal in the columns of a unique index. The index does not reject such rows but
-/// reports them here.
+/// Rows that are equal in the columns of a unique index. No command can add such a row, but an appended event can.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     /// The name of the index.
@@ -85,6 +84,10 @@ impl SecondaryIndex {
     /// Returns true if both have the same columns, and both are unique or neither.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         (&self.columns, self.is_unique) == (&other.columns, other.is_unique)
+    }
+
+    pub(crate) const fn is_unique(&self) -> bool {
+        self.is_unique
     }
 
     /// Returns true if it was read. It is kept up to date since then.
@@ -188,6 +191,40 @@ impl SecondaryIndex {
     ) -> OpenIndex<'a> {
         let order = EntryOrder { table, dictionary };
         OpenIndex { sorted: &self.made(table, dictionary).sorted, order }
+    }
+
+    /// Returns true if some rows are equal although the index should be unique.
+    pub(crate) fn has_duplicates(&mut self, table: &Table, dictionary: &Dictionary) -> bool {
+        self.is_unique && 0 < self.made(table, dictionary).repeated
+    }
+
+    /// Returns values that several rows have, and more rows than before the table's last settling. The index must
+    /// have followed that.
+    pub(crate) fn new_duplicate(&mut self, table: &Table, dictionary: &Dictionary) -> Option<Row> {
+        if !self.has_duplicates(table, dictionary) {
+            return None;
+        }
+        let sorted = &self.made.as_ref()?.sorted;
+        let order = EntryOrder { table, dictionary };
+        let mut cells = Vec::new();
+        let mut other = Vec::new();
+        for (_, _, after) in table.changes().filter(|(_, _, after)| after.is_some()) {
+            self.project(after, &mut cells);
+            let first = sorted.seek(|entry, _| order.compare(entry, &cells).is_lt());
+            let end = sorted.seek(|entry, _| order.compare(entry, &cells).is_le());
+            if cells.contains(&Cell::NULL) || sorted.slots(first..end).nth(1).is_none() {
+                continue;
+            }
+            let mut count = |row: Option<&[Cell]>| {
+                self.project(row, &mut other);
+                i64::from(row.is_some() && order.is_same(&other, &cells))
+            };
+            let changes = table.changes().map(|(_, before, after)| count(after) - count(before));
+            if 0 < changes.sum::<i64>() {
+                return Some(dictionary.values(&cells));
+            }
+        }
+        None
     }
 
     /// Returns the rows that are equal although the index should be unique.

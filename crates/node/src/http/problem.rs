@@ -314,7 +314,7 @@ impl Problem {
     fn of_broken_view(broken: BrokenView, detail: String) -> Self {
         let value = broken.value.and_then(|json| serde_json::from_str::<Value>(&json).ok());
         let discreet =
-            "nothing was written, since a view could not compute a row after this command";
+            "nothing was written, since a view could not take the events of this command";
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, "command-breaks-view", detail)
             .with("view", broken.view)
             .with("column", broken.column)

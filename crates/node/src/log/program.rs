@@ -45,6 +45,10 @@ struct ViewOutline {
 }
 
 impl CodeOutline {
+    pub(crate) const fn has_views(&self) -> bool {
+        !self.views.is_empty()
+    }
+
     pub(crate) fn of(engine: &Engine) -> Self {
         let outline = |view: View<'_>| ViewOutline {
             name: view.name().into(),

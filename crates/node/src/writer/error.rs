@@ -90,7 +90,7 @@ pub enum WriteError {
         /// The number of its event in a batch, from 1. None for a command.
         event: Option<usize>,
     },
-    /// A view that permissions, rules or reactions read could not fold the events of a command.
+    /// A view could not take the events of a command.
     #[error("nothing was written, since {0}")]
     BreaksView(Box<BrokenView>),
     /// The write of a limited key or a user would bring a view too near to its budget. No receipt is stored.

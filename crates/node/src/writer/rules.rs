@@ -63,9 +63,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         request: usize,
     ) -> Option<Result<Outcome, WriteError>> {
         self.advance_rules();
-        let is_on_trial = self.critical.exist(&self.bus)
-            || job.dispatch.ticket.is_some()
-            || !group.untried.is_empty();
+        let is_on_trial =
+            self.critical.exist() || job.dispatch.ticket.is_some() || !group.untried.is_empty();
         // A trial folds only the commands that are noted for it.
         if is_on_trial && group.untried.is_empty() && 0 < group.len() {
             return None;

@@ -1,4 +1,4 @@
-//! Tries the commands of a group in the critical views, before the group is written.
+//! Tries the commands of a group in the views, before the group is written.
 //!
 //! One trial for all of them costs a single wait for the thread of the views. If one is refused, the
 //! group ends before it. The later ones are decided again, since they may rest on its events.
@@ -13,10 +13,12 @@ use std::time::{Duration, Instant};
 use everview_core::Definitions;
 use everview_core::command::CommandBus;
 use everview_sync::definitions::ParsedDefinitions;
+use tokio::sync::watch;
 
 use super::commit_batch::{CommitBatch, Savepoint};
 use super::{DispatchRequest, WriteError, WriterJob, WriterThread};
 use crate::log::EventLog;
+use crate::log::program::CodeOutline;
 use crate::views::{AdmissionTicket, Reliant, relied_views};
 pub use broken::BrokenView;
 use verdict::{TenantSlice, TrialCase, TrialVerdict, TriedCommand};
@@ -25,10 +27,10 @@ use verdict::{TenantSlice, TrialCase, TrialVerdict, TriedCommand};
 pub(super) const SHARED_TRIAL_TIME: Duration = Duration::from_millis(500);
 pub(super) const OWN_TRIAL_TIME: Duration = Duration::from_secs(5);
 
-/// The views that no command may break, without those that they read.
-#[derive(Default)]
+/// The views that no command may break: all table views, and the derived ones that something relies on.
 pub(super) struct CriticalViews {
     definitions: Arc<Definitions>,
+    rust_code: watch::Receiver<CodeOutline>,
     /// The view of each reaction.
     pub(super) of_reactions: Arc<[String]>,
     /// The views that slices and reactions read.
@@ -51,9 +53,20 @@ pub(super) struct UntriedWrite {
 }
 
 impl CriticalViews {
+    pub(super) fn new(rust_code: watch::Receiver<CodeOutline>) -> Self {
+        Self {
+            definitions: Arc::default(),
+            rust_code,
+            of_reactions: Arc::default(),
+            of_definitions: Vec::new(),
+            names: BTreeSet::new(),
+            unread_types: BTreeSet::new(),
+        }
+    }
+
     pub(super) fn define(&mut self, parsed: &ParsedDefinitions) {
         self.of_reactions = parsed.reactions.iter().map(|it| it.view.clone()).collect();
-        // A bad value in a view that others only read must not refuse commands.
+        // An error in a derived view that others only read must not refuse commands.
         let critical = relied_views(parsed).filter(|(reliant, _)| match reliant {
             Reliant::Permissions | Reliant::Reaction(_) => true,
             Reliant::Groups | Reliant::Visitors => false,
@@ -64,11 +77,14 @@ impl CriticalViews {
     }
 
     /// Returns true if there are any.
-    pub(super) fn exist(&self, bus: &CommandBus) -> bool {
-        !self.of_definitions.is_empty() || bus.critical_views().next().is_some()
+    pub(super) fn exist(&self) -> bool {
+        !self.definitions.views.is_empty() || self.rust_code.borrow().has_views()
     }
 
     fn update(&mut self, bus: &CommandBus) {
+        if self.rust_code.borrow_and_update().has_changed() {
+            self.unread_types.clear();
+        }
         let names = self.of_definitions.iter().map(String::as_str).chain(bus.critical_views());
         let names: BTreeSet<_> = names.collect();
         if !self.names.iter().eq(&names) {
@@ -86,8 +102,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             WriterJob::Command(command, _) => command.dispatch.ticket.is_some(),
             other => matches!(other, WriterJob::LimitedAppend(..)),
         };
-        if 1 < requests.len() && (self.critical.exist(&self.bus) || requests.iter().any(is_limited))
-        {
+        if 1 < requests.len() && (self.critical.exist() || requests.iter().any(is_limited)) {
             requests.sort_by_key(|request| match job_of(request) {
                 WriterJob::Command(..) => 0,
                 WriterJob::LimitedAppend(..) => 1,
@@ -107,13 +122,13 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let start = Instant::now();
         let mut refusals = BTreeMap::new();
         let mut admitted = &writes[..];
-        // Admission comes first, since the critical views are tried in the engine that serves reads.
+        // Admission comes first, since commands are tried in the engine that serves reads.
         if let Some((index, error)) = self.first_unadmitted(group, &writes, time) {
             group.roll_back(writes[index].start);
             refusals.insert(index, error);
             admitted = &writes[..index];
         }
-        if admitted.iter().any(|write| write.dispatch.is_some()) && self.critical.exist(&self.bus) {
+        if admitted.iter().any(|write| write.dispatch.is_some()) && self.critical.exist() {
             let broken = self.refusals(group, admitted, time.saturating_sub(start.elapsed()));
             // Without those commands, the views may have room for the write that was not admitted.
             if !broken.is_empty() {

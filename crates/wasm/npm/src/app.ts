@@ -108,7 +108,7 @@ export interface App {
   reactions?: Readonly<Record<string, Reaction>> | undefined;
   /** The commands whose events may name other streams: those of the sender's groups, or of any group. */
   writes?: Readonly<Record<string, "own-groups" | "any-group">> | undefined;
-  /** The views that no command may break, beside those that slices and reactions read. List those that rules read. */
+  /** The derived views in which no command may cause an error, beside those that slices and reactions read. */
   critical?: readonly string[] | undefined;
 }
 

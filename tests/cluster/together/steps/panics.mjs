@@ -41,14 +41,14 @@ export const panickingRule = {
   },
 };
 
-/** The event stays quarantined in that view through a restart and all later steps, and a deposit waits behind it. */
+/** A command is refused. An appended event stays quarantined through all later steps, and a deposit waits behind it. */
 export const panickingProjector = {
   needs: ({ hasRust }) => hasRust,
   async run(world, dice) {
     const { account, split } = await openSplitAccount(world);
     assert.equal(await split(2), "accepted");
-    assert.equal(await split(0), "accepted");
-    await world.append(["Deposited", account, { cents: 7 }]);
+    assert.equal(await split(0), "command-breaks-view");
+    await world.append(["Divided", account, { by: 0 }], ["Deposited", account, { cents: 7 }]);
     await assertPoints(world, await world.openAccount(EVERYBODY), 100);
     await assertPoints(world, account, 50);
 

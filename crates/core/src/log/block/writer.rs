@@ -32,6 +32,8 @@ pub(in crate::log) struct BlockWriter {
     pub(super) steps: StepBuffer,
     /// True if the caches may have entries.
     is_used: bool,
+    /// The end of the events that the last [`BlockWriter::cut`] has kept.
+    last_cut: BlockMark,
 }
 
 /// A copy of a log fills caches of its own.
@@ -133,6 +135,7 @@ impl EventBlock {
 impl BlockWriter {
     /// Empties the caches, because the next event goes to another block.
     pub(in crate::log) fn reset(&mut self) {
+        self.last_cut = BlockMark::default();
         if core::mem::take(&mut self.is_used) {
             self.texts.clear();
             self.json.clear();
@@ -142,9 +145,20 @@ impl BlockWriter {
         }
     }
 
+    /// Keeps only the first events. A node does so after each trial, so this reads only the values since the last cut.
+    pub(in crate::log) fn cut(&mut self, block: &mut EventBlock, events: usize) {
+        let since = Some(self.last_cut).filter(|last| last.events <= events);
+        let mark = block.mark_after(events, since.unwrap_or_default());
+        self.roll_back(block, mark);
+        self.last_cut = mark;
+    }
+
     /// Removes everything that was added after a mark.
     #[inline(never)]
     pub(in crate::log) fn roll_back(&mut self, block: &mut EventBlock, mark: BlockMark) {
+        if mark.events < self.last_cut.events {
+            self.last_cut = BlockMark::default();
+        }
         block.events.truncate(mark.events);
         block.values.truncate(mark.values);
         block.uuids.truncate(mark.uuids);

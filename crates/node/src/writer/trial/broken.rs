@@ -11,21 +11,22 @@ use serde_json::{Map, Value};
 /// The maximum size of a value in a message.
 const MAX_SHOWN_BYTES: usize = 200;
 
-/// A view that could not fold the events of a command.
+/// A view that could not take the events of a command.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct BrokenView {
     /// The name of the view.
     pub view: String,
-    /// The column of a declared table view, or `key`, `when` or `each`.
+    /// The column of a declared table view, or `key`, `when` or `each`. For a duplicate, the unique columns.
     pub column: Option<String>,
     /// The value as JSON, if it is known: the field of the event that the column reads, or an object
     /// with several.
     pub value: Option<String>,
     /// The reason in words.
     pub problem: String,
-    /// True if the reason quotes a text that is not the command's own.
+    /// True if the reason may quote a value that is not the command's own.
     pub(crate) quotes_others: bool,
+    is_duplicate: bool,
 }
 
 impl BrokenView {
@@ -35,6 +36,22 @@ impl BrokenView {
         definitions: &Definitions,
     ) -> Self {
         let Breakage { view, event, error, .. } = breakage;
+        let is_foreign = |text: &Value| {
+            !events.iter().any(|(it, _)| it.data.contains(text.to_string().trim_matches('"')))
+        };
+        if let ProjectError::Duplicate { columns, values } = &error {
+            let values: Vec<_> = values.iter().map(json_of).collect();
+            let quotes_others = values.iter().any(is_foreign);
+            let value = if let [only] = &*values { only.clone() } else { values.into() };
+            return Self {
+                view,
+                column: Some(columns.clone()),
+                value: Some(value.to_string()),
+                problem: error.to_string(),
+                quotes_others,
+                is_duplicate: true,
+            };
+        }
         let table = match definitions.view(&view) {
             Some(ViewDefinition::Table(table)) => Some(table),
             _ => None,
@@ -54,10 +71,9 @@ impl BrokenView {
             }
             _ => None,
         };
-        let is_foreign = |text: &Value| {
-            !events.iter().any(|(it, _)| it.data.contains(text.to_string().trim_matches('"')))
-        };
-        let quotes_others = text.as_ref().is_some_and(is_foreign);
+        // A projector's own words may be about any row.
+        let quotes_others = text.as_ref().is_some_and(is_foreign)
+            || matches!(cause, ProjectError::Refused(_) | ProjectError::Panicked(_));
         let column = table.and_then(|table| column_at(table, place));
         let value = text.or_else(|| {
             let data = serde_json::from_str(&events.get(event?)?.0.data).ok()?;
@@ -69,12 +85,23 @@ impl BrokenView {
             value: value.map(|value| value.to_string()),
             problem: error.to_string(),
             quotes_others,
+            is_duplicate: false,
         }
+    }
+}
+
+fn json_of(cell: &everview_core::Value) -> Value {
+    match cell {
+        everview_core::Value::Int(number) => (*number).into(),
+        other => other.to_string().into(),
     }
 }
 
 impl fmt::Display for BrokenView {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_duplicate {
+            return write!(f, "the view `{}` {}", self.view, self.problem);
+        }
         write!(f, "the view `{}` cannot compute ", self.view)?;
         match &self.column {
             Some(column) => write!(f, "`{column}`")?,

@@ -38,7 +38,7 @@ pub(super) struct TenantSlice(pub(super) Slice);
 pub(super) struct TrialVerdict {
     /// The errors of commands, by their indexes.
     pub(super) refusals: BTreeMap<usize, WriteError>,
-    /// The types of their events that no critical view reads.
+    /// The types of their events that no view could refuse.
     pub(super) unread_types: Vec<String>,
 }
 
@@ -54,33 +54,40 @@ impl TrialCase {
         if let Some(view) = unknown.filter(|_| is_current) {
             logging::warn!("the rules list `{view}` as critical, and there is no such view");
         }
-        let basis = engine.basis(&views);
         let events = self.commands.iter().flat_map(|command| &command.events);
         let mut types: BTreeSet<_> = events.map(|(event, _)| &event.event_type).collect();
-        types.retain(|name| is_current && unknown.is_none() && !basis.reads(name));
+        types.retain(|name| is_current && unknown.is_none() && !engine.may_refuse(name, &views));
         let unread_types = types.into_iter().cloned().collect();
         let mut refusals = self.refusals(&mut engine.trial(&views)?);
         // In a cluster, new rules decide before every node has built their views. The old ones may refuse
         // too much, and cannot tell the group that a stream will have.
-        if !is_current && !self.has_same_views(engine) {
-            let of_tenant = self.commands.iter().position(|command| command.tenant.is_some());
-            refusals = refusals
-                .into_keys()
-                .chain(of_tenant)
-                .map(|it| (it, WriteError::ViewsLate))
-                .collect();
+        if !is_current {
+            let is_same = self.has_same_views(engine, &views);
+            for error in refusals.values_mut() {
+                let is_certain = match error {
+                    WriteError::BreaksView(broken) => self.has_same_views(engine, &[&broken.view]),
+                    _ => true,
+                };
+                if !(is_same && is_certain) {
+                    *error = WriteError::ViewsLate;
+                }
+            }
+            let of_tenant = self.commands.iter().position(|it| !is_same && it.tenant.is_some());
+            refusals.extend(of_tenant.map(|index| (index, WriteError::ViewsLate)));
         }
         Some(TrialVerdict { refusals, unread_types })
     }
 
-    /// Returns true if an engine with other definitions has the same critical views.
-    fn has_same_views(&self, engine: &Engine) -> bool {
+    /// Returns true if an engine with other definitions has the same views of these names, with the same inputs.
+    fn has_same_views(&self, engine: &Engine, views: &[&str]) -> bool {
         let known = engine.definitions();
-        let views: Vec<_> = self.views.iter().map(String::as_str).collect();
-        let basis = engine.basis(&views);
-        let mut names = basis.names().chain(views);
+        let basis = engine.basis(views);
+        let mut names = basis.names().chain(views.iter().copied());
+        let mut unique =
+            known.indexes.iter().filter(|it| it.is_unique && views.contains(&&*it.view));
         known.upcasters == self.definitions.upcasters
             && names.all(|name| known.view(name) == self.definitions.view(name))
+            && unique.all(|index| self.definitions.indexes.contains(index))
     }
 
     fn refusals(&self, trial: &mut Trial<'_>) -> BTreeMap<usize, WriteError> {

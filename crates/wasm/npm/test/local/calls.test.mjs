@@ -65,14 +65,36 @@ test("`expect` is recorded only for a command without a decider", async (context
   }
 });
 
-test("a command is refused if a critical view cannot fold it, or if it is too large to read back", async (context) => {
-  const db = await new Folder(context).open({ app: { ...app, critical: ["sums"] } });
+test("a command is refused if a table view cannot fold it, or if it is too large to read back", async (context) => {
+  const db = await new Folder(context).open();
   await add(db, 1);
 
   await assert.rejects(add(db, [2, "x"]), { code: "command-breaks-view", view: "sums" });
   if (process.env.EVERVIEW_FULL)
     await assert.rejects(db.send("Take", "a", { name: "x".repeat(2 ** 24) }), /cannot be stored/);
   assert.deepEqual([await sum(db), db.head], [1, 1]);
+});
+
+test("a reducer, a unique index and a critical view refuse commands, and no read notices", async (context) => {
+  const evolve = (_, { data }) => ({ length: data.n === 13 ? data.none.length : 1 });
+  const views = {
+    ...app.views,
+    sums: { ...app.views.sums, unique: ["n"] },
+    lucky: projection({ key: ({ subject }) => subject, events: ["Added"], evolve }),
+    shares: { sql: "SELECT subject, 100 / n AS share FROM sums" },
+  };
+  const db = await new Folder(context).open({ app: { ...app, views, critical: ["shares"] } });
+  await add(db, 1);
+
+  const unlucky = assert.rejects(add(db, 13), { code: "command-breaks-view", view: "lucky" });
+  assert.equal((await db.query({ view: "lucky" })).length, 1);
+  await unlucky;
+  await assert.rejects(db.send("Add", "b", { all: [1] }), { code: "command-breaks-view", view: "sums" });
+  await assert.rejects(add(db, -1), { code: "command-breaks-view", view: "shares" });
+  await db.seek(0);
+  await assert.rejects(add(db, "x"), { code: "command-breaks-view", view: "sums" });
+  await add(db, 2);
+  assert.deepEqual([db.position, db.head, await db.ignored()], [0, 2, []]);
 });
 
 test("a page that shows the past decides by the present", async (context) => {
