@@ -24,6 +24,8 @@ struct Change<'a> {
     left_out: Option<MissingRows>,
     #[serde(skip_serializing_if = "Option::is_none")]
     stale: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    doubt: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -106,6 +108,7 @@ fn change(update: &ListUpdate) -> Result<JsValue, JsValue> {
         count: update.matching,
         left_out: update.left_out.as_ref().map(missing),
         stale: (update.stale > 0).then_some(update.stale),
+        doubt: update.doubt.as_ref().map(ToString::to_string),
     };
     out_untyped(&change, update.columns.nested().to_vec())
 }

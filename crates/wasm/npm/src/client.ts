@@ -28,7 +28,7 @@ import { type PageChange, watchPage } from "./host/page.js";
 import { planOf } from "./host/engine-plan.js";
 import { Seeker } from "./page/seeker.js";
 import { LiveQueries } from "./query/live-queries.js";
-import { applied, summaryOf } from "./query/change.js";
+import { applied, certainRows, summaryOf } from "./query/change.js";
 import { type RowPage, type RowQuery, type SelectQuery, requireQuery } from "./query/query.js";
 import { inVersion, submittedOf } from "./app/outgoing-command.js";
 import { type PageSide, type Running, start } from "./start.js";
@@ -271,20 +271,20 @@ export class Everview<Types extends AppTypes = any> {
   /** Returns the rows of a `SELECT` once. */
   query<Row extends object = AnyRow>(query: SelectQuery<Row>): Promise<Row[]>;
   /**
-   * Returns the rows of a query once.
+   * Returns the rows of a query once. While the log of a server is loaded, it waits.
    *
-   * Throws `view-unknown` and `query-invalid`.
+   * Throws `view-unknown`, `query-invalid`, and `row-stale` if a row that is stale or cannot be computed may match.
    */
   query<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
     query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row>,
   ): Promise<Found<Types, Row, Name, Dates>[]>;
   async query(query: AnyQuery): Promise<unknown[]> {
-    return (await this.#page(requireQuery(query))).rows;
+    return certainRows(await this.#page(requireQuery(query)));
   }
 
   /** Returns some rows of a `SELECT` once, with the number of all. */
   page<Row extends object = AnyRow>(query: SelectQuery<Row>): Promise<RowPage<Row>>;
-  /** Returns some rows of a query once, with the number of all that match. It throws as `query` does. */
+  /** Returns some rows of a query once, with the number of all that match. It throws as `query` does, but has a `doubt` in place of `row-stale`. */
   page<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
     query: Checked<Types, Row, Name, Dates, Order>,
   ): Promise<RowPage<Found<Types, Row, Name, Dates>>>;
@@ -300,7 +300,7 @@ export class Everview<Types extends AppTypes = any> {
     query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row>,
   ): Promise<Found<Types, Row, Name, Dates>[]>;
   async queryAt(position: number, query: AnyQuery): Promise<unknown[]> {
-    return (await this.#page(requireQuery(query), counted(position ?? Number.NaN, "position"))).rows;
+    return certainRows(await this.#page(requireQuery(query), counted(position ?? Number.NaN, "position")));
   }
 
   /** Returns aggregates over the rows of a query by their names, such as `{ orders: "COUNT(*)", cents: "SUM(cents)" }`. */
@@ -531,7 +531,6 @@ export class Everview<Types extends AppTypes = any> {
     this.#usage.noteQuery(query);
     const { call } = this.#engine;
     const table = await (position === undefined ? call("find", query) : call("findAt", query, position));
-    if (table.leftOut || table.stale) this.#warnings?.expect();
     return { rows: applied<unknown>([], table, new Set(dates)), ...summaryOf(table) } as RowPage<unknown>;
   }
 

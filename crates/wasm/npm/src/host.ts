@@ -165,7 +165,7 @@ export class Host {
     for (const [number, watched] of this.#queries) {
       let change = watched.changed(engine);
       if (change && "message" in change && this.#loadPast()) change = watched.changed(engine) ?? change;
-      if (change && "rows" in change) this.#notices.note(watched.query, change);
+      if (change && "rows" in change) this.#notices.note(watched.query);
       if (change && "rows" in change) this.#states.attachTo(change);
       if (change) changes.push([number, change]);
     }
@@ -240,7 +240,7 @@ export class Host {
   find(asked: Asked, position?: number, aggregates?: string): Table {
     const query = withTexts(asked);
     const table = findRows(this.#early ?? this.#engine, query, position, aggregates);
-    this.#notices.note(query, table);
+    this.#notices.note(query);
     this.#states.attachTo(table);
     return table;
   }

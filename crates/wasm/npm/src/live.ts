@@ -1,13 +1,13 @@
 import { coded } from "./border.js";
 import type { Cell } from "./exports.js";
-import { type InitialRows, LOADING, type LiveResult } from "./query/initial-rows.js";
+import { type InitialRows, LOADING, type LiveResult, rowsOfResult } from "./query/initial-rows.js";
 import { Listeners } from "./listeners.js";
 import { type Change, type LeftOut, type Summary, applied, edited, diffRows, summaryOf } from "./query/change.js";
 import type { Table } from "./query/table.js";
 import type { Watch } from "./watched.js";
 
 /** The rows of a query, which follow the events. */
-export interface LiveQuery<Row = Record<string, Cell>> {
+export interface LiveQuery<Row = Record<string, Cell>> extends Summary {
   /**
    * The rows now. It is the same array until something has changed, and rows that stayed are the same objects.
    *
@@ -18,14 +18,8 @@ export interface LiveQuery<Row = Record<string, Cell>> {
   readonly isReady: boolean;
   /** True while it is not known which rows there are. Otherwise an empty `rows` means that there are none. */
   readonly isLoading: boolean;
-  /** False for rows that were kept or came with the page, and while a followed server is not `live`, far ahead or has newer views. */
+  /** False for rows that were kept or came with the page, while a followed server is not `live`, far ahead or has newer views, and with a `doubt`. */
   readonly isCurrent: boolean;
-  /** The number of all rows that match, without regard to `offset` and `limit`. Present if the query has `count: true`. */
-  readonly count?: number | undefined;
-  /** Present while rows are missing because they could not be computed. */
-  readonly leftOut?: LeftOut | undefined;
-  /** The number of source rows that quarantined events make stale. While it is present, the rows may be wrong. */
-  readonly stale?: number | undefined;
   /** Calls a function whenever one of the above has changed. Returns a function that ends this. */
   readonly subscribe: (listener: () => void) => () => void;
   /** Ends the query. Its rows stay as they are. */
@@ -98,6 +92,16 @@ export class LiveRows<Row> implements LiveQuery<Row> {
     return this.#result.stale;
   }
 
+  get doubt(): string | undefined {
+    return this.#result.doubt;
+  }
+
+  /** The rows for a reader who gets nothing else. It throws as `rows` does, and `row-stale`. */
+  get certainRows(): readonly Row[] {
+    if (this.#problem) throw this.#problem;
+    return rowsOfResult(this.#result);
+  }
+
   /** The same object until something has changed. While it is loading, the views may still come, so nothing is thrown. */
   get result(): LiveResult<Row> {
     if (this.#problem && !this.isLoading) throw this.#problem;
@@ -130,7 +134,7 @@ export class LiveRows<Row> implements LiveQuery<Row> {
       if (this.answer && this.answer !== this.#shown) rows = this.#rowsOf(this.answer, rows);
     }
     const isLoading = !this.isReady || standing === "partial";
-    const isCurrent = isShown && standing === "current" && !this.#problem;
+    const isCurrent = isShown && standing === "current" && !this.#problem && !this.#shown?.doubt;
     const isKnown = rows === before.rows && isLoading === before.isLoading && isCurrent === before.isCurrent;
     if (!isKnown || !isSameSummary(before, this.#shown)) {
       this.#result = { rows, isLoading, isCurrent, ...summaryOf(this.#shown) };
@@ -155,7 +159,7 @@ export function waitingQuery<Row>(): LiveRows<Row> {
   return new LiveRows([], () => {});
 }
 
-function isSameSummary({ count, leftOut, stale }: Summary, other: Summary = {}): boolean {
+function isSameSummary({ count, leftOut, stale, doubt }: Summary, other: Summary = {}): boolean {
   const isSameLeftOut = leftOut?.rows === other.leftOut?.rows && leftOut?.reason === other.leftOut?.reason;
-  return count === other.count && stale === other.stale && isSameLeftOut;
+  return count === other.count && stale === other.stale && doubt === other.doubt && isSameLeftOut;
 }

@@ -2,7 +2,7 @@ import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 
 import { shapeOf, standingIn } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
-import type { LiveResult } from "./query/initial-rows.js";
+import { type LiveResult, rowsOfResult } from "./query/initial-rows.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { type Shared, shared } from "./shared.js";
@@ -18,14 +18,14 @@ export function useLive<Row extends object = AnyRow>(
   source: Everview,
   query: SelectQuery<Row> | null | undefined,
 ): readonly Row[];
-/** Returns the rows of a query, and renders again when they have changed. Its errors are thrown during rendering. */
+/** Returns the rows of a query, and renders again when they have changed. Its errors, and `row-stale`, are thrown during rendering. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
   query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined,
 ): readonly Found<Types, Row, Name, Dates>[];
 export function useLive(source: Source, query: OptionalQuery): readonly unknown[] {
   const { subscribe, rows, rendered } = useShown(source, query).shown;
-  return useSyncExternalStore(subscribe, rows, () => rendered().rows);
+  return useSyncExternalStore(subscribe, rows, () => rowsOfResult(rendered()));
 }
 
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */

@@ -41,7 +41,7 @@ export class Shared<Row> {
   }
 
   readonly isReady = (): boolean => this.#live.isReady;
-  readonly rows = (): readonly Row[] => this.#live.rows;
+  readonly rows = (): readonly Row[] => this.#live.certainRows;
   readonly result = (): LiveResult<Row> => this.#live.result;
   readonly rendered = (): LiveResult<Row> => this.#live.rendered;
 

@@ -3,7 +3,7 @@ import { computed, getCurrentInstance, onMounted, shallowRef, toValue, watchEffe
 
 import { ChangingQuery } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
-import { LOADING, type LiveResult } from "./query/initial-rows.js";
+import { LOADING, type LiveResult, rowsOfResult } from "./query/initial-rows.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
@@ -26,7 +26,7 @@ export function useLive<Row extends object = AnyRow, Name extends string = strin
   query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined>,
 ): Readonly<ShallowRef<readonly Found<Types, Row, Name, Dates>[]>>;
 export function useLive(source: Source, query: MaybeRefOrGetter<OptionalQuery>): Readonly<ShallowRef<readonly unknown[]>> {
-  return refOf(source, query, ({ rows }) => rows);
+  return refOf(source, query, rowsOfResult);
 }
 
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
@@ -73,8 +73,13 @@ function refOf<Value>(
   const failure = shallowRef<unknown>();
   const take = () => {
     const result = isHydrating.value ? live.rendered : live.result;
-    value.value = read(result);
-    failure.value = result.error;
+    try {
+      value.value = read(result);
+      failure.value = result.error;
+    } catch (error) {
+      value.value = read(LOADING);
+      failure.value = error;
+    }
   };
   const live = new ChangingQuery(source, take);
   watchEffect(() => live.set(toValue(query)));

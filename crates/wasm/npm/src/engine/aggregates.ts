@@ -2,16 +2,17 @@
 
 import { coded } from "../border.js";
 import type { Cell } from "../query/cell.js";
+import { certainRows } from "../query/change.js";
 import type { Table } from "../query/table.js";
 
-/** Returns the values of aggregates. `find` computes a list of them in SQL. Throws `argument-invalid`. */
+/** Returns the values of aggregates. `find` computes a list of them in SQL. Throws `argument-invalid` and `row-stale`. */
 export function findAggregates(
   aggregates: Readonly<Record<string, string>>,
   find: (list: string) => Table,
 ): Record<string, Cell> {
   const named = typeof aggregates === "object" ? Object.entries(aggregates ?? {}) : [];
   if (named.length === 0 || named.some(([, text]) => typeof text !== "string")) throw invalidAggregates();
-  const [cells] = find(named.map(([, text], at) => `${text} AS result${at}`).join(", ")).rows;
+  const [cells] = certainRows(find(named.map(([, text], at) => `${text} AS result${at}`).join(", ")));
   if (cells?.length !== named.length) throw invalidAggregates();
   return Object.fromEntries(named.map(([name], at) => [name, cells[at]]));
 }

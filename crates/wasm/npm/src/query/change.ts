@@ -1,5 +1,6 @@
 // The changes of a query's rows. Only rows that are new arrive, so that the page makes no other objects anew.
 
+import { coded } from "../border.js";
 import { type Cell, cellToJson } from "./cell.js";
 
 /** The rows that are missing because they could not be computed. It is not known whether they would match. */
@@ -15,8 +16,10 @@ export interface Summary {
   readonly count?: number | undefined;
   /** Present while rows are missing because they could not be computed. */
   readonly leftOut?: LeftOut | undefined;
-  /** The number of source rows that quarantined events make stale. While it is present, the rows may be wrong. */
+  /** The number of source rows that quarantined events make stale, whether they match or not. */
   readonly stale?: number | undefined;
+  /** The reason why the rows may be wrong: one that is stale or left out may match the query. */
+  readonly doubt?: string | undefined;
 }
 
 /** The last column of a projection in the engine. `sql/state_index.rs` of core has this name too. */
@@ -40,8 +43,19 @@ export function hasStates({ columns }: Change): boolean {
 }
 
 /** Returns only the properties of a summary that are present. */
-export function summaryOf({ count, leftOut, stale }: Summary = {}): Summary {
-  return { ...(count !== undefined && { count }), ...(leftOut && { leftOut }), ...(stale && { stale }) };
+export function summaryOf({ count, leftOut, stale, doubt }: Summary = {}): Summary {
+  return {
+    ...(count !== undefined && { count }),
+    ...(leftOut && { leftOut }),
+    ...(stale && { stale }),
+    ...(doubt && { doubt }),
+  };
+}
+
+/** Returns the rows of a result for a reader who gets nothing else. Throws `row-stale` if it has a doubt. */
+export function certainRows<Rows>({ rows, doubt }: Summary & { rows: Rows }): Rows {
+  if (doubt) throw coded("row-stale", `the result may be wrong, since ${doubt}`);
+  return rows;
 }
 
 /** Returns the rows after a change. Rows that stayed are the same objects, and so is a list that stayed. */

@@ -3,7 +3,7 @@
 
 import { textOf } from "../app/condition.js";
 import type { LiveRows } from "../live.js";
-import { type LiveResult, LOADING } from "./initial-rows.js";
+import { type LiveResult, LOADING, rowsOfResult } from "./initial-rows.js";
 import { liveOf, type Source } from "./source.js";
 import type { Asked, OptionalQuery } from "./table.js";
 
@@ -55,8 +55,10 @@ export class ChangingQuery {
     this.#changed = changed;
   }
 
+  /** Throws the error of the query, and `row-stale`. */
   get rows(): readonly unknown[] {
-    return (this.#last ?? this.#next ?? LOADING).rows;
+    if (this.#last) return rowsOfResult(this.#result());
+    return this.#next?.certainRows ?? LOADING.rows;
   }
 
   /** The result, which has the error in place of throwing it. It is the same object until something has changed. */

@@ -1,7 +1,7 @@
 // The rows that a query shows before its first result: cached at the last visit, or rendered by a server.
 
 import { coded } from "../border.js";
-import { applied, type Summary, summaryOf } from "./change.js";
+import { applied, certainRows, type Summary, summaryOf } from "./change.js";
 import { fromJson, type JsonCell, type Table } from "./table.js";
 
 /** The rows of a live query, with what is known about them. */
@@ -9,13 +9,18 @@ export interface LiveResult<Row> extends Summary {
   readonly rows: readonly Row[];
   /** True while it is not known which rows there are. Otherwise an empty `rows` means that there are none. */
   readonly isLoading: boolean;
-  /** False for rows that were cached or came with the page, and while a followed server is not `live`. */
+  /** False for rows that were cached or came with the page, while a followed server is not `live`, and with a `doubt`. */
   readonly isCurrent: boolean;
   /** In Vue and Svelte, present if the query has failed. In React, the error is thrown. */
   readonly error?: Error & { code?: string };
 }
 
 export const LOADING: LiveResult<never> = { rows: [], isLoading: true, isCurrent: false };
+
+/** Returns only the rows of a result. Throws `row-stale`, unless the rows that are loading may still end the doubt. */
+export function rowsOfResult<Row>(result: LiveResult<Row>): readonly Row[] {
+  return result.isLoading && result.doubt ? LOADING.rows : certainRows(result);
+}
 
 /** The result of a query at a position of a server, as plain JSON. */
 export interface SavedRows extends Summary {

@@ -3,7 +3,7 @@
 import type { Condition } from "../app/condition.js";
 import { coded } from "../border.js";
 import type { Cell } from "../exports.js";
-import type { LeftOut } from "./change.js";
+import type { Summary } from "./change.js";
 
 /** Which rows of a view are wanted. */
 export interface RowQuery<Row = Record<string, Cell>, Where = string> {
@@ -35,14 +35,10 @@ export interface SelectQuery<Row = Record<string, Cell>> extends Omit<RowQuery<R
 }
 
 /** Some rows of a query, with the number of all that match. */
-export interface RowPage<Row = Record<string, Cell>> {
+export interface RowPage<Row = Record<string, Cell>> extends Summary {
   rows: Row[];
   /** The number of all rows that match, without regard to `offset` and `limit`. */
   count: number;
-  /** Present if rows are missing because they could not be computed. */
-  leftOut?: LeftOut | undefined;
-  /** The number of source rows that quarantined events make stale. While it is present, the rows may be wrong. */
-  stale?: number | undefined;
 }
 
 /** Throws `argument-invalid` if a call that reads once has no query. */

@@ -48,6 +48,8 @@ export class RowCache {
   save(query: string, table: Table, position: number, server: string): void {
     // JSON would lose the Dates and Maps of a state, and its index means nothing to the next visit.
     if (hasStates(table)) return;
+    // The next visit would throw before it learns of a repair.
+    if (table.doubt) return;
     this.#due.set(query, { table, position, server });
     this.#timer ??= setTimeout(() => this.flush(), WRITE_DELAY_MS);
   }

@@ -130,8 +130,13 @@ export async function* streamRows(
   }
 }
 
-function rowsEventOf({ errors, error, ...list }: RowsEvent & { errors?: number; error?: string }): RowsEvent {
-  return { ...list, ...summaryOf({ leftOut: errors ? { rows: errors, reason: `${error}` } : undefined }) };
+/** The data of a `rows` event, as a node sends it. */
+type SentRows = RowsEvent & { errors?: number; error?: string; unaffected?: boolean };
+
+function rowsEventOf({ errors, error, unaffected, ...list }: SentRows): RowsEvent {
+  const leftOut = errors ? { rows: errors, reason: `${error}` } : undefined;
+  const cause = list.stale ? "the node has stale rows" : leftOut && `the node leaves out rows (${error})`;
+  return { ...list, ...summaryOf({ leftOut, doubt: unaffected ? undefined : cause }) };
 }
 
 function refusal(problem: { code?: unknown; detail?: string; status?: number } | undefined, otherwise: string): Error {
