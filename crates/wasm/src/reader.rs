@@ -4,7 +4,7 @@
 //! `endInput` and `plainReader` are for `host/input-reader.ts`, through which an `Everview` reads all inputs.
 
 use everview_core as core;
-use everview_sync::javascript::{InputForm, ReadOptions, Refusal};
+use everview_sync::javascript::{InputForm, ReadOptions};
 use js_sys::Uint8Array;
 use serde::Serialize;
 use tsify::Ts;
@@ -54,13 +54,33 @@ pub(crate) struct IntakeMark {
     listed: usize,
 }
 
-/// `Added` of `npm/src/host.ts`.
+/// `Added` of `npm/src/messages/news.ts`.
 #[derive(Serialize)]
 struct Added {
     accepted: u64,
     duplicates: u64,
     refused: u64,
-    refusals: Vec<Refusal>,
+    refusals: Vec<RefusedRecord>,
+}
+
+#[derive(Serialize)]
+struct RefusedRecord {
+    /// The code that a server has for the reason.
+    code: &'static str,
+    line: u64,
+    offset: u64,
+    reason: String,
+    excerpt: String,
+}
+
+impl From<core::Refused> for RefusedRecord {
+    fn from(core::Refused { line, offset, reason, excerpt }: core::Refused) -> Self {
+        let code = match reason {
+            core::RefuseReason::Append(core::AppendError::OtherEvent { .. }) => "id-taken",
+            _ => "event-invalid",
+        };
+        Self { code, line, offset, reason: reason.to_string(), excerpt }
+    }
 }
 
 #[wasm_bindgen]
@@ -87,15 +107,16 @@ pub fn plain_reader() -> Reader {
     Reader { begun: PLAIN.with(Clone::clone), ..Reader::default() }
 }
 
-/// Reads a part of an input, of any length.
+/// Reads a part of an input, of any length. Returns true if no record of the input was refused so far.
 #[wasm_bindgen(js_name = readPart, skip_typescript)]
 pub fn read_part(
     engine: &mut Engine,
     reader: &mut Reader,
     bytes: &Uint8Array,
-) -> Result<(), JsValue> {
-    reader.before.get_or_insert_with(|| IntakeMark::of(&engine.inner));
-    reader.in_slices(bytes, &mut |reader, slice| engine.read_slice(reader, slice))
+) -> Result<bool, JsValue> {
+    let before = *reader.before.get_or_insert_with(|| IntakeMark::of(&engine.inner));
+    reader.in_slices(bytes, &mut |reader, slice| engine.read_slice(reader, slice))?;
+    Ok(before.refused == engine.inner.intake().refused)
 }
 
 /// Ends an input, and returns what it has added.
@@ -103,7 +124,7 @@ pub fn read_part(
 pub fn end_input(engine: &mut Engine, reader: &mut Reader) -> Result<JsValue, JsValue> {
     let before = reader.before.unwrap_or_else(|| IntakeMark::of(&engine.inner));
     engine.finish(reader)?;
-    before.added_since(&engine.inner)
+    before.added_since(&mut engine.inner)
 }
 
 /// Takes the next bytes of an input.
@@ -169,13 +190,15 @@ impl IntakeMark {
         Self { accepted, duplicates, refused, listed: refusals.len() }
     }
 
-    pub(crate) fn added_since(self, engine: &core::Engine) -> Result<JsValue, JsValue> {
+    /// Returns the result of an input. Its refusals leave the engine, whose list has room only for the first ones.
+    pub(crate) fn added_since(self, engine: &mut core::Engine) -> Result<JsValue, JsValue> {
+        let refusals = engine.take_refusals(self.listed);
         let now = engine.intake();
         let added = Added {
             accepted: now.accepted.saturating_sub(self.accepted),
             duplicates: now.duplicates.saturating_sub(self.duplicates),
             refused: now.refused.saturating_sub(self.refused),
-            refusals: now.refusals.iter().skip(self.listed).map(Refusal::from).collect(),
+            refusals: refusals.into_iter().map(RefusedRecord::from).collect(),
         };
         out_untyped(&added, Vec::new())
     }

@@ -26,12 +26,6 @@ pub enum NoticeKind {
         /// The id of the first.
         id: String,
     },
-    /// CloudEvents with the source and id of another event but different content. They were
-    /// dropped, because `source` and `id` alone identify an event.
-    OtherContent {
-        /// The id of the first.
-        id: String,
-    },
     /// Events with the id of another event but different content. Each was added as an event of its
     /// own.
     SameId {
@@ -132,11 +126,6 @@ impl fmt::Display for Notice {
             NoticeKind::Repeated { id } => {
                 write!(f, "{count} {events} dropped that the log has already, such as `{id}`")
             }
-            NoticeKind::OtherContent { id } => write!(
-                f,
-                "{count} {events} dropped with the source and id of another one but not the same content, \
-                 such as `{id}`"
-            ),
             NoticeKind::SameId { id, given } => write!(
                 f,
                 "{count} {events} with the same id as another one but not the same content, such as \

@@ -11,7 +11,7 @@ export type { Clause, Column, SqlView, TableView, Upcaster, Upcasters, Views } f
 export type { EventInput } from "./events.js";
 export type { Backend, BackendOptions, EventPage, PulledEvent, PushOutcome } from "./host/backend.js";
 export type { History, Key, RowChange, StreamEvent } from "./host/inquiries.js";
-export type { FollowOptions } from "./host/options.js";
+export type { AddOptions, FollowOptions, ForgetOptions } from "./host/options.js";
 export type { Keep } from "./keep/option.js";
 export type { PendingCommand, RejectedCommand, StorageState, UndoState } from "./keep/state.js";
 export type { LiveQuery } from "./live.js";

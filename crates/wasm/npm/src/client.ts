@@ -3,7 +3,7 @@ import { coded, counted } from "./border.js";
 import type { Condition } from "./app/condition.js";
 import { type Upcasters, type Views, definitionsOf } from "./definitions.js";
 import { type EventInput, newId } from "./events.js";
-import type { AtTime, Cell, Outcome, ReadOptions, Signal, Why } from "./exports.js";
+import type { AtTime, Cell, Outcome, Signal, Why } from "./exports.js";
 import { initialRowsOf } from "./query/initial-rows.js";
 import type { Added, Connection, News } from "./messages/news.js";
 import { abortable } from "./host/abortable.js";
@@ -22,7 +22,7 @@ import { lazyEngine } from "./host/lazy-engine.js";
 import { Listeners } from "./listeners.js";
 import { type LiveQuery, waitingQuery } from "./live.js";
 import { type Token, currentLogin } from "./host/login.js";
-import type { FollowOptions, OpenOptions, SendOptions, SentCommand } from "./host/options.js";
+import type { AddOptions, FollowOptions, ForgetOptions, OpenOptions, SendOptions, SentCommand } from "./host/options.js";
 import { AppUsage } from "./app/outdated.js";
 import { type PageChange, watchPage } from "./host/page.js";
 import { planOf } from "./host/engine-plan.js";
@@ -221,13 +221,14 @@ export class Everview<Types extends AppTypes = any> {
   readonly subscribe = (listener: () => void): (() => void) => this.#listeners.add(listener);
 
   /**
-   * Adds events: objects, or the bytes of a file. Resolves when the views have them.
+   * Adds events: objects, or the bytes of a file. Resolves when the views have all of them, or throws and adds none.
    *
-   * Throws `argument-invalid`, `mapping-invalid` and, while an Everview server is followed, `add-refused`.
+   * Throws `event-invalid`, `id-taken`, `argument-invalid`, `mapping-invalid`, and `add-refused` while an Everview server
+   * or a backend is followed, or with `keep` but without `local`.
    */
   async add(
     events: EventInput<EventName<Types>> | readonly EventInput<EventName<Types>>[] | Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>,
-    options?: ReadOptions,
+    options?: AddOptions,
   ): Promise<Added> {
     const added = await this.#inputs.send(this.#engine, () => this.#pageSide, events, options);
     this.#queries.loaded();
@@ -465,8 +466,8 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /**
-   * Returns probable mistakes, a sentence each: exceptions of rules and function views, refused records, event types that no view reads, rows that queries
-   * lack, spellings of PostgreSQL that mean something else, and names in views that no event has. In development, the
+   * Returns probable mistakes, a sentence each: exceptions of rules and function views, refused messages, event types that no view reads,
+   * spellings of PostgreSQL that mean something else, and names in views that no event has. In development, the
    * console shows each once.
    */
   ignored(): Promise<string[]> {

@@ -6,6 +6,7 @@ import type { BackendResponse, BackendSettings } from "./host/backend-messages.j
 import { BackendProxy } from "./host/backend-proxy.js";
 import { ConnectionLimit } from "./host/connection-limit.js";
 import type { Definitions } from "./definitions.js";
+import { AddedInputs } from "./engine/added-inputs.js";
 import { findAggregates } from "./engine/aggregates.js";
 import { installExactData } from "./engine/exact-data.js";
 import { PastBuilder } from "./engine/past-builder.js";
@@ -16,7 +17,7 @@ import type { FollowingEngine } from "./host/following-engine.js";
 import { HeadStart, NEED_PAST, READS_PRESENT } from "./host/head-start.js";
 import type { HostedEngine } from "./host/hosted-engine.js";
 import { type Inquiries, type InquirySource, inquiries } from "./host/inquiries.js";
-import { type InputForm, type InputPart, InputReader } from "./host/input-reader.js";
+import type { InputForm, InputPart } from "./host/input-reader.js";
 import { LocalLog, requireLocal } from "./keep/local-log.js";
 import { OfflineSync } from "./keep/offline-sync.js";
 import type { Keep } from "./keep/option.js";
@@ -62,7 +63,8 @@ export class Host {
   #queries = new Map<number, Watched>();
   #states = new ProjectionStates();
   #notices = new QueryNotices();
-  #inputs = new Map<number, InputReader>();
+  #inputs = new AddedInputs(this.#engine);
+  #reads = new ReadQueue();
   /** True if the latest part of an input was long, and more may follow. */
   #isReading = false;
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
@@ -264,7 +266,7 @@ export class Host {
     const { rewinds = 0, reloads = 0 } = this.#node?.state ?? {};
     // A worker cannot post the functions that it has imported, and the page has them too.
     const projectors = this.#states.arePosted ? undefined : this.#definitions.projectors;
-    return { definitions: definitionsText(engine), projectors, lines: eventLines(engine, after, last), head, confirmed, rewrites: rewinds + reloads, isOpening: this.#isOpening };
+    return { definitions: definitionsText(engine), projectors, lines: eventLines(engine, after, last), head, confirmed, rewrites: rewinds + reloads + this.#inputs.rewinds, isOpening: this.#isOpening };
   }
 
   serverPosition(position: number): number | undefined {
@@ -295,35 +297,30 @@ export class Host {
   read(input: number, part: InputPart, form: InputForm): void {
     this.#beginAdding();
     if (this.#local) return this.#local.collect(input, part);
-    const reader = this.#inputs.get(input) ?? new InputReader(this.#engine, form);
-    this.#inputs.set(input, reader);
     this.#isReading = part.length >= LOAD_PART_BYTES;
-    reader.read(part);
+    this.#inputs.read(part, form);
   }
 
   /** Reads the last part of an input. Returns the result for all of it. */
   readLast(input: number, part: InputPart, form: InputForm): Added | Promise<Added> {
     this.#beginAdding();
     if (this.#local) return this.#local.add(input, part, form).finally(() => this.#past.beginSoon());
-    const reader = this.#inputs.get(input) ?? new InputReader(this.#engine, form);
-    this.#inputs.delete(input);
     this.#isReading = false;
-    const added = reader.end([part]);
+    const added = this.#inputs.readLast(part, form);
     this.#past.begin();
     return added;
   }
 
-  /** Forgets an input whose source has failed. A record that it has cut off is not read. */
+  /** Takes back an input that has failed. */
   dropInput(input: number): void {
     this.#local?.dropInput(input);
-    this.#inputs.get(input)?.free();
-    this.#inputs.delete(input);
+    this.#inputs.drop();
     this.#isReading = false;
   }
 
   #beginAdding(): void {
     if (this.#early ?? this.#node) throw coded("add-refused", "the events are those of the followed server: send it a command");
-    if (!this.#local) this.#keeper.noteAdded();
+    this.#keeper.checkAdding();
   }
 
   /** Builds the past of a long load for so many events. Returns true if nothing is left to do. */
@@ -335,15 +332,14 @@ export class Host {
     return false;
   }
 
-  /** Returns refused records, event types that no view reads, mistakes in queries and the notices of the engine, a sentence each. */
+  /** Returns refused messages, event types that no view reads, mistakes in queries and the notices of the engine, a sentence each. */
   ignored(): string[] {
-    const refused = this.#engine.intake().refusals.map(({ reason, excerpt }) => `refused: ${reason}: ${excerpt}`);
     // A node writes its audit into every log with logins, and few applications read it.
     const types = this.#engine.ignoredTypes().filter((type) => !type.startsWith("everview."));
     const unread = types.map((type) => `no view reads events of the type \`${type}\``);
     const notices = appNotices(this.#engine, this.#definitions.hasEventSchemas ?? false);
     notices.push(...(this.#node?.__connection.notices() ?? []));
-    return [...ruleExceptions(this.#engine), ...quarantineNotices(this.#engine), ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
+    return [...ruleExceptions(this.#engine), ...quarantineNotices(this.#engine), ...this.#inputs.refusals, ...unread, ...this.#notices.sentences(this.#engine), ...notices];
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */
@@ -358,14 +354,20 @@ export class Host {
     const read = (bytes: Uint8Array, isFirst: boolean) => {
       if (isFirst) messages = new SseReader();
       const [lines, form, ...resume] = messages.read(bytes);
-      if (lines) this.readLast(0, lines, form);
+      if (lines) {
+        this.#keeper.noteMessages();
+        this.#inputs.readMessages(lines, form);
+        this.#past.begin();
+      }
       this.#isReading = lines.length >= LOAD_PART_BYTES;
       this.#pacer.progressed();
       return resume;
     };
     const found = () => {
+      this.#inputs.free();
       this.#engine.free();
       this.#engine = engine;
+      this.#inputs = new AddedInputs(engine);
       this.#keeper.keepEvents(engine.__connection);
       this.#past.beginLater();
       this.#keeper.follow(engine.__connection);

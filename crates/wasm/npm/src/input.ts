@@ -1,6 +1,6 @@
 import { type EventInput, type hasPlainTime, linesOf, requireType } from "./events.js";
-import type { ReadOptions } from "./exports.js";
 import type { InputForm } from "./host/input-reader.js";
+import type { AddOptions } from "./host/options.js";
 
 /** The bytes of a file, whole or as they come. */
 export type Bytes = Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>;
@@ -16,7 +16,7 @@ export interface Parts {
 }
 
 /** Returns an input in parts that take little time each. Until `isPlain` has loaded, the engine detects all forms. */
-export function partsOf(input: EventInput | readonly EventInput[] | Bytes, options?: ReadOptions, isPlain?: typeof hasPlainTime): Parts {
+export function partsOf(input: EventInput | readonly EventInput[] | Bytes, options?: AddOptions, isPlain?: typeof hasPlainTime): Parts {
   const form = options && { ...options };
   if (isBuffer(input)) return { first: new Uint8Array(input), form };
   if (ArrayBuffer.isView(input)) return { first: input as Uint8Array, form };

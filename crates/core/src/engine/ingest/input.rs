@@ -78,6 +78,13 @@ impl Engine {
         self.follow(follows);
     }
 
+    /// Removes and returns the [refusals](Intake::refusals) from an index on, which makes room for later ones.
+    #[doc(hidden)]
+    pub fn take_refusals(&mut self, first: usize) -> Vec<Refused> {
+        let refusals = &mut self.intake.refusals;
+        refusals.split_off(first.min(refusals.len()))
+    }
+
     /// Adds a notice if events belong to the stream of their source because they lack the field
     /// that was chosen for the stream.
     fn note_streams(&mut self, reader: &Reader) {
@@ -149,21 +156,24 @@ impl RecordSink<'_> {
     fn repeated(&mut self, place: InputPlace, record: &ParsedRecord<'_>) {
         let id = record.id.to_string();
         let known = self.log.find_event(&record.source, &record.id);
-        let known = known.and_then(|position| self.log.get(position));
-        if known.is_none_or(|known| is_same(&known, record)) {
+        let other = known.filter(|at| self.log.get(*at).is_some_and(|it| !is_same(&it, record)));
+        let Some(position) = other else {
             self.intake.duplicates += 1;
             return self.remark(place, NoticeKind::Repeated { id });
-        }
-        let (paths, _) = self.log.read_by(self.kind);
+        };
+        let (paths, input) = self.log.read_by(self.kind);
         let standard = [
             (EnvelopeRole::Id, "id"),
             (EnvelopeRole::Source, "source"),
             (EnvelopeRole::Type, "type"),
         ];
         let is_standard = |(role, name): (EnvelopeRole, &str)| matches!(&paths[role as usize], Some(path) if *path == [name]);
-        if standard.into_iter().all(is_standard) {
-            self.intake.duplicates += 1;
-            return self.remark(place, NoticeKind::OtherContent { id });
+        // Records without a source get the name of their input, and mostly their numbers as ids. An export
+        // writes them as CloudEvents, but their ids still identify nothing in another log.
+        if standard.into_iter().all(is_standard) && *record.source != *input {
+            let error =
+                AppendError::OtherEvent { source_name: record.source.to_string(), id, position };
+            return self.refuse(place, RefuseReason::Append(error), record.raw.as_bytes());
         }
         // The new id depends on the content, so that events of the same file are recognised when it
         // is read again.

@@ -95,7 +95,7 @@ fn records_with_the_same_id_are_different_events() {
 }
 
 #[test]
-fn cloudevents_with_the_same_source_and_id_are_the_same_event() {
+fn a_cloudevent_with_a_known_source_and_id_is_a_duplicate_or_is_refused() {
     let event = |total: u32| {
         format!(
             "{{\"specversion\":\"1.0\",\"id\":\"1\",\"source\":\"/s\",\"type\":\"T\",\"data\":{{\"total\":{total},\"of\":1}}}}\n"
@@ -105,14 +105,16 @@ fn cloudevents_with_the_same_source_and_id_are_the_same_event() {
     let spaced = event(1).replace("\"total\":1,\"of\":1", "\"of\": 1, \"total\": 1");
     let input = [event(1), spaced, event(2)].concat();
     let engine = read_all(&Mapping::cloud_events(), &[("in", &input)]);
-    assert_eq!(counts(&engine), (1, 2));
+    assert_eq!(counts(&engine), (1, 1));
     let reported: Vec<(u64, &NoticeKind)> =
         engine.notices().iter().map(|notice| (notice.line, &notice.remark)).collect();
-    let id = String::from("1");
-    assert_eq!(
-        reported,
-        [(2, &NoticeKind::Repeated { id: id.clone() }), (3, &NoticeKind::OtherContent { id })]
-    );
+    assert_eq!(reported, [(2, &NoticeKind::Repeated { id: "1".into() })]);
+    let [refused] = &engine.intake().refusals[..] else { panic!("expected one refusal") };
+    assert_eq!(refused.line, 3);
+    assert!(matches!(
+        refused.reason,
+        crate::RefuseReason::Append(crate::AppendError::OtherEvent { .. })
+    ));
 }
 
 #[test]

@@ -15,7 +15,6 @@ export type HostedEngine = Pick<
   | "head"
   | "history"
   | "ignoredTypes"
-  | "intake"
   | "notices"
   | "position"
   | "register"

@@ -24,7 +24,7 @@ export async function sendChunks(
     }
     await last;
   } catch (error) {
-    // Its answer brings the rows of the events so far.
+    // Its answer brings the rows as they are without the input.
     await call("dropInput", number);
     throw error;
   }
@@ -33,7 +33,12 @@ export async function sendChunks(
 
 async function* chunksOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
   const reader = stream.getReader();
-  for (let read = await reader.read(); !read.done; read = await reader.read()) yield read.value;
+  try {
+    for (let read = await reader.read(); !read.done; read = await reader.read()) yield read.value;
+  } finally {
+    // After a refusal, a download would otherwise keep its connection.
+    reader.cancel().catch(() => undefined);
+  }
 }
 
 function* slicesOf(events: readonly EventInput[]): Generator<string> {

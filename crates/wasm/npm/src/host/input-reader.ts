@@ -1,14 +1,15 @@
 // The one way in which an `Everview` reads events from bytes or text: those of `add`, of a server's messages and of
 // the local log. The form of an input is detected once, and the module gets it in bounded slices.
 
-import { takeBytes } from "../border.js";
+import { coded, takeBytes } from "../border.js";
 import { draftInput, endInput, plainReader, readPart } from "../everview_bg.js";
-import { Reader, type ReadOptions } from "../exports.js";
+import { Reader } from "../exports.js";
 import type { Added } from "../messages/news.js";
 import type { HostedEngine } from "./hosted-engine.js";
+import type { AddOptions } from "./options.js";
 
 /** How an input is read. `plain` means lines that the package has written, whose times are RFC 3339. */
-export type InputForm = ReadOptions | "plain" | undefined;
+export type InputForm = AddOptions | "plain" | undefined;
 
 export type InputPart = Uint8Array | string;
 
@@ -21,16 +22,21 @@ export function bytesOf(part: InputPart): Uint8Array {
 }
 
 export class InputReader {
+  /** True if the program wants the readable records even if others are refused. */
+  readonly skipsRefused: boolean;
   #engine: HostedEngine;
   #reader: Reader;
 
   constructor(engine: HostedEngine, form: InputForm) {
     this.#engine = engine;
-    this.#reader = form === "plain" ? (plainReader() as Reader) : new Reader(form);
+    const { skipRefused, ...options }: AddOptions = (form !== "plain" && form) || {};
+    this.skipsRefused = skipRefused === true;
+    this.#reader = form === "plain" ? (plainReader() as Reader) : new Reader(options);
   }
 
-  read(part: InputPart): void {
-    readPart(this.#engine, this.#reader, bytesOf(part));
+  /** Returns true if no record was refused so far. */
+  read(part: InputPart): boolean {
+    return readPart(this.#engine, this.#reader, bytesOf(part));
   }
 
   free(): void {
@@ -47,10 +53,19 @@ export class InputReader {
     }
   }
 
-  /** Returns the events that a whole input would add, as lines. The log stays as it is. */
+  /** Throws `event-invalid` or `id-taken` for the first refused record of a result, unless those are skipped. */
+  requireWhole({ refused, refusals: [first] }: Added): void {
+    if (refused === 0 || this.skipsRefused) return;
+    const record = first ? `line ${first.line} is refused: ${first.reason}: ${first.excerpt}` : "a record is refused";
+    throw coded(first?.code ?? "event-invalid", `nothing was added, since ${record}`);
+  }
+
+  /** Returns the events that a whole input would add, as lines. The log stays as it is. Throws as `requireWhole` does. */
   draft(parts: readonly InputPart[]): [lines: string, count: number, added: Added] {
     try {
-      return draftInput(this.#engine, this.#reader, parts.map(bytesOf));
+      const draft = draftInput<Added>(this.#engine, this.#reader, parts.map(bytesOf));
+      this.requireWhole(draft[2]);
+      return draft;
     } finally {
       this.free();
     }

@@ -1,9 +1,9 @@
 // Passes the inputs of `add` to an engine one after the other.
 
-import type { ReadOptions } from "../exports.js";
 import { partsOf } from "../input.js";
 import type { Added } from "../messages/news.js";
 import type { PageSide, Running } from "../start.js";
+import type { AddOptions } from "./options.js";
 
 export class InputSender {
   /** Settles when an input that is read in chunks is complete. */
@@ -16,7 +16,7 @@ export class InputSender {
     { call }: Running,
     pageSide: () => PageSide,
     input: Parameters<typeof partsOf>[0],
-    options?: ReadOptions,
+    options?: AddOptions,
   ): Promise<Added> {
     // The program may change its objects while they wait.
     const { first, rest, form } = partsOf(input, options, pageSide()?.hasPlainTime);

@@ -2,7 +2,7 @@
 
 import type { App } from "../app.js";
 import type { Upcasters, Views } from "../definitions.js";
-import type { Decider, Signal } from "../exports.js";
+import type { Decider, ReadOptions, Signal } from "../exports.js";
 import type { Keep } from "../keep/option.js";
 import type { Expected } from "../messages/news.js";
 import type { PageWorker } from "../platform.js";
@@ -67,4 +67,14 @@ export interface SendOptions<EventType extends string = string> {
   onQueued?: (() => void) | undefined;
   /** Ends the wait and takes back what is shown. A command that was sent may still be done. */
   signal?: Signal | undefined;
+}
+
+export interface AddOptions extends ReadOptions {
+  /** True to store the readable records of an input, and to report the others in the result instead of throwing. */
+  skipRefused?: boolean | undefined;
+}
+
+export interface ForgetOptions {
+  /** True to also delete the commands that no server has confirmed. Ask the user first. */
+  discardUnsent?: boolean | undefined;
 }

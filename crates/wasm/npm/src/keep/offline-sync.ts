@@ -17,7 +17,7 @@ export type SyncConnection = EventProvider & Pick<ConnectedServer, "send"> & { u
 const notFollowing = () =>
   coded("not-following", "expected `local`, `post`, or an Everview server or a backend that is followed");
 
-const NOT_STORED = "added events are not stored: open with `local: true` to store them on this device";
+const NOT_STORED = "the events of this server are not stored, since it is neither an Everview server nor a backend";
 
 export class OfflineSync {
   readonly outbox: Outbox;
@@ -28,7 +28,7 @@ export class OfflineSync {
   #user = "";
   #servers: string[] = [];
   #destination: ConnectedServer | undefined;
-  #hasAddedEvents = false;
+  #hasMessages = false;
   #hasNews = false;
   #isOpen = true;
   #rejections = "[]";
@@ -52,7 +52,7 @@ export class OfflineSync {
     };
     this.#hasNews = false;
     const [{ pending, rejected, held }, own] = [this.outbox, this.#storage];
-    const failure = own?.failure ?? (this.#hasAddedEvents ? NOT_STORED : undefined);
+    const failure = own?.failure ?? (this.#hasMessages ? NOT_STORED : undefined);
     const storage = own && {
       status: failure ? ("memory" as const) : ("kept" as const),
       problem: failure ?? own.problem,
@@ -108,18 +108,24 @@ export class OfflineSync {
     return this.#storage && new PushLock(this.#storage, this.#user, backend);
   }
 
-  /** Notes that the engine has got events that are in no server's log, and so in no cache. */
-  noteAdded(): void {
-    if (!this.#storage || this.#hasAddedEvents) return;
-    this.#hasAddedEvents = true;
+  /** Throws `add-refused` with a storage, which only caches the log of a server. */
+  checkAdding(): void {
+    if (!this.#storage) return;
+    throw coded("add-refused", "with `keep` alone, added events would not be stored: open with `local: true` too");
+  }
+
+  /** Notes that the engine has got the messages of another server, which are in no cache. */
+  noteMessages(): void {
+    if (!this.#storage || this.#hasMessages) return;
+    this.#hasMessages = true;
     this.#changed();
   }
 
-  /** Notes that a connection has a whole log, which replaces added events. */
+  /** Notes that a connection has a whole log, which replaces such messages. */
   keepEvents(connection: SyncConnection): void {
     if (this.#log) this.#log.source = connection;
-    this.#hasNews ||= this.#hasAddedEvents;
-    this.#hasAddedEvents = false;
+    this.#hasNews ||= this.#hasMessages;
+    this.#hasMessages = false;
   }
 
   /** Starts sending the outbox, now that a node was found at the URLs. */

@@ -1,7 +1,7 @@
 // What the engine of an `Everview` tells its page.
 
 import type { Outdated } from "../app/outdated.js";
-import type { Intake, LoadProgress } from "../exports.js";
+import type { Intake, LoadProgress, Refusal } from "../exports.js";
 import type { BackendRequest } from "../host/backend-messages.js";
 import type { OfflineState } from "../keep/state.js";
 import type { Watch } from "../watched.js";
@@ -55,4 +55,7 @@ export interface News {
 }
 
 /** The result of adding events. */
-export type Added = Pick<Intake, "accepted" | "duplicates" | "refused" | "refusals">;
+export interface Added extends Pick<Intake, "accepted" | "duplicates" | "refused"> {
+  /** The first 1,000 records that `skipRefused` has left out, each with the code that `add` would have thrown. */
+  refusals: (Refusal & { code: "event-invalid" | "id-taken" })[];
+}
