@@ -273,6 +273,13 @@ impl Client {
         self.progress().is_some() || self.is_pulling_log()
     }
 
+    /// Returns true while the engine lacks events that it has had, since they are loaded again. Its rows are
+    /// partial then.
+    pub fn is_reloading(&self) -> bool {
+        let is_refilling = self.link().is_some_and(|link| link.is_refilling);
+        self.phase == Phase::Reloading || (is_refilling && self.progress().is_some())
+    }
+
     /// Applies them, as [`Mirror::apply`] does.
     ///
     /// # Errors

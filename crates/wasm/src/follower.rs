@@ -399,6 +399,7 @@ impl Follower {
             (client.is_source_current() == Some(false) || client.is_behind_since_resume()).into(),
             client.lacks_past().into(),
             client.is_loading().into(),
+            client.is_reloading().into(),
         ])
     }
 }

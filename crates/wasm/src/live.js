@@ -93,6 +93,8 @@ class Connection {
   state;
   /** The problem, if a panic has ended it. Its engine can be neither used nor freed then. */
   panic;
+  /** True while events that the engine has had are loaded again. It stays true if the connection ends before. */
+  isReloading = false;
   #engine;
   #follower;
   #options;
@@ -487,6 +489,7 @@ class Connection {
     if (parts.every((part, at) => part === before[at]) && loaded === told?.loaded && total === told?.total) return;
     const progress = total !== undefined && { progress: Object.freeze({ loaded, total }) };
     const [status, heard, position, rewinds, node, problem, reloads] = (this.#parts = parts);
+    if (status !== "closed") this.isReloading = parts[16];
     const since = heard === before[1] ? this.state?.since : Math.round(Date.now() - performance.now() + heard) || undefined;
     const state = (this.state = Object.freeze({ status, since, position, rewinds, reloads, node, problem, ...progress }));
     for (const listener of this.#listeners) {

@@ -10,6 +10,7 @@ import { AddedInputs } from "./engine/added-inputs.js";
 import { findAggregates } from "./engine/aggregates.js";
 import { installExactData } from "./engine/exact-data.js";
 import { PastBuilder } from "./engine/past-builder.js";
+import { ReadQueue, SINGLE_READS } from "./engine/read-queue.js";
 import { appNotices, definitionsText, eventLines, findRows, followWith, forgetUser, notePosted, predictedRejections, quarantineNotices, ruleExceptions, showPosted } from "./everview_bg.js";
 import { Engine } from "./exports.js";
 import type { AtTime, Cell, Command, ContextDecider, Outcome } from "./exports.js";
@@ -105,6 +106,7 @@ export class Host {
   /** Runs a call of the page. */
   inTurn(name: string, run: () => unknown): unknown {
     if (this.#headStart?.delays(name)) return this.#headStart.ended.then(() => this.inTurn(name, run));
+    if (SINGLE_READS.includes(name) && this.#awaitsLog()) return this.#reads.wait().then(() => this.inTurn(name, run));
     try {
       if (NEED_STORED_PAST.includes(name)) this.#loadPast();
       return run();
@@ -113,6 +115,16 @@ export class Host {
       if (!panic && READS_PRESENT.includes(name) && this.#loadPast()) return this.inTurn(name, run);
       throw panic ? coded("closed", panic) : error;
     }
+  }
+
+  /** Returns true while the rows lack events that are being loaded. Throws `closed` if these will not come. */
+  #awaitsLog(): boolean {
+    if (this.#early) return false;
+    if (this.#isOpening) return true;
+    const node = this.#node;
+    if (!node?.__connection.isReloading) return false;
+    if (node.state.status !== "closed") return true;
+    throw coded("closed", `the connection has ended while the events were loaded again: ${node.state.problem}`);
   }
 
   /**
@@ -132,6 +144,7 @@ export class Host {
 
   /** Returns the news that goes with the answers to some calls. */
   news(calls: readonly string[]): News {
+    this.#reads.resume();
     try {
       const rests = calls.every((name) => LOAD_CALLS.includes(name)) && this.#pacer.rests();
       return rests ? this.#newsWithoutRows(this.#told.connection, undefined) : this.#readNews();
@@ -392,10 +405,11 @@ export class Host {
       return followWith(engine, { ...options, ...own, ...backend?.followOptions, ...(keeping && start === "snapshot" && { start: "first" }) });
     });
     this.#isOpening = true;
-    const hasFailed = await opening.then(() => false, () => true);
+    const failure = await opening.then(() => undefined, (error) => ({ error }));
     if (this.#following === engine) {
       this.#isOpening = false;
-      this.#keeper.loaded(hasFailed);
+      if (failure) this.#reads.fail(failure.error);
+      this.#keeper.loaded(failure !== undefined);
       this.#headStart?.handOver();
       await this.#headStart?.ended;
     }

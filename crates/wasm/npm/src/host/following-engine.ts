@@ -8,6 +8,7 @@ export interface FollowingEngine extends HostedEngine, Pick<Live, "close" | "ser
   __connection: SyncConnection & {
     isLoading: boolean | undefined;
     isPartial: boolean | undefined;
+    isReloading: boolean;
     hasOldViews: boolean | undefined;
     lacksLatest: boolean | undefined;
     lacksPast: boolean | undefined;
