@@ -10,6 +10,7 @@ import { abortable } from "./host/abortable.js";
 import { InputSender } from "./host/input-sender.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./host/inquiries.js";
 import { isOutdated } from "./keep/stored-commands.js";
+import { forget, noteClosing } from "./keep/forget.js";
 import { CommandHandover } from "./keep/handover.js";
 import type { Keep } from "./keep/option.js";
 import type { OfflineState, PendingCommand, RejectedCommand, StorageState, Submitted } from "./keep/state.js";
@@ -122,13 +123,13 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /**
-   * Deletes all that is kept for a user, also unsent commands and a local log. Open pages go on in memory, or with `local` stop writing.
+   * Deletes all that is kept for a user, also a local log. Open pages go on in memory, or with `local` stop writing.
+   * Unsent commands stay for the user's next visit, unless `discardUnsent` is true.
    *
-   * Throws `argument-invalid`, and the error of the storage.
+   * Throws `commands-unsent` if some have stayed, `argument-invalid`, and the error of the storage.
    */
-  static async forget(keep: Keep): Promise<void> {
-    await EncryptedStore.forget(keep);
-    await unsentCount(keep, 0);
+  static forget(keep: Keep, options?: ForgetOptions): Promise<void> {
+    return forget(keep, options?.discardUnsent);
   }
 
   /** The position that the rows show, or are about to show. */
@@ -479,7 +480,7 @@ export class Everview<Types extends AppTypes = any> {
     this.#warnings?.end();
     this.#unwatchPage?.();
     this.#backend?.close();
-    this.#closeStore?.().catch(() => undefined);
+    noteClosing(this.#closeStore?.());
     for (const part of [this.#engine, this.#inputs]) part.end(coded("closed", "this Everview was closed"));
     this.#queries.stopKeeping();
     if (this.connection) this.#end(undefined);

@@ -60,9 +60,8 @@ export class EncryptedStore {
   }
 
   /** Deletes a user's records and their key. Stores that are open write nothing afterwards. */
-  static async forget(keep: Keep): Promise<void> {
+  static async delete(keep: Keep): Promise<void> {
     const { user, folder } = placeOf(keep);
-    if (!globalThis.crypto?.subtle || !(folder || globalThis.indexedDB)) return;
     const name = await nameOf(user);
     await (folder ? deleteFolder(`${folder}/${name}`) : deleteDatabase(name));
   }

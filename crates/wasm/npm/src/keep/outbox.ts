@@ -12,6 +12,7 @@ import {
   type CommandFailure,
   channelOf,
   isOutdated,
+  MARK,
   putCommand,
   putFailure,
   readCommands,
@@ -32,9 +33,6 @@ const BACKOFF_MS = { first: 500, max: 60_000 };
 
 /** The commands that are predicted or written in one batch, so that a page with a long queue can draw in between. */
 const BATCH_COMMANDS = 100;
-
-/** A record whose absence shows that the store is new. */
-const MARK = ["mark", "mark"] as const;
 
 /** The maximum number of commands that are reported as lost after an eviction. */
 const MAX_LOST = 1_000;

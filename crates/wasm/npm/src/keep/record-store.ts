@@ -37,9 +37,13 @@ export function isFull(error: Error & { code?: unknown }): boolean {
   return error?.name === "QuotaExceededError" || error?.code === "ENOSPC" || error?.code === "EDQUOT";
 }
 
-/** Returns the error for a local log without its key. A new key would hide the loss, and split the log between two keys. */
+/** The name of the error for a local log without its key. */
+export const DAMAGED_KEY = "DamagedKeyError";
+
+/** Returns that error. A new key would hide the loss, and split the log between two keys. */
 export function damagedKeyError(): Error {
-  return new Error("the key of the local log is damaged or missing: restore it, or start anew with `Everview.forget`");
+  const message = "the key of the local log is damaged or missing: restore it, or start anew with `Everview.forget`";
+  return Object.assign(new Error(message), { name: DAMAGED_KEY });
 }
 
 /** Returns the error for a storage that a later release has written. */

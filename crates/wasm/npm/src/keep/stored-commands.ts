@@ -8,6 +8,9 @@ import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
 export const COMMANDS = "commands";
 const WITHDRAWN = "withdrawn";
 
+/** A record whose absence shows that the store is new. */
+export const MARK = ["mark", "mark"] as const;
+
 /** Withdrawals are retained for 30 days, for tabs that sleep. */
 const WITHDRAWN_MS = 30 * 86_400_000;
 

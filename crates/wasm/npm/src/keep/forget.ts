@@ -1,0 +1,55 @@
+// Deletes what is stored for a user at a logout, except for the commands of which no server has a copy.
+
+import { coded } from "../border.js";
+import { EncryptedStore, placeOf } from "./encrypted-store.js";
+import type { Keep } from "./option.js";
+import { DAMAGED_KEY } from "./record-store.js";
+import { MARK, putCommand, readCommands, type StoredCommand } from "./stored-commands.js";
+import { unsentCount } from "./unsent-count.js";
+
+/** The last writes of the clients that were closed. A logout often follows at once, and has to find their commands. */
+let closing: Promise<unknown> | undefined;
+
+export function noteClosing(writes: Promise<unknown> | undefined): void {
+  closing = Promise.allSettled([closing, writes]).then(() => undefined);
+}
+
+/** Throws `commands-unsent` after all else is deleted, `argument-invalid`, and the error of the storage. */
+export async function forget(keep: Keep, discardsUnsent: boolean | undefined): Promise<void> {
+  if (!(placeOf(keep).folder || globalThis.indexedDB) || !globalThis.crypto?.subtle) return;
+  await closing;
+  const unsent = discardsUnsent ? [] : await readUnsent(keep);
+  // Only the deletion of the whole store ends its key, and keeps other tabs and processes from storing events again.
+  try {
+    await EncryptedStore.delete(keep);
+  } finally {
+    if (unsent.length > 0) await writeUnsent(keep, unsent);
+  }
+  await unsentCount(keep, unsent.length);
+  if (unsent.length === 0) return;
+  throw coded(
+    "commands-unsent",
+    `all is deleted but the unsent commands (${unsent.length}): pass \`discardUnsent\` to delete them too`,
+  );
+}
+
+async function readUnsent(keep: Keep): Promise<StoredCommand[]> {
+  const store = await EncryptedStore.open(keep).catch((error) => {
+    // Nothing can be read without the key.
+    if (error?.name !== DAMAGED_KEY) throw error;
+  });
+  if (!store) return [];
+  const commands = await readCommands(store).finally(() => store.close());
+  return [...commands.values()].flatMap((sent) => (sent && !sent.failure ? [sent] : []));
+}
+
+async function writeUnsent(keep: Keep, commands: StoredCommand[]): Promise<void> {
+  const store = await EncryptedStore.open(keep);
+  try {
+    for (const sent of commands) await putCommand(store, sent);
+    // If the page ends before this, the next visit reports lost commands.
+    await store.put(...MARK, "");
+  } finally {
+    store.close();
+  }
+}
