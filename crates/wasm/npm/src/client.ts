@@ -26,7 +26,7 @@ import { type Token, currentLogin } from "./host/login.js";
 import type { AddOptions, FollowOptions, ForgetOptions, OpenOptions, SendOptions, SentCommand } from "./host/options.js";
 import { AppUsage } from "./app/outdated.js";
 import { type PageChange, watchPage } from "./host/page.js";
-import { planOf } from "./host/engine-plan.js";
+import { planOf, upcastersOf } from "./host/engine-plan.js";
 import { Seeker } from "./page/seeker.js";
 import { LiveQueries } from "./query/live-queries.js";
 import { applied, certainRows, summaryOf } from "./query/change.js";
@@ -36,7 +36,6 @@ import { type PageSide, type Running, start } from "./start.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./app/typing.js";
 import type { EventName, Found, Opened, RowOf, RowsOf, Sent, SqlRowOf, ViewName } from "./app/typing.js";
 import { exactJson } from "./app/exact-json.js";
-import { upcastersOf } from "./app/versions.js";
 import { developmentWarnings } from "./warnings.js";
 
 type AnyQuery = RowQuery<AnyRow, Condition> | SelectQuery;
@@ -105,6 +104,7 @@ export class Everview<Types extends AppTypes = any> {
       opened.#pageSide = engine.pageSide;
       try {
         await engine.call("open", definitions, deciders);
+        engine.pageSide.requireKnownNames(options.app);
         if (local) await engine.pageSide.openLocalLog(engine, options);
         else if (keep !== undefined) await engine.call("keep", keep, await unsentCount(keep), opened.#isForgotten);
       } catch (error) {
@@ -357,7 +357,7 @@ export class Everview<Types extends AppTypes = any> {
   async define<const Given extends string | Views>({ views, upcasters }: { views: Given; upcasters?: Upcasters | undefined }): Promise<
     Everview<{ views: RowsOf<Given>; commands: Types["commands"] }>
   > {
-    const { text, projectors } = definitionsOf(views, upcastersOf({ ...this.#app, views, upcasters }));
+    const { text, projectors } = definitionsOf(views, upcastersOf(upcasters));
     if (text === undefined || projectors.length > 0) {
       throw coded("argument-invalid", "expected a text or an object without functions for `views`: those of `open` stay");
     }
