@@ -19,9 +19,9 @@ function createProject(name: string) {
 }
 
 async function logOut() {
-  const unsent = db.pending.length;
+  const unsent = db.pending.length + (db.storage?.held ?? 0);
   if (unsent > 0 && !confirm(`Log out, and lose ${counted(unsent, "unsent change")}?`)) return;
-  await Everview.forget(user);
+  await Everview.forget(user, { discardUnsent: unsent > 0 });
   switchTo("");
 }
 

@@ -98,6 +98,7 @@ test("a query tells of rows that it cannot compute, until it can", async (contex
   assert.deepEqual([cents(live), live.leftOut.rows], [{ b: 2 }, 1]);
   assert.match(live.leftOut.reason, /zero/);
   assert.deepEqual((await shop.page(query)).leftOut, live.leftOut);
+  await assert.rejects(shop.query(query), { code: "row-stale", message: /the query cannot compute a row.*zero/ });
 
   await shop.add(placed("a", 1));
   assert.deepEqual([cents(live), live.leftOut], [{ a: 1, b: 2 }, undefined]);

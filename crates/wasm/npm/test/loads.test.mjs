@@ -51,8 +51,8 @@ function streamOf(bytes, size) {
   return ReadableStream.from(Array.from({ length: count }, (_, at) => bytes.subarray(at * size, (at + 1) * size)));
 }
 
-async function open(context) {
-  const db = await Everview.open({ views });
+async function open(context, options) {
+  const db = await Everview.open({ views, ...options });
   context.after(() => db.close());
   return db;
 }
@@ -101,7 +101,7 @@ test("a date that can be read in two ways is decided by a later one in the same 
   assert.deepEqual((await db.query(query))[0].last, new Date("2026-03-02"));
 });
 
-test("a live query has the events of a failed stream when `add` rejects", async (context) => {
+test("nothing of a failed stream stays, unless its readable records are wanted", async (context) => {
   const db = await open(context);
   const live = db.live(query);
   live.subscribe(() => {});
@@ -112,7 +112,66 @@ test("a live query has the events of a failed stream when `add` rejects", async 
   }
 
   await assert.rejects(db.add(ReadableStream.from(cutOff())), /the network is gone/);
+  assert.deepEqual([live.rows, db.head], [[], 0]);
+
+  await assert.rejects(db.add(ReadableStream.from(cutOff()), { skipRefused: true }), /the network is gone/);
   assert.deepEqual(live.rows, rowsOf(events.slice(0, -1)));
+});
+
+for (const local of [false, true]) {
+  const place = local ? "in a local log" : "in memory";
+
+  test(`one unreadable record refuses a whole input ${place}, unless it is skipped`, async (context) => {
+    const db = await open(context, { local });
+    const [first, ...others] = events;
+    await db.add(first);
+    const untidy = others.with(8_000, { ...others[8_000], time: "Invalid Date" });
+    const refusal = { code: "event-invalid", message: /line 8001.*Invalid Date/ };
+
+    for (const input of [untidy, linesOf(untidy), streamOf(linesOf(untidy), 65_536)]) {
+      await assert.rejects(db.add(input), refusal);
+      assert.deepEqual([db.head, await db.query(query)], [1, rowsOf([first])]);
+    }
+
+    const { accepted, refusals } = await db.add(untidy, { skipRefused: true });
+    assert.deepEqual([accepted, refusals.map(({ code, line }) => [code, line])], [8_998, [["event-invalid", 8_001]]]);
+    assert.deepEqual(await db.query(query), rowsOf(events.toSpliced(8_001, 1)));
+  });
+
+  test(`a known id is a duplicate ${place} only with the same content`, async (context) => {
+    const db = await open(context, { local });
+    const action = { type: "tasks/renamed", id: "t-1", text: "Buy tea" };
+    await db.add([events[0], action]);
+
+    assert.equal((await db.add([events[0], action])).duplicates, 2);
+    for (const other of [
+      { ...events[0], data: { cents: 5 } },
+      { ...action, text: "Buy milk" },
+    ])
+      await assert.rejects(db.add([events[1], other]), { code: "id-taken" });
+    assert.equal(db.head, 2);
+  });
+}
+
+test("an export imports whole beside rows of another file, which have the same ids", async (context) => {
+  const [one, other] = [await open(context, { local: true }), await open(context, { local: true })];
+  const options = { format: "csv", mapping: { type: "type", subject: "shop" } };
+  await one.add(Buffer.from("type,shop,cents\nSold,a,1\nSold,a,2\n"), options);
+  await one.add(Buffer.from("type,shop,cents\nSold,a,4\n"), options);
+  await other.add(Buffer.from("type,shop,cents\nSold,a,8\n"), options);
+
+  for (const accepted of [3, 0]) assert.equal((await other.add(await one.export())).accepted, accepted);
+  assert.equal((await other.query(query))[0].cents, 15);
+});
+
+test("a stream that never ends is cancelled at its first refused record", async (context) => {
+  const db = await open(context);
+  let isCancelled = false;
+  const start = (controller) => controller.enqueue(Buffer.concat([linesOf(events), Buffer.from("{oops\n")]));
+  const cancel = () => (isCancelled = true);
+
+  await assert.rejects(db.add(new ReadableStream({ start, cancel })), { code: "event-invalid" });
+  assert.deepEqual([db.head, isCancelled], [0, true]);
 });
 
 test("`close` rejects the `add` of a stream that has stalled, and those behind it", async (context) => {

@@ -1,11 +1,11 @@
-// Every way to read rows tells how many of their source rows are stale. EVERVIEW is the command of the server.
+// Every way to read rows tells of stale rows, or throws if one may match. EVERVIEW is the command of the server.
 
 import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { effectScope } from "vue";
+import { createRenderer, effectScope } from "vue";
 
 import { Everview, inPackage } from "./ledger.mjs";
 import { until } from "./network.mjs";
@@ -83,8 +83,6 @@ test("single queries, first rows and the engine tell of stale rows", async (cont
   const db = await Everview.open({ views: VIEWS });
   context.after(() => db.close());
   await db.add(bad);
-  await db.aggregate({ view: "sums" }, { n: "SUM(n)" });
-  assert.match((await db.ignored()).join(), /a query of `sums` has 1 stale source row/);
   assert.match((await db.ignored())[0], /`sums` has quarantined the event `Added` of `b` \(id 3, position 1\): .*CAST/);
   assert.equal((await db.page(TOTAL)).stale, 1);
 
@@ -99,4 +97,89 @@ test("single queries, first rows and the engine tell of stale rows", async (cont
   engine.read(new TextEncoder().encode(JSON.stringify(bad)));
   assert.equal(engine.countStale("total"), 1);
   assert.throws(() => engine.countStale("totals"), { code: "view-unknown" });
+});
+
+const STALE = { code: "row-stale" };
+
+/** Returns a client with the sums 1 for `a`, 0 for `b` and 100 for `c`. */
+async function withSums(context, views = VIEWS) {
+  const db = await Everview.open({ views });
+  context.after(() => db.close());
+  await db.add(Object.entries({ a: 1, b: 0, c: 100 }).map(([subject, n]) => ({ type: "Added", subject, data: { n } })));
+  return db;
+}
+
+test("a read without a place for a doubt throws, but only if a stale row may match", async (context) => {
+  const db = await withSums(context);
+  const others = { view: "sums", where: "subject <> 'a'" };
+  const [total, ofOthers] = [db.live(TOTAL), db.live(others)];
+  await db.add({ type: "Added", subject: "a", data: { n: "5 EUR" } });
+
+  await assert.rejects(db.query(TOTAL), { ...STALE, message: /`sums` has quarantined event/ });
+  await assert.rejects(db.query(sql`SELECT SUM(n) AS n FROM sums`), STALE);
+  await assert.rejects(db.queryAt(4, TOTAL), STALE);
+  await assert.rejects(db.aggregate({ view: "sums" }, { n: "SUM(n)" }), STALE);
+  const { rows, doubt } = await db.page(TOTAL);
+  assert.deepEqual([rows, total.rows, total.doubt, total.isCurrent], [[{ n: 101 }], rows, doubt, false]);
+
+  assert.deepEqual(await db.queryAt(3, TOTAL), [{ n: 101 }]);
+  assert.deepEqual(await db.query(sql`SELECT SUM(n) AS n FROM sums WHERE subject > 'a'`), [{ n: 100 }]);
+  assert.deepEqual(await db.aggregate(others, { n: "SUM(n)" }), { n: 100 });
+  assert.deepEqual([await db.query(others), ofOthers.doubt, ofOthers.isCurrent], [ofOthers.rows, undefined, true]);
+});
+
+test("a row that a derived view cannot compute is a doubt until an event corrects it", async (context) => {
+  const db = await withSums(context, `${VIEWS}[views.shares]\nsql = "SELECT subject, 100 / n AS share FROM sums"`);
+  const sum = sql`SELECT SUM(share) AS share FROM shares`;
+  const live = db.live(sum);
+
+  await assert.rejects(db.query(sum), { ...STALE, message: /`shares` cannot compute a row.*zero/ });
+  assert.deepEqual(await db.query({ view: "shares", where: "subject = 'c'" }), [{ subject: "c", share: 1 }]);
+  assert.equal(live.isCurrent, false);
+
+  await db.add({ type: "Added", subject: "b", data: { n: 50 } });
+  assert.deepEqual([await db.query(sum), live.isCurrent], [[{ share: 103 }], true]);
+});
+
+test("`useLive` throws for the rows of a node that a stale one may match, and goes on after the repair", async (context) => {
+  const server = await started(context);
+  const rows = new Rows(server.url);
+  const { ChangingQuery } = await inPackage("query/changing-query.js");
+  const queries = [TOTAL, { view: "sums", where: "subject = 'b'" }].map((query) => {
+    const changing = new ChangingQuery(rows, () => {});
+    changing.set(query);
+    return changing;
+  });
+  context.after(() => rows.close());
+  const [total, other] = queries;
+  await server.post(event("3", "Added", "a", { n: "5 EUR" }));
+  await until(() => queries.every(({ result }) => result.stale === 1));
+
+  assert.throws(() => total.rows, STALE);
+  assert.deepEqual([other.rows, other.result.isCurrent], [[{ subject: "b", n: 100 }], true]);
+
+  await define(server, VIEWS.replace("on.Added.add", `on.Added.when = "data.n = 100"\non.Added.add`));
+  await until(() => total.result.isCurrent);
+  assert.deepEqual(total.rows, [{ n: 200 }]);
+});
+
+test("Vue gets a doubt as an error of `useLive`, which then has no rows", async (context) => {
+  const db = await withSums(context);
+  const { useLive } = await vueHooks(context);
+  const errors = [];
+  let rows;
+  const setup = () => {
+    rows = useLive(db, TOTAL);
+    return () => null;
+  };
+  const nodes = { createComment: () => ({}), insert() {}, remove() {}, parentNode() {}, nextSibling() {} };
+  const app = createRenderer(nodes).createApp({ setup });
+  app.config.errorHandler = ({ code }) => errors.push(code);
+  app.mount({});
+  context.after(() => app.unmount());
+  await until(() => rows.value.length === 1);
+
+  await db.add({ type: "Added", subject: "a", data: { n: "5 EUR" } });
+  await until(() => errors.length > 0);
+  assert.deepEqual([errors[0], rows.value], ["row-stale", []]);
 });

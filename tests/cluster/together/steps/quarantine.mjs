@@ -12,13 +12,18 @@ const isTold = ({ user, client }, words) =>
 const endsAs = (command, outcome) =>
   eventually(`${command.type} is ${outcome}`, () => assert.equal(command.outcome, outcome));
 
-/** Waits until all nodes and the pages count so many stale rows of `names`, and none of `accounts`. */
+/** Waits until all nodes and the pages count so many stale rows of `names`, and none of `accounts`. Only a query of those throws. */
 const namesAreStale = ({ bank, devices }, stale) =>
   eventually(`${stale} names are stale`, async () => {
     for (const [view, expected] of Object.entries({ names: stale, accounts: undefined })) {
       for (const node of bank.nodes) assert.equal((await bank.demand(`/views/${view}`, { node })).stale, expected);
       for (const { client } of devices.filter(({ client }) => client.db)) {
         assert.equal((await client.db.page({ view })).stale, expected);
+        const code = await client.db.query({ view }).then(
+          () => undefined,
+          (error) => error.code,
+        );
+        assert.equal(code, expected && "row-stale");
       }
     }
   });

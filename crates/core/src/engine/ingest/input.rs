@@ -11,11 +11,15 @@ use twox_hash::XxHash64;
 use crate::encoding::json::Json;
 use crate::engine::{Engine, Intake};
 use crate::input::{InputPlace, InputSink, Reader, Refused, excerpt, note};
+use crate::log::event::attributes_of;
 use crate::log::{
     EnvelopeRole, Gap, GeneratedId, IngestOutcome, KindCode, LineMatcher, MatchedLines,
     ParsedRecord, RecordEnd, RecordOrigin,
 };
 use crate::{AppendError, Epoch, Event, Log, Notice, NoticeKind, Position, RefuseReason};
+
+/// The attributes that a log writes, and that so differ between copies of an event.
+const LOG_ATTRIBUTES: [&str; 3] = ["sequence", "epoch", "datacontenttype"];
 
 impl Engine {
     /// Reads a chunk of an input. If the playhead is at the head, it follows.
@@ -217,10 +221,22 @@ impl RecordSink<'_> {
 fn is_same(event: &Event<'_>, record: &ParsedRecord<'_>) -> bool {
     let data = &record.raw[record.data.clone()];
     let data = if data.is_empty() { Json::NULL } else { Json::from_checked(data) };
+    // Without data, the content is in the attributes, as in an action of Redux. Otherwise these are about
+    // the transport, and may differ in a retry.
+    let has_same_attributes = || {
+        let [known, new] = [event.record(), Json::from_checked(record.raw)];
+        let mut names = attributes_of(known).into_iter().chain(attributes_of(new));
+        names.all(|(name, _)| {
+            let values = known.get(&name).zip(new.get(&name));
+            LOG_ATTRIBUTES.contains(&&*name)
+                || values.is_some_and(|(known, new)| known.is_same(new))
+        })
+    };
     event.event_type == record.event_type
         && event.subject == record.subject
         && event.time == record.time
         && Json::from_checked(&event.data).is_same(data)
+        && (!data.is_null() || has_same_attributes())
 }
 
 impl InputSink for RecordSink<'_> {

@@ -176,7 +176,7 @@ test("a database that the browser has closed is opened again, unless it was dele
 
   await page.evaluate(() => {
     closeAll(false);
-    return Everview.forget("ann");
+    return Everview.forget("ann", { discardUnsent: true });
   });
   await send("new-forgotten");
   await holds(page, () => db.storage.status === "memory" && Object.values(localStorage)[0] === "4");
@@ -189,7 +189,7 @@ test("a database that the browser has closed is opened again, unless it was dele
   assert.deepEqual(await page.evaluate(() => db.rejected.map(({ code }) => code)), Array(4).fill("command-lost"));
   await page.evaluate(async () => {
     closeAll(false);
-    await Everview.forget("ann");
+    await Everview.forget("ann", { discardUnsent: true });
     await (await import("/keep/encrypted-store.js")).EncryptedStore.open("ann");
   });
   await send("new-other-key");
@@ -295,7 +295,8 @@ test("another user gets nothing, and logging out deletes everything", full, asyn
   await holds(page, () => db.head === 0 && db.connection.status === "closed");
   assert.deepEqual([await pending(page), await device.shop.done()], [[], []]);
 
-  await page.evaluate(() => Promise.all([Everview.forget("ann"), Everview.forget("bob")]));
+  assert.equal(await page.evaluate(() => Everview.forget("ann").catch(({ code }) => code)), "commands-unsent");
+  await page.evaluate(() => Promise.all([Everview.forget("ann", { discardUnsent: true }), Everview.forget("bob")]));
   await holds(page, () => db.storage.status === "memory");
   assert.deepEqual(await page.evaluate(async () => [await indexedDB.databases(), localStorage.length]), [[], 0]);
 });

@@ -114,7 +114,7 @@ test("a file is one step, which needs no mapping again and keeps its numbers exa
   const mapping = { type: "kind", subject: "who" };
   await db.add(bytes("kind,who,n\nAdded,a,1\nAdded,a,2\n"), { format: "csv", mapping });
   const line = '{"id":"1","source":"/","type":"Added","subject":"b","data":{"n":9007199254740993}}';
-  const { accepted, refused } = await db.add(bytes(`${line}\n{"id":\n`));
+  const { accepted, refused } = await db.add(bytes(`${line}\n{"id":\n`), { skipRefused: true });
   async function* broken() {
     yield bytes(`${line.replace('"1"', '"2"')}\n`);
     throw new Error("unplugged");

@@ -90,12 +90,13 @@ test("other views, servers, users and a lack of room leave the log alone", async
   assert.deepEqual([folder.files(), await sum(await folder.open())], [files, 3]);
 });
 
-test("without `local`, the storage says that added events are not in it", async (context) => {
+test("without `local`, `add` throws since it would store nothing", async (context) => {
   const db = await new Folder(context).open({ local: false });
-  await db.add({ type: "Added", subject: "a", data: { n: 1 } });
-  await until(() => db.storage);
-  assert.equal(db.storage.status, "memory");
-  assert.match(db.storage.problem, /added events are not stored.*`local: true`/);
+  await assert.rejects(db.add({ type: "Added", subject: "a", data: { n: 1 } }), {
+    code: "add-refused",
+    message: /`local: true`/,
+  });
+  assert.equal(db.head, 0);
 });
 
 test("after `forget`, an open application writes nothing, also into the next log", async (context) => {

@@ -138,7 +138,7 @@ test("a mistake is quoted with its view and event, and changes no row", async (c
     assert.match(sentence, told);
     assert.deepEqual(others, []);
     assert.deepEqual(
-      await db.query(CARTS),
+      (await db.page(CARTS)).rows,
       ["a", "b"].map((id) => ({ ...first(), id })),
     );
   }

@@ -37,7 +37,7 @@ export function useClient(login: Login): { db?: Client; error?: Error } {
   return state?.login === login ? state : {};
 }
 
-/** Deletes what this browser has stored for a user, also their unsent commands. */
-export function forget(login: Login): Promise<void> {
-  return Everview.forget(storageOf(login));
+/** Deletes what this browser has stored for a user. Their unsent commands stay, unless they have agreed to lose them. */
+export function forget(login: Login, discardUnsent = false): Promise<void> {
+  return Everview.forget(storageOf(login), { discardUnsent });
 }

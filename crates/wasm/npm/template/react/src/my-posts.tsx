@@ -9,8 +9,9 @@ import { type Login, signOut } from "./login.ts";
 export default function MyPosts({ login }: { login: Login }) {
   const { db, error } = useClient(login);
   async function leave() {
-    if (db?.pending.length && !confirm("Some changes are not sent yet, and will be lost. Sign out?")) return;
-    await forget(login).finally(signOut);
+    const hasUnsent = Boolean(db?.pending.length || db?.storage?.held);
+    if (hasUnsent && !confirm("Some changes are not sent yet, and will be lost. Sign out?")) return;
+    await forget(login, hasUnsent).finally(signOut);
   }
   return (
     <>
