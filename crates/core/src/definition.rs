@@ -98,11 +98,29 @@ pub struct TableDefinition {
     pub each: Option<String>,
     /// The types and defaults of columns.
     pub columns: Vec<(String, ColumnDefinition)>,
-    /// The clauses by event type, in order. The type is `*` for every event, or a list of types
-    /// separated by commas. A type may occur several times. Clauses of `*` run first.
+    /// The clauses by event type, in order. The type is a list of types separated by commas, or `*` for
+    /// all but a server's own, which begin with `everview.`. A type may occur several times. Clauses of `*` run first.
     pub on: Vec<(String, Clause)>,
     /// The rows that are removed automatically; none by default.
     pub retain: Retain,
+}
+
+impl TableDefinition {
+    /// Stands for the types that `*` leaves out.
+    pub(crate) const SERVER_TYPES: &str = "everview.*";
+
+    /// Returns a view with a row for each event that a clause applies to. It is for searches, which also
+    /// cover the events of a server itself.
+    #[doc(hidden)]
+    pub fn of_events(clause: Clause) -> Self {
+        let on = [("*".into(), clause.clone()), (Self::SERVER_TYPES.into(), clause)].into();
+        Self { key: ["position".into()].into(), on, ..Self::default() }
+    }
+}
+
+/// Returns true for the type of an event that a server writes about itself, as in its audit.
+pub(crate) fn is_server_type(event_type: &str) -> bool {
+    event_type.starts_with("everview.")
 }
 
 /// How long a table view keeps a row that no longer changes.

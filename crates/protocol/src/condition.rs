@@ -182,11 +182,7 @@ fn failure(text: &str, types: &[TypeFields]) -> Option<String> {
 
 fn definitions(condition: String) -> Definitions {
     let clause = Clause { when: Some(condition), ..Clause::default() };
-    let table = TableDefinition {
-        key: vec!["position".into()],
-        on: vec![("*".into(), clause)],
-        ..TableDefinition::default()
-    };
+    let table = TableDefinition::of_events(clause);
     let views = vec![(VIEW.into(), ViewDefinition::Table(table))];
     Definitions { views, ..Definitions::default() }
 }

@@ -25,7 +25,6 @@ use everview_core::{Log, Position, Timestamp};
 
 use draft::toml;
 use everview_sync::definitions::ANY_STREAM;
-use everview_sync::wire::{AUDIT_STREAM, AUDIT_TYPE};
 use profile::{DataProfile, GroupColumn, MeasureColumn};
 
 pub use draft::{EVERY, Group, ViewDraft, Work, field_name, groups};
@@ -62,17 +61,14 @@ pub fn propose_table(log: &Log) -> String {
     let columns: String = time.into_iter().chain(measures).chain(groups).collect();
     // Events without a stream are in that of their source.
     let has_streams = log.get(log.head()).is_none_or(|event| event.subject != event.source);
-    let has_audit = log.types().any(|(name, _)| name.starts_with(AUDIT_TYPE));
-    let when = if has_audit { without_audit() } else { String::new() };
     let generic = if has_streams || 1 < log.streams().count().max(log.types().count()) {
-        ANY_STREAM.replace(ADD_EVENT, &format!("{when}{ADD_EVENT}"))
+        ANY_STREAM
     } else {
-        String::new()
+        ""
     };
-    let clause = if has_audit { format!("[views.{RECORDS}.on.\"*\"]\n{when}") } else { when };
     format!(
         "# A row for each record. `iif` leaves a cell empty that is no number.\n\n\
-         [views.{RECORDS}]\nkey = \"position\"\n{clause}[views.{RECORDS}.on.\"*\".set]\n{columns}\n{generic}"
+         [views.{RECORDS}]\nkey = \"position\"\n[views.{RECORDS}.on.\"*\".set]\n{columns}\n{generic}"
     )
 }
 
@@ -83,7 +79,7 @@ pub fn propose(log: &Log, longer: u64) -> String {
     let profile = DataProfile::of(log);
     let sum = |it: &MeasureColumn| format!(", {} = {}", recipe::table(&it.name), toml(&it.sql));
     let sums: String = profile.measures.iter().filter(|it| it.has_total).map(sum).collect();
-    let add = format!("{}add = {{ events = \"1\"{sums} }}", without_audit());
+    let add = format!("add = {{ events = \"1\"{sums} }}");
     let mut views = BTreeMap::new();
     let mut add_view = |group: &str, key: &str, set: &str| {
         let name = recipe::table(&format!("{TOTALS_PREFIX}{group}"));
@@ -111,11 +107,6 @@ pub fn propose(log: &Log, longer: u64) -> String {
 pub(crate) fn plain_amount(log: &Log) -> Option<String> {
     let mut measures = DataProfile::of(log).measures.into_iter();
     measures.find(|it| it.meaning().is_amount() && it.has_total && it.is_common).map(|it| it.name)
-}
-
-/// Returns the line of a clause that leaves out the events that a node writes about itself.
-fn without_audit() -> String {
-    format!("when = \"subject <> '{AUDIT_STREAM}'\"\n")
 }
 
 /// Returns the milliseconds from the earliest event to the latest, if they have times.

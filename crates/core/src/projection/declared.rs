@@ -54,7 +54,7 @@ pub(crate) struct DeclaredProjection {
     changes: Box<[CompiledClause]>,
     /// The clauses that apply to each event type with its own entry, by their indexes.
     plans: Vec<(String, Vec<usize>)>,
-    /// The clauses that apply to events of all other types.
+    /// The clauses that apply to events of all other types, except a server's own.
     any: Vec<usize>,
     /// The same plans as flat steps, where that is possible.
     flat: Vec<Option<FlatPlan>>,
@@ -88,8 +88,13 @@ pub(crate) struct ScratchBuffers {
 impl DeclaredProjection {
     /// Returns the number of the plan for events of this type, if they have any effect.
     pub(crate) fn clauses(&self, event_type: &str) -> Option<usize> {
-        let own = self.plans.iter().position(|(name, _)| name == event_type);
-        own.or((!self.any.is_empty()).then_some(self.plans.len()))
+        let plan_of = |wanted: &str| self.plans.iter().position(|(name, _)| name == wanted);
+        let shared = if crate::definition::is_server_type(event_type) {
+            plan_of(crate::TableDefinition::SERVER_TYPES)
+        } else {
+            (!self.any.is_empty()).then_some(self.plans.len())
+        };
+        plan_of(event_type).or(shared)
     }
 
     /// Returns the number of parts of the key.

@@ -361,11 +361,7 @@ fn matching(condition: &str) -> Definitions {
         set: vec![("matches".to_string(), "TRUE".to_string())],
         ..Clause::default()
     };
-    let table = TableDefinition {
-        key: vec!["position".to_string()],
-        on: vec![("*".to_string(), clause)],
-        ..TableDefinition::default()
-    };
+    let table = TableDefinition::of_events(clause);
     let views = vec![("events".to_string(), ViewDefinition::Table(table))];
     Definitions { views, ..Definitions::default() }
 }

@@ -69,7 +69,9 @@ impl DeclaredProjection {
             }
             changes.push(compiler.change(place, clause, &mut columns)?);
         }
-        for (_, plan) in &mut plans {
+        for (_, plan) in
+            plans.iter_mut().filter(|(name, _)| !crate::definition::is_server_type(name))
+        {
             plan.splice(..0, any.iter().copied());
         }
         let types = columns.types();
