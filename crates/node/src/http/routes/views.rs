@@ -27,7 +27,7 @@ use crate::views::{NotInLog, PastEngine, PastError, PointInTime};
 use crate::writer::ClusterJob;
 use body::{RowsBody, find_within_memory};
 
-/// The number of rows that are returned without `limit`.
+/// The number of rows in JSON without `limit`.
 const DEFAULT_ROWS: usize = 1_000;
 
 /// How long a request with `after` waits for the views.
@@ -45,7 +45,7 @@ pub(super) struct RowsQuery {
     /// The columns to sort by, as in `ORDER BY`.
     #[param(example = "region DESC")]
     order: Option<String>,
-    /// The maximum number of rows to return; 1,000 by default.
+    /// The maximum number of rows to return; by default 1,000 in JSON, and all in NDJSON and CSV.
     #[param(example = 10)]
     limit: Option<usize>,
     /// The number of rows to leave out before the first one.
@@ -181,7 +181,8 @@ pub(super) async fn read(
         view,
         filter: query.filter,
         order: query.order,
-        limit: Some(query.limit.unwrap_or(DEFAULT_ROWS)),
+        // Only JSON can say in its body that more rows follow.
+        limit: query.limit.or((form == RowFormat::Json).then_some(DEFAULT_ROWS)),
         after: None,
     };
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();

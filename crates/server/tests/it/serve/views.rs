@@ -39,6 +39,21 @@ fn rows_are_filtered_and_written_in_other_formats() {
 }
 
 #[test]
+fn a_file_has_all_rows_since_it_cannot_say_that_more_follow() {
+    let node = Node::start();
+    let placed =
+        |id: u32| event(&id.to_string(), "OrderPlaced", "{}").replace("o-1", &format!("o-{id}"));
+    let events: Vec<_> = (0..1_500).map(placed).collect();
+    assert_eq!(node.post("/events", &format!("[{}]", events.join(","))).0, 201);
+    let lines =
+        |query: &str| node.text(&format!("/views/orders?after=1500&{query}")).lines().count();
+
+    assert_eq!([lines("format=csv"), lines("format=ndjson")], [1_501, 1_500]);
+    assert_eq!(lines("format=ndjson&limit=7"), 7);
+    assert_eq!(node.get("/views/orders").1["rows"].as_array().unwrap().len(), 1_000);
+}
+
+#[test]
 fn rows_for_which_the_condition_cannot_be_computed_are_counted() {
     let answer = with_three_events().get("/views/orders?where=region*2%3E1").1;
 
