@@ -87,6 +87,14 @@ test("PostgreSQL: races begin no terms where transactions are serializable", asy
   assert.equal(await epoch(nodes[0]), before);
 });
 
+test("PostgreSQL: commits are synchronous, also where the database's are not", async (context) => {
+  const site = new Site(context);
+  const log = await site.postgres(`${BEFOREHAND}; ALTER ROLE shop SET synchronous_commit = off`);
+  site.sql("ALTER TABLE shop.everview_log ADD CHECK (current_setting('synchronous_commit') = 'on')");
+
+  await site.works(log);
+});
+
 test("PostgreSQL: libpq's addresses, variables and files are read", async (context) => {
   const site = new Site(context);
   const log = await site.postgres(OWN_SCHEMA);

@@ -35,9 +35,14 @@ use crate::log::LogError;
 /// before the node tries a new connection. A commit that waits for a standby is not ended: it would
 /// be visible without being replicated. It keeps one backend, and all later writes wait for a lock.
 /// With a stricter isolation, losing the race for an entry would be an error.
+///
+/// With `synchronous_commit = off`, a crash would lose acknowledged writes. Any other value is pinned
+/// too, so that a reload of the server's settings cannot turn it off.
 const SESSION: &str = "
     SET lock_timeout = '800ms'; SET client_min_messages = warning;
-    SET default_transaction_isolation = 'read committed'";
+    SET default_transaction_isolation = 'read committed';
+    SELECT set_config('synchronous_commit',
+        coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), false)";
 
 /// The function of the server that warns when somebody cancels the wait for a standby.
 const STANDBY_WAIT: &str = "SyncRepWaitForLSN";

@@ -15,9 +15,9 @@ use crate::cluster::store::{KnownReplicas, PostgresTimeline, StoreObservation, u
 use crate::log::LogError;
 
 const SETTINGS: &str = "
-    SELECT current_setting('fsync') <> 'off' AND current_setting('synchronous_commit') <> 'off',
+    SELECT current_setting('fsync') <> 'off',
         current_setting('synchronous_standby_names') <> ''
-            AND current_setting('synchronous_commit') NOT IN ('off', 'local')";
+            AND current_setting('synchronous_commit') <> 'local'";
 
 /// Only a role with `pg_monitor` is told the state of a replica, and whether it is synchronous.
 const REPLICAS: &str = "
@@ -66,10 +66,7 @@ impl Durability {
 
     pub(super) fn caveats(&self) -> Vec<String> {
         let caveats = [
-            (
-                !self.is_flushed,
-                "A crash loses answered writes, since fsync or synchronous_commit is off",
-            ),
+            (!self.is_flushed, "A crash loses answered writes, since fsync is off"),
             (
                 !self.is_synchronous,
                 "No replica is synchronous: promoting one may lose answered writes",
