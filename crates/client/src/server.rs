@@ -241,7 +241,7 @@ impl Server {
     }
 
     /// Refuses events that are dated more than this after the clock of the node. One such event
-    /// would remove all rows of views that retain them for a time.
+    /// would remove all rows of views that retain them for a time, so with such a view the default is an hour.
     pub const fn max_ahead(mut self, ahead: Duration) -> Self {
         self.0.max_ahead = Some(ahead);
         self

@@ -165,6 +165,8 @@ pub(crate) struct ViewsState {
     pub(crate) redefinitions: u64,
     /// The views that anybody may read. It only routes requests: each read asks the engine again.
     pub(crate) public_views: Arc<[String]>,
+    /// True if a view removes rows by the times of events, or one that is being built does.
+    pub(crate) retains_by_time: bool,
     /// The number of events that views have refused.
     pub(crate) quarantined: u64,
     /// The number of views that have outgrown their budget.
@@ -470,6 +472,11 @@ impl ViewsHandle {
     /// Returns the current progress.
     pub(crate) fn state(&self) -> ViewsState {
         self.state.borrow().clone()
+    }
+
+    /// Returns true if a view removes rows by the times of events.
+    pub(crate) fn retains_by_time(&self) -> bool {
+        self.state.borrow().retains_by_time
     }
 
     /// Returns a receiver that changes with [`ViewsHandle::state`].

@@ -1,9 +1,14 @@
 //! Refuses events that are dated too far after the clock of the node.
 
+use std::time::Duration;
+
 use everview_core::{NewEvent, Timestamp};
 
 use super::Node;
 use crate::platform::clock;
+
+/// The default limit while a view retains rows by time. One event from the far future would empty that view.
+const MAX_AHEAD_WITH_RETENTION: Duration = Duration::from_hours(1);
 
 /// An event whose time is later than the node accepts. No event of its batch was appended.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -25,7 +30,8 @@ pub struct TimeAhead {
 impl Node {
     /// Returns an error for the first of these events that is too far ahead.
     pub(crate) fn check_times(&self, events: &[(NewEvent, String)]) -> Result<(), TimeAhead> {
-        let Some(ahead) = self.max_ahead else { return Ok(()) };
+        let default = || self.views.retains_by_time().then_some(MAX_AHEAD_WITH_RETENTION);
+        let Some(ahead) = self.max_ahead.or_else(default) else { return Ok(()) };
         let latest = clock::now().plus_millis(i64::try_from(ahead.as_millis()).unwrap_or(i64::MAX));
         for (number, (event, _)) in (1..).zip(events) {
             if let Some(found) = event.time.filter(|time| latest < *time) {

@@ -13,7 +13,7 @@ use std::cell::OnceCell;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use everview_core::{Engine, Position};
+use everview_core::{Definitions, Engine, Position, ViewDefinition};
 use everview_sync::definitions::ViewRole;
 use everview_sync::wire::transaction;
 use tokio::sync::watch;
@@ -411,6 +411,8 @@ impl ViewsThread {
         let public_views =
             || engine.views().filter_map(|view| ViewRole::of(view.name()).public_view());
         self.state.send_if_modified(|state| {
+            state.retains_by_time =
+                engine.coming().into_iter().chain([engine.definitions()]).any(retains_by_time);
             if !public_views().eq(&*state.public_views) {
                 state.public_views = public_views().map(String::from).collect();
             }
@@ -426,6 +428,11 @@ impl ViewsThread {
                 || pressure.is_collecting != state.pressure.is_collecting
         });
     }
+}
+
+fn retains_by_time(definitions: &Definitions) -> bool {
+    let mut views = definitions.views.iter();
+    views.any(|(_, view)| matches!(view, ViewDefinition::Table(it) if it.retain.time.is_some()))
 }
 
 /// Returns freed memory to the system. The allocator would wait until it is used again.

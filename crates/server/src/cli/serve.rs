@@ -60,7 +60,8 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(64..))]
     memory: Option<u32>,
 
-    /// Refuse events that are dated more than this after the node's clock, such as "1 hour"
+    /// Refuse events that are dated more than this after the node's clock, such as "2 days"; by default
+    /// an hour if a view retains rows by time
     #[arg(long, value_name = "SPAN", value_parser = span::parse)]
     max_ahead: Option<Duration>,
 

@@ -65,7 +65,8 @@ fn a_seek_to_before_the_cut_of_a_compaction_is_refused_and_leaves_the_playhead()
 
 #[test]
 fn a_node_tells_of_an_event_far_ahead_and_of_fields_that_no_event_has() {
-    let node = started();
+    let mut node = started();
+    node.restart_with(|server| server.max_ahead(Duration::from_hours(24 * 365 * 100)));
     post(&node, &["2026-03-01", "2099-01-01"]);
 
     let notices = node.get("/views").1["notices"].to_string();
@@ -74,8 +75,17 @@ fn a_node_tells_of_an_event_far_ahead_and_of_fields_that_no_event_has() {
 }
 
 #[test]
+fn a_time_far_ahead_is_refused_while_a_view_retains_by_time() {
+    let node = started();
+    assert_eq!(post(&node, &["9000-01-01"]).1["code"], "time-ahead");
+
+    assert_eq!(node.put("/definitions", &SEEN.replace("time = \"30 days\"", "rows = 9")).0, 202);
+    assert_eq!(post(&node, &["9000-01-01"]).0, 201);
+}
+
+#[test]
 fn a_node_can_refuse_times_that_are_far_ahead() {
-    let mut node = started();
+    let mut node = Node::start();
     node.restart_with(|server| server.max_ahead(Duration::from_hours(1)));
 
     let (status, problem) = post(&node, &["2020-03-01", "9000-01-01"]);
