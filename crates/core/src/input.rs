@@ -54,6 +54,7 @@ use alloc::vec::Vec;
 use crate::Limits;
 use crate::encoding::json::Json;
 use crate::log::{EnvelopePaths, EnvelopeRole, ParsedRecord, RecordEnd, input_with};
+pub use csv_columns::DecimalMark;
 use csv_table::{CsvLine, CsvTable};
 use detect::InputForm;
 use embedded_json::RECORD_SEPARATOR;

@@ -54,8 +54,8 @@ pub use engine::{
 #[doc(hidden)]
 pub use engine::{DigestScan, ErasedCopy, RangeScan};
 pub use input::{
-    EventParser, Format, Mapping, MappingError, Notice, NoticeKind, Reader, RefuseReason, Refused,
-    sample, text_of,
+    DecimalMark, EventParser, Format, Mapping, MappingError, Notice, NoticeKind, Reader,
+    RefuseReason, Refused, sample, text_of,
 };
 pub use limits::{DUPLICATE_WINDOW, Limits};
 #[doc(hidden)]

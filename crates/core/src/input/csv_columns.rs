@@ -13,9 +13,11 @@ use crate::encoding::json::{Json, quote};
 
 /// The character before the fraction of a number. The other one may separate thousands.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum DecimalMark {
+pub enum DecimalMark {
+    /// As in `1,234.50`.
     #[default]
     Point,
+    /// As in `1.234,50`.
     Comma,
 }
 
@@ -39,6 +41,8 @@ pub(super) struct CsvColumns {
     /// The kind of each column. It is none before the first records were seen: all values are
     /// strings then.
     kinds: Option<Vec<ColumnKind>>,
+    /// The decimal mark for the values that leave it open, if the caller knows it.
+    pub(super) given: Option<DecimalMark>,
     /// The decimal mark of the file.
     usual: DecimalMark,
     /// Another column clearly has decimal commas.
@@ -105,7 +109,8 @@ impl CsvColumns {
                 }
             }
         }
-        let has = |mark: DecimalMark| columns.iter().any(|column| column.mark() == Some(mark));
+        let is_shown = |mark| columns.iter().any(|column| column.mark() == Some(mark));
+        let has = |mark| self.given.map_or_else(|| is_shown(mark), |given| given == mark);
         let has_commas = has(DecimalMark::Comma);
         let has_points = has(DecimalMark::Point);
         let usual = if has_commas || has_semicolons && !has_points {

@@ -39,6 +39,13 @@ impl Reader {
         self
     }
 
+    /// Reads the numbers of a CSV file that leave their decimal mark open, such as `1.500`, with this one.
+    #[must_use]
+    pub const fn with_decimal_mark(mut self, mark: super::DecimalMark) -> Self {
+        self.table.columns.given = Some(mark);
+        self
+    }
+
     /// Reads dates in the order of an earlier file of the same log, if the first chunk leaves theirs open.
     #[doc(hidden)]
     #[must_use]

@@ -22,9 +22,9 @@ const DIGESTS: u32 = 64;
 #[command(after_help = "Exit codes:
   0  the views are the same as when the capsule was made
   1  the file could not be read, or the output not written
-  2  the capsule does not contain its events
+  2  the capsule does not contain its events, or the arguments leave open how to read them
   3  it is damaged, or its definitions are wrong
-  4  a capsule was made, but some records were refused or quarantined
+  4  a capsule was made, but some rows are missing or in doubt
   5  the views differ")]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 pub(crate) struct CapsuleOptions {
@@ -98,6 +98,8 @@ pub(crate) fn run(options: CapsuleOptions) -> Result<ReplayOutcome, CapsuleFailu
 fn make(sources: &ReplaySources, out: &Path) -> Result<ReplayOutcome, CapsuleFailure> {
     let (definitions, parsed) = sources.definitions()?;
     let (mut engine, mut report) = sources.replay(&parsed, None, Limits::default(), true)?;
+    let names: Vec<String> = engine.views().map(|view| view.name().into()).collect();
+    sources.check_order(&engine, &names, None)?;
     let outcome = report.finish(&engine);
     let name = out.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let proof = Capsule::proof(&mut engine, DIGESTS);

@@ -47,8 +47,8 @@ needs the key of a writer in the variable EVERVIEW_KEY.
 Exit codes:
   0  everything is there
   1  the import stopped
-  2  the arguments are invalid for this input
-  4  some records were refused; the rest is there")]
+  2  the arguments are invalid for this input, or leave open how to read it
+  4  some records were refused or dropped, or lack a column; the rest is there")]
 pub(crate) struct ImportOptions {
     /// Event files in any form that `replay` reads; or one log: a backup, the data folder of a node,
     /// or a lost-TIME.sqlite

@@ -1,5 +1,6 @@
 //! `everview replay`: reads event files and writes their views.
 
+pub(super) mod guesses;
 mod parser_pool;
 
 use std::collections::BTreeSet;
@@ -10,9 +11,9 @@ use std::sync::mpsc::sync_channel;
 use std::{panic, thread};
 
 use everview_core::{
-    AppendError, DefineError, DefineProblem, Definitions, Engine, FoldStage, Format, IngestStage,
-    Limits, Mapping, MappingError, Position, ReadError as QueryError, Reader, RefuseReason,
-    SqlProblem, TimeFormat, Timestamp,
+    AppendError, DecimalMark, DefineError, DefineProblem, Definitions, Engine, FoldStage, Format,
+    IngestStage, Limits, Mapping, MappingError, Position, ReadError as QueryError, Reader,
+    RefuseReason, SqlProblem, StoredError, TimeFormat, Timestamp,
 };
 use everview_node::log::metadata::{CompactionRecord, TimeBeforeCut};
 use everview_node::log::program::RustProgram;
@@ -27,6 +28,7 @@ use super::mapping::{self, FieldAssignment, MappingNeeded};
 use super::output::{self, RowListing};
 use super::report::ReplayReport;
 use super::selection::{QueryOptions, query_problem};
+use guesses::Guess;
 use parser_pool::ParserPool;
 
 const MAP_HELP: &str = "\
@@ -47,9 +49,9 @@ const SAMPLE_BYTES: u64 = 1 << 20;
 #[command(after_help = "Exit codes:
   0  everything was read
   1  a file could not be read, or the output not written
-  2  the arguments are invalid for this input
+  2  the arguments are invalid for this input, or leave open how to read it
   3  the definitions are wrong
-  4  some records were refused or quarantined, or a view outgrew its budget; the rest was written")]
+  4  the rows were written, but some are missing or in doubt: standard error says why")]
 pub(crate) struct ReplayOptions {
     #[command(flatten)]
     sources: ReplaySources,
@@ -107,9 +109,17 @@ pub(crate) struct FileOptions {
     #[arg(long, value_name = "FORMAT")]
     time_format: Option<TimeFormat>,
 
+    /// The decimal mark of numbers that are ambiguous in a CSV file, such as 1.500
+    #[arg(long, value_name = "MARK", value_parser = ["point", "comma"])]
+    decimal_mark: Option<String>,
+
     /// Sort the events by time, for files that are newest first or unsorted
     #[arg(long)]
     pub(super) by_time: bool,
+
+    /// Keep the order of the files, also where time runs backwards
+    #[arg(long, conflicts_with = "by_time")]
+    file_order: bool,
 
     /// The longest record in bytes. A file may have any number of records
     #[arg(long, value_name = "BYTES", default_value_t = Limits::default().record_bytes)]
@@ -121,7 +131,7 @@ pub(crate) struct FileOptions {
 pub(crate) enum ReplayOutcome {
     /// The views contain every record.
     Clean,
-    /// Some records were refused, some events quarantined, or a view has failed.
+    /// Some records were refused or dropped, some events quarantined, or a view has failed or is in doubt.
     SomeRefused,
 }
 
@@ -142,8 +152,12 @@ pub(crate) enum ReplayError {
     Log { folder: PathBuf, problem: String },
     #[error("earlier events are needed, and were not kept")]
     Dropped,
-    #[error("--by-time: {0}")]
+    #[error("sorting by time: {0}")]
     Order(AppendError),
+    #[error("sorting by time: {0}")]
+    Copy(#[from] StoredError),
+    #[error(transparent)]
+    Guess(#[from] Guess),
     #[error("{file}: {error}")]
     MappingNeeded { file: String, error: MappingNeeded },
     #[error("--map: {0}")]
@@ -177,8 +191,10 @@ impl ReplayError {
             | Self::Foreign { .. }
             | Self::Log { .. }
             | Self::Dropped
+            | Self::Copy(_)
             | Self::Order(_) => 1,
             Self::StandardInputTwice
+            | Self::Guess(_)
             | Self::NoDefinitions
             | Self::MappingNeeded { .. }
             | Self::Mapping(_)
@@ -222,12 +238,13 @@ pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError>
     let goes_back = options.at.is_some() || options.selection.needs_history();
     let (mut engine, mut report) =
         options.sources.replay(&definitions, program.as_ref(), limits, goes_back)?;
-    if let Some(at) = options.at {
-        let (position, at_time) = at.find(engine.log())?;
+    let found = options.at.map(|at| at.find(engine.log())).transpose()?;
+    if let Some((position, _)) = found {
         engine.seek(position);
-        if let Some(at) = at_time.filter(|at| at.left_out > 0) {
-            report.print(&format!("{at}: --by-time sorts the events"));
-        }
+    }
+    options.sources.check_order(&engine, &names, options.at)?;
+    if let Some(at) = found.and_then(|(_, at_time)| at_time).filter(|at| at.left_out > 0) {
+        report.print(&format!("{at}: --by-time sorts the events"));
     }
     let finding = report.finish(&engine);
     // A view that has failed was reported, and must not look like one without rows.
@@ -302,10 +319,7 @@ impl ReplaySources {
         limits: Limits,
         goes_back: bool,
     ) -> Result<(Engine, ReplayReport), ReplayError> {
-        let mut engine = Engine::new(Limits { record_bytes: self.reading.max_record, ..limits });
-        if let Some(bytes) = self.budget.bytes() {
-            engine.set_view_budget(bytes);
-        }
+        let mut engine = self.engine(limits);
         if let Some(program) = program {
             program.expect_in(&mut engine);
         }
@@ -327,6 +341,7 @@ impl ReplaySources {
             Some(folder) => read_log(folder, engine)?,
             None => self.read_files(engine, doubted, &mut report)?,
         };
+        guesses::check_reading(&engine)?;
         if self.reading.by_time {
             engine.order_by_time().map_err(ReplayError::Order)?;
         }
@@ -335,6 +350,14 @@ impl ReplaySources {
         }
         engine.seek(engine.head());
         Ok((engine, report))
+    }
+
+    fn engine(&self, limits: Limits) -> Engine {
+        let mut engine = Engine::new(Limits { record_bytes: self.reading.max_record, ..limits });
+        if let Some(bytes) = self.budget.bytes() {
+            engine.set_view_budget(bytes);
+        }
+        engine
     }
 
     fn refused(&self, error: DefineError) -> ReplayError {
@@ -506,12 +529,26 @@ impl FileOptions {
             known => mapping::assigned(known.unwrap_or_default(), &self.assignments),
         };
         let reader = Reader::new(format, &mapping, name, limits)?;
+        let mark = self.decimal_mark.as_deref();
+        let mark =
+            mark.map(|it| if it == "comma" { DecimalMark::Comma } else { DecimalMark::Point });
+        let reader = mark.into_iter().fold(reader, Reader::with_decimal_mark);
         Ok(self.time_format.into_iter().fold(reader, Reader::with_time_format))
     }
 
     /// Returns true if an option changes the events or their order.
     pub(super) const fn changes_events(&self) -> bool {
-        !self.assignments.is_empty() || self.time_format.is_some() || self.by_time
+        self.is_mapped() || self.time_format.is_some() || self.by_time
+    }
+
+    /// Returns true if `--map` names fields, as no export of a log needs.
+    pub(super) const fn is_mapped(&self) -> bool {
+        !self.assignments.is_empty()
+    }
+
+    /// Returns true if an option says whether the events are sorted.
+    pub(super) const fn has_order(&self) -> bool {
+        self.by_time || self.file_order
     }
 }
 

@@ -1,6 +1,8 @@
 //! Reports on standard error what a replay refused, and how many events it read.
 
-use everview_core::{Engine, OverBudget, RefuseReason, Value, WarningKind};
+use everview_core::{
+    Engine, Notice, NoticeKind, OverBudget, RefuseReason, Value, Warning, WarningKind,
+};
 use everview_node::platform::logging::{eprint_line, printable};
 
 use super::progress::{ProgressDisplay, counted};
@@ -66,16 +68,16 @@ impl ReplayReport {
             let error = &refused.error;
             self.print(&format!("quarantined {position} in the view `{view}`: {error}"));
         }
-        for notice in engine.notices().iter().take(MAX_LISTED) {
+        let (losses, others): (Vec<_>, Vec<_>) =
+            engine.notices().iter().partition(|it| is_loss(it));
+        for notice in losses.iter().chain(&others).take(MAX_LISTED) {
             self.print(&notice.to_string());
-        }
-        if let Some(found) = engine.log().out_of_order() {
-            self.print(&format!("{found}: --by-time sorts the events"));
         }
         for unmatched in engine.unmatched().iter().take(MAX_LISTED) {
             self.print(&unmatched.to_string());
         }
-        for warning in engine.warnings() {
+        let warnings = engine.warnings();
+        for warning in &warnings {
             let is_budget = matches!(warning.concern, WarningKind::Failed(reason) if reason != OverBudget::Source);
             self.print(&format!(
                 "{warning}{}",
@@ -104,8 +106,10 @@ impl ReplayReport {
         if !self.is_quiet || summary.len() > 1 {
             self.print(&summary.join(", "));
         }
-        let is_clean =
-            intake.refused == 0 && quarantined == 0 && left_out.is_empty() && failed == 0;
+        let is_clean = intake.refused + quarantined + failed == 0
+            && left_out.is_empty()
+            && losses.is_empty()
+            && !warnings.iter().any(is_about_rows);
         if is_clean { ReplayOutcome::Clean } else { ReplayOutcome::SomeRefused }
     }
 
@@ -114,6 +118,19 @@ impl ReplayReport {
         self.progress.clear();
         eprint_line(&printable(line));
     }
+}
+
+/// Returns true if the events lack something that their file has.
+const fn is_loss(notice: &Notice) -> bool {
+    matches!(notice.remark, NoticeKind::SameColumn { .. } | NoticeKind::TrailingZeros { .. })
+}
+
+/// Returns true if a warning comes from the events or the rows, and not from the definitions alone.
+const fn is_about_rows(warning: &Warning) -> bool {
+    !matches!(
+        warning.concern,
+        WarningKind::OtherMeaning { .. } | WarningKind::OtherMeaningInUpcaster { .. }
+    )
 }
 
 /// Describes the rows of a derived view that could not be computed.

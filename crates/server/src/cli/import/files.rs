@@ -13,7 +13,8 @@ use everview_node::writer::{check_unreserved, with_event};
 use super::tally::ImportTally;
 use super::{BATCH_BYTES, EventTarget, ImportError};
 use crate::cli::input::InputFile;
-use crate::cli::replay::{FileOptions, ReplayError};
+use crate::cli::replay::guesses::{Guess, check_reading};
+use crate::cli::replay::{FileOptions, ReplayError, ReplayOutcome};
 use crate::cli::report::ReplayReport;
 
 /// The attributes that every event is given. The stamp of a region holds only in that region's log.
@@ -44,6 +45,8 @@ pub(super) fn import(
     let mut taken = Position::START;
     let mut problems = 0;
     let mut earlier = None;
+    // An import cannot be undone, and only the end of a file shows whether a mapping fits it.
+    let reads_all_first = options.by_time || options.is_mapped();
     for file in files {
         let input = InputFile::open_with(file, |bytes| tally.bar.counting(bytes));
         let mut input = input.map_err(ReplayError::Read)?;
@@ -61,7 +64,8 @@ pub(super) fn import(
             if std::mem::replace(&mut problems, found) < found {
                 tally.bar.suspend(|| report.note(&name, &engine));
             }
-            while !options.by_time && taken < engine.head() {
+            check_reading(&engine).map_err(ReplayError::Guess)?;
+            while !reads_all_first && taken < engine.head() {
                 taken = taken.next();
                 batch.add_logged(&engine, taken, tally)?;
             }
@@ -75,6 +79,15 @@ pub(super) fn import(
     }
     if options.by_time {
         engine.order_by_time().map_err(ReplayError::Order)?;
+    }
+    if let Some(found) = engine.log().out_of_order().filter(|_| !options.has_order()) {
+        if options.is_mapped() {
+            return Err(ReplayError::Guess(Guess::Order(found)).into());
+        }
+        // This may be the export of a log, whose own order is the truth.
+        tally.say(&format!("{found}: the events keep the order of the file"));
+    }
+    if reads_all_first {
         tally.bar.begin("events", Some(engine.head().get()));
         for position in 1..=engine.head().get() {
             batch.add_logged(&engine, Position::new(position), tally)?;
@@ -82,7 +95,7 @@ pub(super) fn import(
         }
     }
     batch.flush(tally)?;
-    tally.bar.suspend(|| report.finish(&engine));
+    tally.has_losses = tally.bar.suspend(|| report.finish(&engine)) != ReplayOutcome::Clean;
     tally.refused += engine.intake().refused;
     Ok(())
 }

@@ -25,6 +25,8 @@ pub(super) struct ImportTally {
     /// The number of events that only their node may write, such as its audit.
     pub(super) own: u64,
     pub(super) refused: u64,
+    /// True if the events lack something else that their files have.
+    pub(super) has_losses: bool,
     /// True if the source has damaged receipts or metadata records that the target may lack.
     pub(super) lacks_receipts: bool,
     erased: u64,
@@ -42,6 +44,7 @@ impl ImportTally {
             receipts: 0,
             own: 0,
             refused: 0,
+            has_losses: false,
             lacks_receipts: false,
             erased: 0,
             is_quiet,
@@ -130,8 +133,7 @@ impl ImportTally {
         if done.is_ok() && self.lacks_receipts {
             return Err(ImportError::DamagedReceipts);
         }
-        done.map(
-            |()| if 0 < self.refused { ReplayOutcome::SomeRefused } else { ReplayOutcome::Clean },
-        )
+        let is_clean = self.refused == 0 && !self.has_losses;
+        done.map(|()| if is_clean { ReplayOutcome::Clean } else { ReplayOutcome::SomeRefused })
     }
 }

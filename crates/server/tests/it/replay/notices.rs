@@ -26,7 +26,10 @@ fn replay(name: &str, days: impl IntoIterator<Item = u32>, more: &[&str]) -> Run
 
 #[test]
 fn views_at_a_time_tell_of_late_events_which_sorting_brings_in() {
-    let as_is = replay("at-time.toml", [1, 9, 2], &["--at", "2026-01-05"]);
+    assert_eq!(replay("at-time.toml", [1, 9, 2], &[]).code, 0, "the last rows are the same");
+    assert_eq!(replay("at-time.toml", [1, 9, 2], &["--at", "2026-01-05"]).code, 2);
+
+    let as_is = replay("at-time.toml", [1, 9, 2], &["--at", "2026-01-05", "--file-order"]);
     assert_eq!(as_is.json()["position"], 1);
     assert!(as_is.err.contains("1 event up to that time is left out"), "{}", as_is.err);
     assert!(as_is.err.contains("--by-time"), "{}", as_is.err);

@@ -63,17 +63,73 @@ fn equal_records_in_different_files_are_all_counted() {
 }
 
 #[test]
-fn a_file_that_is_newest_first_is_reported_and_can_be_sorted() {
+fn a_file_whose_rows_depend_on_its_order_is_refused_until_an_option_decides() {
     let at = |day: u32| format!(",\"time\":\"2026-01-0{day}T10:00:00Z\"");
     let lines =
         event(3, "Shipped", &at(3)) + &event(2, "Paid", &at(2)) + &event(1, "Placed", &at(1));
     let file = written("newest-first.ndjson", lines.as_bytes());
     let run = replay(&file, &streams(), &[]);
-    assert_eq!(run.rows("streams")[0]["last"], "Placed");
-    check_errors(&run, 0, &["2 events are earlier", "the first at #2", "--by-time"]);
-    let run = replay(&file, &streams(), &["--by-time"]);
-    assert_eq!(run.rows("streams")[0]["last"], "Shipped");
-    assert_eq!(run.err.lines().count(), 1, "{}", run.err);
+    check_errors(&run, 2, &["the view `streams`", "--by-time", "--file-order"]);
+    assert_eq!(run.out, "");
+    for (option, last) in [("--by-time", "Shipped"), ("--file-order", "Placed")] {
+        let run = replay(&file, &streams(), &[option]);
+        assert_eq!(run.rows("streams")[0]["last"], last);
+        assert_eq!((run.code, run.err.lines().count()), (0, 1), "{}", run.err);
+    }
+
+    let counts = written("counts.toml", b"[views.n]\nkey = 'subject'\non.'*'.add.events = '1'");
+    let run = replay(&file, &counts, &[]);
+    assert_eq!((run.code, run.rows("n")), (0, json!([{"subject": "o-1", "events": 3}])));
+}
+
+#[test]
+fn a_file_that_needs_a_guess_gives_no_rows_until_an_option_decides() {
+    let views = written("sums.toml", b"[views.v]\nkey = 'subject'\non.'*'.add.n = 'data.n'");
+    let file = written("stock.csv", b"item;at;n\nnails;05.02.26;1.500\nnails;06.02.26;2\n");
+    let run = |options: &str| replay(&file, &views, &options.split(' ').collect::<Vec<_>>());
+
+    for (options, told) in [
+        ("--map subject=itme --decimal-mark comma", "no record has `itme`"),
+        ("--map subject=item", "--decimal-mark"),
+        ("--map time=at --decimal-mark comma", "--time-format"),
+    ] {
+        let run = run(options);
+        check_errors(&run, 2, &[told]);
+        assert_eq!(run.out, "");
+    }
+    for (mark, sum) in [("comma", json!(1502)), ("point", json!(3.5))] {
+        let run = run(&format!("--map time=at --time-format day-first --decimal-mark {mark}"));
+        assert_eq!((run.code, &run.rows("v")[0]["n"]), (0, &sum));
+    }
+}
+
+#[test]
+fn a_dropped_record_or_column_and_a_view_that_was_emptied_fail_the_replay() {
+    let other =
+        written("other.ndjson", (event(1, "Placed", "") + &event(1, "Paid", "")).as_bytes());
+    check_errors(&replay(&other, &streams(), &[]), 4, &["not the same content"]);
+    let twice = written("twice.csv", b"kind,n,n\nPlaced,1,2\n");
+    check_errors(
+        &replay(&twice, &streams(), &["--map", "type=kind"]),
+        4,
+        &["more than one column"],
+    );
+
+    let at = |id, year: u32| event(id, "Seen", &format!(",\"time\":\"{year}-01-01T00:00:00Z\""));
+    let file = written("far.ndjson", (at(1, 2026) + &at(2, 2099)).as_bytes());
+    let recent =
+        written("recent.toml", b"[views.v]\nkey = 'id'\nretain.time = '30 days'\non.Seen = {}");
+    check_errors(&replay(&file, &recent, &[]), 4, &["far ahead"]);
+}
+
+#[test]
+fn the_events_of_a_server_itself_reach_only_clauses_that_name_them() {
+    let lines = event(1, "Placed", "") + &event(2, "everview.ViewedAs", "");
+    let file =
+        written("audit.ndjson", (lines + &event(3, "everview.AccessChanged", "")).as_bytes());
+    let views = "[views.v]\nkey = 'subject'\non.'*'.add.events = '1'\non.'everview.ViewedAs'.add.looks = '1'";
+    let run = replay(&file, &written("audit.toml", views.as_bytes()), &[]);
+    assert_eq!(run.rows("v"), json!([{"subject": "o-1", "events": 1, "looks": 1}]));
 }
 
 #[test]

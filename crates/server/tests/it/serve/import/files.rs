@@ -104,6 +104,20 @@ fn records_that_a_log_cannot_take_are_named_and_the_others_arrive() {
 }
 
 #[test]
+fn a_mapped_file_that_needs_a_guess_imports_nothing_and_a_dropped_record_fails_the_import() {
+    let site = Site::new();
+    site.write("steps.csv", "order,step,at\no-1,paid,2026-01-06\no-1,placed,2026-01-05\n");
+    let import = "import steps.csv --data log --map type=step --map time=at --map subject=";
+
+    site.expect(&format!("{import}odrer"), 2, "no record has `odrer`");
+    site.expect(&format!("{import}order"), 2, "--by-time");
+    site.expect(&format!("{import}order --file-order"), 0, "imported 2 events\n");
+
+    site.write("events", lines(&[item("a", "1", "{}"), item("b", "1", "{}")]));
+    site.expect("import events --data log", 4, "not the same content");
+}
+
+#[test]
 fn a_killed_import_goes_on_and_doubles_nothing() {
     let site = Site::new();
     let data = json!({ "text": "x".repeat(1_000) }).to_string();

@@ -1,0 +1,64 @@
+//! Refuses event files that could be read only with a guess, and names the option that decides.
+
+use everview_core::{Engine, Notice, NoticeKind, OutOfOrder, Position, View};
+use everview_node::platform::logging::printable;
+use everview_node::views::PointInTime;
+
+use super::{ReplayError, ReplaySources};
+
+const CHOOSE_ORDER: &str = "pass --by-time to sort the events, or --file-order to keep their order";
+
+/// What a file leaves open. No rows or events were written.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Guess {
+    #[error("{}{}", printable(&.0.to_string()), remedy(&.0.remark).unwrap_or_default())]
+    Reading(Notice),
+    #[error(
+        "the events are not in order of time, and the view `{0}` has other rows if they are: {CHOOSE_ORDER}"
+    )]
+    Rows(String),
+    #[error("{0}: {CHOOSE_ORDER}")]
+    Order(OutOfOrder),
+}
+
+/// Returns what to add to a notice, if it says that the events may be wrong as they were read.
+const fn remedy(notice: &NoticeKind) -> Option<&'static str> {
+    match notice {
+        NoticeKind::NoField { .. } => Some(": correct --map"),
+        NoticeKind::UnclearNumber { .. } => Some(". Pass --decimal-mark point or comma"),
+        NoticeKind::UnclearYear { .. } => Some(". Pass --time-format either way"),
+        _ => None,
+    }
+}
+
+/// Returns an error if a mapped field is absent, or a number or a date is ambiguous.
+pub(crate) fn check_reading(engine: &Engine) -> Result<(), Guess> {
+    let guessed = engine.notices().iter().find(|notice| remedy(&notice.remark).is_some());
+    guessed.map_or(Ok(()), |notice| Err(Guess::Reading(notice.clone())))
+}
+
+impl ReplaySources {
+    /// Returns an error if some views have other rows with the events of files sorted by time, unless an
+    /// option has chosen the order. The engine's playhead is at `at`, or else at the head.
+    pub(crate) fn check_order(
+        &self,
+        engine: &Engine,
+        names: &[String],
+        at: Option<PointInTime>,
+    ) -> Result<(), ReplayError> {
+        // A log's own order is the truth, whatever the times say.
+        if self.reading.has_order() || self.log().is_some() || engine.log().disorder().is_none() {
+            return Ok(());
+        }
+        // The engine may have no history, so its views cannot go back.
+        let mut sorted = self.engine(engine.limits());
+        sorted.read_stored(&engine.log().store(Position::START))?;
+        sorted.order_by_time().map_err(ReplayError::Order)?;
+        sorted.define(engine.definitions()).map_err(|error| self.refused(error))?;
+        let found = at.map(|at| at.find(sorted.log())).transpose()?;
+        sorted.seek(found.map_or(sorted.head(), |(position, _)| position));
+        let digest = |engine: &Engine, name: &str| engine.view(name).map(View::digest);
+        let differing = names.iter().find(|name| digest(engine, name) != digest(&sorted, name));
+        differing.map_or(Ok(()), |name| Err(Guess::Rows(name.clone()).into()))
+    }
+}
