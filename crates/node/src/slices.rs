@@ -239,10 +239,9 @@ impl Slice {
         let index = state.index.as_mut()?;
         let lease = index.lease_loaded(&self.scope.streams)?;
         let change = index.follow(number, Arc::clone(&self.scope), Arc::clone(&signal), held);
-        Some((
-            SliceSubscription { slices: Arc::clone(&self.slices), number, signal, _lease: lease },
-            change,
-        ))
+        let slices = Arc::clone(&self.slices);
+        let scope = Arc::clone(&self.scope);
+        Some((SliceSubscription { slices, scope, number, signal, _lease: lease }, change))
     }
 }
 
@@ -258,6 +257,7 @@ struct FollowerSignal {
 #[derive(Debug)]
 pub(crate) struct SliceSubscription {
     slices: Arc<Slices>,
+    scope: Arc<AccessScope>,
     number: usize,
     signal: Arc<FollowerSignal>,
     _lease: PatternLease,
@@ -277,6 +277,12 @@ impl SliceSubscription {
     /// Returns true if a part of the slice is closed until the views are repaired.
     pub(crate) fn is_closed(&self) -> bool {
         self.slices.state().index.as_ref().is_some_and(|index| index.is_closed_for(self.number))
+    }
+
+    /// Returns the views in which the slice of a user gives other rows than the node has.
+    pub(crate) fn differing_views(&self) -> Vec<String> {
+        let user = self.scope.user.as_deref();
+        user.map(|user| self.slices.state().samples.differing_for(user)).unwrap_or_default()
     }
 
     /// Returns true if the last change may have streams that are no longer in the slice.

@@ -147,6 +147,8 @@ pub struct NodeHeartbeat {
     pub sum: Option<SliceSum>,
     /// For a follower of a slice, true if a part of it is closed until the views are repaired.
     pub is_closed: bool,
+    /// For a follower of a slice, the views in which the slice gives other rows than the node has.
+    pub differing: Vec<String>,
     /// If the node reads tables of a database, true while it has their latest changes.
     pub is_source_current: Option<bool>,
 }
@@ -237,6 +239,13 @@ impl NodeHeartbeat {
         }
         if self.is_closed {
             out.push_str(",\"closed\":true");
+        }
+        for (index, view) in self.differing.iter().enumerate() {
+            out.push_str(if index == 0 { ",\"differing\":[" } else { "," });
+            quote(view, out);
+        }
+        if !self.differing.is_empty() {
+            out.push(']');
         }
     }
 }

@@ -336,6 +336,7 @@ pub(super) fn history(json: Json<'_>) -> Option<History> {
 fn pulse(json: Json<'_>) -> Option<NodeHeartbeat> {
     let role = json.get("role")?.as_str()?;
     let views = json.get("views")?;
+    let differing = json.get("differing").into_iter().flat_map(Json::elements);
     Some(NodeHeartbeat {
         node: json.get("node")?.as_str()?.into(),
         role: [Role::Leader, Role::Candidate, Role::Standby]
@@ -355,5 +356,6 @@ fn pulse(json: Json<'_>) -> Option<NodeHeartbeat> {
         sum: json.get("sum").and_then(|text| SliceSum::parse(&text.as_str()?)),
         is_source_current: json.get("source").and_then(Json::as_bool),
         is_closed: json.get("closed").and_then(Json::as_bool) == Some(true),
+        differing: differing.filter_map(Json::as_str).map(String::from).collect(),
     })
 }

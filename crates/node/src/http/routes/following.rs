@@ -306,11 +306,12 @@ pub(super) fn until_next_history(
 }
 
 /// The fields of a [`NodeHeartbeat`](everview_sync::wire::NodeHeartbeat) that tell one follower how far it has got.
-#[derive(Clone, Copy, Default)]
+#[derive(Default)]
 pub(super) struct FollowerProgress {
     pub(super) sent: Option<Position>,
     pub(super) sum: Option<SliceSum>,
     pub(super) is_closed: bool,
+    pub(super) differing: Vec<String>,
 }
 
 /// Returns the next heartbeat. That of a limited follower has no digest of the views, against which
@@ -333,6 +334,7 @@ pub(super) fn heartbeat(
         pulse.digest = Digest::default();
     }
     pulse.is_closed = own.is_closed;
+    pulse.differing = own.differing;
     pulse.sent = own.sent;
     pulse.sum = own.sum;
     // An empty list lets the follower of a slice know that `/slice/check` has something to compare.

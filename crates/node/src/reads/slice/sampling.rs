@@ -42,8 +42,12 @@ pub(crate) async fn sample_slices(views: ViewsHandle, readers: ReaderPool) {
         for scope in round {
             let start = Instant::now();
             let slice = Slice { slices: Arc::clone(slices), scope: Arc::clone(&scope) };
-            if let Some(notices) = compare(&views, &readers, slice).await {
-                slices.state().samples.record(&scope, notices);
+            match compare(&views, &readers, slice).await {
+                Some(Comparison::Made(notices)) => {
+                    slices.state().samples.record(&scope, Some(notices))
+                }
+                Some(Comparison::Impossible) => slices.state().samples.record(&scope, None),
+                None => {}
             }
             paid_until = paid_until.max(start) + start.elapsed() * COST_FACTOR;
             sleep_until(paid_until.checked_sub(CREDIT).unwrap_or(start)).await;
@@ -103,25 +107,27 @@ pub(super) async fn records_of(whole: &SliceChange, readers: &ReaderPool) -> Opt
     readers.at(wanted, MAX_BYTES).await.ok().filter(|records| records.len() == count)
 }
 
-/// Returns the notices for a slice, by view. Returns none if the slice or the log has changed meanwhile.
-async fn compare(
-    views: &ViewsHandle,
-    readers: &ReaderPool,
-    slice: Slice,
-) -> Option<BTreeMap<String, String>> {
+enum Comparison {
+    /// A notice for each view that differs.
+    Made(BTreeMap<String, String>),
+    Impossible,
+}
+
+/// Returns none if the slice or the log has changed meanwhile.
+async fn compare(views: &ViewsHandle, readers: &ReaderPool, slice: Slice) -> Option<Comparison> {
     // The patterns of a user who has left are loaded again only to learn whether a notice still holds.
     let has_notice = slice.slices.state().samples.has_notice(&slice.scope);
     let _lease = if has_notice { Some(slice.load_patterns(views).await.ok()?) } else { None };
     let sampled = slice.clone();
     let sample = views.run_on_latest(move |engine| SliceSample::take(engine, &sampled));
-    let Some(sample) = sample.await.ok()? else { return Some(BTreeMap::new()) };
+    let Some(sample) = sample.await.ok()? else { return Some(Comparison::Impossible) };
     let Some(records) = records_of(&sample.whole, readers).await else {
-        return Some(BTreeMap::new());
+        return Some(Comparison::Impossible);
     };
     let definitions = sample.definitions.clone();
     let rows =
         tokio::task::spawn_blocking(move || PageRows::fold(definitions, &records)).await.ok()?;
     let compared =
         move |engine: &mut Engine| sample.is_current(engine).then(|| rows.compare(engine, &slice));
-    views.run_on_latest(compared).await.ok()?
+    views.run_on_latest(compared).await.ok()?.map(Comparison::Made)
 }

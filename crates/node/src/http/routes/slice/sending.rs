@@ -179,6 +179,7 @@ impl SliceStream {
                 sent: Some(self.position),
                 sum: Some(self.sum.with(self.sent)),
                 is_closed: self.following.is_closed(),
+                differing: self.following.differing_views(),
             };
             let beat = heartbeat(&self.node, FollowerKind::Slice, IsLimited(true), own);
             text.push_str(&String::from_utf8_lossy(&beat));
