@@ -76,6 +76,12 @@ impl Services {
 
 #[async_trait]
 impl NodeHooks for Services {
+    async fn with_enums(&self, text: String) -> String {
+        #[cfg(feature = "postgres")]
+        let text = sources::postgres::with_enums(self, text).await;
+        text
+    }
+
     #[cfg(feature = "postgres")]
     async fn check_source_tables(
         &self,

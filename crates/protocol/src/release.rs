@@ -185,7 +185,7 @@ pub struct DefinitionsVersion {
     pub version: u64,
     /// The name of the key or token that sent it, or the flag of the node that read it.
     pub by: Option<String>,
-    /// The way it came: `dashboard`, `http`, `file`, `module`, `program`, `start`, `proposal` or
+    /// The way it came: `dashboard`, `http`, `file`, `module`, `program`, `start`, `source`, `proposal` or
     /// `unknown`.
     pub via: String,
     /// Its time in RFC 3339, if that is known.

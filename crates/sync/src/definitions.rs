@@ -39,6 +39,8 @@ use everview_core::{DefineError, DefineProblem, Definitions, DefinitionsFile, En
 
 mod enum_fallback;
 #[doc(hidden)]
+pub mod enums;
+#[doc(hidden)]
 pub mod module_errors;
 mod parsed;
 #[doc(hidden)]

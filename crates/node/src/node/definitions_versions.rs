@@ -43,6 +43,8 @@ pub(crate) struct Publication {
     pub(crate) has_read_part: bool,
     /// True for a program's own definitions. They get no file, so that an edit of them applies at the next start.
     pub(crate) is_of_program: bool,
+    /// True if it must not even end a release whose views are built, and that only waits to be stored.
+    pub(crate) gives_way: bool,
 }
 
 impl Publication {
@@ -55,6 +57,7 @@ impl Publication {
             expected: None,
             has_read_part: false,
             is_of_program: false,
+            gives_way: false,
         }
     }
 

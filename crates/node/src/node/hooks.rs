@@ -14,6 +14,9 @@ use crate::writer::WriteError;
 /// A channel would not do, since the node has to wait for these steps, and some of them refuse.
 #[async_trait]
 pub(crate) trait NodeHooks: Send + Sync {
+    /// Returns the text of new definitions with the order that their enums have in the source.
+    async fn with_enums(&self, text: String) -> String;
+
     /// Refuses tables that would stop the source, and conditions that do not fit them yet.
     async fn check_source_tables(
         &self,

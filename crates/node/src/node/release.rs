@@ -35,8 +35,16 @@ impl Node {
         text: &str,
         publication: Publication,
     ) -> Result<(), ReplaceError> {
-        let begun = self.begin_define(ParsedDefinitions::new(text)?.into(), publication).await?;
+        let begun = self.begin_define(self.parse_draft(text).await?, publication).await?;
         self.finish_define(begun).await.map(drop)
+    }
+
+    /// Parses new definitions, and completes them as they will be stored.
+    pub(crate) async fn parse_draft(
+        &self,
+        text: &str,
+    ) -> Result<Arc<ParsedDefinitions>, ReplaceError> {
+        Ok(ParsedDefinitions::new(&self.hooks()?.with_enums(text.into()).await)?.into())
     }
 
     /// Returns the progress of a release that waits for its source. None of the log is folded for it yet.
@@ -83,7 +91,11 @@ impl Node {
         publication.check_seen(current.text(), &parsed.text)?;
         if publication.is_conditional() {
             // Its author has not seen the definitions whose release it would end.
-            let coming = self.views.run_on_latest(|engine| engine.coming().cloned()).await?;
+            let gives_way = publication.gives_way;
+            let coming = self.views.run_on_latest(move |engine| {
+                engine.coming().or(gives_way.then(|| engine.definitions())).cloned()
+            });
+            let coming = coming.await?;
             let is_unknown = |views| views != current.parsed.views && views != parsed.views;
             let is_other_awaited =
                 self.awaiting_copy.borrow().as_ref().is_some_and(|it| *it != parsed);

@@ -109,6 +109,6 @@ async fn replace(
         let publication = views_file::publication(path, true, node);
         node.define(&text, publication).await.map_err(|error| error.in_module(&text))?;
     }
-    views_file::remember_change(node, folder, &text);
+    views_file::remember_change(node, folder, &text).await;
     Ok(())
 }

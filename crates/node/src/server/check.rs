@@ -205,6 +205,11 @@ impl NodeSettings {
             (None, Some(path)) => (path.clone(), DefinitionsText::of_file(&path, None)?),
             (None, None) => return Ok(None),
         };
+        #[cfg(feature = "postgres")]
+        let text = match self.checked_source() {
+            Ok(Some(source)) => postgres::with_enums_for_check(&source, text),
+            _ => text,
+        };
         let file = path.display().to_string();
         let (text, parsed) = DefinitionsText::read(&self.folder, Some((&path, &text)), None, None)?;
         if self.region.is_some() {

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use everview_core::{Warning, WarningKind};
 use everview_protocol::release::{check_keeps_hidden, check_keeps_rules};
+use everview_sync::definitions::enums;
 use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
 
@@ -32,8 +33,10 @@ const STORE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// A definitions file or a module that the node's views are made from.
 pub(super) struct ViewsFile {
     pub(super) path: PathBuf,
-    /// Its definitions.
+    /// Its definitions, with the order of enums that the last ones have.
     pub(super) text: String,
+    /// Its definitions as they are written, by which a change of the file is noticed.
+    written: String,
     pub(super) module: Option<Arc<AppModule>>,
     /// The other definitions that the node had before, if any.
     replaced: Option<String>,
@@ -62,6 +65,8 @@ impl ViewsFile {
             NodeLog::Own(_) => DefinitionsText::of_file(&folder.join(CHOSEN), keys).ok(),
             NodeLog::Shared(replica) => replica.cluster.definitions.borrow().clone(),
         };
+        let written = text;
+        let text = enums::carry_over(&written, last.as_deref().unwrap_or_default());
         let is_in_use = last.as_ref() == Some(&text);
         let replaced = last.filter(|last| *last != text);
         let mut own = OwnDefinitions {
@@ -70,7 +75,7 @@ impl ViewsFile {
             digest: digest(&text),
             was_passed_over: false,
         };
-        let file = Self { path, text, module, replaced, folder: folder.into() };
+        let file = Self { path, text, written, module, replaced, folder: folder.into() };
         let file = Self::unless_outdated(file, log)?;
         if let Some(app) = app.filter(|_| file.is_some() && !is_in_use) {
             app.description.check_deployment(&app.module).map_err(app_file::refused)?;
@@ -82,11 +87,12 @@ impl ViewsFile {
     fn unless_outdated(file: Self, log: &mut NodeLog) -> Result<Option<Self>, ServeError> {
         let folder = &file.folder;
         // The text of a module's definitions depends on the release that has derived it.
-        let mut records = vec![text_metadata(&digest(&file.text))];
+        let mut records =
+            Vec::from([&file.text, &file.written].map(|it| text_metadata(&digest(it))));
         records.extend(file.module.as_ref().map(|module| head_metadata(&module.hash)));
         let is_outdated = match (fs::read_to_string(folder.join(LAST_READ)), log) {
             _ if file.replaced.is_none() => false,
-            (Ok(last), _) => last == digest(&file.text),
+            (Ok(last), _) => last == digest(&file.written),
             (Err(_), NodeLog::Shared(replica)) if !replica.is_set_up() => {
                 let path = file.path.display();
                 logging::warn!("{path} is not used, since only the shared log knows if it is old");
@@ -116,7 +122,7 @@ impl ViewsFile {
             file.path.display(),
             if file.module.is_some() { "/app" } else { "/definitions" }
         );
-        remember(folder, &file.text);
+        remember(folder, &file.written);
         Ok(None)
     }
 
@@ -141,7 +147,7 @@ impl ViewsFile {
 
     /// Records that the definitions of the file are stored.
     async fn record(self, node: &Node) {
-        remember(&self.folder, &self.text);
+        remember(&self.folder, &self.written);
         if let Some(replaced) = &self.replaced {
             log_replacement(&self.path, replaced, &self.text);
             let by = self.publication(node).by;
@@ -222,8 +228,9 @@ fn remember(folder: &Path, definitions: &str) {
 }
 
 /// Does the same for a file that has changed while the node runs.
-pub(super) fn remember_change(node: &Node, folder: &Path, definitions: &str) {
-    remember(folder, definitions);
+pub(super) async fn remember_change(node: &Node, folder: &Path, written: &str) {
+    remember(folder, written);
+    let definitions = &enums::carry_over(written, &node.definitions().await);
     node.own_definitions.send_modify(|own| {
         if let Some(own) = own.as_mut().filter(|own| own.digest != digest(definitions)) {
             own.digest = digest(definitions);
@@ -265,7 +272,7 @@ async fn replace(
         node.define(&text, publication).await?;
         log_replacement(path, &replaced, &text);
     }
-    remember_change(node, folder, &text);
+    remember_change(node, folder, &text).await;
     Ok(())
 }
 

@@ -56,6 +56,10 @@ const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The reason of an isolated table that needs no operator. It is stored.
 const BEING_COMPARED: &str = "it is being compared with the log";
 
+/// The labels of enums, by the name of their table in the database and by column.
+#[cfg(feature = "postgres")]
+type CatalogLabels = BTreeMap<(String, String), Vec<String>>;
+
 /// The tables whose latest changes a caller needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SyncScope {
@@ -81,6 +85,9 @@ pub(crate) struct SourceWatch {
     wal: watch::Sender<WalSamples>,
     /// Asks for the next sample at once.
     sample_wanted: Notify,
+    /// The labels that the last session has found.
+    #[cfg(feature = "postgres")]
+    labels: watch::Sender<CatalogLabels>,
     /// Locked by the worker. A program may listen at several addresses, and each starts one.
     #[cfg(feature = "postgres")]
     task_lock: tokio::sync::Mutex<()>,
@@ -113,6 +120,8 @@ impl SourceWatch {
             warnings: watch::Sender::default(),
             wal: watch::Sender::default(),
             sample_wanted: Notify::new(),
+            #[cfg(feature = "postgres")]
+            labels: watch::Sender::default(),
             #[cfg(feature = "postgres")]
             task_lock: tokio::sync::Mutex::default(),
         };

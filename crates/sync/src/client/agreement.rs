@@ -48,8 +48,12 @@ pub(super) struct ViewAgreement {
     pub(super) is_of_other_page: bool,
     /// The engine's definitions at the last comparison with them, and the views that were outdated.
     outdated: Option<(Definitions, Vec<String>)>,
-    /// The views that are outdated because a projector is, and both kinds together.
+    /// The views that are outdated because a projector is.
     by_projectors: Vec<String>,
+    /// The views that events outside the slice have changed, as the node lists them and with their readers.
+    listed_by_node: Vec<String>,
+    by_other_events: Vec<String>,
+    /// All kinds together.
     all_outdated: Vec<String>,
     projectors_differ_since: Option<i64>,
     digests: DigestHistory,
@@ -80,16 +84,36 @@ impl ViewAgreement {
 
     fn merge_outdated(&mut self) {
         let mut all = self.outdated.as_ref().map(|(_, views)| views.clone()).unwrap_or_default();
-        all.retain(|view| !self.by_projectors.contains(view));
-        all.extend_from_slice(&self.by_projectors);
+        for view in self.by_projectors.iter().chain(&self.by_other_events) {
+            if !all.contains(view) {
+                all.push(view.clone());
+            }
+        }
         all.retain(|view| !definitions::slices::is_about_rights(view));
         self.all_outdated = all;
+    }
+
+    fn set_differing(&mut self, engine: &Engine, views: &[String]) {
+        if self.listed_by_node != views {
+            self.listed_by_node = views.to_vec();
+            self.by_other_events = outdated::with_readers(engine, views);
+            self.merge_outdated();
+        }
     }
 
     /// Returns true if the projectors of an engine get the events as those of the server do.
     pub(super) fn has_upcasters_of(&self, engine: &Engine) -> bool {
         let own = &engine.definitions().upcasters;
         !self.is_outdated && self.theirs.as_ref().is_some_and(|theirs| theirs.upcasters == *own)
+    }
+
+    /// Returns definitions for an engine whose tables lack the server's order of their enums. It
+    /// returns them once, since [`Self::find_outdated`] follows.
+    fn with_enums(&self, engine: &Engine) -> Option<String> {
+        let is_compared =
+            self.outdated.as_ref().is_some_and(|(known, _)| known == engine.definitions());
+        let theirs = self.theirs.as_ref().filter(|_| !is_compared)?;
+        definitions::enums::with_order_of(engine, theirs).as_ref().map(definitions::to_toml)
     }
 
     fn find_outdated(&mut self, engine: &Engine) {
@@ -160,6 +184,7 @@ impl Client {
             && (was_same || agreement.differing(engine).is_some());
         if self.target.app.is_some() {
             agreement.is_behind = false;
+            self.outputs.extend(agreement.with_enums(engine).map(ClientOutput::Redefined));
             agreement.find_outdated(engine);
         }
         if is_same {
@@ -167,6 +192,12 @@ impl Client {
         }
         if is_slice {
             agreement.forget_digests();
+            let heartbeat =
+                self.mirror.as_ref().and_then(|it| it.link().decoder.heartbeat.as_ref());
+            // A heartbeat without a sum only keeps the connection alive.
+            if let Some(heartbeat) = heartbeat.filter(|it| it.sum.is_some()) {
+                agreement.set_differing(engine, &heartbeat.differing);
+            }
             self.check_slice(engine);
         } else {
             self.compare_rows(engine, is_same);
@@ -220,7 +251,7 @@ impl Client {
     }
 
     /// Returns the views whose rows differ from the node's, since that has another version of
-    /// [the application](super::Target::app) or of a projector.
+    /// [the application](super::Target::app) or of a projector, or since events outside the slice have changed them.
     pub fn outdated_views(&self) -> &[String] {
         if self.agreement.is_of_other_page { &[] } else { &self.agreement.all_outdated }
     }
@@ -256,6 +287,10 @@ impl Client {
             Some("the rows differed from the server's, so its log is loaded anew")
         } else if self.link().and_then(Link::proof) == Some(SliceProof::Different) {
             Some("the events differ from the server's slice, and will be loaded anew")
+        } else if !self.agreement.by_other_events.is_empty() {
+            Some(
+                "some rows differ from the server's, since events outside the slice have changed them",
+            )
         } else if self.agreement.is_behind {
             Some("the server has new definitions, from which the views here differ")
         } else {

@@ -82,6 +82,11 @@ impl SourceTable {
         column_value(column, &self.enums)
     }
 
+    /// Returns the labels that `enums` has for a column.
+    pub fn labels(&self, column: &str) -> Option<&[String]> {
+        self.enums.iter().find(|(name, _)| name == column).map(|(_, labels)| &labels[..])
+    }
+
     /// Returns its place in the file, such as `tables.issues`.
     pub fn place(&self) -> String {
         format!("{}.{}", if self.layout.is_some() { "events" } else { "tables" }, self.name)

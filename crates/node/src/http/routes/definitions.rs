@@ -8,7 +8,6 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Progress;
 use everview_protocol::release::{DefinitionsVersion, Mistake, application_warning, removed_parts};
-use everview_sync::definitions::ParsedDefinitions;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
@@ -233,7 +232,7 @@ async fn replace(
     text: String,
     publication: Publication,
 ) -> Result<Replacement, ReplaceError> {
-    let parsed = Arc::new(ParsedDefinitions::new(&text)?);
+    let parsed = services.node.parse_draft(&text).await?;
     let mut warnings =
         services.outdated_row_warnings(&parsed).await.map_err(ReplaceError::Share)?;
     let node = Arc::clone(&services.node);

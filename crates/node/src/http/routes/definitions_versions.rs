@@ -64,7 +64,7 @@ pub(crate) async fn dry_run(
     // Others are told neither the module nor the reactions, so their drafts lack both.
     if !is_no_operator {
         let checked =
-            async { services.node.check_draft(&ParsedDefinitions::new(&text)?.into()).await };
+            async { services.node.check_draft(&services.node.parse_draft(&text).await?).await };
         checked.await.map_err(|error| placed(error, &text))?;
     }
     let in_use = services.node.definitions().await;
@@ -80,7 +80,7 @@ pub(crate) async fn dry_run(
 async fn replay(
     services: &Services,
     in_use: &str,
-    draft: DryRunDraft,
+    mut draft: DryRunDraft,
     built_with: Option<EverviewVersion>,
     problem_of: fn(Mistake) -> Problem,
 ) -> Result<DryRun, Problem> {
@@ -90,7 +90,10 @@ async fn replay(
     let removed = removed_parts(in_use, &draft.text);
     let copied = newly_read(in_use, &draft.text);
     // The dry run reports the mistakes of a draft, with their places.
-    let parsed = Arc::new(ParsedDefinitions::new(&draft.text).unwrap_or_default());
+    let parsed = services.node.parse_draft(&draft.text).await.unwrap_or_default();
+    if !parsed.tables.is_empty() {
+        draft.text.clone_from(&parsed.text);
+    }
     let warnings = services.outdated_row_warnings(&parsed).await?;
     let forecast = services.forecast_reactions(&parsed).await?;
     let mut run =

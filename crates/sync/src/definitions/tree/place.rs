@@ -43,6 +43,12 @@ impl TreeNode<'_> {
         next.map_or(self, |(node, rest)| node.find(rest))
     }
 
+    /// Returns the offset in the file of the first name in a table whose value is no table.
+    pub(crate) fn first_name_offset(&self) -> Option<usize> {
+        let TreeValue::Table(table) = &self.value else { return None };
+        table.entries.iter().find(|(_, node)| !node.is_table()).map(|(name, _)| name.at)
+    }
+
     /// Returns the path of the part at a line and column of a file in JSON, with a dot before each name.
     pub(crate) fn path_to(&self, file: &str, place: (usize, usize)) -> String {
         let has_begun = |at| line_and_column(file, at) <= place;

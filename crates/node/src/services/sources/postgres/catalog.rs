@@ -44,7 +44,7 @@ pub(super) struct CatalogEntry {
     membership: Option<String>,
     /// The number and the name of every column.
     all_columns: Vec<(i16, String)>,
-    columns: Vec<CatalogColumn>,
+    pub(super) columns: Vec<CatalogColumn>,
 }
 
 pub(super) fn unfit(definition: &SourceTable, problem: impl Into<String>) -> SourceError {

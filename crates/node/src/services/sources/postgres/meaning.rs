@@ -65,10 +65,7 @@ impl TypeDifference {
             Self::Order if labels.is_empty() => {
                 "texts are ordered as with COLLATE \"C\", not by the column's collation. COLLATE unicode comes closer".into()
             }
-            Self::Order => format!(
-                "give the table {}. Clauses that read its events need enum(…)",
-                column.enum_line()
-            ),
+            Self::Order => format!("a clause that reads its events needs enum(…) with {}", labels.join(", ")),
             Self::Equality => {
                 "values are compared as they are written. Compare a part of them, or a \
                                column of a plain type"
@@ -81,7 +78,7 @@ impl TypeDifference {
 }
 
 fn declared_labels<'a>(table: &'a SourceTable, column: &CatalogColumn) -> &'a [String] {
-    table.enums.iter().find(|(name, _)| *name == column.name).map_or(&[], |(_, labels)| labels)
+    table.labels(&column.name).unwrap_or_default()
 }
 
 /// Returns the texts with which some operations compare a column.
@@ -167,13 +164,6 @@ pub(super) fn notices(lineage: &Lineage, tables: &[FollowedTable]) -> Vec<String
         let place = table.definition.place();
         for column in &table.columns {
             let declared = declared_labels(&table.definition, column);
-            let differs_in_rows = TypeDifference::of(column, declared).is_some();
-            if differs_in_rows && !declared.is_empty() && !column.labels.is_empty() {
-                all.push(format!(
-                    "{place}: the enum has another order in PostgreSQL: write {}",
-                    column.enum_line()
-                ));
-            }
             for view in lineage.views().filter(|view| *view != table.name()) {
                 let uses = uses_in(lineage, view, &table.definition, &column.name);
                 let label =

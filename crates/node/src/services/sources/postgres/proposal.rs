@@ -11,7 +11,6 @@ use super::catalog::chosen_columns;
 use super::database::SourceDatabase;
 use super::error::SourceError;
 use super::table::FollowedTable;
-use super::values::CatalogColumn;
 
 const TABLES: &str = "
     SELECT coalesce(json_agg(json_build_object(
@@ -152,12 +151,6 @@ impl ProposedTable {
                 text += "\njson = ";
                 text += &list(open.iter().filter(|it| it.is_nested()).map(|it| &it.name));
             }
-            for column in table.columns[..self.key.len()].iter().chain(open) {
-                if !column.labels.is_empty() && !column.is_nested() {
-                    text += "\n";
-                    text += &column.enum_line();
-                }
-            }
             if !secret.is_empty() {
                 let names = list(secret.iter().map(|it| &it.name));
                 notes.push(format!("left out, since they look like secrets: {names}"));
@@ -187,15 +180,6 @@ impl ProposedTable {
         let lines =
             text.lines().map(|line| if obstacle.is_some() { comment(line) } else { line.into() });
         reason.into_iter().chain(lines).chain(notes.iter().map(|note| comment(note))).collect()
-    }
-}
-
-impl CatalogColumn {
-    /// Returns the line of TOML that gives it the order of its enum.
-    pub(super) fn enum_line(&self) -> String {
-        let is_bare = self.name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
-        let name = if is_bare { self.name.clone() } else { json!(self.name).to_string() };
-        format!("enums.{name} = {}", list(&self.labels))
     }
 }
 

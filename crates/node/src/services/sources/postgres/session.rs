@@ -135,6 +135,7 @@ impl SourceSession {
         let definitions = self.batch.definitions.clone();
         self.note_slot();
         self.check_identity(source)?;
+        self.report_enums().await?;
         // While another log reads the slot, the publications are that one's.
         let slot = self.database.free_slot().await?;
         let harmful = self.database.unpublish(&definitions).await?;

@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 use super::batch::OpenBatch;
 use super::database::SourceDatabase;
 use super::error::SourceError;
-use super::{monitor, session};
+use super::{enums, monitor, session};
 use crate::cluster::store::block_on;
 use crate::log::LogError;
 use crate::platform::logging;
@@ -33,7 +33,11 @@ pub(crate) async fn run(services: Arc<Services>) {
     let _task_lock = services.source.task_lock.lock().await;
     let monitoring = async {
         let source = services.source.settings.as_ref()?;
-        Some(tokio::join!(monitor::run(&services, source), monitor::report_lag(&services)))
+        Some(tokio::join!(
+            monitor::run(&services, source),
+            monitor::report_lag(&services),
+            Box::pin(enums::publish(&services))
+        ))
     };
     let worker = SourceWorker { services: Arc::clone(&services), max_row_bytes: MAX_ROW_BYTES };
     tokio::join!(monitoring, worker.run());
