@@ -195,7 +195,7 @@ impl NodeSettings {
         report: &mut CheckReport,
     ) -> Result<Option<CheckedDefinitions>, ServeError> {
         let reactions = self.reactions.clone().checked()?;
-        let (path, text) = match (self.open_app()?, self.definitions) {
+        let (path, text) = match (self.open_app()?, self.definitions.clone()) {
             (Some(app), _) => {
                 if let Err(error) = app.description.check_deployment(&app.module) {
                     report.note(format!("the module runs only if it is deployed already: {error}"));
