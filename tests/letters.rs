@@ -19,7 +19,7 @@ fn ilike_ignores_case_in_every_script_and_like_does_not() {
     require("ILIKE 'IZ%'", &data, "s3 s5");
     require("ILIKE 'oz%'", &data, "s4");
     require("NOT ILIKE '%Z%'", &data, "s1 s2");
-    assert_eq!(select("SELECT lower(v) FROM t", &data[..2]), "Özlem ИВАН");
+    assert_eq!(select("SELECT lower(v) FROM t", &data[..2]), "özlem иван");
 }
 
 /// `Intl.Collator("und")` gives this order too.

@@ -3,7 +3,7 @@
 use everview_core::{Engine, Limits, Read, WarningKind};
 use everview_sync::definitions::parse;
 
-use crate::comparisons::{definitions, engine, query, rows, select};
+use crate::comparisons::{definitions, engine, query, require, rows, select};
 
 const DAYS: [&str; 1] = [r#"{"v":"2026-07-05","w":"2026-07-02T12:00:00Z"}"#];
 
@@ -67,14 +67,12 @@ fn a_time_is_local_by_its_value_wherever_it_comes_from() {
 }
 
 #[test]
-fn a_day_is_one_group_however_its_times_are_spelt_and_local_ones_among_moments_are_told() {
-    let told = |time: &str| {
-        let sql = format!("SELECT date_trunc('day', {time}) AS day, COUNT(*) FROM t GROUP BY 1");
-        let data = [r#"{"v":"2026-07-02 10:00"}"#, r#"{"v":"2026-07-02T11:00:00Z"}"#];
-        engine(&query("q", &sql), &data).warnings().pop().map(|warning| warning.concern)
-    };
-    assert_eq!(told("v::timestamp"), Some(WarningKind::MixedTimes { column: "day".into() }));
-    assert_eq!([told("v"), told("v + INTERVAL '1 hour'")], [None, None]);
+fn a_day_is_one_group_however_its_times_are_spelt() {
+    let data = [r#"{"v":"2026-07-02 10:00"}"#, r#"{"v":"2026-07-02T11:00:00Z"}"#];
+    for time in ["v::timestamp", "v", "v + INTERVAL '1 hour'"] {
+        let sql = format!("SELECT COUNT(*) FROM t GROUP BY date_trunc('day', {time})");
+        assert_eq!(select(&sql, &data), "2", "{time}");
+    }
 }
 
 #[test]
@@ -104,26 +102,32 @@ fn grouping_by_a_key_allows_the_other_columns_of_its_view() {
 }
 
 #[test]
-fn a_spelling_with_another_meaning_is_told_and_its_advice_ends_that() {
-    let told = |expr: &str| {
-        let data = [r#"{"v":{"urgent":true},"w":true}"#, r#"{"v":2.7}"#];
-        let warnings = engine(&query("q", &format!("SELECT {expr} FROM t")), &data).warnings();
-        warnings.iter().map(ToString::to_string).collect::<String>()
-    };
-    for (spelling, word, mended) in [
-        ("v ->> 'urgent' = 'true'", "boolean", "v ->> 'urgent' = TRUE"),
-        ("w IN ('t', 'yes')", "boolean", "subject IN ('t', 'yes')"),
-        (r"subject LIKE 's\\_%'", "ESCAPE", r"subject LIKE 's\\_%' ESCAPE '\\'"),
-        ("left(subject, -1)", "negative", "left(subject, length(subject) - 1)"),
-        ("greatest(w, FALSE)", "coalesce", "max(w, FALSE)"),
-        ("round(1250, -2)", "digits", "round(1250 / 100.0) * 100"),
-        ("v::integer", "fraction", "round(v)::integer"),
-        ("AVG(1)::int", "fraction", "CAST(AVG(1) AS INTEGER)"),
-        ("(v * 2)::int", "fraction", "round(v * 2)::int"),
-    ] {
-        assert!(told(spelling).contains(word), "{spelling}: {}", told(spelling));
-        assert_eq!(told(mended), "", "{mended}");
-    }
+fn a_quoted_literal_is_read_as_the_boolean_or_number_beside_it() {
+    let data = [
+        r#"{"v":true}"#,
+        r#"{"v":"true"}"#,
+        r#"{"v":1}"#,
+        r#"{"v":7}"#,
+        r#"{"v":"7"}"#,
+        r#"{"v":"007"}"#,
+    ];
+    require("= 'true'", &data, "s0 s1");
+    require("<> 'yes'", &data, "s1 s2 s3 s4 s5");
+    require("= '007'", &data, "s3 s5");
+    require("IN ('t', '7.0')", &data, "s0 s3");
+    let flags = [r#"{"v":{"urgent":true}}"#, r#"{"v":{"urgent":false}}"#];
+    assert_eq!(select("SELECT subject FROM t WHERE v ->> 'urgent' = 'true'", &flags), "s0");
+    assert_eq!(select("SELECT subject FROM t WHERE v ->> 'urgent' = TRUE", &flags), "s0");
+}
+
+#[test]
+fn two_objects_are_merged_and_stay_json_if_both_were() {
+    let data = [r#"{"v":{"a":1,"b":2},"w":{"b":3}}"#];
+    let engine = engine(&query("q", "SELECT v || w AS a, json(v) || json(w) AS b FROM t"), &data);
+    let view = engine.view("q").unwrap();
+    let merged = r#"{"a":1,"b":3}"#;
+    assert_eq!(*view.rows().next().unwrap(), [merged.into(), merged.into()]);
+    assert_eq!((view.nested_columns(), engine.warnings()), (vec![1], vec![]));
 }
 
 #[test]
@@ -134,35 +138,26 @@ fn an_operator_that_sees_only_texts_is_named_and_ordinary_uses_are_not() {
     };
     let in_select = |rest: &str| warnings(&query("q", &format!("SELECT 1 FROM t {rest}")));
     for (misread, word, fine) in [
-        ("WHERE v || w <> ''", "`||`", "WHERE 'tags: ' || v || '.' <> ''"),
+        ("WHERE v || (w -> 'n') <> ''", "`||`", "WHERE 'tags: ' || v || '.' <> ''"),
         ("WHERE v = w", "`=` compares JSON", "WHERE v <> '{}' AND v -> 'tags' <> '[]'"),
         ("WHERE v -> 'n' < w -> 'n'", "`<` and ORDER BY", "WHERE v ->> 'n' < w ->> 'n'"),
         ("ORDER BY v -> 'n'", "`<` and ORDER BY", "ORDER BY v ->> 'n'"),
-        ("WHERE v ->> 'n' = '9.0'", "without quotes", "WHERE v ->> 'n' IN ('9', '', 'none')"),
+        ("WHERE v ->> 'n' IS '9.0'", "without quotes", "WHERE v ->> 'n' IN ('9.0', '', 'none')"),
         ("WHERE v ->> 'at' > 'Jan 1 2026'", "letter by letter", "WHERE v ->> 'at' > '2026-01'"),
     ] {
         assert!(in_select(misread).contains(word), "{misread}: {}", in_select(misread));
         assert_eq!(in_select(fine), "", "{fine}");
     }
-    let merging = "[views.m]\nkey = 'subject'\non.T.set.all = 'data.v || data.w'\n";
-    assert!(warnings(merging).contains("`||`"));
+    let comparing = "[views.m]\nkey = 'subject'\non.T.set.same = 'data.v = data.w'\n";
+    assert!(warnings(comparing).contains("`=` compares JSON"));
 }
 
 #[test]
 fn a_spelling_in_an_upcaster_is_told_once_and_blames_no_view() {
-    let upcaster = "[upcasters.Old]\nto = 'New'\ncompute.n = '2.5::int'\n";
+    let upcaster = "[upcasters.Old]\nto = 'New'\ncompute.n = 'json_array(1) < json_array(2)'\n";
     let views = format!("[views.second]\nkey = 'subject'\non.New = {{}}\n{upcaster}");
     let told: Vec<_> = engine(&views, &DAYS).warnings().iter().map(ToString::to_string).collect();
     assert!(matches!(&*told, [only] if only.starts_with("upcaster `Old`: unlike")), "{told:?}");
-}
-
-#[test]
-fn greatest_gets_no_warning_where_null_is_tested() {
-    let data = [r#"{"v":1}"#, r#"{"w":1}"#];
-    let count = |sql| engine(&query("q", sql), &data).warnings().len();
-    assert_eq!(count("SELECT greatest(v, 0) FROM t WHERE w IS NOT NULL"), 1);
-    assert_eq!(count("SELECT greatest(v, 0) FROM t WHERE v IS NOT NULL"), 0);
-    assert_eq!(count("SELECT CASE WHEN v IS NULL THEN 0 ELSE greatest(v, 0) END FROM t"), 0);
 }
 
 /// Resumes a snapshot that `fixtures/corrected/local/make.mjs` made before the corrections.
@@ -178,10 +173,6 @@ fn an_earlier_snapshot_with_ilike_and_local_times_is_folded_again() {
     assert_eq!(rows(&mut engine, &Read::new("found")), "t-1");
     assert_eq!(rows(&mut engine, &Read::new("reminders")), "2026-07-02T13:00:00.000Z");
     assert_eq!(resumed(&engine.snapshot_of_views()).warnings(), []);
-    let used = [("found", "ILIKE"), ("reminders", "local times"), ("tasks", "local times")];
-    let mut corrected = engine.corrected_views();
-    corrected.sort_unstable();
-    assert_eq!(corrected, used);
 }
 
 #[test]

@@ -82,7 +82,8 @@ const DOCUMENTED = {
   "the difference of two times is a number of days": (sql) => /^\(stamp - wall\) (<|>=) '[\d.]+'$/.test(sql),
   "a date is a local time": (sql) => /^('|\(?due).* AT TIME ZONE/.test(sql),
   "only lists have elements": (sql) => /^\(object -> '.'\) ->>? /.test(sql),
-  "`->>` keeps the kind of a value": (sql) => /object ->> '.'\) (<|>=|BETWEEN)|(<|>=|BETWEEN) \(object ->> /.test(sql),
+  "`->>` keeps the kind of a value": (sql) =>
+    /object ->> '.'\) (<|>=|BETWEEN|= '|IN \(')|(<|>=|BETWEEN) \(object ->> /.test(sql),
 };
 
 function expressions() {
@@ -117,7 +118,8 @@ function replay(folder, cases) {
   writeFileSync(join(folder, "events.ndjson"), JSON.stringify(event));
   const views = Object.fromEntries(cases.map(({ sql }, at) => [`q${at}`, { sql: `SELECT (${sql}) AS x FROM t` }]));
   for (;;) {
-    const t = { key: "subject", on: { Set: { set } } };
+    const columns = { whole: { type: "integer" }, negative: { type: "integer" }, nothing: { type: "integer" } };
+    const t = { key: "subject", columns, on: { Set: { set } } };
     writeFileSync(join(folder, "views.json"), JSON.stringify({ views: { t, ...views } }));
     const words = ["replay", "events.ndjson", "--views", "views.json", "--format", "json"];
     const { stdout, stderr } = spawnSync(process.env.EVERVIEW, words, {

@@ -433,13 +433,13 @@ impl Generator<'_> {
             0 => sql!("({} + {})", a, b),
             1 => sql!("({} - {})", a, b),
             2 => sql!("({} * 2)", a),
-            3 => sql!("{} / 2", wrapped(&a)),
+            3 => sql!("CAST({} AS INTEGER) / 2", a),
             4 => sql!("{} % 3", wrapped(&a)),
             5 => sql!("length({})", text),
             6 => sql!("CAST({} AS INTEGER)", number),
             7 => Sql {
                 ours: format!("least({}, {})", a.ours, b.ours),
-                theirs: format!("min({}, {})", a.theirs, b.theirs),
+                theirs: format!("coalesce(min({0}, {1}), {0}, {1})", a.theirs, b.theirs),
             },
             8 => sql!("max({}, {}, 1)", a, b),
             9 => Sql {

@@ -134,6 +134,10 @@ fn changed(verb: Verb, before: &V, value: V) -> Outcome<V> {
         _ if value == V::Null => before.clone(),
         Verb::Append(limit) => append(before, &value, limit as usize)?,
         _ if *before == V::Null => value,
+        Verb::Max | Verb::Min if matches!(value, V::Text(_)) != matches!(before, V::Text(_)) => {
+            let wanted = if matches!(verb, Verb::Max) { Ordering::Greater } else { Ordering::Less };
+            if order(&value, before)? == wanted { value } else { before.clone() }
+        }
         Verb::Max => value.max(before.clone()),
         Verb::Min => value.min(before.clone()),
     })
@@ -198,8 +202,13 @@ impl Sight<'_> {
             },
             X::Binary(operator @ ("AND" | "OR"), a, b) => self.logic(*operator == "OR", a, b)?,
             X::Binary(operator, a, b) => {
+                let is_quoted = |it: &X| matches!(it, X::Value(V::Text(text)) if text == "02");
+                let has_quoted = matches!(*operator, "=" | "<>") && (is_quoted(a) || is_quoted(b));
                 let a = self.value(a)?;
                 let b = self.value(b)?;
+                if has_quoted && (a == V::Int(2) || b == V::Int(2)) {
+                    return Ok(V::Bool(*operator == "="));
+                }
                 if a == V::Null || b == V::Null { V::Null } else { arithmetic(operator, &a, &b)? }
             }
         })
@@ -234,11 +243,11 @@ fn arithmetic(operator: &str, a: &V, b: &V) -> Outcome<V> {
         other => other.json(),
     };
     match operator {
-        "||" => return Ok(V::Text(text(a) + &text(b))),
+        "||" => return Ok(V::Text(joined(&text(a), &text(b)))),
         "=" => return Ok(V::Bool(is_equal(a, b))),
         "<>" => return Ok(V::Bool(!is_equal(a, b))),
-        "<" => return Ok(V::Bool(order(a, b).is_lt())),
-        ">=" => return Ok(V::Bool(order(a, b).is_ge())),
+        "<" => return Ok(V::Bool(order(a, b)?.is_lt())),
+        ">=" => return Ok(V::Bool(order(a, b)?.is_ge())),
         _ => {}
     }
     let (Some(a), Some(b)) = (number(a), number(b)) else { return Err(Refused) };
@@ -246,7 +255,7 @@ fn arithmetic(operator: &str, a: &V, b: &V) -> Outcome<V> {
         "+" => a.checked_add(b),
         "-" => a.checked_sub(b),
         "*" => a.checked_mul(b),
-        _ => a.checked_div(b),
+        _ => a.checked_rem(b),
     };
     result.map(V::Int).ok_or(Refused)
 }
@@ -265,18 +274,27 @@ fn is_equal(a: &V, b: &V) -> bool {
         (V::Text(text), V::Int(number)) | (V::Int(number), V::Text(text)) => {
             *text == number.to_string()
         }
-        _ => order(a, b).is_eq(),
+        _ => order(a, b).is_ok_and(Ordering::is_eq),
     }
 }
 
 /// Compares two values. Beside a number, a boolean counts as 0 or 1, and a numeric string as its value.
-fn order(a: &V, b: &V) -> Ordering {
-    match (a, b) {
+fn order(a: &V, b: &V) -> Outcome<Ordering> {
+    Ok(match (a, b) {
         (V::Text(text), V::Int(number)) => {
-            numeric_value(text).map_or(Ordering::Greater, |value| value.cmp(&(*number).into()))
+            numeric_value(text).ok_or(Refused)?.cmp(&(*number).into())
         }
-        (V::Int(_), V::Text(_)) => order(b, a).reverse(),
+        (V::Int(_), V::Text(_)) => order(b, a)?.reverse(),
         _ => number(a).zip(number(b)).map_or_else(|| a.cmp(b), |(a, b)| a.cmp(&b)),
+    })
+}
+
+/// Joins two texts, or the elements of two lists.
+fn joined(a: &str, b: &str) -> String {
+    let list = |text| serde_json::from_str::<Vec<serde_json::Value>>(text).ok();
+    match list(a).zip(list(b)) {
+        Some((a, b)) => serde_json::Value::from([a, b].concat()).to_string(),
+        None => [a, b].concat(),
     }
 }
 

@@ -222,7 +222,7 @@ fn leaf(each: bool) -> impl Strategy<Value = X> {
 fn expr(each: bool) -> impl Strategy<Value = X> {
     leaf(each).prop_recursive(2, 8, 3, |inner| {
         let operators =
-            vec!["+", "-", "*", "/", "||", "=", "<>", "<", ">=", "AND", "OR", "+", "*", "<>", "="];
+            vec!["+", "-", "*", "%", "||", "=", "<>", "<", ">=", "AND", "OR", "+", "*", "<>", "="];
         let operand = || inner.clone().prop_map(Box::new);
         prop_oneof![
             6 => (prop::sample::select(operators), operand(), operand())

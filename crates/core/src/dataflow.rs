@@ -39,6 +39,7 @@ mod lineage;
 mod moves;
 mod outline;
 mod result;
+mod spellings;
 mod stale;
 mod top_k;
 mod unnest;
@@ -49,7 +50,7 @@ use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use crate::sql::{EnumLabels, EvalScope, EvaluateError, Expr, JsonNesting};
+use crate::sql::{EnumLabels, EvalScope, EvaluateError, Expr, JsonNesting, NumberType};
 use crate::table::{ChangedRow, Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Key, OverBudget};
@@ -84,6 +85,9 @@ pub(crate) struct Dataflow {
     pub(crate) nesting: Vec<JsonNesting>,
     /// The labels of each column that is an enum.
     pub(crate) enums: Vec<Option<EnumLabels>>,
+    pub(crate) numbers: Vec<NumberType>,
+    /// True if a division has operands whose types are unknown.
+    pub(crate) divides_unknown_types: bool,
     /// See [`SourceShape::identity`].
     pub(crate) identity: u64,
     result: ResultRows,

@@ -38,12 +38,13 @@ pub(crate) use ast::expr::{Aggregation, Expr, Leaf, Operator, PathStep, Qualifie
 pub(crate) use ast::function::{CastType, Function};
 pub(crate) use ast::json::JsonFunction;
 pub(crate) use ast::nesting::{JsonNesting, OF_EACH, VALUE_AS_JSON};
+pub(crate) use ast::number_type::NumberType;
+pub(crate) use ast::quoted::quoted_values;
 pub(crate) use ast::select::{
     FromItem, HIDDEN, InnerSelect, JoinConstraint, MAX_COLUMNS, Select, SelectItem, SourceKind,
     Statement, too_many_columns,
 };
 pub(crate) use ast::window_fn::{WindowCall, WindowFrame, WindowFunction, first_window_fn};
-pub(crate) use ast::zone::ZoneStep;
 pub use error::{SqlError, SqlProblem};
 pub use eval::error::EvaluateError;
 pub(crate) use eval::error::fits;

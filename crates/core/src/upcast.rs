@@ -26,7 +26,7 @@ use crate::collections::vec_map::VecMap;
 use crate::encoding::json::{Json, JsonError};
 use crate::log::event::{EventField, whole};
 use crate::sql::{
-    EvalScope, EvaluateError, Expr, Leaf, PathStep, QualifiedName, SqlError, parse_expr,
+    EvalScope, EvaluateError, Expr, Leaf, NumberType, PathStep, QualifiedName, SqlError, parse_expr,
 };
 use crate::unwind::catch_panic;
 use crate::value::cell::{Cell, Dictionary};
@@ -330,7 +330,14 @@ fn compile(place: &str, text: &str) -> Result<Expr<EventLookup>, InvalidPart> {
             _ => Ok(None),
         })
     };
-    let bound = parse_expr(text).and_then(|expr| bind(&expr));
+    let number_type = |name: &QualifiedName| match source(name) {
+        Ok(EventLookup::Event(field)) => NumberType::of_declared(field.column_type()),
+        _ => NumberType::Unknown,
+    };
+    let bound = parse_expr(text).and_then(|mut expr| {
+        expr.mark_integer_divisions(&number_type);
+        bind(&expr)
+    });
     bound.map_err(|error| (place.to_string(), error.into()))
 }
 

@@ -16,8 +16,8 @@
 //! Invariants:
 //!
 //! - A cell with a code has a meaning only together with its dictionary.
-//! - `1` and `1.0` name one key and one group, but they divide differently. So they are different
-//!   cells, and replacing one by the other is a change.
+//! - `1` and `1.0` name one key and one group, but only the first fits a column of integers. So they
+//!   are different cells, and replacing one by the other is a change.
 //! - Objects and lists are texts, and only their column says that they are JSON
 //!   (`View::nested_columns`). So [`Value`], digests and stored formats know nothing of them.
 //! - The dictionary does not drop a text that falls out of use, so every version of a list stays.

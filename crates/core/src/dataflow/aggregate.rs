@@ -11,7 +11,6 @@ mod percentile;
 mod variance;
 
 use alloc::vec::Vec;
-use core::cmp::Ordering;
 
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
@@ -34,6 +33,8 @@ pub(super) struct AggregateStates {
     summed: Vec<(Expr<Operand>, bool)>,
     /// The arguments of MIN and MAX.
     min_max_arguments: Vec<Expr<Operand>>,
+    /// True once one of these was a text. Until then, no group can have both texts and numbers.
+    has_ordered_texts: bool,
     /// The arguments of aggregates with DISTINCT.
     counted: Vec<CountedAggregate>,
     collectors: Vec<Collector>,
@@ -350,15 +351,16 @@ impl AggregateStates {
         let cells = &mut self.parts.cells;
         cells.clear();
         for argument in &self.min_max_arguments {
-            cells.push(argument.evaluate(scope)?);
+            let cell = argument.evaluate(scope)?;
+            self.has_ordered_texts |= cell.is_text();
+            cells.push(cell);
         }
         for CountedAggregate { expr, is_summed, .. } in &self.counted {
             let cell = expr.evaluate(scope)?;
-            let cell = scope.dictionary.canonical(cell);
             if *is_summed {
                 part(cell, true, scope.dictionary)?;
             }
-            cells.push(cell);
+            cells.push(scope.dictionary.common(cell));
         }
         Ok(())
     }
@@ -416,15 +418,14 @@ impl AggregateStates {
                 AggregateFunction::Sum(index, aggregate) => {
                     sums.get(group, index).result(aggregate, dictionary)?
                 }
-                AggregateFunction::Least(index) => {
+                AggregateFunction::Least(index) | AggregateFunction::Greatest(index) => {
                     let multiset = &multisets[index];
-                    let held = multiset.get(multiset.edge(group, Ordering::Greater));
-                    held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
-                }
-                AggregateFunction::Greatest(index) => {
-                    let multiset = &multisets[index];
-                    let held = multiset.before(multiset.edge(group, Ordering::Less));
-                    held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
+                    let is_least = matches!(measure, AggregateFunction::Least(_));
+                    if self.has_ordered_texts {
+                        multiset.checked_extreme(group, is_least)?
+                    } else {
+                        multiset.extreme(group, is_least)
+                    }
                 }
                 AggregateFunction::Distinct(index) => {
                     let size = sets[index].sizes.get(group as usize).map(|size| size[0]);

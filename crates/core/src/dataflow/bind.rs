@@ -11,6 +11,7 @@ mod join;
 mod join_order;
 mod names;
 mod nesting;
+mod numbers;
 mod ranks;
 mod window_fns;
 
@@ -27,8 +28,8 @@ use super::window_fn::WindowOperator;
 use super::{Dataflow, Operand, ResultPlan, SelectBranch, Unnest};
 use crate::Value;
 use crate::sql::{
-    EnumLabels, Expr, FromItem, JsonNesting, Leaf, PathStep, Select, SortTerm, SourceKind,
-    SqlError, SqlProblem, Statement, first_window_fn,
+    EnumLabels, Expr, FromItem, JsonNesting, Leaf, NumberType, PathStep, Select, SortTerm,
+    SourceKind, SqlError, SqlProblem, Statement, first_window_fn,
 };
 use crate::value::cell::Dictionary;
 use join::WrittenJoins;
@@ -51,6 +52,8 @@ pub(crate) struct SourceShape<'a> {
     pub(crate) nesting: &'a [JsonNesting],
     /// The labels of each of the first columns that is an enum.
     pub(crate) enums: &'a [Option<EnumLabels>],
+    /// The types of the numbers in the first columns. Those of the others are unknown.
+    pub(crate) numbers: &'a [NumberType],
     /// The columns that it is sorted by before its keys, or none if it is sorted by more.
     pub(crate) order: Option<&'a [TopKSortKey]>,
 }
@@ -109,7 +112,12 @@ pub(crate) fn bind(
     let mut qualify = Vec::new();
     let mut window_fns = None;
     let mut nesting = vec![JsonNesting::Plain; columns.len()];
+    let mut numbers = bound[0].numbers.clone();
+    let divides_unknown_types = bound.iter().any(|one| one.divides_unknown_types);
     for one in bound {
+        for (all, own) in numbers.iter_mut().zip(one.numbers) {
+            *all = all.or(own);
+        }
         for (all, own) in nesting.iter_mut().zip(one.nesting) {
             *all = own.max(*all);
         }
@@ -127,6 +135,8 @@ pub(crate) fn bind(
             inputs,
             nesting,
             enums,
+            numbers,
+            divides_unknown_types,
             identity,
             result,
             errors,
@@ -224,6 +234,8 @@ struct BoundSelect {
     columns: Vec<String>,
     nesting: Vec<JsonNesting>,
     enums: Vec<Option<EnumLabels>>,
+    numbers: Vec<NumberType>,
+    divides_unknown_types: bool,
     identity: u64,
     qualify: Option<TopK>,
     window_fns: Option<WindowOperator>,
@@ -245,6 +257,7 @@ fn bind_select(
         items.iter().map(|item| names.marked(select, item)).collect::<Result<Vec<_>, _>>()?;
     let nesting = names.nestings(select, &items);
     let enums = items.iter().map(|item| names.enum_labels(item)).collect();
+    let numbers = items.iter().map(|item| names.number_type(item)).collect();
     names.aliases = Some((columns.clone(), items.clone()));
     let filter = select.filter.as_ref().map(|filter| names.scalar(filter)).transpose()?;
     if select.is_distinct || select.is_grouped() {
@@ -275,6 +288,7 @@ fn bind_select(
         None => (None, qualified_from),
     };
     let WideRowPlan { exprs, names } = wide;
+    let divides_unknown_types = names.divides_unknown_types;
     let identity = if window_fns.is_none() { names.identity(&exprs[..columns.len()]) } else { 0 };
     // Views joined for subqueries are last in a key, and match each row at most once. So the keys
     // of the other sources identify a row.
@@ -308,7 +322,18 @@ fn bind_select(
         stage: 0,
     };
     joins.finish(&mut branch, shapes);
-    Ok(BoundSelect { branch, columns, nesting, enums, identity, qualify, window_fns, terms })
+    Ok(BoundSelect {
+        branch,
+        columns,
+        nesting,
+        enums,
+        numbers,
+        divides_unknown_types,
+        identity,
+        qualify,
+        window_fns,
+        terms,
+    })
 }
 
 fn inputs<'a>(
@@ -335,6 +360,7 @@ fn inputs<'a>(
             merged,
             identity: shape.identity,
             enums: shape.enums,
+            numbers: shape.numbers,
         });
         start += shape.columns.len();
     }

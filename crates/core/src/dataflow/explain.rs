@@ -82,7 +82,7 @@ impl Dataflow {
     }
 }
 
-fn compare_keys(a: &[Cell], b: &[Cell], dictionary: &Dictionary) -> Ordering {
+pub(super) fn compare_keys(a: &[Cell], b: &[Cell], dictionary: &Dictionary) -> Ordering {
     let orders = a.iter().zip(b).map(|(a, b)| dictionary.compare(*a, *b));
     orders.into_iter().find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
 }

@@ -4,6 +4,8 @@ use alloc::vec::Vec;
 
 use super::aggregate::{AggregateState, AggregateStates};
 use super::delta_batch::RowDelta;
+use super::explain::compare_keys;
+use super::spellings::KeySpellings;
 use super::{Operand, OperatorContext, RowScope, passes};
 use crate::collections::paged::PagedRows;
 use crate::sql::{EvaluateError, Expr, Function, StepTime};
@@ -25,6 +27,8 @@ pub(super) struct GroupOperator {
     pub(super) key_width: usize,
     /// The number of rows of each group, by the slot of the group's row in the result.
     tallies: PagedRows<GroupTally>,
+    /// Of the slots with equal keys, the first has the aggregates of all.
+    spellings: KeySpellings,
     /// The groups that changed and that [`GroupOperator::next_changed`] has not returned yet.
     changed: Vec<Slot>,
     key: Vec<Cell>,
@@ -67,6 +71,7 @@ impl GroupOperator {
             having,
             prefix: Vec::new(),
             tallies: PagedRows::new(1),
+            spellings: KeySpellings::new(),
             changed: Vec::new(),
             key: Vec::new(),
             windows: (0, Vec::new()),
@@ -131,7 +136,7 @@ impl GroupOperator {
                 continue;
             }
             let cell = expr.evaluate(scope)?;
-            // Equal values mean the same group. It must not show which of them came first.
+            // `1` and `1.0` are one key. It must not show which of them came first.
             self.key.push(scope.dictionary.canonical(cell));
         }
         self.key.resize(self.key_width, Cell::NULL);
@@ -166,35 +171,47 @@ impl GroupOperator {
             _ => false,
         };
         let keys = key.iter().skip(self.prefix.len());
-        if self.keys.iter().zip(keys).any(is_elsewhere) || !self.compute(scope)? {
+        let has_spellings = self.spellings.has_sets();
+        if !has_spellings && self.keys.iter().zip(keys).any(is_elsewhere) || !self.compute(scope)? {
             return Ok(None);
         }
         let (place, windows) = &self.windows;
-        let is_of_group = if windows.is_empty() {
-            self.key == key
-        } else {
-            windows.iter().any(|start| {
-                let mut cells = self.key.iter().zip(key).enumerate();
-                cells.all(
-                    |(at, (own, other))| if at == *place { start == other } else { own == other },
-                )
+        let dictionary = &mut *scope.dictionary;
+        let is_of_group = self.key.iter().zip(key).enumerate().all(|(at, (own, other))| {
+            let own = if at == *place && !windows.is_empty() { &**windows } else { &[*own] };
+            own.iter().any(|own| {
+                own == other
+                    || has_spellings && dictionary.common(*own) == dictionary.common(*other)
             })
-        };
+        });
         if !is_of_group {
             return Ok(None);
         }
         measure.map_or(Ok(Some(Cell::NULL)), |measure| self.aggregates.gives(measure, scope))
     }
 
-    fn add(&mut self, sign: i64, row: &[Cell], table: &mut Table, dictionary: &Dictionary) {
+    fn add(&mut self, sign: i64, row: &[Cell], table: &mut Table, dictionary: &mut Dictionary) {
         for window in 0..self.windows.1.len().max(1) {
             if let Some(start) = self.windows.1.get(window) {
                 self.key[self.windows.0] = *start;
             }
             let slot = table.slot(&self.key);
             self.note(slot, if sign < 0 { -1 } else { 1 });
-            self.aggregates.add(slot, sign, row, dictionary);
+            self.spellings.examine(slot, table, dictionary);
+            let holder = if self.spellings.has_sets() { self.note_equals(slot) } else { slot };
+            self.aggregates.add(holder, sign, row, dictionary);
         }
+    }
+
+    /// Notes the groups with equal keys as changed, since any of them may show the row. Returns the one
+    /// that has their aggregates.
+    #[cold]
+    fn note_equals(&mut self, slot: Slot) -> Slot {
+        let Some(equals) = self.spellings.set_of(slot).map(<[_]>::to_vec) else { return slot };
+        for equal in &equals {
+            self.note(*equal, 0);
+        }
+        equals[0]
     }
 
     fn note(&mut self, slot: Slot, sign: i32) {
@@ -225,13 +242,25 @@ impl GroupOperator {
         dictionary: &mut Dictionary,
         row: &mut Vec<Cell>,
     ) -> Result<bool, EvaluateError> {
-        let rows = self.size(slot);
+        let mut rows = self.size(slot);
+        let mut holder = slot;
+        if let Some(equals) = self.spellings.set_of(slot) {
+            // The least spelling shows the group, so it does not matter which came first.
+            let present = equals.iter().filter(|equal| 0 < self.size(**equal));
+            let by_key =
+                |a: &&Slot, b: &&Slot| compare_keys(table.key(**a), table.key(**b), dictionary);
+            if present.min_by(by_key) != Some(&slot) {
+                return Ok(false);
+            }
+            rows = equals.iter().map(|equal| self.size(*equal)).sum();
+            holder = equals[0];
+        }
         if rows == 0 && !self.keys.is_empty() {
             return Ok(false);
         }
         row.clear();
         row.extend_from_slice(&table.key(slot)[self.prefix.len()..][..self.keys.len()]);
-        self.aggregates.results(slot, rows.into(), dictionary, row)?;
+        self.aggregates.results(holder, rows.into(), dictionary, row)?;
         passes(self.having.as_ref(), "HAVING", &mut RowScope { row, dictionary })
     }
 }

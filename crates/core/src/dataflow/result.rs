@@ -33,7 +33,7 @@ impl ResultItems {
         for (index, expr) in self.exprs.iter().enumerate() {
             let mut cell = expr.evaluate(scope)?;
             if index >= self.canonical_from {
-                cell = scope.dictionary.canonical(cell);
+                cell = scope.dictionary.common(cell);
             }
             self.row.push(cell);
         }

@@ -235,6 +235,7 @@ impl Engine {
                 identity: 0,
                 nesting: &nesting,
                 enums: source.enums,
+                numbers: source.numbers,
                 order: order.as_deref(),
             };
             let (query, names) = bind_aggregates(aggregates, shape, dictionary)?;
@@ -568,6 +569,7 @@ impl ViewState {
             key_columns: self.key_columns,
             query: self.fold.query(),
             enums: self.fold.enums(),
+            numbers: self.fold.numbers(),
             indexes: &mut self.indexes,
             references: &mut self.references,
         }

@@ -22,12 +22,13 @@
 
 pub(super) mod blob;
 pub(super) mod capsule;
-pub(super) mod corrections;
+mod corrections;
 mod outdated;
 pub(super) mod packed;
 mod receipts;
 mod restore;
 pub(super) mod table_dump;
+mod upgrade;
 
 use alloc::string::String;
 use alloc::vec::Vec;

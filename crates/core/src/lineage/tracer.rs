@@ -97,7 +97,7 @@ impl Tracer {
             | Function::OrderClass
             | Function::Json(JsonFunction::Document | JsonFunction::Parse, _) => first(),
             Function::Coalesce => Origins::of_all(arguments, Flow::Unchanged),
-            Function::Greatest | Function::Least => {
+            Function::Greatest { .. } | Function::Least { .. } => {
                 self.compare(UseKind::Ordered, arguments);
                 Origins::of_all(arguments, Flow::Unchanged)
             }
@@ -107,7 +107,7 @@ impl Tracer {
                 value.add(&Origins::of_all(arguments.get(1), Flow::Decides), Flow::Decides);
                 value
             }
-            Function::Is => self.compare(UseKind::Compared, arguments),
+            Function::EqualsQuoted | Function::Is => self.compare(UseKind::Compared, arguments),
             Function::Contains
             | Function::EndsWith
             | Function::Like

@@ -24,7 +24,7 @@ use alloc::vec::Vec;
 
 use super::{EventScope, ProjectError};
 use crate::ColumnType;
-use crate::sql::{EnumLabels, JsonNesting, QualifiedName};
+use crate::sql::{EnumLabels, JsonNesting, NumberType, QualifiedName};
 use crate::table::{ChangeRecorder, Table};
 use crate::value::cell::Cell;
 pub(crate) use flat::FlatData;
@@ -48,6 +48,9 @@ pub(crate) struct DeclaredProjection {
     pub(crate) nesting: Box<[JsonNesting]>,
     /// The labels of each column that is an enum.
     pub(crate) enums: Box<[Option<EnumLabels>]>,
+    pub(crate) numbers: Box<[NumberType]>,
+    /// True if a division has operands whose types are unknown.
+    pub(crate) divides_unknown_types: bool,
     /// The values of a new row.
     defaults: Box<[Cell]>,
     /// The clauses.

@@ -7,7 +7,7 @@ use core::fmt;
 
 use super::{ProjectError, ProjectorInput, StreamPatterns};
 use crate::log::message::Message;
-use crate::sql::JsonNesting;
+use crate::sql::{JsonNesting, NumberType};
 use crate::table::ChangeRecorder;
 use crate::unwind::catch_panic;
 use crate::upcast::version_among;
@@ -28,6 +28,11 @@ pub(crate) trait AnyProjector: fmt::Debug {
 
     /// Returns for each column whether it holds JSON, or nothing if none does.
     fn nesting(&self) -> &[JsonNesting] {
+        &[]
+    }
+
+    /// Returns the type of the numbers in each column.
+    fn numbers(&self) -> &[NumberType] {
         &[]
     }
 

@@ -7,12 +7,14 @@ use alloc::vec::Vec;
 use memchr::memchr2_iter;
 
 use super::Selection;
-use super::interval::{IntervalSet, is_open_for_texts};
+use super::interval::{IntervalSet, OpenKinds};
+use super::run::ReadSource;
 use super::selection::is_excluded;
 use crate::collections::sort;
 use crate::dataflow::{Operand, RowScope};
 use crate::sql::{
-    EnumLabels, EvaluateError, Expr, Function, Leaf, Operator, PathStep, QualifiedName, SqlError,
+    EnumLabels, EvaluateError, Expr, Function, Leaf, NumberType, Operator, PathStep, QualifiedName,
+    SqlError, quoted_values,
 };
 use crate::stale::StaleSearch;
 use crate::value::cell::{Cell, Dictionary};
@@ -52,13 +54,13 @@ struct ColumnFilter {
     /// True if the condition holds for all values in the intervals. Otherwise each row must be
     /// checked.
     is_exact: bool,
-    /// True if texts in the intervals must be checked even so.
-    checks_texts: bool,
+    /// The kinds of values in the intervals that must be checked even so.
+    open: OpenKinds,
 }
 
 impl ColumnFilter {
     const fn new(column: usize, intervals: IntervalSet, is_exact: bool) -> Self {
-        Self { column, intervals, is_exact, checks_texts: false }
+        Self { column, intervals, is_exact, open: OpenKinds::NONE }
     }
 }
 
@@ -66,11 +68,11 @@ impl QueryFilter {
     /// Compiles the conditions of a selection over the columns of its view.
     pub(super) fn new(
         selection: &Selection,
-        view: &str,
-        columns: &[String],
-        enums: &[Option<EnumLabels>],
+        source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Result<Self, SqlError> {
+        let view = source.name;
+        let columns = &*source.table.columns;
         let mut filter = Self::default();
         if let Some((name, values)) = &selection.within {
             let column = columns.iter().position(|column| column == name).ok_or_else(|| {
@@ -86,14 +88,14 @@ impl QueryFilter {
         }
         if let Some(text) = selection.read.filter.as_ref().filter(|_| !selection.has_subquery()) {
             let labels = |name: &QualifiedName| {
-                EnumLabels::of_column(enums, column(name, view, columns).ok()?)
+                EnumLabels::of_column(source.enums, column(name, view, columns).ok()?)
             };
-            filter.add_sql(
-                &sql::parse_expr(text)?.in_enum_order(&labels)?,
-                view,
-                columns,
-                dictionary,
-            )?;
+            let mut condition = sql::parse_expr(text)?.in_enum_order(&labels)?;
+            condition.mark_integer_divisions(&|name| {
+                let found = column(name, view, columns);
+                found.map(|it| NumberType::of_column(source.numbers, it)).unwrap_or_default()
+            });
+            filter.add_sql(&condition, view, columns, dictionary)?;
         }
         let contains =
             |text: &String| FilterPart { test: RowTest::Contains(text.clone()), on: None };
@@ -157,7 +159,7 @@ impl QueryFilter {
     ) -> Result<bool, EvaluateError> {
         let mut scope = RowScope { row, dictionary };
         for (number, part) in self.parts.iter().enumerate() {
-            let is_open = |on: &ColumnFilter| on.checks_texts && row[on.column].is_text();
+            let is_open = |on: &ColumnFilter| on.open.has(row[on.column]);
             let is_checked = !served.contains(&number) || part.on.as_ref().is_some_and(is_open);
             if is_checked && !part.test.holds(&mut scope)? {
                 return Ok(false);
@@ -281,7 +283,7 @@ fn served(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnFil
                 column: a.column,
                 intervals,
                 is_exact: a.is_exact && b.is_exact,
-                checks_texts: a.checks_texts || b.checks_texts,
+                open: a.open.or(b.open),
             })
         }
         Expr::Call(Function::Like, arguments) => like(arguments, |_| true, dictionary),
@@ -305,18 +307,12 @@ fn compared(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnF
             };
             let constant = constant(other, dictionary)?;
             let intervals = IntervalSet::compared(operator, constant, dictionary)?;
-            let checks_texts = is_open_for_texts(operator, constant);
-            Some(ColumnFilter { column, intervals, is_exact: true, checks_texts })
+            let open = OpenKinds::of(operator, constant, dictionary);
+            Some(ColumnFilter { column, intervals, is_exact: true, open })
         }
-        Expr::In(first, rest) => {
-            let column = column_of(first)?;
-            let mut any = IntervalSet(Vec::new());
-            for expr in rest {
-                let constant = constant(expr, dictionary)?;
-                let equal = IntervalSet::compared(Operator::Equal, constant, dictionary)?;
-                any = any.or(equal, dictionary);
-            }
-            Some(ColumnFilter::new(column, any, true))
+        Expr::In(first, rest) => one_of(first, rest, false, dictionary),
+        Expr::Call(Function::EqualsQuoted, arguments) => {
+            one_of(arguments.first()?, &arguments[1..], true, dictionary)
         }
         Expr::IsNull(inner) => {
             Some(ColumnFilter::new(column_of(inner)?, IntervalSet::null(true), true))
@@ -329,6 +325,26 @@ fn compared(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnF
         },
         _ => None,
     }
+}
+
+/// Handles a column that equals one of some constants, or one of their [`quoted_values`].
+fn one_of(
+    column: &Expr<Operand>,
+    constants: &[Expr<Operand>],
+    are_quoted: bool,
+    dictionary: &mut Dictionary,
+) -> Option<ColumnFilter> {
+    let column = column_of(column)?;
+    let mut any = IntervalSet(Vec::new());
+    for expr in constants {
+        let constant = constant(expr, dictionary)?;
+        any = any.or(IntervalSet::compared(Operator::Equal, constant, dictionary)?, dictionary);
+        if are_quoted && let Value::Text(text) = dictionary.value(constant) {
+            let cells: Vec<Cell> = quoted_values(&text).map(|it| dictionary.cell(&it)).collect();
+            any = any.or(IntervalSet::points(&cells, dictionary), dictionary);
+        }
+    }
+    Some(ColumnFilter::new(column, any, true))
 }
 
 fn column_of(expr: &Expr<Operand>) -> Option<usize> {
@@ -396,8 +412,9 @@ fn like(
     let pattern = constant(pattern, dictionary)?;
     let Value::Text(pattern) = dictionary.value(pattern) else { return None };
     let mut prefixes = alloc::vec![String::new()];
-    for letter in
-        pattern.chars().take_while(|letter| !matches!(letter, '%' | '_') && is_known(*letter))
+    for letter in pattern
+        .chars()
+        .take_while(|letter| !matches!(letter, '%' | '_' | '\\') && is_known(*letter))
     {
         let lower = letter.to_ascii_lowercase();
         let upper = letter.to_ascii_uppercase();

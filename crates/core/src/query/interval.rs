@@ -108,8 +108,7 @@ impl IntervalSet {
     /// do, so a boolean beside a number counts as 0 or 1. Booleans come before numbers in the order
     /// of values and have intervals of their own.
     ///
-    /// Texts with numbers are not in the order of these. So if the comparison
-    /// [is open for texts](is_open_for_texts), the intervals have all texts that may be numbers.
+    /// The intervals also have all values of the [`OpenKinds`].
     pub(super) fn compared(
         operator: Operator,
         constant: Cell,
@@ -174,15 +173,16 @@ impl IntervalSet {
         constant: Cell,
         dictionary: &mut Dictionary,
     ) -> Option<Self> {
-        if is_open_for_texts(operator, constant) {
-            // A number begins with a sign or a digit, and `:` follows the digits.
-            let [low, high] = ["-", ":"].map(|text| IntervalCut::Below(dictionary.text(text)));
-            return Some(self.or(Self(vec![ValueInterval { low, high }]), dictionary));
+        let low = IntervalCut::Above(Cell::TRUE);
+        let high = IntervalCut::Below(dictionary.text(""));
+        let open = OpenKinds::of(operator, constant, dictionary);
+        if open != OpenKinds::NONE {
+            let texts = ValueInterval { low: high, high: IntervalCut::End };
+            let kind = if open.texts { texts } else { ValueInterval { low, high } };
+            return Some(self.or(Self(vec![kind]), dictionary));
         }
         let Value::Text(text) = dictionary.value(constant) else { return Some(self) };
         let Some(amount) = amount_of(&text) else { return Some(self) };
-        let low = IntervalCut::Above(Cell::TRUE);
-        let high = IntervalCut::Below(dictionary.text(""));
         let numbers = Self::compared(operator, dictionary.cell(&amount.into()), dictionary)?;
         let numbers = numbers.and(&Self(vec![ValueInterval { low, high }]), dictionary);
         let others = vec![
@@ -267,11 +267,34 @@ impl IntervalSet {
     }
 }
 
-/// Returns true if intervals cannot tell for which texts a comparison with a constant holds.
-pub(super) fn is_open_for_texts(operator: Operator, constant: Cell) -> bool {
-    operator.is_ordering()
-        && !constant.is_text()
-        && !matches!(constant, Cell::NULL | Cell::TRUE | Cell::FALSE)
+/// The kinds of values for which intervals cannot tell whether a comparison holds. Texts are not in
+/// the order of the numbers in them, and ordering any other text against a number is an error.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct OpenKinds {
+    texts: bool,
+    numbers: bool,
+}
+
+impl OpenKinds {
+    pub(super) const NONE: Self = Self { texts: false, numbers: false };
+
+    /// Returns those of a comparison with a constant.
+    pub(super) fn of(operator: Operator, constant: Cell, dictionary: &Dictionary) -> Self {
+        if !operator.is_ordering() {
+            return Self::NONE;
+        }
+        let is_word =
+            matches!(dictionary.value(constant), Value::Text(text) if amount_of(&text).is_none());
+        Self { texts: constant.is_number(), numbers: is_word }
+    }
+
+    pub(super) const fn or(self, other: Self) -> Self {
+        Self { texts: self.texts || other.texts, numbers: self.numbers || other.numbers }
+    }
+
+    pub(super) fn has(self, cell: Cell) -> bool {
+        self.texts && cell.is_text() || self.numbers && cell.is_number()
+    }
 }
 
 /// Returns the boundaries around a constant and the values of its kind that equal it. Different
@@ -343,7 +366,7 @@ fn after_prefix(prefix: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{IntervalSet, after_prefix, is_open_for_texts};
+    use super::{IntervalSet, OpenKinds, after_prefix};
     use crate::Value;
     use crate::sql::{Operator, binary};
     use crate::value::cell::{Cell, Dictionary};
@@ -398,14 +421,16 @@ mod tests {
                 let intervals =
                     IntervalSet::compared(operator, *constant, &mut dictionary).unwrap();
                 for cell in &cells {
-                    let holds = binary(operator, *cell, *constant, &mut dictionary).unwrap();
+                    let holds = binary(operator, *cell, *constant, &mut dictionary);
                     let x = dictionary.value(*cell);
                     let y = dictionary.value(*constant);
                     let is_in = contains(&intervals, *cell, &dictionary);
                     let is_checked =
-                        is_in && cell.is_text() && is_open_for_texts(operator, *constant);
+                        is_in && OpenKinds::of(operator, *constant, &dictionary).has(*cell);
                     assert!(
-                        is_in == (holds == Cell::TRUE) || is_checked,
+                        holds == Ok(is_in.into())
+                            || holds == Ok(Cell::NULL) && !is_in
+                            || is_checked,
                         "{x} {} {y}: {intervals:?}",
                         operator.symbol()
                     );

@@ -19,7 +19,7 @@ use super::plan::{Access, Explain, IndexMatch, IndexRequest, ReadOrder};
 use super::{ReadError, Selection};
 use crate::collections::sort;
 use crate::dataflow::{Dataflow, SortCollation, TopKSortKey};
-use crate::sql::{EnumLabels, Expr, Function, Leaf, SortTerm, SqlError, parse_order};
+use crate::sql::{EnumLabels, Expr, Function, Leaf, NumberType, SortTerm, SqlError, parse_order};
 use crate::stale::StaleSearch;
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
@@ -39,6 +39,7 @@ pub(crate) struct ReadSource<'a> {
     pub(crate) key_columns: usize,
     pub(crate) query: Option<&'a Dataflow>,
     pub(crate) enums: &'a [Option<EnumLabels>],
+    pub(crate) numbers: &'a [NumberType],
     pub(crate) indexes: &'a mut [SecondaryIndex],
     pub(crate) references: &'a mut ReferenceCache,
 }
@@ -100,8 +101,7 @@ impl CompiledQuery {
         let read = &selection.read;
         let columns = &source.table.columns;
         let place = |place| move |problem| ReadError::Sql { place, problem };
-        let filter = QueryFilter::new(selection, source.name, columns, source.enums, dictionary)
-            .map_err(place("where"))?;
+        let filter = QueryFilter::new(selection, source, dictionary).map_err(place("where"))?;
         let order = match (&read.order, source.query.filter(|query| query.ordered().is_some())) {
             (Some(text), _) => ReadOrder::Terms(terms(text, source).map_err(place("order by"))?),
             (None, Some(query)) => {

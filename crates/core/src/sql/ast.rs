@@ -11,6 +11,8 @@ pub(super) mod function;
 pub(super) mod json;
 pub(super) mod modifier;
 pub(super) mod nesting;
+pub(super) mod number_type;
+pub(super) mod quoted;
 pub(super) mod select;
 pub(super) mod time;
 pub(super) mod window_fn;

@@ -86,7 +86,7 @@ impl Function {
             | Self::Like
             | Self::LikeInAnyCase
             | Self::StartsWith => "boolean",
-            Self::Cast(CastType::Integer)
+            Self::Cast(CastType::Integer | CastType::RoundedInteger)
             | Self::DatePart(_)
             | Self::Instr
             | Self::Json(JsonFunction::Length | JsonFunction::RowNumber, _)
@@ -119,10 +119,12 @@ impl Function {
             | Self::Tumble(_)
             | Self::Upper
             | Self::Zoned(..) => "text",
+            Self::EqualsQuoted => "quoted",
             Self::Abs => "number",
             Self::Mod => "%",
             Self::Ceil | Self::Floor | Self::Round | Self::Truncate => "round",
-            Self::Greatest | Self::Least => "least",
+            Self::Greatest { skips_null: true } | Self::Least { skips_null: true } => "least",
+            Self::Greatest { .. } | Self::Least { .. } => "min",
             // The key of a label reaches a column only through `EnumLabel`.
             Self::Enum
             | Self::EnumKey

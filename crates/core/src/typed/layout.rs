@@ -15,7 +15,7 @@ use super::ViewRow;
 use super::declared_type::DeclaredType;
 use super::order_check::OrderCheck;
 use crate::encoding::json::Json;
-use crate::sql::JsonNesting;
+use crate::sql::{JsonNesting, NumberType};
 use crate::unwind::catch_panic;
 use crate::value::codec::row_reader::REST_COLUMN;
 use crate::value::codec::{
@@ -44,6 +44,8 @@ pub(super) struct RowColumn {
     pub(crate) default: Option<String>,
     /// True if its type has no null, so that NULL can only mean that the field was left out.
     pub(super) refuses_null: bool,
+    /// True if its type takes integers, but no fractions.
+    is_integer: bool,
     /// Present if the field is written as a text, and stored with another type.
     pub(super) declared: Option<DeclaredType>,
 }
@@ -73,6 +75,7 @@ impl RowColumn {
     fn new(name: &str) -> Self {
         Self {
             name: name.into(),
+            is_integer: false,
             encoding: CellEncoding::Plain,
             default: None,
             refuses_null: false,
@@ -193,6 +196,12 @@ impl RowLayout {
         })
     }
 
+    pub(super) fn numbers(&self) -> impl Iterator<Item = NumberType> {
+        let of =
+            |it: &RowColumn| if it.is_integer { NumberType::Integer } else { NumberType::Unknown };
+        self.columns.iter().map(of)
+    }
+
     /// Returns the sentences about values that the rows cannot hold.
     pub(super) fn notices(&self) -> Vec<String> {
         let rounded = self.rounded.get().map(|index| {
@@ -255,6 +264,8 @@ impl DefaultRow<'_> {
             encoding,
             default: column.default.clone(),
             refuses_null,
+            is_integer: self.refusal(name, Datum::Int(1)).is_none()
+                && self.refusal(name, Datum::Number("0.5")).is_some(),
             ..RowColumn::new(name)
         }
     }

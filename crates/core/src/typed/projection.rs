@@ -20,7 +20,7 @@ use crate::command::Message;
 use crate::projection::{
     AnyProjector, DirectProjector, ProjectorInput, Rows, StreamPatterns, aliases_of,
 };
-use crate::sql::JsonNesting;
+use crate::sql::{JsonNesting, NumberType};
 use crate::value::cell::{Cell, Dictionary};
 use crate::value::codec::SerializePurpose;
 use crate::{BatchProjector, Event, ProjectError, Row, RowChange, Value};
@@ -178,7 +178,8 @@ impl<R: Default + Serialize + DeserializeOwned> BatchProjector for Projection<R>
         Self: 'static,
     {
         let nesting = [JsonNesting::Plain].into_iter().chain(self.layout.nesting()).collect();
-        Ok(DirectProjector(Rc::new(StreamProjector { projection: self, nesting })))
+        let numbers = [NumberType::Unknown].into_iter().chain(self.layout.numbers()).collect();
+        Ok(DirectProjector(Rc::new(StreamProjector { projection: self, nesting, numbers })))
     }
 }
 
@@ -193,6 +194,7 @@ impl<R> fmt::Debug for Projection<R> {
 struct StreamProjector<R> {
     projection: Projection<R>,
     nesting: Vec<JsonNesting>,
+    numbers: Vec<NumberType>,
 }
 
 impl<R: Default + Serialize + DeserializeOwned> AnyProjector for StreamProjector<R> {
@@ -210,6 +212,10 @@ impl<R: Default + Serialize + DeserializeOwned> AnyProjector for StreamProjector
 
     fn nesting(&self) -> &[JsonNesting] {
         &self.nesting
+    }
+
+    fn numbers(&self) -> &[NumberType] {
+        &self.numbers
     }
 
     fn aliases(&self) -> &[&'static str] {

@@ -18,7 +18,7 @@ use super::{AsKey, EventContext, RowKey as _, ViewRow};
 use crate::command::Message;
 use crate::log::message::derived::unsupported_types;
 use crate::projection::{AnyProjector, ProjectorInput, Rows, StreamPatterns, aliases_of};
-use crate::sql::JsonNesting;
+use crate::sql::{JsonNesting, NumberType};
 use crate::table::Slot;
 use crate::value::cell::Cell;
 use crate::value::codec::SerializePurpose;
@@ -39,6 +39,7 @@ pub struct TableView<R> {
     streams: StreamPatterns,
     layout: RowLayout,
     nesting: Vec<JsonNesting>,
+    numbers: Vec<NumberType>,
     routes: EventRoutes<TableHandler<R>>,
 }
 
@@ -53,7 +54,8 @@ impl<R: ViewRow + Default + Serialize> TableView<R> {
             layout.declare_types::<R>();
         }
         let (nesting, streams) = (layout.nesting().collect(), StreamPatterns::default());
-        Self { streams, nesting, layout, routes: EventRoutes::new() }.and(project)
+        let numbers = layout.numbers().collect();
+        Self { streams, nesting, numbers, layout, routes: EventRoutes::new() }.and(project)
     }
 
     /// Limits the view to the events of some streams. A pattern is a name, or the beginning of names before a
@@ -118,6 +120,10 @@ impl<R: ViewRow + Default + Serialize> AnyProjector for TableView<R> {
 
     fn nesting(&self) -> &[JsonNesting] {
         &self.nesting
+    }
+
+    fn numbers(&self) -> &[NumberType] {
+        &self.numbers
     }
 
     fn aliases(&self) -> &[&'static str] {

@@ -151,6 +151,11 @@ impl Cell {
         self.kind() == MOMENT
     }
 
+    /// Returns true if the cell is an integer or a decimal.
+    pub(crate) const fn is_number(self) -> bool {
+        matches!(self.kind(), INT | DECIMAL | LARGE)
+    }
+
     /// Returns true if the cell is a text, which may name a moment.
     pub(crate) fn is_text(self) -> bool {
         matches!(self.kind(), TEXT | MOMENT)

@@ -4,7 +4,7 @@ use std::io;
 use std::net::TcpListener;
 use std::sync::Arc;
 
-use everview_core::Timestamp;
+use everview_core::{Engine, Timestamp};
 use everview_sync::definitions::ParsedDefinitions;
 use tokio::runtime::Runtime;
 
@@ -47,6 +47,13 @@ impl CheckReport {
         self.0.push(CheckResult::Note(text.into()));
     }
 
+    /// Names the views whose rows may change with the upgrade.
+    fn note_upgrade(&mut self, engine: &Engine, has_audit: bool) {
+        for (view, causes) in engine.views_changed_by_upgrade(has_audit) {
+            self.note(format!("rows of `{view}` may differ from those of 0.1.1, since {causes}"));
+        }
+    }
+
     /// Records an error, or returns the value.
     fn unless_failed<T>(&mut self, result: Result<T, impl std::fmt::Display>) -> Option<T> {
         result.map_err(|error| self.0.push(CheckResult::Failed(error.to_string()))).ok()
@@ -73,7 +80,9 @@ impl NodeSettings {
                 .note("without --log-keys, the log is not encrypted and nothing can be erased"),
             _ => {}
         }
-        if let Some(keys) = keys.map(|keys| keys.map(|(keys, _)| keys)) {
+        let keys = keys.map(|keys| keys.map(|(keys, _)| keys));
+        let log_keys = keys.clone().flatten();
+        if let Some(keys) = keys {
             let own = listener_setup.and_then(|listener_setup| listener_setup.certificate);
             match &self.shared_log {
                 Some(shared) => self.check_store(shared, keys, own, &mut report),
@@ -90,7 +99,7 @@ impl NodeSettings {
             expect(unused_variables, reason = "only that feature uses it")
         )]
         let source = report.unless_failed(self.checked_source());
-        let definitions = self.check_definitions(&mut report);
+        let definitions = self.check_definitions(log_keys.as_deref(), &mut report);
         let definitions = report.unless_failed(definitions);
         if let Some(Some(CheckedDefinitions { file, .. })) = &definitions {
             report.pass(format!("{file} defines views; they were not folded"));
@@ -192,9 +201,12 @@ impl NodeSettings {
     /// Checks the file with definitions, if there is one.
     fn check_definitions(
         self,
+        keys: Option<&LogKeys>,
         report: &mut CheckReport,
     ) -> Result<Option<CheckedDefinitions>, ServeError> {
         let reactions = self.reactions.clone().checked()?;
+        let has_audit = self.access.is_some();
+        let has_events = SqliteLog::is_in(&self.folder) || self.shared_log.is_some();
         let (path, text) = match (self.open_app()?, self.definitions.clone()) {
             (Some(app), _) => {
                 if let Err(error) = app.description.check_deployment(&app.module) {
@@ -203,7 +215,17 @@ impl NodeSettings {
                 (app.path, app.description.definitions)
             }
             (None, Some(path)) => (path.clone(), DefinitionsText::of_file(&path, None)?),
-            (None, None) => return Ok(None),
+            (None, None) => {
+                // A wrong key or a damaged file has its own line in the report.
+                let stored = DefinitionsText::read(&self.folder, None, None, keys).ok();
+                let make_engine = stored
+                    .filter(|_| has_events)
+                    .map(|(_, it)| new_engine(self.register_views, it, true, None));
+                if let Some(Ok(engine)) = make_engine.map(|make_engine| make_engine()) {
+                    report.note_upgrade(&engine, has_audit);
+                }
+                return Ok(None);
+            }
         };
         #[cfg(feature = "postgres")]
         let text = match self.checked_source() {
@@ -218,6 +240,9 @@ impl NodeSettings {
         }
         let make_engine = new_engine(self.register_views, parsed, false, Some(path.clone()));
         let engine = checking_reactions(make_engine, Some(path), &text, &reactions)()?;
+        if has_events {
+            report.note_upgrade(&engine, has_audit);
+        }
         Ok(Some(CheckedDefinitions { file, parsed: text.parsed, lineage: engine.lineage() }))
     }
 }

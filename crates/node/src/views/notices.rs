@@ -50,8 +50,7 @@ impl ViewsNotice {
         let text = warning.to_string();
         match &mut warning.concern {
             WarningKind::FarAhead { id, .. } => *id = None,
-            WarningKind::NumberAsText { example, .. }
-            | WarningKind::TextBesideNumber { example, .. } => {
+            WarningKind::NumberAsText { example, .. } => {
                 *example = "…".into();
             }
             WarningKind::OtherMeaning { .. }
@@ -119,17 +118,9 @@ fn found(engine: &Engine, slices: &Slices, events: &EventsDescription) -> Vec<Vi
         Some(ViewsNotice::plain(text.clone(), text))
     });
     let differing = engine.view(slices::STREAMS).map(|_| slices::notices(engine.definitions()));
-    let corrected = engine.view(slices::STREAMS).map(|_| engine.corrected_views());
-    let corrected = corrected.into_iter().flatten().map(|(view, used)| {
-        format!(
-            "the view `{view}` uses {used}, whose results were corrected: pages with an npm package \
-             from before that may compute other rows for their slice. Update the package"
-        )
-    });
     let differing = differing
         .into_iter()
         .flatten()
-        .chain(corrected)
         .chain(slices.differences())
         .map(|text| ViewsNotice::plain(text.clone(), text));
     let line = "errors close streams or groups of slices: see /views";

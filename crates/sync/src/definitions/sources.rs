@@ -319,7 +319,7 @@ pub(super) fn view(
     if let Some(column) = fields.text("stream")? {
         written.set.push((column, "subject".into()));
     }
-    table.on.push((written_types(name), written));
+    table.on.push((TableDefinition::source_row_types(name), written));
     table.on.push((name.to_owned() + ".deleted", Clause { delete: true, ..Clause::default() }));
     Ok(ViewDefinition::Table(table))
 }
@@ -349,11 +349,7 @@ pub fn unmatched_in_app(engine: &Engine, has_event_schemas: bool) -> Vec<Unmatch
 #[doc(hidden)]
 pub fn is_table_view(engine: &Engine, name: &str) -> bool {
     matches!(engine.definitions().view(name), Some(ViewDefinition::Table(table))
-        if table.on.first().is_some_and(|(types, _)| *types == written_types(name)))
-}
-
-fn written_types(name: &str) -> String {
-    [name, ".inserted, ", name, ".updated"].concat()
+        if table.is_source_table(name))
 }
 
 #[cfg(test)]

@@ -423,8 +423,8 @@ test("a query is told of spellings that mean something else in PostgreSQL", asyn
   await shop.query({ view: "orders", where: "cents = TRUE AND subject <> 'true'" });
   assert.deepEqual(await shop.ignored(), []);
 
-  await shop.query({ view: "orders", where: "cents = 'true'" });
-  await shop.query(sql`SELECT * FROM (SELECT * FROM orders WHERE cents IN ('t'))`);
+  await shop.query({ view: "orders", where: "cents IS 'true'" });
+  await shop.query(sql`SELECT * FROM (SELECT * FROM orders WHERE cents >= 't')`);
 
   const told = (await shop.ignored()).map((text) => /^a query of `(\w+).*unlike in PostgreSQL.*boolean/.exec(text)?.[1]);
   assert.deepEqual(told, ["orders", "SELECT"]);

@@ -3,6 +3,7 @@
 use core::cmp::Ordering;
 
 use crate::collections::sorted_list::{SortedList, SortedPlace};
+use crate::sql::EvaluateError;
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 
@@ -27,6 +28,37 @@ impl Multiset {
     /// Returns the place before the values of a group or, with `Less`, after them.
     pub(super) fn edge(&self, group: Slot, within: Ordering) -> SortedPlace {
         self.find(|held| held.group.cmp(&group).then(within)).unwrap_or_else(|place| place)
+    }
+
+    /// Returns the least or the greatest value of a group, or NULL.
+    #[inline]
+    pub(super) fn extreme(&self, group: Slot, is_least: bool) -> Cell {
+        let held = if is_least {
+            self.get(self.edge(group, Ordering::Greater))
+        } else {
+            self.before(self.edge(group, Ordering::Less))
+        };
+        held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
+    }
+
+    /// Like [`Multiset::extreme`], but fails for a group with numbers and texts. Any of its texts would
+    /// pass as greater than all its numbers.
+    pub(super) fn checked_extreme(
+        &self,
+        group: Slot,
+        is_least: bool,
+    ) -> Result<Cell, EvaluateError> {
+        let least = self.extreme(group, true);
+        let is_number = least.is_number();
+        if is_least && !is_number {
+            return Ok(least);
+        }
+        let greatest = self.extreme(group, false);
+        if is_number && greatest.is_text() {
+            let operation = if is_least { "MIN" } else { "MAX" };
+            return Err(EvaluateError::Type { operation, expected: "a number", found: "text" });
+        }
+        Ok(if is_least { least } else { greatest })
     }
 
     /// Returns the place where a value of a group is, or would be.

@@ -131,6 +131,7 @@ impl SourceOffsets<'_> {
                 | Function::Date
                 | Function::DateTime
                 | Function::DateTrunc(_)
+                | Function::EqualsQuoted
                 | Function::Floor
                 | Function::Like
                 | Function::LikeInAnyCase

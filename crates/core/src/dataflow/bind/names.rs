@@ -9,8 +9,8 @@ use crate::Value;
 use crate::dataflow::aggregate::AggregateStates;
 use crate::dataflow::{Operand, TopKSortKey};
 use crate::sql::{
-    Aggregation, EnumLabels, Expr, Function, HIDDEN, JsonNesting, Leaf, MAX_COLUMNS, OF_EACH,
-    PathStep, QualifiedName, STATE_INDEX, Select, SelectItem, SqlError, SqlProblem,
+    Aggregation, EnumLabels, Expr, Function, HIDDEN, JsonNesting, Leaf, MAX_COLUMNS, NumberType,
+    OF_EACH, PathStep, QualifiedName, STATE_INDEX, Select, SelectItem, SqlError, SqlProblem,
     too_many_columns,
 };
 use crate::value::cell::Dictionary;
@@ -29,6 +29,7 @@ pub(super) struct SelectInput<'a> {
     /// See [`super::SourceShape::identity`].
     pub(super) identity: u64,
     pub(super) enums: &'a [Option<EnumLabels>],
+    pub(super) numbers: &'a [NumberType],
 }
 
 impl SelectInput<'_> {
@@ -54,6 +55,8 @@ pub(super) struct SelectNames<'a> {
     pub(super) nesting: Vec<JsonNesting>,
     /// The order of the first source.
     pub(super) order: Option<&'a [TopKSortKey]>,
+    /// True once a division has operands whose types are unknown.
+    pub(super) divides_unknown_types: bool,
 }
 
 impl<'a> SelectNames<'a> {
@@ -75,6 +78,7 @@ impl<'a> SelectNames<'a> {
             stand_ins: Vec::new(),
             nesting: Vec::new(),
             order: None,
+            divides_unknown_types: false,
         }
     }
 
@@ -286,7 +290,7 @@ impl<'a> SelectNames<'a> {
 
     /// Binds an expression over a row of the sources.
     pub(super) fn scalar(&mut self, expr: &Expr<Leaf>) -> Result<Expr<Operand>, SqlError> {
-        self.in_enum_order(expr)?.try_map(&mut |node| match node {
+        self.typed(expr)?.try_map(&mut |node| match node {
             Expr::Literal(value) => Ok(Some(self.constant(value))),
             Expr::Leaf(Leaf::Name(name)) => self.resolve(name, Self::scalar).map(Some),
             Expr::Leaf(Leaf::Aggregate(_, _, offset)) => {
@@ -323,7 +327,7 @@ impl<'a> SelectNames<'a> {
 
     /// Binds an expression over the keys of a group followed by its aggregates.
     fn grouped(&mut self, expr: &Expr<Leaf>) -> Result<Expr<Operand>, SqlError> {
-        self.in_enum_order(expr)?.try_map(&mut |node| {
+        self.typed(expr)?.try_map(&mut |node| {
             if let Expr::Leaf(Leaf::Aggregate(aggregate, argument, _)) = node {
                 return self.aggregate(*aggregate, argument.as_deref()).map(Some);
             }

@@ -90,7 +90,7 @@ fn over_values(
     select: &Select,
     item: &Expr<Leaf>,
 ) -> Result<Expr<Operand>, SqlError> {
-    wide.names.in_enum_order(item)?.try_map(&mut |node| {
+    wide.names.typed(item)?.try_map(&mut |node| {
         if let Expr::Leaf(Leaf::Name(name)) = node
             && let Some(number) = name.over()
         {

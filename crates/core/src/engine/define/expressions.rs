@@ -6,9 +6,9 @@ use crate::sql::{Expr, Leaf, parse_expr, parse_select};
 use crate::{Upcaster, ViewDefinition};
 
 impl Engine {
-    /// Calls `see` with each node of the expressions that decide the rows of a view, and with the
-    /// text that has it. For a table view, those of the upcasters count too.
-    pub(crate) fn for_each_node(&self, view: &str, see: &mut dyn FnMut(&Expr<Leaf>, &str)) {
+    /// Calls `see` with each node of the expressions that decide the rows of a view.
+    /// For a table view, those of the upcasters count too.
+    pub(crate) fn for_each_node(&self, view: &str, see: &mut dyn FnMut(&Expr<Leaf>)) {
         if let Some(ViewDefinition::Table(_)) = self.definitions.view(view) {
             for (_, upcaster) in &self.definitions.upcasters {
                 for_each_in_upcaster(upcaster, see);
@@ -18,25 +18,25 @@ impl Engine {
     }
 
     /// Like [`Engine::for_each_node`], but without the upcasters.
-    pub(crate) fn for_each_own_node(&self, view: &str, see: &mut dyn FnMut(&Expr<Leaf>, &str)) {
+    pub(crate) fn for_each_own_node(&self, view: &str, see: &mut dyn FnMut(&Expr<Leaf>)) {
         match self.definitions.view(view) {
             Some(ViewDefinition::Table(table)) => {
                 let clauses = table.on.iter().flat_map(|(_, clause)| expressions(clause));
                 let keys = table.key.iter().map(|text| &**text);
                 for text in keys.chain(clauses.map(|(_, text)| text)) {
-                    for_each_in_expr(text, &mut |node| see(node, text));
+                    for_each_in_expr(text, see);
                 }
             }
-            Some(ViewDefinition::Query(sql)) => for_each_in_select(sql, &mut |node| see(node, sql)),
+            Some(ViewDefinition::Query(sql)) => for_each_in_select(sql, see),
             None => {}
         }
     }
 }
 
-/// Calls `see` with each node of the expressions of an upcaster, and with the text that has it.
-pub(crate) fn for_each_in_upcaster(upcaster: &Upcaster, see: &mut dyn FnMut(&Expr<Leaf>, &str)) {
+/// Calls `see` with each node of the expressions of an upcaster.
+pub(crate) fn for_each_in_upcaster(upcaster: &Upcaster, see: &mut dyn FnMut(&Expr<Leaf>)) {
     for (_, text) in upcaster.compute.iter().chain(&upcaster.default) {
-        for_each_in_expr(text, &mut |node| see(node, text));
+        for_each_in_expr(text, see);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Finds out which columns hold objects and lists, and which are enums.
+//! Finds out which columns hold objects and lists, and which are enums or integers.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -7,7 +7,7 @@ use crate::Columns;
 use crate::dataflow::SourceShape;
 use crate::engine::{Engine, FoldStrategy, View, ViewState};
 use crate::query::bind_aggregates;
-use crate::sql::{EnumLabels, JsonNesting};
+use crate::sql::{EnumLabels, JsonNesting, NumberType};
 use crate::value::cell::Dictionary;
 
 impl FoldStrategy {
@@ -18,6 +18,17 @@ impl FoldStrategy {
             Self::Query { query, .. } => &query.enums,
             Self::Copied(shape) => &shape.enums,
             Self::Projector(_) | Self::Batched(_) => &[],
+        }
+    }
+
+    /// Returns the type of the numbers in each column.
+    pub(crate) fn numbers(&self) -> &[NumberType] {
+        match self {
+            Self::Declared(declared) => &declared.numbers,
+            Self::Query { query, .. } => &query.numbers,
+            Self::Copied(shape) => &shape.numbers,
+            Self::Projector(projector) => projector.numbers(),
+            Self::Batched(_) => &[],
         }
     }
 }
@@ -67,6 +78,7 @@ impl ViewState {
             identity,
             nesting: self.nesting(),
             enums: self.fold.enums(),
+            numbers: self.fold.numbers(),
             order,
         }
     }

@@ -13,8 +13,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use crate::engine::snapshot::corrections::{is_local, may_be_local};
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
+
 use crate::engine::{Engine, FoldStrategy, ViewState};
+use crate::table::Slot;
+use crate::value::cell::{Cell, Dictionary};
 use crate::{OverBudget, Position, Timestamp, Value};
 
 /// The number of rows that are looked at.
@@ -52,18 +56,11 @@ pub enum WarningKind {
         /// One of its values.
         example: String,
     },
-    /// The view compares a column with a number, and the column has texts that are none.
-    TextBesideNumber {
-        /// The column.
-        column: String,
-        /// One of these texts.
-        example: String,
-    },
     /// The rows come from a snapshot without events, and results were corrected since.
     Outdated,
-    /// A column has local times and moments, so that one day or hour may be two groups.
-    MixedTimes {
-        /// The column.
+    /// A table view has two rows for keys that `=` treats as equal, such as 42 and '42'.
+    SplitKey {
+        /// The column of the key in which they differ.
         column: String,
     },
     /// The view has a spelling that means something else in `PostgreSQL`.
@@ -106,20 +103,15 @@ impl fmt::Display for Warning {
                 "view `{view}`: `{column}` has numbers as texts, such as '{example}', and they are compared as \
                  texts; write CAST(… AS DECIMAL) around the value"
             ),
-            WarningKind::TextBesideNumber { column, example } => write!(
-                f,
-                "view `{view}`: `{column}` is compared with a number, but has texts such as '{example}', which \
-                 count as greater than every number; CAST(… AS DECIMAL) refuses them"
-            ),
             WarningKind::Outdated => write!(
                 f,
                 "view `{view}`: its rows come from a snapshot of a release that had wrong results for some \
-                 comparisons, for ILIKE, for local times or for upcasters; read the events again to be sure"
+                 of its expressions or upcasters; read the events again to be sure"
             ),
-            WarningKind::MixedTimes { column } => write!(
+            WarningKind::SplitKey { column } => write!(
                 f,
-                "view `{view}`: `{column}` has times with and without an offset, which are never one group; \
-                 write ::TIMESTAMPTZ after the value if all are in UTC"
+                "view `{view}`: `{column}` has one key in two spellings, such as 42 and '42' or two texts for \
+                 one time, and so two rows for it; write CAST(… AS TEXT) or CAST(… AS TIMESTAMPTZ) in the key"
             ),
             WarningKind::RustType { problem } => write!(f, "view `{view}`: {problem}"),
             WarningKind::OtherMeaning { advice } => {
@@ -147,7 +139,7 @@ impl Engine {
                 .chain(self.far_ahead(view))
                 .chain(view.is_outdated.then_some(WarningKind::Outdated))
                 .chain(self.text_numbers(view))
-                .chain(self.mixed_times(view))
+                .chain(self.split_key(view))
                 .chain(self.other_meanings(view))
                 .chain(self.rust_types(view));
             warnings.extend(concerns.map(|concern| Warning { view: view.name.clone(), concern }));
@@ -237,19 +229,26 @@ impl Engine {
         rows.map(move |row| self.views.dictionary.value(row[column]))
     }
 
-    fn mixed_times(&self, view: &ViewState) -> Option<WarningKind> {
-        let is_moment = |value: Value| match &value {
-            Value::Text(text) => text.strip_suffix('Z').is_some_and(|it| is_local(&it.into())),
-            _ => false,
-        };
-        let is_mixed = |column: &usize| {
-            self.first_values(view, *column).any(|value| is_local(&value))
-                && self.first_values(view, *column).any(is_moment)
-        };
-        let columns = &view.table.columns;
-        let column =
-            self.has_node(view, may_be_local).then(|| (0..columns.len()).find(is_mixed))??;
-        Some(WarningKind::MixedTimes { column: columns[column].clone() })
+    fn split_key(&self, view: &ViewState) -> Option<WarningKind> {
+        let dictionary = &self.views.dictionary;
+        let table = &view.table;
+        // Finding a common key may add cells, and the engine's dictionary must stay as it is.
+        let mut scratch = Dictionary::default();
+        let mut first_slots = HashMap::<Vec<Cell>, Slot, FixedState>::default();
+        let rows = table.rows().take(SAMPLED_ROWS).filter(|(.., row)| row.is_some());
+        for (slot, ..) in rows.take_while(|_| 0 < view.key_columns) {
+            let common = table.key(slot).iter().map(|cell| {
+                let cell = scratch.cell(&dictionary.value(*cell));
+                scratch.common(cell)
+            });
+            if let Some(other) = first_slots.insert(common.collect(), slot) {
+                let part =
+                    table.key(slot).iter().zip(table.key(other)).position(|(a, b)| a != b)?;
+                let column = table.columns[part.min(view.key_columns - 1)].clone();
+                return Some(WarningKind::SplitKey { column });
+            }
+        }
+        None
     }
 
     fn far_ahead(&self, view: &ViewState) -> Option<WarningKind> {

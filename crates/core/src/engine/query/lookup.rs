@@ -120,6 +120,7 @@ impl Engine {
             key_columns: state.key_columns,
             query: state.fold.query(),
             enums: state.fold.enums(),
+            numbers: state.fold.numbers(),
             indexes: &mut [],
             references: &mut ReferenceCache::default(),
         };
@@ -184,11 +185,7 @@ impl Engine {
         let mut rows = Vec::new();
         for cells in slots.iter().filter_map(|slot| state.table.row(*slot)) {
             let cells = self.views.dictionary.values(cells);
-            let row = FoundRow { columns: Arc::clone(columns), cells, nested: nested.clone() };
-            if let Some(bound) = range.bounds.iter().find(|bound| bound.is_mixed_in(&row)) {
-                return Err(LookupError::Mixed { view: name.into(), column: bound.column.clone() });
-            }
-            rows.push(row);
+            rows.push(FoundRow { columns: Arc::clone(columns), cells, nested: nested.clone() });
         }
         Ok(rows)
     }

@@ -76,16 +76,6 @@ pub enum LookupError {
         /// Its type.
         expected: ColumnType,
     },
-    /// A bound is a number and the value of a row is a text, or the reverse.
-    #[error(
-        "expected `{column}` of `{view}` and its bound to be both numbers or both texts, found one of each: check the bound, or give the column a type"
-    )]
-    Mixed {
-        /// The view.
-        view: String,
-        /// The column.
-        column: String,
-    },
     /// The range of this view has too many rows.
     #[error(
         "expected at most {MAX_ROWS} rows in a range of `{0}`, found more: give it a limit up to that"

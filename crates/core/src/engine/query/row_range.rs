@@ -144,8 +144,6 @@ impl RowRange {
 }
 
 impl ColumnBound {
-    /// Returns the condition. SQL sorts all numbers before all texts, which would hide a row of the
-    /// other kind. So such rows pass, and [`ColumnBound::is_mixed_in`] finds them.
     fn sql(&self) -> String {
         let column = crate::quote_name(&self.column);
         let operator = if self.value == Value::Null { "IS" } else { self.operator };
@@ -153,12 +151,7 @@ impl ColumnBound {
             Value::Text(text) => format!("'{}'", text.replace('\'', "''")),
             other => other.to_string(),
         };
-        let condition = format!("{column} {operator} {value}");
-        match operator {
-            "<" | "<=" if is_number(&self.value) => format!("({condition} OR {column} > 9e308)"),
-            ">" | ">=" if is_word(&self.value) => format!("({condition} OR {column} < '')"),
-            _ => condition,
-        }
+        format!("{column} {operator} {value}")
     }
 
     /// Returns the index of its column. As in SQL, an exact name comes before one in another case.
@@ -166,17 +159,6 @@ impl ColumnBound {
         let exact = columns.iter().position(|name| *name == self.column);
         exact.or_else(|| columns.iter().position(|name| name.eq_ignore_ascii_case(&self.column)))
     }
-
-    /// Returns true if this orders a number and a text that is no number.
-    pub(crate) fn is_mixed_in(&self, row: &FoundRow) -> bool {
-        let cell = self.place_in(&row.columns).and_then(|at| row.cells.get(at));
-        let Some(cell) = cell.filter(|_| self.operator != "=") else { return false };
-        is_number(cell) && is_word(&self.value) || is_word(cell) && is_number(&self.value)
-    }
-}
-
-const fn is_number(value: &Value) -> bool {
-    matches!(value, Value::Int(_) | Value::Decimal(_))
 }
 
 /// Returns true for a text that does not count as a number beside one.

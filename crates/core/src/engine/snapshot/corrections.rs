@@ -1,9 +1,7 @@
 //! Finds the views for which an earlier release may compute other rows.
 
-use alloc::vec::Vec;
-
 use crate::engine::{Engine, ViewState};
-use crate::sql::{Expr, Function, Leaf, ZoneStep};
+use crate::sql::{Expr, Function, Leaf};
 use crate::value::time::moment;
 use crate::{Value, upcast};
 
@@ -16,6 +14,8 @@ pub(super) enum ResultCorrection {
     LettersAndLocalTimes,
     /// Upcasters compute objects and lists, and rename all fields at once.
     Upcasters,
+    /// Digits do not decide a type, and the spellings of `PostgreSQL` give its results.
+    Types,
 }
 
 impl ResultCorrection {
@@ -26,7 +26,7 @@ impl ResultCorrection {
             Self::LettersAndLocalTimes => {
                 matches!(node, Expr::Call(Function::LikeInAnyCase, _)) || may_be_local(node)
             }
-            Self::Upcasters => false,
+            Self::Upcasters | Self::Types => false,
         }
     }
 }
@@ -36,6 +36,9 @@ impl Engine {
     pub(super) fn is_corrected(&self, view: &ViewState, correction: ResultCorrection) -> bool {
         self.has_node(view, |node| correction.concerns(node))
             || correction == ResultCorrection::Upcasters && self.reads_corrected_upcaster(view)
+            // Any derived view may have had two groups for equal keys.
+            || correction == ResultCorrection::Types
+                && (view.is_derived() || !self.upgrade_causes(view).is_empty() || self.orders_values(view))
     }
 
     fn reads_corrected_upcaster(&self, view: &ViewState) -> bool {
@@ -45,40 +48,20 @@ impl Engine {
         })
     }
 
-    pub(crate) fn has_node(&self, view: &ViewState, is_it: impl Fn(&Expr<Leaf>) -> bool) -> bool {
+    pub(super) fn has_node(&self, view: &ViewState, is_it: impl Fn(&Expr<Leaf>) -> bool) -> bool {
         let mut is_found = false;
-        self.for_each_node(&view.name, &mut |node, _| is_found |= is_it(node));
+        self.for_each_node(&view.name, &mut |node| is_found |= is_it(node));
         is_found
-    }
-
-    /// Returns the views that use `ILIKE` or local times, each with what it uses. Releases before
-    /// these were [corrected](crate::WarningKind::Outdated) may compute other rows for them.
-    pub fn corrected_views(&self) -> Vec<(&str, &'static str)> {
-        let used = |view: &ViewState| {
-            if self.has_node(view, |node| matches!(node, Expr::Call(Function::LikeInAnyCase, _))) {
-                return Some("ILIKE");
-            }
-            let converts = |node: &Expr<Leaf>| {
-                matches!(node, Expr::Call(Function::Zoned(ZoneStep::Convert, _), _))
-            };
-            let has_local = || {
-                let mut columns = 0..view.table.columns.len();
-                columns.any(|column| self.first_values(view, column).any(|it| is_local(&it)))
-            };
-            (self.has_node(view, converts) || self.has_node(view, may_be_local) && has_local())
-                .then_some("local times")
-        };
-        self.views.all.iter().filter_map(|view| Some((&*view.name, used(view)?))).collect()
     }
 }
 
 /// Returns true if a value is a local time, as functions write it.
-pub(crate) fn is_local(value: &Value) -> bool {
+fn is_local(value: &Value) -> bool {
     matches!(value, Value::Text(text) if moment::is_local_form(text.as_bytes()))
 }
 
 /// Returns true if a node may give a local time where it gave a moment.
-pub(crate) fn may_be_local(node: &Expr<Leaf>) -> bool {
+fn may_be_local(node: &Expr<Leaf>) -> bool {
     match node {
         Expr::Literal(value) => is_local(value),
         Expr::Call(function, arguments) if function.keeps_kind() => {
@@ -107,7 +90,7 @@ fn compares(node: &Expr<Leaf>) -> bool {
         }
         Expr::In(_, rest) => !rest.iter().all(is_no_time),
         Expr::Call(Function::Is | Function::NullIf, arguments) => !arguments.iter().any(is_no_time),
-        Expr::Call(Function::Least | Function::Greatest, _) => true,
+        Expr::Call(Function::Least { .. } | Function::Greatest { .. }, _) => true,
         _ => false,
     }
 }

@@ -14,10 +14,11 @@ use crate::Position;
 use crate::engine::{Engine, RestoreError};
 
 /// The names of the marks.
-const MARKS: [(ResultCorrection, &str); 3] = [
+const MARKS: [(ResultCorrection, &str); 4] = [
     (ResultCorrection::Comparisons, "everview:rules"),
     (ResultCorrection::LettersAndLocalTimes, "everview:rules:2"),
     (ResultCorrection::Upcasters, "everview:rules:upcasters"),
+    (ResultCorrection::Types, "everview:rules:types"),
 ];
 
 /// Returns the number of a mark. A release that does not know a later mark copies it into its own

@@ -160,7 +160,7 @@ impl Engine {
 impl TableDumpWriter {
     /// A number that grows whenever the same events and declared table views may give another dump:
     /// by other rows, or by another layout.
-    pub const FOLDING_VERSION: u32 = 3;
+    pub const FOLDING_VERSION: u32 = 4;
 
     /// Returns the next chunk, or none after the last. `engine` is the one that began the dump,
     /// and has not been replaced or cleared since.

@@ -146,17 +146,22 @@ const VALUES: [&str; 14] = [
     r#""2026-01-01T23:00:00.000Z""#,
 ];
 
+/// The number of the first [`VALUES`], which can all be ordered against each other.
+const ORDERED_VALUES: usize = 8;
+
 /// Requires equal answers of two queries while rows with values of all kinds change, and after seeks.
 fn require_same(fast: &str, plain: &str, rows: u64, answer: fn(&mut Engine, &str) -> String) {
     let mut engine = engine(&[fast, plain]);
     let mut rng = Rng::new(rows);
     let mut answers = Vec::new();
+    // An error counts as a partner, so a left join gets no text that it cannot order against a number.
+    let kinds = if fast.contains("LEFT JOIN") { ORDERED_VALUES } else { VALUES.len() };
     for step in 0..120 {
         let subject = rng.below(rows);
         let is_gone = rng.below(6) == 0;
         let g = rng.below(2);
         let [v, w] = [(); 2].map(|()| match usize::try_from(rng.below(40)).unwrap() {
-            odd if odd < VALUES.len() && step >= 40 => VALUES[odd].to_string(),
+            odd if odd < kinds && step >= 40 => VALUES[odd].to_string(),
             _ => rng.below(rows).to_string(),
         });
         let data = format!(r#"{{"v":{v},"w":{w},"g":{g}}}"#);
@@ -189,7 +194,6 @@ fn rows_keys_order_and_causes_are_those_of_all_pairs_in_the_written_order() {
     ] {
         let Some((start, rest)) = from.split_once('[') else { panic!("{from}") };
         let condition = rest.trim_end_matches(']');
-        // An error counts as a partner, so the left joins have no condition that can fail.
         for (items, end) in [("a.subject AS x, b.g", ""), ("SUM(a.g) AS x", " GROUP BY b.g")] {
             let fast = format!("SELECT {items} FROM {start}{condition}{end}");
             let plain = format!("SELECT {items} FROM {start}({condition}) IS TRUE{end}");
@@ -239,16 +243,14 @@ fn a_row_stays_when_it_moves_from_one_result_of_a_subquery_to_another() {
 #[test]
 fn outer_values_that_are_equal_but_compute_differently_stay_apart() {
     let mut engine =
-        engine(&["SELECT (SELECT COUNT(*) + 3 / a.v FROM t b WHERE b.g > a.g) FROM t a \
-                               WHERE a.g IS NOT NULL UNION ALL \
-                               SELECT (SELECT b.g / a.v FROM t b WHERE b.g = 3) FROM t a"]);
+        engine(&["SELECT (SELECT COUNT(*) || json_quote(a.v) FROM t b WHERE b.g > a.g) FROM t a"]);
     for (subject, data) in
-        [r#"{"v":2,"g":1}"#, r#"{"v":2.0,"g":1}"#, r#"{"g":3}"#].into_iter().enumerate()
+        [r#"{"v":2,"g":1}"#, r#"{"v":"2","g":1}"#, r#"{"g":3}"#].into_iter().enumerate()
     {
         append(&mut engine, "Set", subject as u64, data.into());
     }
     let rows: Vec<_> = engine.view("q0").unwrap().rows().map(|row| row[0].to_string()).collect();
-    assert_eq!(rows, ["2", "2.5", "NULL", "1", "1.5", "NULL"]);
+    assert_eq!(rows, ["12", "1\"2\"", "0null"]);
 }
 
 #[test]

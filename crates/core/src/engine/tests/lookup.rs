@@ -53,7 +53,7 @@ fn a_row_is_stale_under_either_spelling_of_its_key() {
 #[test]
 fn a_range_that_would_order_a_number_and_a_word_gives_no_rows() {
     let mut engine = engine(&[("1", "9"), ("2", r#""9.50""#), ("3", r#""noon""#), ("4", "null")]);
-    let mixed = || Err(LookupError::Mixed { view: "t".into(), column: "v".into() });
+    let mixed = || Err(true);
     let row = |key| RowRange::new("t").eq("k", key);
 
     for (range, expected) in [
@@ -68,7 +68,9 @@ fn a_range_that_would_order_a_number_and_a_word_gives_no_rows() {
         (row(1).lte("v", "noon"), mixed()),
         (row(1).gt("v", "noon"), mixed()),
     ] {
-        assert_eq!(engine.rows_in(&range).map(|rows| rows.len()), expected, "{range:?}");
+        let found = engine.rows_in(&range).map(|rows| rows.len());
+        let found = found.map_err(|error| error.to_string().contains("found 'noon'"));
+        assert_eq!(found, expected, "{range:?}");
     }
 }
 

@@ -154,8 +154,13 @@ impl InferredType {
             | Operator::Subtract
             | Operator::Multiply
             | Operator::Divide
+            | Operator::DivideIntegers
             | Operator::Remainder => match (a, b) {
-                (Self::Of(ColumnType::Integer), Self::Of(ColumnType::Integer)) => a,
+                (Self::Of(ColumnType::Integer), Self::Of(ColumnType::Integer))
+                    if operator != Operator::Divide =>
+                {
+                    a
+                }
                 (
                     Self::Of(ColumnType::Integer | ColumnType::Decimal),
                     Self::Of(ColumnType::Integer | ColumnType::Decimal),

@@ -6,6 +6,7 @@
 
 mod bind;
 mod columns;
+mod numbers;
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -17,7 +18,9 @@ use super::plan::{
 };
 use super::{DeclaredProjection, EachClause, KeyPart};
 use crate::projection::PathTree;
-use crate::sql::{EnumLabels, Expr, JsonNesting, Leaf, QualifiedName, SqlError, parse_expr};
+use crate::sql::{
+    EnumLabels, Expr, JsonNesting, Leaf, NumberType, QualifiedName, SqlError, parse_expr,
+};
 use crate::value::cell::Dictionary;
 use crate::{Append, Clause, ColumnType, DefineError, DefineProblem, TableDefinition};
 use columns::TableColumns;
@@ -37,6 +40,8 @@ impl DeclaredProjection {
             dictionary,
             item_paths: definition.each.is_some().then(Vec::new),
             enums: Vec::new(),
+            numbers: Vec::new(),
+            divides_unknown_types: false,
         };
         let slot = definition.each.as_ref().map(|each| compiler.each(each)).transpose()?;
         if definition.key.is_empty() {
@@ -50,13 +55,14 @@ impl DeclaredProjection {
         let mut columns = TableColumns::find(&compiler, definition, &parsed)?;
         columns.find_enums(&mut compiler, definition, &parsed);
         columns.describe(&mut compiler, definition)?;
+        compiler.find_numbers(definition, &parsed, &columns);
         let mut key = Vec::new();
         for (part, (expr, column)) in parsed.iter().zip(&columns.key).enumerate() {
-            let expr = compiler.bind("key", expr, None)?;
+            let column_type = columns.key_type(part);
+            let expr = compiler.bind("key", expr, None, column_type)?;
             if let Some(column) = *column {
                 columns.kinds[column] = InferredType::of(&expr, compiler.dictionary);
             }
-            let column_type = columns.key_type(part);
             key.push(KeyPart { value: CompiledExpr::of(expr), column_type, column: *column });
         }
         let mut changes = Vec::new();
@@ -90,6 +96,8 @@ impl DeclaredProjection {
             types,
             nesting,
             enums: compiler.enums.into(),
+            numbers: compiler.numbers.into(),
+            divides_unknown_types: compiler.divides_unknown_types,
             defaults,
             changes: changes.into(),
             plans,
@@ -157,6 +165,8 @@ struct ViewCompiler<'a> {
     item_paths: Option<Vec<QualifiedName>>,
     /// The labels of each column that is an enum.
     enums: Vec<Option<EnumLabels>>,
+    numbers: Vec<NumberType>,
+    divides_unknown_types: bool,
 }
 
 impl ViewCompiler<'_> {
@@ -214,12 +224,13 @@ impl ViewCompiler<'_> {
         for (verb, action, column, text) in assignments(clause) {
             let place = format!("{place}.{verb}.{column}");
             let parsed = self.parse(&place, text)?;
-            let expr = self.bind(&place, &parsed, Some(&columns.names))?;
+            let column = columns.index(column);
+            let column_type = columns.declared[column];
+            let expr = self.bind(&place, &parsed, Some(&columns.names), column_type)?;
             expr.for_each_leaf(&mut |source| {
                 is_entangled |=
                     matches!(source, ClauseOperand::Column(read) if written.contains(read));
             });
-            let column = columns.index(column);
             if matches!(action, ColumnAction::Max | ColumnAction::Min)
                 && (self.enums[column].is_some()
                     || parsed.enum_labels(&|name| self.labels_of(name, &columns.names)).is_some())
@@ -237,7 +248,6 @@ impl ViewCompiler<'_> {
             };
             columns.nesting[column] = columns.nesting[column].max(nesting).max(least);
             written.push(column);
-            let column_type = columns.declared[column];
             if matches!(action, ColumnAction::Append(_))
                 && let Some(other) = column_type.filter(|other| *other != ColumnType::Text)
             {
@@ -289,6 +299,6 @@ impl ViewCompiler<'_> {
         columns: &TableColumns,
     ) -> Result<Expr<ClauseOperand>, DefineError> {
         let parsed = self.parse(place, text)?;
-        self.bind(place, &parsed, Some(&columns.names))
+        self.bind(place, &parsed, Some(&columns.names), None)
     }
 }

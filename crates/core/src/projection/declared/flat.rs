@@ -182,6 +182,7 @@ impl DeclaredProjection {
 #[cfg(test)]
 mod tests {
     use alloc::format;
+    use alloc::vec::Vec;
 
     use crate::{
         Clause, Definitions, Engine, Epoch, NewEvent, Position, Rng, TableDefinition,

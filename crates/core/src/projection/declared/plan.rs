@@ -207,9 +207,19 @@ impl ColumnAction {
         Ok(match self {
             Self::Set => value,
             Self::Add => sum(before, value, dictionary)?,
-            Self::Max if before.is_null() || dictionary.compare(value, before).is_gt() => value,
-            Self::Min if value.is_null() => before,
-            Self::Min if before.is_null() || dictionary.compare(value, before).is_lt() => value,
+            Self::Max | Self::Min if value.is_null() => before,
+            Self::Max | Self::Min if before.is_null() => value,
+            // The order of cells has all texts after all numbers.
+            Self::Max | Self::Min if value.is_text() != before.is_text() => {
+                let operator = if self == Self::Max { Operator::Greater } else { Operator::Less };
+                if binary(operator, value, before, dictionary)? == Cell::TRUE {
+                    value
+                } else {
+                    before
+                }
+            }
+            Self::Max if dictionary.compare(value, before).is_gt() => value,
+            Self::Min if dictionary.compare(value, before).is_lt() => value,
             Self::Max | Self::Min => before,
             Self::Append(limit) => list::append(before, value, false, limit, dictionary)?,
             Self::AppendJson(limit) => list::append(before, value, true, limit, dictionary)?,
@@ -314,6 +324,7 @@ impl CompiledClause {
 #[cfg(test)]
 mod tests {
     use alloc::format;
+    use alloc::vec::Vec;
 
     use crate::{Clause, Definitions, Engine, Epoch, NewEvent, TableDefinition, ViewDefinition};
 

@@ -105,7 +105,7 @@ impl Expr<Leaf> {
                 let of_arm = arms.iter().find_map(|(_, then)| then.enum_labels(of));
                 of_arm.or_else(|| otherwise.enum_labels(of))
             }
-            Self::Call(Coalesce | Common | Greatest | Least | NullIf, values) => {
+            Self::Call(Coalesce | Common | Greatest { .. } | Least { .. } | NullIf, values) => {
                 values.iter().find_map(|value| value.enum_labels(of))
             }
             Self::Call(Function::Enum, arguments) => match &arguments[1] {
@@ -142,7 +142,9 @@ impl Expr<Leaf> {
                 a.enum_labels(of).or_else(|| b.enum_labels(of))
             }
             Self::Leaf(Leaf::Aggregate(..))
-            | Self::Call(Function::Greatest | Function::Least, _) => self.enum_labels(of),
+            | Self::Call(Function::Greatest { .. } | Function::Least { .. }, _) => {
+                self.enum_labels(of)
+            }
             _ => None,
         };
         let Some(labels) = labels else { return Ok(None) };

@@ -43,7 +43,10 @@ pub(crate) enum Operator {
     Add,
     Subtract,
     Multiply,
+    /// `/` with the fraction.
     Divide,
+    /// `/` without the remainder. Only binders write it, where both operands are known integers.
+    DivideIntegers,
     Remainder,
 }
 
@@ -62,7 +65,7 @@ impl Operator {
             Self::Add => "+",
             Self::Subtract => "-",
             Self::Multiply => "*",
-            Self::Divide => "/",
+            Self::Divide | Self::DivideIntegers => "/",
             Self::Remainder => "%",
         }
     }

@@ -33,8 +33,13 @@ pub(crate) enum Function {
     EnumKey,
     /// The label in such a text.
     EnumLabel,
+    /// `IN`, or `=`, with literals of which some stand for [other values](super::quoted::quoted_values).
+    EqualsQuoted,
     Floor,
-    Greatest,
+    /// `greatest` skips NULL, as in `PostgreSQL`. `max(a, b)` does not, as in `SQLite`.
+    Greatest {
+        skips_null: bool,
+    },
     /// The starts of the windows that contain a moment. Only GROUP BY may use it.
     Hop {
         slide: TimeSpan,
@@ -47,7 +52,9 @@ pub(crate) enum Function {
     Is,
     /// A function that makes JSON, with a bit for each of its values that is JSON itself.
     Json(JsonFunction, u64),
-    Least,
+    Least {
+        skips_null: bool,
+    },
     Left,
     Length,
     Like,
@@ -97,6 +104,8 @@ pub(crate) enum CastType {
     Decimal,
     Integer,
     Moment,
+    /// `::INTEGER`, which rounds as in `PostgreSQL`. `CAST` truncates as in `SQLite`.
+    RoundedInteger,
     Text,
     /// `TIMESTAMPTZ`. It reads a local time as UTC, whereas `Moment` keeps it.
     ZonedMoment,
@@ -135,10 +144,10 @@ impl Function {
             "datetime" => Self::DateTime,
             "ends_with" => Self::EndsWith,
             "floor" => Self::Floor,
-            "greatest" => Self::Greatest,
+            "greatest" => Self::Greatest { skips_null: true },
             "instr" | "strpos" => Self::Instr,
             "json_extract" => Self::Member,
-            "least" => Self::Least,
+            "least" => Self::Least { skips_null: true },
             "left" => Self::Left,
             "char_length" | "character_length" | "len" | "length" => Self::Length,
             "lcase" | "lower" => Self::Lower,
@@ -174,7 +183,7 @@ impl Function {
             Self::Ceil => "ceil",
             Self::Coalesce => "coalesce",
             Self::Collate => "COLLATE",
-            Self::Common | Self::Identity => "=",
+            Self::Common | Self::EqualsQuoted | Self::Identity => "=",
             Self::Concat => "concat",
             Self::ConcatWith => "concat_ws",
             Self::Contains => "contains",
@@ -185,12 +194,12 @@ impl Function {
             Self::EndsWith => "ends_with",
             Self::Enum | Self::EnumKey | Self::EnumLabel => "enum",
             Self::Floor => "floor",
-            Self::Greatest => "greatest",
+            Self::Greatest { .. } => "greatest",
             Self::Hop { .. } => "hop",
             Self::Instr => "instr",
             Self::Is => "IS",
             Self::Json(function, _) => function.name(),
-            Self::Least => "least",
+            Self::Least { .. } => "least",
             Self::Left => "left",
             Self::Length => "length",
             Self::Like => "LIKE",
@@ -252,7 +261,7 @@ impl Function {
             Self::Json(function, _) => function.arguments(),
             Self::PadEnd | Self::PadStart | Self::Substr => (2, 3, "2 or 3 arguments"),
             Self::Replace | Self::SplitPart => (3, 3, "3 arguments"),
-            Self::Coalesce | Self::ConcatWith | Self::Greatest | Self::Least => {
+            Self::Coalesce | Self::ConcatWith | Self::Greatest { .. } | Self::Least { .. } => {
                 (2, 64, "2 to 64 arguments")
             }
             Self::Concat => (1, 64, "1 to 64 arguments"),

@@ -6,11 +6,12 @@
 use alloc::vec;
 
 use super::aggregate::ListAggregate;
-use super::expr::{Aggregation, Expr, Leaf, QualifiedName};
+use super::expr::{Aggregation, Expr, Leaf, Operator, QualifiedName};
 use super::function::Function;
 use super::json::JsonFunction;
 use super::select::{Select, SelectItem};
 use crate::Value;
+use crate::encoding::json::Json;
 
 /// Begins the names of columns that only the parser reads. `*` leaves them out.
 pub(crate) const OF_EACH: &str = "(json_each ";
@@ -34,6 +35,11 @@ pub(crate) enum JsonNesting {
     Text,
     /// JSON everywhere.
     Nested,
+}
+
+/// Returns the object or the array in a text.
+pub(in crate::sql) fn container_in(value: &Value) -> Option<Json<'_>> {
+    matches!(value, Value::Text(text) if text.starts_with(['{', '['])).then(|| value.as_json())?
 }
 
 impl JsonFunction {
@@ -85,6 +91,15 @@ impl Expr<Leaf> {
             }
             Self::Case(arms, otherwise) => {
                 most(&mut arms.iter().map(|(_, then)| then).chain([&**otherwise]))
+            }
+            Self::Binary(Operator::Concat, a, b) => {
+                let [first, second] = [a.nesting(of), b.nesting(of)];
+                let is_json = |expr: &Self, nesting| {
+                    JsonNesting::Text <= nesting
+                        || matches!(expr, Self::Literal(value) if container_in(value).is_some())
+                };
+                let is_merged = is_json(a, first) && is_json(b, second);
+                if is_merged { first.max(second) } else { JsonNesting::Plain }
             }
             Self::Call(Function::Coalesce, values) => most(&mut values.iter()),
             Self::Call(Function::Common | Function::NullIf, values) => values[0].nesting(of),

@@ -13,13 +13,12 @@ impl Function {
     }
 
     pub(super) fn misread(self, expected: &'static str, text: &str) -> EvaluateError {
-        let text = text.chars().take(60).collect();
-        EvaluateError::Text { operation: self.name(), expected, text }
+        EvaluateError::misread(self.name(), expected, text)
     }
 
     pub(super) fn integer(self, value: &Value) -> Result<i64, EvaluateError> {
-        match value {
-            Value::Int(number) => Ok(*number),
+        match value.canonical() {
+            Value::Int(number) => Ok(number),
             _ => Err(self.wrong("an integer", value)),
         }
     }

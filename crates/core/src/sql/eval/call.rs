@@ -2,6 +2,7 @@
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 use core::fmt::Write as _;
 
 use super::error::EvaluateError;
@@ -9,6 +10,7 @@ use super::operator::{compare, order};
 use crate::Value;
 use crate::sql::ast::enum_labels::EnumLabels;
 use crate::sql::ast::function::Function;
+use crate::sql::ast::quoted::quoted_values;
 use crate::value::cell::{Cell, Dictionary};
 use crate::value::{amount_of, collation};
 
@@ -40,6 +42,12 @@ impl Function {
             let is_equal = || compare(&dictionary.value(a), &dictionary.value(b)).is_eq();
             return Ok((a == b || !a.is_null() && !b.is_null() && is_equal()).into());
         }
+        if self == Self::EqualsQuoted {
+            return Ok(equals_quoted(arguments, dictionary));
+        }
+        if let Self::Greatest { skips_null } | Self::Least { skips_null } = self {
+            return self.extreme(arguments, skips_null, dictionary);
+        }
         if let Self::Json(function, json) = self {
             return function.call(json, arguments, dictionary);
         }
@@ -68,14 +76,39 @@ impl Function {
         })
     }
 
+    /// Returns the greatest or the least argument.
+    fn extreme(
+        self,
+        arguments: &[Cell],
+        skips_null: bool,
+        dictionary: &Dictionary,
+    ) -> Result<Cell, EvaluateError> {
+        if !skips_null && arguments.contains(&Cell::NULL) {
+            return Ok(Cell::NULL);
+        }
+        let wanted =
+            if matches!(self, Self::Least { .. }) { Ordering::Less } else { Ordering::Greater };
+        let mut found = Cell::NULL;
+        for cell in arguments.iter().filter(|cell| !cell.is_null()) {
+            if found.is_null()
+                || order(self.name(), &dictionary.value(*cell), &dictionary.value(found))? == wanted
+            {
+                found = *cell;
+            }
+        }
+        Ok(found)
+    }
+
     /// Calls a function that only correlated subqueries are rewritten to.
     #[inline(never)]
     fn of_subquery(self, arguments: &[Cell], dictionary: &mut Dictionary) -> Cell {
         if self == Self::OrderClass {
+            // The names of the classes are no numbers, so GROUP BY finds no other value equal to them.
             return match dictionary.value(arguments[0]) {
-                Value::Int(_) | Value::Decimal(_) => dictionary.integer(0),
-                Value::Text(text) if amount_of(&text).is_none() => dictionary.integer(1),
-                _ => arguments[0],
+                Value::Int(_) | Value::Decimal(_) => dictionary.text("number"),
+                Value::Text(text) if amount_of(&text).is_none() => dictionary.text("text"),
+                Value::Bool(truth) => dictionary.text(if truth { "true" } else { "false" }),
+                Value::Null | Value::Text(_) => arguments[0],
             };
         }
         let mut identity = String::new();
@@ -105,13 +138,6 @@ impl Function {
             | Self::Round
             | Self::Sign
             | Self::Truncate => self.of_numbers(&values)?,
-            Self::Greatest | Self::Least => {
-                let order = |a: &Value, b: &Value| match self {
-                    Self::Least => order(a, b),
-                    _ => order(b, a),
-                };
-                values.into_iter().min_by(order).unwrap_or_default()
-            }
             Self::Collate => match &values[0] {
                 Value::Text(text) => Value::text(&collation::sort_key(text)),
                 other => other.clone(),
@@ -120,5 +146,25 @@ impl Function {
             Self::Member | Self::Part => self.of_json(&values[0], &values[1])?,
             _ => self.of_texts(&values)?,
         })
+    }
+}
+
+/// Evaluates [`Function::EqualsQuoted`].
+fn equals_quoted(arguments: &[Cell], dictionary: &Dictionary) -> Cell {
+    let [first, literals @ ..] = arguments else { return Cell::NULL };
+    if first.is_null() {
+        return Cell::NULL;
+    }
+    let value = dictionary.value(*first);
+    let is_equal = |literal: &Cell| match dictionary.value(*literal) {
+        Value::Text(text) if !first.is_text() && quoted_values(&text).any(|it| it == value) => true,
+        literal => compare(&value, &literal).is_eq(),
+    };
+    if literals.iter().any(is_equal) {
+        Cell::TRUE
+    } else if literals.contains(&Cell::NULL) {
+        Cell::NULL
+    } else {
+        Cell::FALSE
     }
 }

@@ -56,6 +56,13 @@ pub enum EvaluateError {
     },
 }
 
+impl EvaluateError {
+    /// Returns the error for a text that an operation cannot read.
+    pub(super) fn misread(operation: &'static str, expected: &'static str, text: &str) -> Self {
+        Self::Text { operation, expected, text: text.chars().take(60).collect() }
+    }
+}
+
 fn cast_hint(expected: &str, found: &str) -> &'static str {
     if (expected, found) == ("a number", "text") { "; write CAST(… AS DECIMAL)" } else { "" }
 }

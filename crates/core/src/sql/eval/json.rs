@@ -1,13 +1,16 @@
-//! Reads parts of JSON texts for `->`, `->>` and `json_extract`.
+//! Reads parts of JSON texts for `->`, `->>` and `json_extract`, and merges them for `||`.
 
+use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use super::argument::text;
 use super::error::EvaluateError;
 use crate::Value;
-use crate::encoding::json::Json;
+use crate::collections::sort;
+use crate::encoding::json::{Json, quote};
 use crate::sql::ast::function::Function;
+use crate::sql::ast::nesting::container_in;
 
 impl Function {
     /// Returns the part of a JSON text at `place`, or NULL if there is none. The place is a name,
@@ -16,10 +19,10 @@ impl Function {
     pub(super) fn of_json(self, json: &Value, place: &Value) -> Result<Value, EvaluateError> {
         let whole = text(json);
         let whole = Json::parse(&whole).map_err(|_| self.misread("JSON", &whole))?;
-        let places = match place {
+        let places = match &place.canonical() {
             Value::Text(path) if path.starts_with('$') => places(&path[1..])
                 .ok_or_else(|| self.misread("a path such as $.items[0].price", path))?,
-            Value::Int(_) | Value::Text(_) => vec![place.clone()],
+            step @ (Value::Int(_) | Value::Text(_)) => vec![step.clone()],
             _ => return Err(self.wrong("a name, a number or a path", place)),
         };
         let Some(found) = places.iter().try_fold(whole, child) else { return Ok(Value::Null) };
@@ -31,6 +34,42 @@ impl Function {
             text: found.text().chars().take(60).collect(),
         })
     }
+}
+
+/// Returns `a || b` as in `PostgreSQL`, if both are objects or arrays. Two objects give one, in which
+/// the members of `b` prevail. Otherwise the result is an array, in which an object is one element.
+pub(super) fn merged(a: &Value, b: &Value) -> Option<String> {
+    let both = [container_in(a)?, container_in(b)?];
+    let is_object = |json: &Json<'_>| json.text().starts_with('{');
+    let are_objects = both.iter().all(is_object);
+    let mut out = String::from(if are_objects { "{" } else { "[" });
+    let mut add = |name: Option<&str>, value: Json<'_>| {
+        if out.len() > 1 {
+            out.push(',');
+        }
+        if let Some(name) = name {
+            quote(name, &mut out);
+            out.push(':');
+        }
+        value.write_compact(&mut out);
+    };
+    if are_objects {
+        let mut replaced: Vec<String> = both[1].members().map(|(name, _)| name.into()).collect();
+        sort::sort(&mut replaced, Ord::cmp);
+        let is_kept = |name: &str| replaced.binary_search_by(|it| it.as_str().cmp(name)).is_err();
+        let kept = both[0].members().filter(|(name, _)| is_kept(name));
+        for (name, value) in kept.chain(both[1].members()) {
+            add(Some(&name), value);
+        }
+    } else {
+        for json in both {
+            for element in is_object(&json).then_some(json).into_iter().chain(json.elements()) {
+                add(None, element);
+            }
+        }
+    }
+    out.push(if are_objects { '}' } else { ']' });
+    Some(out)
 }
 
 /// Returns the member or element at one step of a path.

@@ -24,6 +24,15 @@ impl Function {
                 Decimal::ZERO.checked_sub(number).map(Value::Decimal).ok_or(overflow)
             }
             Self::Sign => Ok(Value::Int(self.number(first)?.mantissa().signum() as i64)),
+            Self::Round | Self::Truncate
+                if let Some(digits @ ..0) =
+                    arguments.get(1).and_then(|it| self.integer(it).ok()) =>
+            {
+                let number = self.number(first)?;
+                let multiple = self.to_multiple(number, digits.unsigned_abs()).ok_or(overflow)?;
+                let whole = multiple.to_i64().filter(|_| matches!(first, Value::Int(_)));
+                Ok(whole.map_or(Value::Decimal(multiple), Value::Int))
+            }
             Self::Ceil | Self::Floor | Self::Round | Self::Truncate
                 if !matches!(first, Value::Decimal(_)) =>
             {
@@ -58,6 +67,14 @@ impl Function {
         }
     }
 
+    /// Rounds or truncates a number so that it ends in so many zeros.
+    fn to_multiple(self, number: Decimal, zeros: u64) -> Option<Decimal> {
+        let unit = Decimal::from(10_i64.checked_pow(u32::try_from(zeros).ok()?)?);
+        // Without the fraction, the quotient is exact.
+        let units = number.trunc().checked_div(unit)?;
+        if self == Self::Round { units.round(0) } else { units.trunc() }.checked_mul(unit)
+    }
+
     fn number(self, value: &Value) -> Result<Decimal, EvaluateError> {
         value.as_decimal().ok_or_else(|| self.wrong("a number", value))
     }
@@ -66,7 +83,9 @@ impl Function {
         if let Value::Text(text) = value {
             let cast = match kind {
                 CastType::Text => return Ok(value.clone()),
-                CastType::Integer => (text.parse().ok().map(Value::Int), "an integer"),
+                CastType::Integer | CastType::RoundedInteger => {
+                    (text.parse().ok().map(Value::Int), "an integer")
+                }
                 CastType::Decimal => (text.parse().ok().map(Value::Decimal), "a decimal"),
                 CastType::Boolean => {
                     let is = |word| text.eq_ignore_ascii_case(word);
@@ -85,9 +104,11 @@ impl Function {
             }
             CastType::Decimal => number.into(),
             CastType::Boolean => (number != Decimal::ZERO).into(),
-            CastType::Integer => {
+            CastType::Integer | CastType::RoundedInteger => {
                 let overflow = EvaluateError::Overflow { operation: self.name() };
-                number.trunc().to_i64().map(Value::Int).ok_or(overflow)?
+                let whole =
+                    if kind == CastType::Integer { number.trunc() } else { number.round(0) };
+                whole.to_i64().map(Value::Int).ok_or(overflow)?
             }
         })
     }

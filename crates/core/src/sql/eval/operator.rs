@@ -5,6 +5,7 @@ use core::cmp::Ordering;
 
 use super::days::with_days;
 use super::error::{EvaluateError, fits};
+use super::json::merged;
 use crate::sql::ast::expr::Operator;
 use crate::value::cell::{Cell, Dictionary};
 use crate::value::time::moment;
@@ -34,19 +35,26 @@ pub(super) fn compare(a: &Value, b: &Value) -> Ordering {
     }
 }
 
-/// Orders two values as `<` does. It differs from [`compare`] in that a text with a number counts as
-/// that number beside another one, however it is written.
-pub(super) fn order(a: &Value, b: &Value) -> Ordering {
-    let amounts = match (a, b) {
+/// Orders two values as `<` does. Beside a number, a text counts as the number in it, however that is
+/// written. Any other text has no place among numbers.
+pub(super) fn order(
+    operation: &'static str,
+    a: &Value,
+    b: &Value,
+) -> Result<Ordering, EvaluateError> {
+    let amount = |text: &str| {
+        let expected = "a number, since the other side is one";
+        amount_of(text).ok_or_else(|| EvaluateError::misread(operation, expected, text))
+    };
+    Ok(match (a, b) {
         (Value::Text(text), Value::Int(_) | Value::Decimal(_)) => {
-            amount_of(text).zip(b.as_decimal())
+            Some(amount(text)?).cmp(&b.as_decimal())
         }
         (Value::Int(_) | Value::Decimal(_), Value::Text(text)) => {
-            a.as_decimal().zip(amount_of(text))
+            a.as_decimal().cmp(&Some(amount(text)?))
         }
-        _ => None,
-    };
-    amounts.map_or_else(|| compare(a, b), |(a, b)| a.cmp(&b))
+        _ => compare(a, b),
+    })
 }
 
 /// Applies an operator other than `AND` and `OR`.
@@ -63,6 +71,9 @@ pub(crate) fn binary(
         return match operator.comparison() {
             Some(holds) => Ok(holds(x.cmp(&y)).into()),
             None if operator == Operator::Concat => Ok(dictionary.text(&format!("{x}{y}"))),
+            None if operator == Operator::Divide => {
+                Ok(dictionary.cell(&arithmetic(operator, &Value::Int(x), &Value::Int(y))?))
+            }
             None => Ok(dictionary.integer(whole(operator, x, y)?)),
         };
     }
@@ -77,7 +88,7 @@ pub(crate) fn binary(
         let b = dictionary.value(b);
         let result = match operator {
             Operator::Concat => {
-                let joined = format!("{a}{b}");
+                let joined = merged(&a, &b).unwrap_or_else(|| format!("{a}{b}"));
                 fits("||", joined.len())?;
                 Value::text(&joined)
             }
@@ -95,45 +106,51 @@ pub(crate) fn binary(
     }
     let a = dictionary.value(a);
     let b = dictionary.value(b);
-    Ok(holds(if operator.is_ordering() { order(&a, &b) } else { compare(&a, &b) }).into())
+    let found =
+        if operator.is_ordering() { order(operator.symbol(), &a, &b)? } else { compare(&a, &b) };
+    Ok(holds(found).into())
 }
 
 fn whole(operator: Operator, a: i64, b: i64) -> Result<i64, EvaluateError> {
     let operation = operator.symbol();
-    if b == 0 && matches!(operator, Operator::Divide | Operator::Remainder) {
+    if b == 0 && matches!(operator, Operator::DivideIntegers | Operator::Remainder) {
         return Err(EvaluateError::DivisionByZero { operation });
     }
     let result = match operator {
         Operator::Add => a.checked_add(b),
         Operator::Subtract => a.checked_sub(b),
         Operator::Multiply => a.checked_mul(b),
-        Operator::Divide => a.checked_div(b),
+        Operator::DivideIntegers => a.checked_div(b),
         _ => a.checked_rem(b),
     };
     result.ok_or(EvaluateError::Overflow { operation })
 }
 
-/// Applies an arithmetic operator. Two integers give an integer, so `7 / 2` is 3. Otherwise the
-/// result is a decimal.
+/// Applies an arithmetic operator. Two integers give an integer, except in [`Operator::Divide`].
+/// Otherwise the result is a decimal.
 pub(super) fn arithmetic(operator: Operator, a: &Value, b: &Value) -> Result<Value, EvaluateError> {
     let operation = operator.symbol();
     let number = |value: &Value| {
         let found = value.kind();
         value.as_decimal().ok_or(EvaluateError::Type { operation, expected: "a number", found })
     };
-    if let (Some(a), Some(b)) = (integer(a), integer(b)) {
+    if let (Some(a), Some(b)) = (integer(a), integer(b))
+        && operator != Operator::Divide
+    {
         return whole(operator, a, b).map(Value::Int);
     }
     let x = number(a)?;
     let y = number(b)?;
-    if y == Decimal::ZERO && matches!(operator, Operator::Divide | Operator::Remainder) {
+    if y == Decimal::ZERO
+        && matches!(operator, Operator::Divide | Operator::DivideIntegers | Operator::Remainder)
+    {
         return Err(EvaluateError::DivisionByZero { operation });
     }
     let result = match operator {
         Operator::Add => x.checked_add(y),
         Operator::Subtract => x.checked_sub(y),
         Operator::Multiply => x.checked_mul(y),
-        Operator::Divide => x.checked_div(y),
+        Operator::Divide | Operator::DivideIntegers => x.checked_div(y),
         _ => x.checked_rem(y),
     }
     .ok_or(EvaluateError::Overflow { operation })?;

@@ -15,18 +15,25 @@ impl Function {
         let second = || argument::text(&arguments[1]);
         Ok(match self {
             Self::Length => count(text).into(),
-            Self::Lower => Value::text(&text.to_ascii_lowercase()),
-            Self::Upper => Value::text(&text.to_ascii_uppercase()),
+            Self::Lower if text.is_ascii() => Value::text(&text.to_ascii_lowercase()),
+            Self::Upper if text.is_ascii() => Value::text(&text.to_ascii_uppercase()),
+            Self::Lower => Value::text(&text.chars().map(lower).collect::<String>()),
+            Self::Upper => Value::text(&text.chars().map(upper).collect::<String>()),
             Self::Substr => {
                 let start = self.integer(&arguments[1])?;
                 let length = arguments.get(2).map(|length| self.integer(length)).transpose()?;
                 Value::text(substr(text, start, length))
             }
-            Self::Left => Value::text(substr(text, 1, Some(self.integer(&arguments[1])?.max(0)))),
-            Self::Right => match self.integer(&arguments[1])? {
-                length if length <= 0 => Value::text(""),
-                length => Value::text(substr(text, -length.min(count(text)), None)),
-            },
+            Self::Left | Self::Right => {
+                let all = count(text);
+                // A negative length is that of the part which is left out.
+                let length = match self.integer(&arguments[1])? {
+                    length @ ..0 => (all + length).max(0),
+                    length => length.min(all),
+                };
+                let start = if self == Self::Left { 1 } else { all - length + 1 };
+                Value::text(substr(text, start, Some(length)))
+            }
             Self::Instr => {
                 let found = text.find(&*second());
                 found.map_or(0, |byte| count(&text[..byte]) + 1).into()
@@ -49,7 +56,7 @@ impl Function {
                 Value::text(split_part(text, &second(), self.integer(&arguments[2])?))
             }
             Self::Like | Self::LikeInAnyCase => {
-                let escape = arguments.get(2).map(|escape| self.escape(escape)).transpose()?;
+                let escape = arguments.get(2).map_or(Ok(Some('\\')), |it| self.escape(it))?;
                 let fold: fn(char) -> char =
                     if self == Self::Like { |letter| letter.to_ascii_lowercase() } else { folded };
                 is_like(text, &second(), escape, fold).into()
@@ -70,12 +77,12 @@ impl Function {
         })
     }
 
-    /// Returns the character after which a wildcard stands for itself.
-    fn escape(self, value: &Value) -> Result<char, EvaluateError> {
+    /// Returns the character after which a wildcard stands for itself. An empty text gives none.
+    fn escape(self, value: &Value) -> Result<Option<char>, EvaluateError> {
         let text = text(value);
         let mut letters = text.chars();
         match (letters.next(), letters.next()) {
-            (Some(escape), None) => Ok(escape),
+            (escape, None) => Ok(escape),
             _ => Err(self.misread("one character after ESCAPE", &text)),
         }
     }
@@ -129,6 +136,17 @@ impl Function {
         out.push_str(rest);
         Ok(Value::text(&out))
     }
+}
+
+/// Only `İ` has a lower case of two characters, of which the first is the letter.
+fn lower(letter: char) -> char {
+    letter.to_lowercase().next().unwrap_or(letter)
+}
+
+/// A letter stays as it is if its upper case would be several, as for `ß`.
+fn upper(letter: char) -> char {
+    let mut upper = letter.to_uppercase();
+    upper.next().filter(|_| upper.len() == 0).unwrap_or(letter)
 }
 
 fn count(text: &str) -> i64 {

@@ -172,7 +172,12 @@ impl Parser<'_> {
             let argument = arguments.pop().map(Box::new);
             return Ok(Expr::Leaf(Leaf::Aggregate(aggregate, argument, offset)));
         }
-        let function = if is_least { Function::Least } else { Function::Greatest };
+        let skips_null = false;
+        let function = if is_least {
+            Function::Least { skips_null }
+        } else {
+            Function::Greatest { skips_null }
+        };
         let (_, max_count, expected) = function.arguments();
         if arguments.len() > max_count {
             return Err(miscounted(function.name(), expected, arguments.len(), offset));

@@ -8,6 +8,7 @@ use crate::Value;
 use crate::sql::ast::expr::{Expr, Leaf};
 use crate::sql::ast::function::{CastType, Function};
 use crate::sql::ast::json::JsonFunction;
+use crate::sql::ast::time::{DatePart, SECOND, TimeSpan};
 use crate::sql::error::SqlError;
 
 impl Parser<'_> {
@@ -56,6 +57,11 @@ impl Parser<'_> {
             (CastType::Decimal, [_, digits]) if is_exact => cut(Function::Round, *digits),
             (CastType::Decimal, [_]) if is_exact => cut(Function::Round, 0),
             (CastType::Text, [length]) => cut(Function::Left, *length),
+            (CastType::Moment | CastType::ZonedMoment, [0]) => {
+                let half = Function::Shift(TimeSpan::of_micros(SECOND / 2));
+                let later = Expr::Call(half, vec![cast]);
+                Expr::Call(Function::DateTrunc(DatePart::Second), vec![later])
+            }
             _ => cast,
         })
     }

@@ -9,6 +9,7 @@ use super::state::{Parser, binary, negate_if};
 use crate::Value;
 use crate::sql::ast::expr::{Expr, Leaf, Operator};
 use crate::sql::ast::function::Function;
+use crate::sql::ast::time::TimeSpan;
 use crate::sql::error::SqlError;
 
 impl Parser<'_> {
@@ -39,7 +40,13 @@ impl Parser<'_> {
             if self.is_select() {
                 return Ok(negate_if(negated, self.in_select(first)?));
             }
-            let rest = self.list()?;
+            let mut rest = self.list()?;
+            if rest.iter().any(Expr::is_quoted_value)
+                && rest.iter().all(|it| matches!(it, Expr::Literal(_)))
+            {
+                rest.insert(0, first);
+                return Ok(negate_if(negated, Expr::Call(Function::EqualsQuoted, rest)));
+            }
             return Ok(negate_if(negated, Expr::In(Box::new(first), rest)));
         }
         if self.take_word("BETWEEN") {
@@ -86,7 +93,7 @@ impl Parser<'_> {
         }
         let comparison = match first {
             // No value is a length of time, so `a - b > INTERVAL …` becomes `a > b + INTERVAL …`.
-            Expr::Binary(Operator::Subtract, later, earlier) if self.is_word("INTERVAL") => {
+            Expr::Binary(Operator::Subtract, later, earlier) if self.is_span() => {
                 let shift = Function::Shift(self.span(Some)?);
                 binary(operator, *later, Expr::Call(shift, vec![*earlier]))
             }
@@ -98,6 +105,12 @@ impl Parser<'_> {
             return Err(SqlError::unsupported(construct, offset));
         }
         Ok(comparison)
+    }
+
+    /// Returns true before a length of time. Beside a difference, a text such as `'2 days'` is one too.
+    fn is_span(&self) -> bool {
+        self.is_word("INTERVAL")
+            || matches!(self.peek(), TokenKind::Text(text) if TimeSpan::parse(text).is_some())
     }
 
     /// Parses `= ANY (SELECT …)` or `<> ALL (SELECT …)`. The operator is already taken.

@@ -9,7 +9,7 @@ use super::literal::number;
 use super::state::{Parser, binary, is_reserved};
 use crate::Value;
 use crate::sql::ast::expr::{Expr, Leaf, Operator, PathStep, QualifiedName};
-use crate::sql::ast::function::Function;
+use crate::sql::ast::function::{CastType, Function};
 use crate::sql::ast::time::TimeSpan;
 use crate::sql::error::SqlError;
 
@@ -139,6 +139,9 @@ impl Parser<'_> {
         while self.take_symbol("::") {
             self.deepen()?;
             expr = self.cast_to(expr)?;
+            if let Expr::Call(Function::Cast(kind @ CastType::Integer), _) = &mut expr {
+                *kind = CastType::RoundedInteger;
+            }
         }
         self.depth = depth;
         Ok(expr)

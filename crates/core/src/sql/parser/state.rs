@@ -8,6 +8,7 @@ use super::lexer::{Token, TokenKind, tokens};
 use super::scope::NestedSelects;
 use super::unsupported::explained;
 use crate::sql::ast::expr::{Expr, Leaf, Operator};
+use crate::sql::ast::function::Function;
 use crate::sql::ast::select::{MAX_COLUMNS, too_many_columns};
 use crate::sql::error::{SqlError, SqlProblem};
 
@@ -275,6 +276,13 @@ pub(super) fn is_reserved(word: &str) -> bool {
 }
 
 pub(super) fn binary(operator: Operator, a: Expr<Leaf>, b: Expr<Leaf>) -> Expr<Leaf> {
+    if matches!(operator, Operator::Equal | Operator::NotEqual)
+        && (a.is_quoted_value() || b.is_quoted_value())
+    {
+        let operands = if b.is_quoted_value() { [a, b] } else { [b, a] };
+        let is_equal = Expr::Call(Function::EqualsQuoted, operands.into());
+        return negate_if(operator == Operator::NotEqual, is_equal);
+    }
     Expr::Binary(operator, Box::new(a), Box::new(b))
 }
 

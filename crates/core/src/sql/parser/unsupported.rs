@@ -136,7 +136,7 @@ pub(super) fn explained(error: SqlError, tokens: &[Token]) -> SqlError {
             "a shift of bits; multiply or divide by a power of 2".into()
         }
         Some(sign @ TokenKind::Symbol("*" | "/")) if before == Some(sign) => {
-            "`**` or `//`; write a product, or / of two integers".into()
+            "`**` or `//`; write a product, or trunc(a / b)".into()
         }
         Some(TokenKind::Symbol("=" | "<>" | "!=")) if is_after("NULL") => {
             "a row of comparisons; write AND between them, or parentheses".into()

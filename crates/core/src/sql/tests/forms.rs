@@ -26,6 +26,24 @@ fn literals_and_functions_agree_with_postgresql() {
         ("trunc(2.7) = 2 AND trunc(-2.78, 1) = -2.7 AND trunc(2.71, 1) = 2.7", "true"),
         ("trunc(-0.6) = 0 AND trunc(-0.4) = 0 AND trunc(0.6) = 0 AND trunc(n) = 5", "true"),
         ("trim(BOTH 'T' FROM t) || coalesce(trim(both), date)", "NULL"),
+        ("lower('ÉİΣМ') || upper('éßǆм')", "éiσмÉßǄМ"),
+        ("left('äbc', -1) || right('äbc', -1) || left('a', -5) || right('a', -5)", "äbbc"),
+        (
+            "round(1250, -2) || ' ' || round(-149.9, -2) || ' ' || trunc(1999.9, -3)",
+            "1300 -100 1000",
+        ),
+        ("greatest(x, 1, n) || least(n, x) || coalesce(least(x, x), max(x, 1), '!')", "55!"),
+        ("2.5::INT || (-2.5)::BIGINT || '7'::INT || CAST(2.5 AS INT)", "3-372"),
+        ("'2026-01-05 08:00:00.6'::TIMESTAMP(0)", "2026-01-05T08:00:01.000"),
+        (r"'a_c' LIKE 'a\_c' AND 'abc' NOT LIKE 'a\_c' AND 'a\c' LIKE 'a\_' ESCAPE ''", "true"),
+        (r#"'{"a":true}' ->> 'a' = 'true' AND 'f' = FALSE AND TRUE <> 'off'"#, "true"),
+        ("2.5 = '2.50' AND 7 IN ('a', '007') AND '7' <> '007' AND 1 <> 'true'", "true"),
+        ("n IN ('007', NULL)", "NULL"),
+        ("'2026-01-05' - '2026-01-02' > '2 days'", "true"),
+        (r#"'{"a": 1, "b": 2}' || '{"a":[3]}'"#, r#"{"b":2,"a":[3]}"#),
+        (r#"'[1]' || '[]' || '{"a":2}' || '[3]'"#, r#"[1,{"a":2},3]"#),
+        ("'[1]' || '[x]'", "[1][x]"),
+        ("substr('abcd', trunc(n / 2))", "bcd"),
     ] {
         assert_eq!(eval(text), value, "{text}");
     }

@@ -37,6 +37,20 @@ fn a_check_passes_beside_the_running_node_and_finds_other_keys() {
 }
 
 #[test]
+fn a_check_names_the_views_whose_rows_an_upgrade_may_change() {
+    let machine = Machine::new();
+    let views = "[views.prices]\nkey = 'subject'\non.Priced.set.price = 'data.price'\n\
+                 [views.sale]\nsql = 'SELECT price / 2 FROM prices'";
+    machine.write("views.toml", views);
+    let node = machine.serve("serve --views views.toml");
+
+    for more in ["", "--views views.toml"] {
+        let (_, said) = machine.run(&format!("serve --check --listen {} {more}", node.address));
+        assert!(said.contains("rows of `sale` may differ") && !said.contains("`prices`"), "{said}");
+    }
+}
+
+#[test]
 fn a_check_tells_all_of_its_failures_at_once() {
     let machine = Machine::new();
     machine.write("views.toml", "[views.a]\nsql = 'SELECT * FROM nothing'");

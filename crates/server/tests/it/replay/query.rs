@@ -37,7 +37,7 @@ fn a_view_is_filtered_sorted_and_limited_and_the_plan_is_explained() {
 #[test]
 fn a_condition_that_postgresql_reads_otherwise_gets_advice() {
     let told = |condition| shop(&["--view", "orders", "--where", condition]).err;
-    assert!(told("total_cents = '1.0'").contains("--where: unlike in PostgreSQL"));
+    assert!(told("total_cents IS '1.0'").contains("--where: unlike in PostgreSQL"));
     assert!(!told("total_cents = 1.0").contains("PostgreSQL"));
 }
 

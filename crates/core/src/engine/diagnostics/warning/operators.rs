@@ -1,7 +1,7 @@
 //! Finds operators whose operands `PostgreSQL` would treat by their types, and which are only texts here.
 //!
-//! `PostgreSQL` reads a quoted literal as a value of the type beside it, so `price = '2.50'` compares two
-//! numbers there. And it compares and joins JSON by its content.
+//! `PostgreSQL` reads many more forms of times, and it compares JSON by its content. No view can be
+//! refused for this, because only its rows show that an operand is a time or JSON.
 
 use super::operands::{OperandKind, OperandSampler};
 use crate::Value;
@@ -9,20 +9,16 @@ use crate::encoding::json::Json;
 use crate::sql::{Expr, Function, Leaf, Operator};
 use crate::value::{amount_of, number_of};
 
-pub(super) const BOOLEAN_AS_TEXT: &str = "`=` and `<` find a boolean unequal to every text, and `->>` gives a \
-     boolean for true and false; write TRUE or FALSE without quotes";
-const NUMBER_AS_TEXT: &str = "`=` finds a number equal only to the text that it is printed as, and \
-     `<` finds it less than other texts; write the number without quotes";
-const SPAN_AS_TEXT: &str = "`-` of two times is a number of days, which `=` and `<` do not compare with \
-     a text; write later - earlier > INTERVAL '2 days'";
+const VALUE_AS_TEXT: &str = "this comparison does not read a text in quotes as a boolean, a number \
+     or a length of time; write it without quotes, or as in later - earlier > INTERVAL '2 days'";
 const TIME_AS_TEXT: &str = "`=` and `<` compare a time with a text in another form letter by letter; \
      write the form '2026-01-31' or '2026-01-31T09:00:00Z'";
 const JSON_EQUALITY: &str = "`=` compares JSON as text, so spaces, quotes and the order of members \
      count; compare the values that `->>` gives";
 pub(super) const JSON_ORDER: &str = "`<` and ORDER BY order JSON as text, so 10 comes before 9; write \
      `->>` instead of `->`, and compare its values";
-const JSON_CONCAT: &str = "`||` joins JSON as text, and merges no objects or lists; build the result \
-     with json_object or json_array, or write concat(a, b) if a text is meant";
+const JSON_CONCAT: &str = "`||` merges only objects and lists, and joins other JSON as text; put \
+     the value into json_array(…), or write concat(a, b) if a text is meant";
 
 /// The words that `PostgreSQL` reads as times.
 const TIME_WORDS: [&str; 7] =
@@ -37,13 +33,21 @@ impl OperandSampler<'_> {
         };
         match node {
             Expr::Binary(Operator::Concat, a, b) => {
-                (self.merges(a, b) || self.merges(b, a)).then_some(JSON_CONCAT)
+                let is_container =
+                    |it| matches!(self.kind(it), Some(OperandKind::Object | OperandKind::List));
+                let is_meant = self.merges(a, b) || self.merges(b, a);
+                (is_meant && !(is_container(a) && is_container(b))).then_some(JSON_CONCAT)
             }
             Expr::Binary(operator, a, b) if operator.comparison().is_some() => {
                 compared(a, b, operator.is_ordering())
             }
             // A long list is sampled, since each literal is checked against the rows.
             Expr::In(first, rest) => rest.iter().take(16).find_map(|it| compared(first, it, false)),
+            Expr::Call(Function::EqualsQuoted, operands) => {
+                let (first, rest) = operands.split_first()?;
+                let advice = rest.iter().take(16).find_map(|it| compared(first, it, false));
+                advice.filter(|advice| *advice != VALUE_AS_TEXT)
+            }
             Expr::Call(Function::Is | Function::NullIf, operands) => {
                 compared(operands.first()?, operands.get(1)?, false)
             }
@@ -82,10 +86,11 @@ impl OperandSampler<'_> {
             }
         };
         let (advice, applies) = match self.kind(operand)? {
-            OperandKind::Boolean => (BOOLEAN_AS_TEXT, true),
-            OperandKind::Number if is_span(operand, literal) => (SPAN_AS_TEXT, true),
-            OperandKind::Number if is_ordering => (NUMBER_AS_TEXT, amount_of(literal).is_none()),
-            OperandKind::Number => (NUMBER_AS_TEXT, is_other_spelling(literal)),
+            OperandKind::Boolean => (VALUE_AS_TEXT, true),
+            OperandKind::Number => (
+                VALUE_AS_TEXT,
+                !is_ordering && (is_span(operand, literal) || is_other_spelling(literal)),
+            ),
             OperandKind::Time => (TIME_AS_TEXT, is_other_time(literal)),
             OperandKind::Text => return None,
             _ if is_ordering => (JSON_ORDER, true),

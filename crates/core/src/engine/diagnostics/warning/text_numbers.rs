@@ -22,7 +22,6 @@ enum ColumnUse {
     /// It keeps the largest or smallest value of events, of which the others are gone.
     Extreme,
     EqualToNumber,
-    OrderedWithNumber,
 }
 
 impl Engine {
@@ -106,15 +105,10 @@ fn concern(column: &str, usage: ColumnUse, texts: &[String]) -> Option<WarningKi
         ColumnUse::EqualToNumber => {
             texts.iter().filter(is_amount).find(|text| number_of(text).is_none())
         }
-        ColumnUse::OrderedWithNumber => texts.iter().find(|text| !is_amount(text)),
     };
     let column = column.to_string();
     let example = example?.chars().take(60).collect();
-    Some(if usage == ColumnUse::OrderedWithNumber {
-        WarningKind::TextBesideNumber { column, example }
-    } else {
-        WarningKind::NumberAsText { column, example }
-    })
+    Some(WarningKind::NumberAsText { column, example })
 }
 
 fn uses_in_select(sql: &str) -> Vec<(String, ColumnUse)> {
@@ -151,7 +145,7 @@ fn uses_in(expr: &Expr<Leaf>, note: &mut dyn FnMut(&Expr<Leaf>, ColumnUse)) {
         Expr::Leaf(Leaf::Aggregate(Aggregation::Min | Aggregation::Max, Some(argument), _)) => {
             note(argument, ColumnUse::Sorted);
         }
-        Expr::Call(Function::Least | Function::Greatest, arguments)
+        Expr::Call(Function::Least { .. } | Function::Greatest { .. }, arguments)
             if !arguments.iter().any(is_number) =>
         {
             for argument in arguments {
@@ -164,10 +158,9 @@ fn uses_in(expr: &Expr<Leaf>, note: &mut dyn FnMut(&Expr<Leaf>, ColumnUse)) {
         Expr::Binary(operator, a, b) if operator.comparison().is_some() => {
             for (operand, other) in [(a, b), (b, a)] {
                 match (operator.is_ordering(), is_number(other)) {
-                    (true, true) => note(operand, ColumnUse::OrderedWithNumber),
                     (true, false) => note(operand, ColumnUse::Sorted),
                     (false, true) => note(operand, ColumnUse::EqualToNumber),
-                    (false, false) => {}
+                    (true, true) | (false, false) => {}
                 }
             }
         }

@@ -10,7 +10,7 @@ use super::{invalid, undefined};
 use crate::dataflow::TopKSortKey;
 use crate::engine::{FoldStrategy, ViewSet};
 use crate::query::is_excluded;
-use crate::sql::{EnumLabels, JsonNesting, changed_view};
+use crate::sql::{EnumLabels, JsonNesting, NumberType, changed_view};
 use crate::stale::unknown;
 use crate::table::{EventCursor, RowCursor, Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
@@ -27,6 +27,7 @@ const PASSED_ROWS: usize = 2_048;
 pub(in crate::engine) struct CopiedShape {
     pub(in crate::engine) nesting: Vec<JsonNesting>,
     pub(in crate::engine) enums: Vec<Option<EnumLabels>>,
+    pub(in crate::engine) numbers: Vec<NumberType>,
     pub(in crate::engine) order: Option<Vec<TopKSortKey>>,
     pub(in crate::engine) identity: u64,
 }
@@ -71,6 +72,7 @@ impl CopiedSource {
         let mut copied = CopiedShape {
             nesting: shape.nesting.to_vec(),
             enums: shape.enums.to_vec(),
+            numbers: shape.numbers.to_vec(),
             order: None,
             identity: 0,
         };
@@ -85,6 +87,8 @@ impl CopiedSource {
                 let construct = format!("changes() of a view with a column `{taken}`; rename that");
                 return Err(invalid(SqlError::unsupported(construct, offset)));
             }
+            copied.numbers.resize(columns.len(), NumberType::Unknown);
+            copied.numbers.extend([NumberType::Integer, NumberType::Unknown, NumberType::Integer]);
             columns.extend(CHANGE_COLUMNS.map(Into::into));
             copied.nesting.resize(columns.len(), JsonNesting::Plain);
             // The position and the sign come before the key of the row.

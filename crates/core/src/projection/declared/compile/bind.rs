@@ -23,36 +23,49 @@ fn is_first(name: &QualifiedName, root: &str) -> bool {
     matches!(name.steps.first(), Some(PathStep::Field(first)) if first.eq_ignore_ascii_case(root))
 }
 
+/// Returns the column that a name means, with or without `previous`.
+pub(super) fn column_of(name: &QualifiedName, columns: &[String]) -> Option<usize> {
+    let column = match name.steps.as_slice() {
+        [PathStep::Field(column)] if EventField::find(column).is_none() => column,
+        [_, PathStep::Field(column)] if is_first(name, "previous") => column,
+        _ => return None,
+    };
+    columns.iter().position(|known| known == column)
+}
+
 impl ViewCompiler<'_> {
-    /// Binds the names of an expression. `columns` are those of the row, if there is one. A
-    /// constant expression is evaluated now, unless that fails.
+    /// Binds the names of an expression. `columns` are those of the row, if there is one, and
+    /// `written` is the declared type of the column that gets the value. A constant expression is
+    /// evaluated now, unless that fails.
     pub(super) fn bind(
         &mut self,
         place: &str,
         expr: &Expr<Leaf>,
         columns: Option<&[String]>,
+        written: Option<ColumnType>,
     ) -> Result<Expr<ClauseOperand>, DefineError> {
         let ordered = expr.in_enum_order(&|name| self.labels_of(name, columns?));
-        let bound =
-            ordered.map_err(|error| self.error(place, error))?.try_map(&mut |node| match node {
-                Expr::Literal(value) => {
-                    Ok(Some(Expr::Leaf(ClauseOperand::Constant(self.dictionary.cell(value)))))
-                }
-                Expr::Leaf(Leaf::Name(name)) => {
-                    self.source(name, columns).map(|source| Some(Expr::Leaf(source)))
-                }
-                Expr::Leaf(Leaf::Aggregate(_, _, offset)) => {
-                    Err(SqlError::unsupported("an aggregate in a table view", *offset))
-                }
-                Expr::Call(Function::Hop { .. }, _) => {
-                    Err(SqlError::unsupported("hop in a table view", node.offset().unwrap_or(0)))
-                }
-                Expr::Binary(Operator::Subtract, a, b) => match with_hyphen(a, b, columns) {
-                    Some(error) => Err(error),
-                    None => Ok(None),
-                },
-                _ => Ok(None),
-            });
+        let mut typed = ordered.map_err(|error| self.error(place, error))?;
+        self.mark_integer_divisions(&mut typed, columns.unwrap_or_default(), written);
+        let bound = typed.try_map(&mut |node| match node {
+            Expr::Literal(value) => {
+                Ok(Some(Expr::Leaf(ClauseOperand::Constant(self.dictionary.cell(value)))))
+            }
+            Expr::Leaf(Leaf::Name(name)) => {
+                self.source(name, columns).map(|source| Some(Expr::Leaf(source)))
+            }
+            Expr::Leaf(Leaf::Aggregate(_, _, offset)) => {
+                Err(SqlError::unsupported("an aggregate in a table view", *offset))
+            }
+            Expr::Call(Function::Hop { .. }, _) => {
+                Err(SqlError::unsupported("hop in a table view", node.offset().unwrap_or(0)))
+            }
+            Expr::Binary(Operator::Subtract, a, b) => match with_hyphen(a, b, columns) {
+                Some(error) => Err(error),
+                None => Ok(None),
+            },
+            _ => Ok(None),
+        });
         let bound = bound.map_err(|error| self.error(place, error))?;
         Ok(match constant(&bound, self.dictionary) {
             Some(Ok(cell)) => Expr::Leaf(ClauseOperand::Constant(cell)),
@@ -62,12 +75,11 @@ impl ViewCompiler<'_> {
 
     /// Returns the labels of the column that a name means, if that is an enum.
     pub(super) fn labels_of(&self, name: &QualifiedName, columns: &[String]) -> Option<EnumLabels> {
-        let column = match name.steps.as_slice() {
-            [PathStep::Field(column)] if EventField::find(column).is_none() => column,
-            [_, PathStep::Field(column)] if is_first(name, "previous") => column,
-            _ => return None,
-        };
-        EnumLabels::of_column(&self.enums, columns.iter().position(|known| known == column)?)
+        EnumLabels::of_column(&self.enums, column_of(name, columns)?)
+    }
+
+    pub(super) fn is_item_index(&self, name: &str) -> bool {
+        self.item_paths.is_some() && name.eq_ignore_ascii_case("item_index")
     }
 
     fn source(
@@ -108,7 +120,7 @@ impl ViewCompiler<'_> {
 
     /// Binds a name of one part to a field of the event or a column.
     fn plain(&self, name: &str, columns: &[String]) -> Option<ClauseOperand> {
-        if self.item_paths.is_some() && name.eq_ignore_ascii_case("item_index") {
+        if self.is_item_index(name) {
             return Some(ClauseOperand::ItemIndex);
         }
         EventField::find(name)

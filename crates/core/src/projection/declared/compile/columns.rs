@@ -136,7 +136,7 @@ impl TableColumns {
                 return Err(compiler.error(&place, DefineProblem::KeyDefault));
             }
             let parsed = compiler.parse(&place, text)?;
-            let expr = compiler.bind(&place, &parsed, None)?;
+            let expr = compiler.bind(&place, &parsed, None, *column_type)?;
             let cell = bind::constant(&expr, compiler.dictionary)
                 .ok_or_else(|| compiler.error(&place, DefineProblem::NotConstant))?
                 .and_then(|cell| admit(*column_type, cell, compiler.dictionary))

@@ -60,7 +60,7 @@ export function strictResult(operation: StrictOperation, operands: ValueType[]):
       return numeric(...operands);
     case "round":
       return numeric(first) === INTEGER ? INTEGER : DECIMAL;
-    case "least":
+    case "min":
       return union(...operands);
     case "json":
       return jsonText(asParsed(first));

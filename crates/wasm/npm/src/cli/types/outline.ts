@@ -10,17 +10,20 @@ export type DeclaredType = "boolean" | "integer" | "decimal" | "text" | "time" |
 
 /** These return NULL if an operand is NULL. A type's name stands for all functions that return it. */
 export const STRICT_OPERATIONS = [
-  ...(["=", "<>", "<", "<=", ">", ">=", "NOT", "||", "+", "-", "*", "/", "%", "->", "->>", "round", "least"] as const),
+  ...(["=", "<>", "<", "<=", ">", ">=", "NOT", "||", "+", "-", "*", "/", "%", "->", "->>", "round", "min"] as const),
   ...(["json", "boolean", "integer", "decimal", "number", "text", "any"] as const),
 ];
 
 export type StrictOperation = (typeof STRICT_OPERATIONS)[number];
 
-/** `first` returns its first operand. `embed` marks an operand that goes into JSON as JSON, and not as a string. */
+/**
+ * `first` returns its first operand. `embed` marks an operand that goes into JSON as JSON, and not as a string.
+ * `least` skips NULL. `quoted` is an `IN` in which a text may also stand for a boolean or a number.
+ */
 type Operation =
   | StrictOperation
   | ("AND" | "OR" | "IS" | "IN" | "CASE" | "coalesce" | "nullif" | "concat" | "concat_ws" | "first")
-  | ("embed" | "json_array" | "json_object" | "json_quote" | "json_each");
+  | ("least" | "quoted" | "embed" | "json_array" | "json_object" | "json_quote" | "json_each");
 
 /** Each stands for the aggregates with the same type. `DISTINCT` is a count, and `variance` is that of a sample. */
 export type Aggregate =

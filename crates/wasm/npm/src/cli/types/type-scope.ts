@@ -47,7 +47,7 @@ const mayBe = (type: ValueType, outcomes: Outcome[]) =>
   truth(type).some((it) => outcomes.includes(literalOf(it) as Outcome));
 
 export function constantType([, value, kind]: Constant): ValueType {
-  // JSON loses the point of `1.0`, which divides otherwise than `1`.
+  // JSON loses the point of `1.0`, which is a decimal.
   return kind === "decimal" && typeof value === "number" ? [{ kind, value }] : literal(value);
 }
 
@@ -113,7 +113,7 @@ export class TypeScope {
       return needsBoth ? ofLeft.#assume(right, outcomes) : ofLeft.#either(this.#assume(right, outcomes));
     }
     let scope = outcomes.includes(undefined) ? this : this.whereNotNull(condition);
-    if (["=", "<>", "IS", "IN"].includes(name) && right) {
+    if (["=", "<>", "IS", "IN", "quoted"].includes(name) && right) {
       const others = [right, ...rest].map((it) => this.typeOf(it));
       scope = scope.#narrow(left, (it) => mayBe(resultOf(name, [[it], ...others]), outcomes));
       if (!has(scope.typeOf(left), "null")) scope = scope.whereNotNull(left);
@@ -184,6 +184,9 @@ function resultOf(name: Call[0], operands: ValueType[]): ValueType {
       return overPairs(first, rest[0], (a, b) =>
         has([a, b], "null") ? literal(a.kind === b.kind) : equality([a], [b]),
       );
+    case "least":
+      return union(...operands.map(nonNull), operands.every((it) => has(it, "null")) ? NULL : []);
+    case "quoted":
     case "IN":
       return rest.reduce(
         (found, it) => resultOf("OR", [found, resultOf("=", [first, it])]),

@@ -40,13 +40,3 @@ fn rows_that_events_of_other_groups_have_made_are_told_until_these_are_shared() 
     shop.add(&["d Shared o-2 north"]);
     ann.run_until(|_| differing(&shop).is_empty());
 }
-
-#[test]
-fn views_that_an_earlier_package_computes_otherwise_are_told() {
-    let more = "[views]\nfound.sql = \"SELECT * FROM orders WHERE region ILIKE 'ö%'\"\n\
-                liked.sql = \"SELECT * FROM orders WHERE region LIKE 'ö%'\"\n";
-    let shop = Shop::start("", &[VIEWS, more].concat());
-    let (_, views) = shop.json(&admin(), "GET /views", "", "");
-    let notices = views["notices"].to_string();
-    assert!(notices.contains("`found` uses ILIKE") && !notices.contains("liked"), "{notices}");
-}

@@ -1,0 +1,143 @@
+//! The type of a result follows from the expression and the declarations, and never from digits.
+
+use everview_core::{Engine, Position, Read, Selection, WarningKind};
+
+use crate::comparisons::{append, definitions, engine, query, require, rows, select};
+
+const TYPED: &str = r#"
+[views.typed]
+key = "subject"
+columns = { whole.type = "integer", half.type = "integer", price.type = "decimal" }
+on.T.set = { whole = "data.v", half = "data.v / 2", price = "data.v", open = "data.v / 2", place = "(position + 6) / 2" }
+on.T.add = { events = "7" }
+"#;
+
+#[test]
+fn a_quotient_is_truncated_only_between_known_integers() {
+    for (sql, expected) in [
+        ("SELECT v / 2 FROM t", "3.5"),
+        ("SELECT SUM(v) / 2 FROM t", "3.5"),
+        ("SELECT trunc(v / 2) FROM t", "3"),
+        ("SELECT CAST(v AS INTEGER) / 2 FROM t", "3"),
+        ("SELECT 7 / 2", "3"),
+        ("SELECT (COUNT(*) + 6) / 2 FROM t", "3"),
+        ("SELECT 7 / (2 * ROW_NUMBER() OVER (ORDER BY v)) FROM t", "3"),
+        ("SELECT n / 2 FROM (SELECT 7 * COUNT(*) AS n FROM t)", "3"),
+        ("SELECT n / 2 FROM (SELECT whole AS n FROM typed UNION ALL SELECT v FROM t)", "3.5 3.5"),
+        ("SELECT (SELECT MAX(whole) FROM typed) / 2", "3"),
+        ("SELECT whole / 2 FROM typed GROUP BY whole / 2", "3"),
+        ("SELECT price / 2 FROM typed GROUP BY price", "3.5"),
+        ("SELECT SUM(whole / 2) FROM typed", "3"),
+        ("SELECT whole + 0 AS n FROM typed WHERE n / 2 = 3", "7"),
+        ("SELECT coalesce(whole, 0.5) / 2 FROM typed", "3.5"),
+        ("SELECT events / 2 FROM typed", "3"),
+        ("SELECT half || ' ' || open || ' ' || place FROM typed", "3 3.5 3"),
+    ] {
+        let mut engine = engine(&(query("q", sql) + TYPED), &[r#"{"v":7}"#]);
+        assert_eq!(rows(&mut engine, &Read::new("q")), expected, "{sql}");
+        let found = engine.find(&Selection::select(sql), None).unwrap();
+        let cells: Vec<_> = found.rows.iter().map(|row| row[0].to_string()).collect();
+        assert_eq!(cells.join(" "), expected, "{sql}");
+    }
+}
+
+#[test]
+fn conditions_and_aggregates_of_queries_divide_as_views_do() {
+    require("/ 2 = 3.5", &[r#"{"v":7}"#, r#"{"v":7.0}"#, r#"{"v":6}"#], "s0 s1");
+    let mut engine = engine(TYPED, &[r#"{"v":7}"#]);
+    assert_eq!(rows(&mut engine, &Read::new("typed").filter("whole / 2 = 3")), "s0");
+    let sums = engine.aggregate(&Read::new("typed"), "SUM(whole) / 2, SUM(price) / 2", None);
+    assert_eq!(
+        sums.unwrap().rows[0].iter().map(ToString::to_string).collect::<Vec<_>>(),
+        ["3", "3.5"]
+    );
+}
+
+#[test]
+fn an_upcaster_keeps_the_fraction_of_a_field() {
+    let views = "[upcasters.T]\nto = 'U'\ncompute = { a = 'data.v / 2', b = '7 / 2' }\n\
+                 [views.u]\nkey = \"data.a || ' ' || data.b\"\non.U = {}";
+    assert_eq!(rows(&mut engine(views, &[r#"{"v":7}"#]), &Read::new("u")), "3.5 3");
+}
+
+#[test]
+fn ordering_a_word_against_a_number_is_an_error_with_and_without_an_index() {
+    let data = [r#"{"v":50,"w":50}"#, r#"{"v":"N/A","w":"N/A"}"#, r#"{"v":250,"w":250}"#];
+    let mut engine = engine("", &data);
+    for column in ["v", "w"] {
+        for (condition, found, failed) in
+            [("> 100", 1, 1), ("< 100", 1, 1), ("> 'A'", 1, 2), ("= 100", 0, 0), ("<> 50", 2, 0)]
+        {
+            let read = Selection::from(Read::new("t").filter(format!("{column} {condition}")));
+            let result = engine.find(&read, None).unwrap();
+            assert_eq!(
+                (result.rows.len(), result.errors.len()),
+                (found, failed),
+                "{column} {condition}"
+            );
+        }
+    }
+    assert_eq!(select("SELECT SUM(nullif(v, 'N/A')) FROM t", &data), "300");
+}
+
+#[test]
+fn no_word_passes_as_the_greatest_number_or_vanishes_from_a_sum() {
+    let data = [r#"{"v":50}"#, r#"{"v":"N/A"}"#];
+    for value in ["MAX(v)", "MIN(v)", "SUM(v)", "AVG(v)", "greatest(v, 1)"] {
+        let engine = engine(&query("q", &format!("SELECT {value} FROM t")), &data);
+        assert_eq!(engine.view("q").unwrap().errors().count(), 1, "{value}");
+    }
+    let top = "[views.top]\nkey = 'type'\non.T.max = { v = 'data.v' }";
+    assert_eq!(engine(top, &data).quarantine().count(), 1);
+    let engine = engine(top, &[r#"{"v":50}"#, r#"{"v":"7"}"#]);
+    assert_eq!(engine.view("top").unwrap().rows().next().unwrap()[1], 50.into());
+}
+
+#[test]
+fn values_that_are_equal_form_one_group_under_their_least_spelling() {
+    let values =
+        [r#""42""#, "42", r#""2026-01-02T10:00:00Z""#, r#""2026-01-02T11:00:00+01:00""#, r#""7""#];
+    let data = values.map(|value| format!(r#"{{"v":{value},"w":1}}"#));
+    let data: Vec<&str> = data.iter().map(String::as_str).collect();
+    let grouped = "SELECT json_quote(v) || COUNT(*) || SUM(w) FROM t GROUP BY v";
+    assert_eq!(select(grouped, &data), r#"4222 "2026-01-02T10:00:00Z"22 "7"11"#);
+    assert_eq!(select("SELECT DISTINCT v FROM t", &data), "42 2026-01-02T10:00:00Z 7");
+    assert_eq!(select("SELECT COUNT(DISTINCT v) FROM t", &data), "3");
+    assert_eq!(select("SELECT COUNT(*) OVER (PARTITION BY v) FROM t", &data), "2 2 2 2 1");
+
+    let mut engine = engine(&query("q", grouped), &data[..2]);
+    let why = engine.why("q", &[42.into()], &engine.view("q").unwrap().columns()[0].clone(), 10);
+    assert_eq!(why.unwrap().causes.len(), 2);
+    append(&mut engine, "s1", r#"{"v":"42","w":5}"#);
+    for (position, expected) in [(3, r#""42"26"#), (1, r#""42"11"#), (2, "4222")] {
+        engine.seek(Position::new(position));
+        assert_eq!(rows(&mut engine, &Read::new("q")), expected, "at {position}");
+    }
+}
+
+#[test]
+fn a_table_view_with_one_key_in_two_spellings_gets_a_warning() {
+    let concerns = |data: &[&str]| {
+        let warnings = engine("[views.q]\nkey = 'data.v'\non.T = {}", data).warnings();
+        warnings.into_iter().map(|warning| warning.concern).collect::<Vec<_>>()
+    };
+    assert_eq!(
+        concerns(&[r#"{"v":42}"#, r#"{"v":"42"}"#]),
+        [WarningKind::SplitKey { column: "v".into() }]
+    );
+    assert_eq!(concerns(&[r#"{"v":42}"#, r#"{"v":"042"}"#]), []);
+}
+
+#[test]
+fn the_views_that_an_upgrade_may_change_are_named_with_their_readers() {
+    let views = query("halves", "SELECT v / 2 AS v FROM t")
+        + &query("total", "SELECT SUM(v) FROM halves")
+        + &query("names", "SELECT lower(v) FROM t")
+        + &query("same", "SELECT COUNT(*) / 2, SUM(v) / 100.0 FROM t WHERE v > 0");
+    let mut engine = Engine::default();
+    engine.define(&definitions(&views)).unwrap();
+    let changed = engine.views_changed_by_upgrade(false);
+    let mut names: Vec<&str> = changed.iter().map(|(name, _)| *name).collect();
+    names.sort_unstable();
+    assert_eq!(names, ["halves", "names", "total"]);
+}
