@@ -1,6 +1,5 @@
 //! Followers of a backend of the program's own.
 
-use everview::command::Draft;
 use everview::follow::{Backend, BackendError, EventPage, PulledEvent, PushOutcome};
 use tokio::sync::watch;
 
@@ -139,20 +138,33 @@ fn declared_views_replace_those_of_a_node() {
     assert!(ann.view("guests").is_err());
 }
 
+#[derive(Serialize, Deserialize, Message)]
+struct Signed;
+
+#[derive(Default)]
+struct List;
+
+impl Aggregate for List {
+    type Event = Signed;
+    type Command = Signed;
+
+    fn evolve(&mut self, _: Signed) {}
+
+    fn decide(&self, signed: Signed, context: &Context<'_>) -> Decided<Signed> {
+        context.metadata("identity").map(|_| vec![signed]).ok_or_else(|| "sign in first".into())
+    }
+}
+
 #[test]
 fn a_rule_that_reads_the_sender_is_predicted_with_the_user() {
     let office = BoxOffice::default();
     office.0.send_modify(|bookings| bookings.refuses_pushes = true);
-    let sign = |context: &Context<'_>, (): ()| {
-        context.metadata("identity").ok_or("sign in first")?;
-        Ok(vec![Draft { event_type: "Signed".into(), data: "{}".into() }])
-    };
     let follow = Everview::follow_backend("lists", office).user("ada");
-    let follow = follow.domain(Domain::new().on("Sign", sign));
+    let follow = follow.domain(Domain::new().register(List::decider()));
     let ada = follow.views("[views.signers]\nkey = 'caused_by'\non.Signed = {}").start().unwrap();
     wait(ada.ready()).unwrap();
 
-    drop(ada.dispatch(Command::named("list-1", "Sign", &())));
+    drop(ada.dispatch(Command::new("list-1", &Signed)));
 
     assert!(ada.view("signers").unwrap().find("ada").unwrap().is_some());
 }
