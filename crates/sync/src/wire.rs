@@ -49,6 +49,7 @@ mod status;
 pub mod transaction;
 
 use alloc::string::String;
+use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use everview_cluster::{History, Lineage, Role};
