@@ -29,6 +29,8 @@ export interface ReadOptions {
      * the first times decide.
      */
     timeFormat?: string;
+    /** The decimal mark in CSV, for numbers such as `1.500`. By default, the first numbers decide. */
+    decimalMark?: "point" | "comma";
 }
 "#;
 
@@ -61,6 +63,8 @@ struct Added {
     duplicates: u64,
     refused: u64,
     refusals: Vec<RefusedRecord>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    guess: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -177,10 +181,8 @@ impl Reader {
         let name = self.options.name.as_deref().unwrap_or("/input");
         let reader = core::Reader::new(format, &mapping, name, core::Limits::default())
             .map_err(with_code(Code::MappingInvalid))?;
-        Ok(match self.form.time_format {
-            Some(format) => reader.with_time_format(format),
-            None => reader,
-        })
+        let reader = self.form.time_format.into_iter().fold(reader, core::Reader::with_time_format);
+        Ok(self.form.decimal_mark.into_iter().fold(reader, core::Reader::with_decimal_mark))
     }
 }
 
@@ -193,12 +195,14 @@ impl IntakeMark {
     /// Returns the result of an input. Its refusals leave the engine, whose list has room only for the first ones.
     pub(crate) fn added_since(self, engine: &mut core::Engine) -> Result<JsValue, JsValue> {
         let refusals = engine.take_refusals(self.listed);
+        let guess = engine.take_guess().map(|notice| notice.to_string());
         let now = engine.intake();
         let added = Added {
             accepted: now.accepted.saturating_sub(self.accepted),
             duplicates: now.duplicates.saturating_sub(self.duplicates),
             refused: now.refused.saturating_sub(self.refused),
             refusals: refusals.into_iter().map(RefusedRecord::from).collect(),
+            guess,
         };
         out_untyped(&added, Vec::new())
     }

@@ -104,6 +104,13 @@ pub enum NoticeKind {
     },
 }
 
+impl NoticeKind {
+    /// Returns true if the events may be wrong as they were read, and an option of the input would decide.
+    pub const fn is_guess(&self) -> bool {
+        matches!(self, Self::NoField { .. } | Self::UnclearNumber { .. } | Self::UnclearYear { .. })
+    }
+}
+
 impl Notice {
     fn write_place(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { input, line, remark, .. } = self;

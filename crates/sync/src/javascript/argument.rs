@@ -1,6 +1,6 @@
 //! Reads objects that JavaScript passes as arguments. They arrive as JSON.
 
-use everview_core::{Read, Selection, TimeFormat};
+use everview_core::{DecimalMark, Read, Selection, TimeFormat};
 
 use super::{Format, Index, Mapping, Query, ReadOptions};
 use crate::definitions::tree::{self, TreeNode, UnplacedError};
@@ -135,8 +135,8 @@ impl ReadOptions {
     }
 }
 
-/// The options of an input. The last one is in [`InputForm`], the others are in [`ReadOptions`].
-const KNOWN_OF_INPUT: [&str; 4] = ["name", "format", "mapping", "timeFormat"];
+/// The options of an input. The last two are in [`InputForm`], the others are in [`ReadOptions`].
+const KNOWN_OF_INPUT: [&str; 5] = ["name", "format", "mapping", "timeFormat", "decimalMark"];
 
 /// The options for values that can be read in several ways. In JavaScript they are part of
 /// [`ReadOptions`].
@@ -145,6 +145,8 @@ const KNOWN_OF_INPUT: [&str; 4] = ["name", "format", "mapping", "timeFormat"];
 pub struct InputForm {
     /// The format of the times (`timeFormat`).
     pub time_format: Option<TimeFormat>,
+    /// The decimal mark of the numbers in CSV (`decimalMark`).
+    pub decimal_mark: Option<DecimalMark>,
 }
 
 impl InputForm {
@@ -168,7 +170,15 @@ impl InputForm {
                 let text = node.text()?;
                 text.parse::<TimeFormat>().map_err(|error| node.wrong(error.to_string()))
             };
-            Ok(Self { time_format: fields.get("timeFormat").map(time_format).transpose()? })
+            let decimal_mark = |node: &TreeNode<'_>| match &*node.text()? {
+                "point" => Ok(DecimalMark::Point),
+                "comma" => Ok(DecimalMark::Comma),
+                _ => Err(node.wrong("expected `point` or `comma`")),
+            };
+            Ok(Self {
+                time_format: fields.get("timeFormat").map(time_format).transpose()?,
+                decimal_mark: fields.get("decimalMark").map(decimal_mark).transpose()?,
+            })
         })
     }
 }

@@ -164,6 +164,20 @@ test("an export imports whole beside rows of another file, which have the same i
   assert.equal((await other.query(query))[0].cents, 15);
 });
 
+test("a file that could be read only with a guess is refused until an option decides", async (context) => {
+  const db = await open(context);
+  const file = Buffer.from("type;shop;cents\nSold;a;1.500\n");
+  const mapping = { type: "type", subject: "shop" };
+  const ambiguous = (message) => ({ code: "input-ambiguous", message });
+
+  await assert.rejects(db.add(file, { mapping }), ambiguous(/1\.500/));
+  const options = { mapping, decimalMark: "comma" };
+  await assert.rejects(db.add(file, { ...options, mapping: { ...mapping, subject: "shpo" } }), ambiguous(/shpo/));
+  await db.add(file, options);
+
+  assert.deepEqual([db.head, (await db.query(query))[0].cents], [1, 1_500]);
+});
+
 test("a stream that never ends is cancelled at its first refused record", async (context) => {
   const db = await open(context);
   let isCancelled = false;

@@ -89,6 +89,14 @@ impl Engine {
         refusals.split_off(first.min(refusals.len()))
     }
 
+    /// Removes the notices of [guesses](NoticeKind::is_guess), and returns the first one.
+    #[doc(hidden)]
+    pub fn take_guess(&mut self) -> Option<Notice> {
+        let first = self.notices.iter().find(|notice| notice.remark.is_guess())?.clone();
+        self.notices.retain(|notice| !notice.remark.is_guess());
+        Some(first)
+    }
+
     /// Adds a notice if events belong to the stream of their source because they lack the field
     /// that was chosen for the stream.
     fn note_streams(&mut self, reader: &Reader) {

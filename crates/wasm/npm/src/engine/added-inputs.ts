@@ -20,7 +20,7 @@ interface OpenInput {
 export class AddedInputs {
   /** The number of inputs that were taken back. */
   rewinds = 0;
-  /** A sentence for each of the first messages that were refused. */
+  /** A sentence for each of the first messages that were refused, or read with a guess. */
   readonly refusals: string[] = [];
   #engine: HostedEngine;
   /** The page sends one input at a time. */
@@ -67,9 +67,9 @@ export class AddedInputs {
       this.#open.messages.push([lines, form]);
       return;
     }
-    const { refusals } = new InputReader(this.#engine, form).end([lines]);
-    for (const { reason, excerpt } of refusals.slice(0, MAX_REFUSALS - this.refusals.length))
-      this.refusals.push(`refused: ${reason}: ${excerpt}`);
+    const { refusals, guess } = new InputReader(this.#engine, form).end([lines]);
+    const sentences = refusals.map(({ reason, excerpt }) => `refused: ${reason}: ${excerpt}`).concat(guess ?? []);
+    this.refusals.push(...sentences.slice(0, MAX_REFUSALS - this.refusals.length));
   }
 
   /** Forgets the open input of an engine that is about to be freed. */

@@ -53,9 +53,14 @@ export class InputReader {
     }
   }
 
-  /** Throws `event-invalid` or `id-taken` for the first refused record of a result, unless those are skipped. */
-  requireWhole({ refused, refusals: [first] }: Added): void {
-    if (refused === 0 || this.skipsRefused) return;
+  /** Throws `event-invalid` or `id-taken` for the first refused record of a result, or `input-ambiguous`. */
+  requireWhole({ refused, refusals: [first], guess }: Added): void {
+    if (this.skipsRefused || (refused === 0 && !guess)) return;
+    if (refused === 0)
+      throw coded(
+        "input-ambiguous",
+        `nothing was added: set \`mapping\`, \`timeFormat\` or \`decimalMark\` (${guess})`,
+      );
     const record = first ? `line ${first.line} is refused: ${first.reason}: ${first.excerpt}` : "a record is refused";
     throw coded(first?.code ?? "event-invalid", `nothing was added, since ${record}`);
   }

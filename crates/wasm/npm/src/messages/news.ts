@@ -58,4 +58,6 @@ export interface News {
 export interface Added extends Pick<Intake, "accepted" | "duplicates" | "refused"> {
   /** The first 1,000 records that `skipRefused` has left out, each with the code that `add` would have thrown. */
   refusals: (Refusal & { code: "event-invalid" | "id-taken" })[];
+  /** With `skipRefused`, what was guessed in place of throwing `input-ambiguous`. */
+  guess?: string;
 }
