@@ -167,6 +167,31 @@ fn a_user_gets_their_slice_and_no_command_leaves_under_the_next_users_name() {
 }
 
 #[test]
+fn no_read_has_a_part_of_the_rows_while_a_rewritten_log_is_loaded_again() {
+    const SEATS: usize = 5_000;
+    let folder = TempDir::new().unwrap();
+    let keys = folder.path().join("log.keys");
+    everview::log::LogKeys::add(&keys).unwrap();
+    let node = server(&folder).log_keys(keys).start().unwrap();
+    let booked = |seat| {
+        let event = json!({ "id": seat, "source": "/old", "type": "Booked", "subject": seat, "data": { "guest": "bo" } });
+        NewEvent::from_json(&event.to_string()).unwrap()
+    };
+    node.everview().append((0..SEATS).map(|seat| booked(format!("A{seat}")))).unwrap();
+    let ann = Everview::follow(url(&node)).domain(seats::domain()).start().unwrap();
+    let mut seats = seats_of(&ann);
+
+    ureq::delete(format!("{}/streams/A0", url(&node))).call().unwrap();
+
+    let is_erased = |seats: &LiveRows<Seat>| {
+        let count = guests(seats).len();
+        assert!(seats.is_loading || SEATS - 1 <= count, "{count} rows");
+        !seats.is_loading && count == SEATS - 1
+    };
+    wait(seats.wait_for(is_erased)).unwrap();
+}
+
+#[test]
 fn bad_commands_bad_events_and_a_missing_token_are_told() {
     let folder = TempDir::new().unwrap();
     let views = "views.sums = { key = 'subject', on.Booked.add.n = 'data.guest' }";

@@ -278,7 +278,7 @@ impl FollowerSession {
         // A client that ends while it loads never gets all its events.
         let is_ready = match client.phase() {
             Phase::Closed => self.connection.borrow().is_ready,
-            phase => self.has_loaded && phase != Phase::Reloading,
+            _ => self.has_loaded && !client.is_reloading(),
         };
         *unready = (!is_ready).then(|| self.error.clone().unwrap_or(Error::Loading));
         for list in &mut self.lists {
