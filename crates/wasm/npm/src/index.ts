@@ -1,5 +1,4 @@
 import { type Input, whole } from "./compile.js";
-import { installExactData } from "./engine/exact-data.js";
 import { loadOnce } from "./load.js";
 import { part as seldom } from "./seldom.js";
 import { unpack } from "./unpack.js";
@@ -15,7 +14,6 @@ export * from "./exports.js";
  * @param input the WebAssembly module, if the one inside the package is not to be used
  */
 export function init(input?: Input | Promise<Input>): Promise<void> {
-  installExactData();
   // If this function is written in place, the minifier of webpack 5.114 drops its call of `unpack`.
   const find = () => input ?? whole.replacement?.() ?? unpack(wasm, seldom);
   return loadOnce(() => whole.compile(find));

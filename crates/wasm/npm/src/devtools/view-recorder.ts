@@ -6,6 +6,7 @@
 import { parseExact } from "../app/exact-json.js";
 import { common, whole } from "../compile.js";
 import type { Definitions } from "../definitions.js";
+import { installExactData } from "../engine/exact-data.js";
 import type { Cell, Projector } from "../exports.js";
 import { fieldsOf, ProjectionStates } from "../host/projection.js";
 import { cellText } from "../host/projection-batch.js";
@@ -23,6 +24,7 @@ export class ViewRecorder {
     // The module of `setModule` may have views in Rust.
     if (definitions.projectors.length === 0 && !whole.replacement) return undefined;
     // The source of such a module may be a response, which cannot be read twice.
+    installExactData();
     await init(whole.replacement && common.module);
     const recorder = new ViewRecorder(definitions);
     if (recorder.views.length === 0) return void recorder.free();
