@@ -3,8 +3,8 @@
 use std::fmt;
 use std::rc::Rc;
 
-use everview_core::Command;
 use everview_core::json::Json;
+use everview_core::{Command, Digest};
 use everview_sync::client::{BackendCall, BackendInput, ClientInput, EventPage, PushOutcome};
 use futures_util::future::LocalBoxFuture;
 
@@ -62,7 +62,12 @@ impl<B: Backend> AnyBackend for B {
                 }
                 BackendCall::Push { request, command, .. } => {
                     let key = command.idempotency_key.as_deref().unwrap_or_default();
-                    let name = format!("{} {key}", driver.client().node().unwrap_or_default());
+                    // The receipt of another command with this key must not count.
+                    let Command { command_type, stream, data, .. } = &command;
+                    let content =
+                        Digest::of(format!("{command_type}\n{stream}\n{data}").as_bytes());
+                    let name =
+                        format!("{} {key} {content}", driver.client().node().unwrap_or_default());
                     let push = async {
                         driver.step(ClientInput::Sent { request });
                         // That step may have found the command withdrawn in another tab.

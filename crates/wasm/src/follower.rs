@@ -245,7 +245,7 @@ impl Follower {
         }
     }
 
-    /// Predicts a command and returns the input that queues it, unless the log already has its events.
+    /// Predicts a command unless the log has events with its key, and returns the input that queues it.
     fn show<'c>(
         &mut self,
         engine: &mut Engine,
@@ -254,8 +254,8 @@ impl Follower {
         expected: Option<&str>,
     ) -> ClientInput<'c> {
         self.load_past(engine, usize::MAX);
-        if self.client.confirm_from_log(ticket, command, engine.inner.log()) {
-            return ClientInput::Tick;
+        if self.client.is_key_logged(command, engine.inner.log()) {
+            return ClientInput::Send { ticket, command: Some(command) };
         }
         let key = command.idempotency_key.clone().unwrap_or_default();
         self.keys.push((ticket, key, CommandStage::Done));

@@ -38,7 +38,6 @@ impl Engine {
 /// Returns [`Engine::notices`] for an application, which may have declared its events.
 #[wasm_bindgen(js_name = appNotices, skip_typescript)]
 pub fn app_notices(engine: &mut Engine, has_event_schemas: bool) -> Result<Vec<String>, JsValue> {
-    let posted: Vec<_> = engine.predict(|predictions, _| predictions.notices().collect());
     engine.ask(|engine| {
         let noticed = engine.notices().iter().map(ToString::to_string);
         let order = engine.log().out_of_order().map(|found| found.to_string());
@@ -48,7 +47,6 @@ pub fn app_notices(engine: &mut Engine, has_event_schemas: bool) -> Result<Vec<S
             .chain(order)
             .chain(unmatched.iter().map(ToString::to_string))
             .chain(warnings)
-            .chain(posted)
             .collect()
     })
 }

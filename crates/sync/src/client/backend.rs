@@ -14,14 +14,15 @@
 //! - **Events arrive only through `pull`.** `listen` merely requests a catch-up.
 //! - **A catch-up applies in one step**, in which it also confirms commands. So no reader sees a
 //!   prediction beside its events, or neither. Only a load from the start shows page by page.
-//! - **A command is confirmed by an event with its key, or by a catch-up that began after its push
-//!   was accepted.** No cursors are compared, and no timer decides.
+//! - **A command is confirmed by a catch-up that began after its push was accepted**, or by an event
+//!   with its key if a live client had none at the push. No cursors are compared, and no timer decides.
 //! - **Pushes and catch-ups take turns**, for backends whose events have no keys.
 //! - **Each pull overlaps by one event.** If that event does not come back, the backend has lost it,
 //!   and the log is loaded anew.
 //! - **A faulty page changes nothing.** It is reported as a problem, and asked for again.
 
 mod catch_up;
+mod integers;
 mod page;
 mod tail;
 
@@ -29,12 +30,12 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::{format, vec};
 
-use everview_core::{Command, Log, Position, Timestamp};
+use everview_core::{Command, Log, Timestamp};
 
 use super::command_keys::KeyIndex;
 use super::command_queue::is_command;
 use super::pending_request::{RESPONSE_TIMEOUT_MS, RequestFailure, RequestPurpose};
-use super::{Client, ClientInput, ClientOutput, FeedPace, Phase, Status, Target};
+use super::{Client, ClientInput, FeedPace, Phase, Status, Target};
 use catch_up::CatchUp;
 pub use page::{EventPage, PageError, PulledEvent};
 pub(super) use tail::LogTail;
@@ -55,7 +56,7 @@ const MAX_LISTEN_BACKOFF_MS: i64 = 10_000;
 /// The number of events whose keys are indexed in one step, so that the first command need not wait for that.
 const INDEX_STEP_EVENTS: usize = 8_192;
 
-/// A call of the backend for the driver to make. [`ClientOutput::Abort`] ends it early, and
+/// A call of the backend for the driver to make. [`ClientOutput::Abort`](super::ClientOutput::Abort) ends it early, and
 /// [`ClientInput::End`] reports that it has failed.
 ///
 /// A cursor is JSON here, such as `7` or `"a7"`, so that a backend can get it back with its own type.
@@ -140,7 +141,7 @@ pub(super) struct BackendState {
     /// True if a catch-up was requested since the last one began.
     pub(super) is_requested: bool,
     /// True if the last catch-up has succeeded.
-    is_live: bool,
+    pub(super) is_live: bool,
     poll_ms: i64,
     poll_at: i64,
     pulls: RetryState,
@@ -153,8 +154,6 @@ pub(super) struct BackendState {
     /// the last step. A step may take long to predict a queue, so a turn counts from the next one.
     turn_begun: i64,
     is_turn_new: bool,
-    /// The last event that was compared with the keys of the queued commands.
-    compared: Position,
     pub(super) keys: KeyIndex,
     /// The reason for the last reload that the backend has not announced.
     pub(super) notice: Option<String>,
@@ -236,18 +235,13 @@ impl Client {
         self.step(now, ClientInput::Tick);
     }
 
-    /// Decides a ticket if the log already has events with the key of its command, which is then
-    /// neither to be shown nor sent. Returns false if it has none, and without a backend.
-    pub fn confirm_from_log(&mut self, ticket: u64, command: &Command, log: &Log) -> bool {
-        if !self.has_backend() {
-            return false;
+    /// Returns true if the log of a backend has events with the key of a command. Such a command is sent, since only
+    /// the backend can tell a repeat from another command, but it is not to be shown.
+    pub fn is_key_logged(&mut self, command: &Command, log: &Log) -> bool {
+        self.has_backend() && {
+            self.backend.keys.extend(log, self.position(), usize::MAX);
+            self.backend.keys.outcome(log, command).is_some()
         }
-        self.backend.keys.extend(log, self.position(), usize::MAX);
-        let Some(outcome) = self.backend.keys.outcome(log, command, Position::START) else {
-            return false;
-        };
-        self.outputs.push_back(ClientOutput::Decided { ticket, outcome: Ok(outcome) });
-        true
     }
 
     pub(super) fn index_some_keys(&mut self, log: &Log) {

@@ -42,11 +42,11 @@ impl KeyIndex {
         self.hashes.truncate(self.count_until(last));
     }
 
-    /// Returns the indexed events after a position that carry a key.
-    pub(super) fn events<'l>(&self, log: &'l Log, key: &str, after: Position) -> Vec<Event<'l>> {
+    /// Returns the indexed events that carry a key.
+    pub(super) fn events<'l>(&self, log: &'l Log, key: &str) -> Vec<Event<'l>> {
         let wanted = hash(key);
         let mut events = Vec::new();
-        for (at, known) in self.hashes.iter().enumerate().skip(self.count_until(after)) {
+        for (at, known) in self.hashes.iter().enumerate() {
             if *known == wanted {
                 let event = log.get(Position::new(self.base.get() + at as u64 + 1));
                 events.extend(event.filter(|event| carried_key(event) == key));
@@ -57,10 +57,10 @@ impl KeyIndex {
 
     /// Returns the outcome of a command, if such events have its key as their `commandKey`. An id is
     /// no proof: it may equal a key by chance, and the command would then never be sent.
-    pub(super) fn outcome(&self, log: &Log, command: &Command, after: Position) -> Option<Outcome> {
+    pub(super) fn outcome(&self, log: &Log, command: &Command) -> Option<Outcome> {
         let mut positions = Vec::new();
         let mut version = log.version(&command.stream);
-        for event in self.events(log, command.idempotency_key.as_ref()?, after) {
+        for event in self.events(log, command.idempotency_key.as_ref()?) {
             if command_key(&event).is_some() {
                 positions.push(event.position);
                 if event.subject == command.stream {

@@ -72,6 +72,8 @@ struct QueuedCommand {
     accepted: Option<(Outcome, Position, i64)>,
     /// True if a backend had accepted it when the latest catch-up began.
     precedes_catch_up: bool,
+    /// The last position when a live client first pushed it. Earlier events with its key may be another command's.
+    pushed_after: Option<Position>,
 }
 
 impl CommandQueue {
@@ -119,6 +121,7 @@ impl Client {
             since,
             accepted: None,
             precedes_catch_up: false,
+            pushed_after: None,
         });
         if self.phase == Phase::Closed {
             self.end_queue();
@@ -164,7 +167,10 @@ impl Client {
     }
 
     pub(super) fn send_all_again(&mut self) {
-        self.queue.all.iter_mut().for_each(|queued| queued.accepted = None);
+        for queued in &mut self.queue.all {
+            queued.accepted = None;
+            queued.pushed_after = None;
+        }
         self.begin_next();
     }
 

@@ -92,7 +92,7 @@ impl Client {
         tables: Option<CachedTables<'_>>,
     ) -> bool {
         let Ok(head) = Json::parse(head) else { return false };
-        if let Some(tables) = tables {
+        if let Some(tables) = tables.filter(|_| !self.backend.tail.needs_search()) {
             self.start_from_tables(engine, head, blocks, tables);
         }
         self.mirror.as_mut().and_then(|it| it.resume(head, &mut blocks.map(Cow::Owned))).is_some()

@@ -145,7 +145,7 @@ impl Predictions {
         if stage != CommandStage::Queued {
             let log = ahead.engine.log();
             self.keys.extend(log, ahead.outbox.position(), usize::MAX);
-            let is_logged = |key: &str| !self.keys.events(log, key, Position::START).is_empty();
+            let is_logged = |key: &str| !self.keys.events(log, key).is_empty();
             if is_logged(&key) || named != key && is_logged(&named) {
                 return None;
             }
@@ -202,19 +202,6 @@ impl Predictions {
     /// Returns true if events are predicted for the command with this key.
     pub fn is_shown(&self, key: &str) -> bool {
         self.shown.iter().any(|shown| shown.key == key)
-    }
-
-    /// Returns a sentence for each posted command that was accepted a while ago, and still lacks events.
-    #[doc(hidden)]
-    pub fn notices(&self) -> impl Iterator<Item = String> {
-        self.shown.iter().filter(|shown| shown.stage == CommandStage::Overdue).map(|shown| {
-            format!(
-                "the posted command `{}` for `{}` was accepted, but its events have not arrived, so \
-                 the rows still show the expected ones: give its events that key as `commandKey`, or \
-                 follow a backend with `push`",
-                shown.key, shown.command.stream
-            )
-        })
     }
 
     /// Notes how far the command with this key has come.

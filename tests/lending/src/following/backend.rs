@@ -40,6 +40,9 @@ impl Backend for BoxOffice {
             return Err("closed for lunch".into());
         }
         self.0.send_modify(|bookings| bookings.pushes += 1);
+        if self.0.borrow().log.contains(command) {
+            return Ok(PushOutcome::Accepted);
+        }
         if self.0.borrow().log.iter().any(|booked| booked.stream == command.stream) {
             return Ok(PushOutcome::Rejected("taken".into()));
         }
@@ -73,8 +76,9 @@ fn commands_are_decided_once_and_a_lost_tail_is_repaired() {
     for _ in 0..2 {
         assert_eq!(wait(ann.dispatch(book("A1", "ann").key("k"))), Ok(vec![Position::new(1)]));
     }
-    assert_eq!(wait(ann.dispatch(book("A1", "bob"))), Err(Error::Rejected("taken".into())));
-    assert_eq!(office.0.borrow().pushes, 2);
+    let reused = book("A1", "bob").key("k");
+    assert_eq!(wait(ann.dispatch(reused)), Err(Error::Rejected("taken".into())));
+    assert_eq!(office.0.borrow().pushes, 3);
 
     let others = ["bob", "cy", "di"].map(|guest| book(guest, guest).key(guest));
     office.0.send_modify(|bookings| bookings.log = others.into());

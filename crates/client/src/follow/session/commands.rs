@@ -75,10 +75,9 @@ impl FollowerSession {
             new.push((*id, queued.record.clone()));
         }
         for (id, record) in new {
-            if client.confirm_from_log(id.random, &record.command, state.engine.log()) {
-                continue;
-            }
-            if self.queue.may_predict(id) {
+            if self.queue.may_predict(id)
+                && !client.is_key_logged(&record.command, state.engine.log())
+            {
                 // The node gets the command also if the rules here reject it: it may know more.
                 let show = || {
                     self.predict(state, |all, ahead| {

@@ -29,6 +29,8 @@ pub(super) struct CatchUp {
     tail: LogTail,
     /// True if only time has caused it.
     is_poll: bool,
+    /// True if it begins with the first event, and replaces all that the engine has once it is complete.
+    is_replacement: bool,
     stage: CatchUpStage,
 }
 
@@ -64,6 +66,10 @@ impl Client {
     pub(super) fn receive_page(&mut self, page: Result<EventPage, PageError>) {
         let Some(mut catch_up) = self.backend.catch_up.take() else { return };
         let empty_since = self.backend.empty_since.take().unwrap_or(self.now);
+        if page.as_ref().is_ok_and(|page| catch_up.tail.lacks_exact_integers(page)) {
+            self.keeping.is_behind = true;
+            return self.pull(CatchUp { is_replacement: true, ..CatchUp::default() });
+        }
         match page.and_then(|page| catch_up.tail.advance(page, &mut catch_up.lines)) {
             Err(error) => self.refuse_page(&error),
             Ok(PageFit::Continues { has_more }) => self.continue_catch_up(catch_up, has_more),
@@ -95,6 +101,10 @@ impl Client {
 
     fn continue_catch_up(&mut self, mut catch_up: CatchUp, has_more: bool) {
         self.received_at = self.now;
+        if !has_more && catch_up.is_replacement {
+            // The engine loses the old events and gets these in one step.
+            self.reload();
+        }
         if !has_more || self.phase != Phase::Following {
             catch_up.stage = if has_more { CatchUpStage::HasPage } else { CatchUpStage::Complete };
             self.backend.catch_up = Some(catch_up);
@@ -119,9 +129,15 @@ impl Client {
         &mut self,
         engine: &mut Engine,
     ) -> Result<bool, MirrorError> {
+        if self.backend.tail.needs_search() {
+            self.backend.tail.search_integers(engine.log());
+            if let Some(catch_up) = &mut self.backend.catch_up {
+                catch_up.tail = self.backend.tail.clone();
+            }
+        }
         let waiting = self.backend.catch_up.take_if(|it| it.stage != CatchUpStage::Pulling);
         let (Some(catch_up), Some(mirror)) = (waiting, &mut self.mirror) else { return Ok(false) };
-        let CatchUp { lines, tail, is_poll, stage } = catch_up;
+        let CatchUp { lines, tail, is_poll, stage, .. } = catch_up;
         let before = engine.head();
         match mirror.append_pulled(engine, &lines) {
             Err(MirrorError::Refused { .. }) => {
@@ -169,8 +185,7 @@ impl Client {
         }
         self.keeping.is_behind = false;
         self.backend.poll_at = self.now + self.backend.poll_ms;
-        let compared = core::mem::replace(&mut self.backend.compared, log.head());
-        self.confirm_pushed(log, compared);
+        self.confirm_pushed(log);
     }
 
     /// Reports a faulty page. A program that waits for its first events gets that as an error.
@@ -202,7 +217,6 @@ impl Client {
         backend.tail = LogTail::default();
         backend.catch_up = None;
         backend.is_live = false;
-        backend.compared = Position::START;
         backend.keys.truncate(Position::START);
     }
 }

@@ -32,6 +32,8 @@ pub struct EventPage {
     pub has_more: bool,
     /// A text that changes whenever earlier events do, as after an erasure or a change of permissions.
     pub generation: Option<String>,
+    /// True if a backend in JavaScript has returned a `bigint` in the content of an event.
+    pub(super) has_bigints: bool,
 }
 
 /// An event with its place in the order of its backend.
@@ -91,7 +93,7 @@ impl PageProblem {
 impl EventPage {
     /// Creates a page without a generation.
     pub const fn new(events: Vec<PulledEvent>, has_more: bool) -> Self {
-        Self { events, has_more, generation: None }
+        Self { events, has_more, generation: None, has_bigints: false }
     }
 
     /// Sets the generation. When it changes, a follower loads all events anew.
@@ -108,7 +110,8 @@ impl EventPage {
     pub fn from_json(text: &str) -> Result<Self, PageError> {
         let page =
             Json::parse(text).map_err(|error| PageProblem::Json { error, found: excerpt(text) })?;
-        let [list, has_more, generation] = members(page, ["events", "hasMore", "generation"]);
+        let [list, has_more, generation, bigints] =
+            members(page, ["events", "hasMore", "generation", "~bigints"]);
         let list = list.filter(|list| list.text().starts_with('['));
         let list = list.ok_or_else(|| unexpected("a page with the list `events`", page))?;
         let has_more = has_more.and_then(Json::as_bool);
@@ -119,7 +122,7 @@ impl EventPage {
         }
         let generation = generation.filter(|it| !it.is_null());
         let generation = generation.map(|it| it.as_str().unwrap_or(it.text().into()).into());
-        Ok(Self { events, has_more, generation })
+        Ok(Self { events, has_more, generation, has_bigints: bigints.is_some() })
     }
 }
 

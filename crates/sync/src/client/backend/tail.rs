@@ -5,8 +5,9 @@ use alloc::string::{String, ToString as _};
 
 use everview_core::command::ObjectWriter;
 use everview_core::json::Json;
-use everview_core::{Digest, EventParser, NewEvent};
+use everview_core::{Digest, EventParser, Log, NewEvent};
 
+use super::integers::IntegerForm;
 use super::page::{EventPage, PageError, PageProblem, PulledEvent};
 use crate::client::pending_request::text_at;
 
@@ -21,6 +22,7 @@ pub(in crate::client) struct LogTail {
     pub(super) cursor: Option<String>,
     digest: Option<String>,
     generation: Option<String>,
+    integers: IntegerForm,
 }
 
 /// The relation of a page to the events before it.
@@ -35,6 +37,23 @@ pub(super) enum PageFit {
 }
 
 impl LogTail {
+    /// Returns true if [`LogTail::search_integers`] has yet to get all events.
+    pub(in crate::client) fn needs_search(&self) -> bool {
+        self.integers == IntegerForm::Unknown
+    }
+
+    pub(super) fn search_integers(&mut self, log: &Log) {
+        self.integers = IntegerForm::of_log(log);
+    }
+
+    /// Returns true if the events have to be downloaded again for their integers, now that a page has come.
+    pub(super) fn lacks_exact_integers(&self, page: &EventPage) -> bool {
+        let may_have_texts = page.has_bigints && self.integers != IntegerForm::Exact;
+        // A new generation drops the events at once.
+        page.generation == self.generation
+            && (may_have_texts || self.integers == IntegerForm::LongTexts)
+    }
+
     /// Appends the new events of a page that continues this tail to `lines`, and moves to their end.
     /// After an error, neither can be used.
     pub(super) fn advance(
@@ -42,7 +61,7 @@ impl LogTail {
         page: EventPage,
         lines: &mut String,
     ) -> Result<PageFit, PageError> {
-        let EventPage { events, has_more, generation } = page;
+        let EventPage { events, has_more, generation, .. } = page;
         if self.digest.is_some() && generation != self.generation {
             return Ok(PageFit::OtherGeneration);
         }
@@ -93,6 +112,9 @@ impl LogTail {
                 json = json.text(member, text);
             }
         }
+        if let Some(name) = self.integers.name() {
+            json = json.text("integers", name);
+        }
         json.finish()
     }
 
@@ -102,6 +124,7 @@ impl LogTail {
             cursor: text_at(json, "cursor"),
             digest: text_at(json, "digest"),
             generation: text_at(json, "generation"),
+            integers: IntegerForm::named(text_at(json, "integers").as_deref()),
         })
     }
 }

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use everview_core::{Command, Log, Outcome, Position};
 
 use super::{CommandQueue, QueuedCommand};
+use crate::client::command_keys::KeyIndex;
 use crate::client::{Client, ClientOutput, PushOutcome};
 
 impl CommandQueue {
@@ -13,6 +14,21 @@ impl CommandQueue {
         for queued in &mut self.all {
             queued.precedes_catch_up = queued.accepted.is_some();
         }
+    }
+}
+
+impl QueuedCommand {
+    /// Returns its outcome, if the log is known to have its events.
+    fn confirmation(&self, log: &Log, keys: &KeyIndex) -> Option<Outcome> {
+        let by_key = || keys.outcome(log, self.command.as_ref()?);
+        if self.precedes_catch_up {
+            let version = self.command.as_ref().map_or(0, |it| log.version(&it.stream));
+            return by_key().or(Some(Outcome::Accepted { positions: Vec::new(), version }));
+        }
+        let after = self.pushed_after?;
+        by_key().filter(|outcome| {
+            matches!(outcome, Outcome::Accepted { positions, .. } if Some(&after) < positions.first())
+        })
     }
 }
 
@@ -27,7 +43,10 @@ impl Client {
     /// Returns the next command with its ticket, if it may leave now.
     pub(in crate::client) fn due_command(&mut self) -> Option<(u64, Command)> {
         let is_due = self.is_due(self.queue.due);
-        let queued = self.queue.current().filter(|queued| is_due && !queued.is_held)?;
+        let position = self.backend.is_live.then(|| self.position());
+        let current = self.queue.all.iter_mut().find(|queued| queued.accepted.is_none());
+        let queued = current.filter(|queued| is_due && !queued.is_held)?;
+        queued.pushed_after = queued.pushed_after.or(position);
         Some((queued.ticket, queued.command.clone()?))
     }
 
@@ -47,20 +66,15 @@ impl Client {
     }
 
     /// Confirms commands at the end of a catch-up: those that were accepted before it began, and
-    /// those whose keys are in the events after a position.
-    pub(in crate::client) fn confirm_pushed(&mut self, log: &Log, after: Position) {
+    /// those whose keys have come since their push.
+    pub(in crate::client) fn confirm_pushed(&mut self, log: &Log) {
         if !self.queue.all.is_empty() {
             self.backend.keys.extend(log, log.head(), usize::MAX);
         }
         let current = self.queue.current().map(|it| it.ticket);
         let mut at = 0;
-        while let Some(QueuedCommand { command, precedes_catch_up, .. }) = self.queue.all.get(at) {
-            let by_key = command.as_ref().and_then(|it| self.backend.keys.outcome(log, it, after));
-            let by_order = precedes_catch_up.then(|| Outcome::Accepted {
-                positions: Vec::new(),
-                version: command.as_ref().map_or(0, |it| log.version(&it.stream)),
-            });
-            match by_key.or(by_order) {
+        while let Some(queued) = self.queue.all.get(at) {
+            match queued.confirmation(log, &self.backend.keys) {
                 Some(outcome) => self.decide_at(at, outcome),
                 None => at += 1,
             }

@@ -97,13 +97,12 @@ impl Tab {
             expected_version: None,
             metadata: Vec::new(),
         };
-        if self.client.confirm_from_log(ticket, &command, self.engine.log()) {
-            return self.step(ClientInput::Tick);
-        }
         let event = format!(r#"{{"type":"Added","data":{ticket}}}"#);
         let shown = (command.clone(), Some(format!("[{event},{event}]")));
         let now = Timestamp::from_millis(self.now);
-        self.predict(|all, ahead| all.show(ahead, shown, CommandStage::Queued, now));
+        if !self.client.is_key_logged(&command, self.engine.log()) {
+            self.predict(|all, ahead| all.show(ahead, shown, CommandStage::Queued, now));
+        }
         self.step(ClientInput::Send { ticket, command: Some(&command) });
     }
 
@@ -269,6 +268,32 @@ fn a_push_that_never_returns_is_repeated_and_delays_events_by_two_seconds() {
 }
 
 #[test]
+fn the_backend_decides_a_command_whose_key_is_in_the_log() {
+    let keyed = |number, key: &str| with(&event(number), &format!(r#""commandKey":"{key}""#));
+    let mut tab = Tab::live();
+    tab.pull(&page(&[event(2), keyed(3, "k1"), keyed(4, "k2")], false));
+    tab.send(1);
+    tab.send(2);
+    assert_eq!(tab.ids(), ["e1", "e2", "e3", "e4"]);
+
+    // A catch-up after a failed push finds the key again, which proves nothing.
+    let request = tab.next(is_push).request();
+    tab.step(ClientInput::End { request, error: Some("reset") });
+    tab.pull(&page(&[keyed(4, "k2")], false));
+    assert_eq!(tab.decided, []);
+    for outcome in [PushOutcome::Rejected("taken".into()), PushOutcome::Accepted] {
+        let request = tab.next(is_push).request();
+        tab.receive(BackendInput::Pushed { request, outcome });
+    }
+    while tab.decided.len() < 2 {
+        tab.pull(&page(&[keyed(4, "k2")], false));
+    }
+
+    let repeated = Outcome::Accepted { positions: vec![Position::new(4)], version: 0 };
+    assert_eq!(tab.decided, [(1, Outcome::Rejected("taken".into())), (2, repeated)]);
+}
+
+#[test]
 fn a_long_queue_is_pushed_in_runs_with_one_catch_up_after_each() {
     let mut tab = Tab::live();
     (1..=20).for_each(|ticket| tab.send(ticket));
@@ -323,7 +348,7 @@ fn a_stored_head_of_version_1_resumes_with_an_overlap() {
         r#""backend":{"version":1,"before":"1","cursor":"2","digest":"0f366b8863ca1d21a5181cd2e413f361"}}"#
     );
     let mut first = Tab::live();
-    assert_eq!(first.client.kept().unwrap().head, HEAD);
+    assert_eq!(first.client.kept().unwrap().head, HEAD.replace("}}", r#","integers":"exact"}}"#));
     let events = [first.client.kept_events(&first.engine, 0..2).unwrap()];
     assert!(!Tab::new(0).client.resume(&HEAD.replace("version\":1", "version\":2"), &events));
 
@@ -334,4 +359,49 @@ fn a_stored_head_of_version_1_resumes_with_an_overlap() {
 
     assert_eq!(tab.pull(&page(&[event(2), event(3)], false)).as_deref(), Some("1"));
     assert_eq!((tab.ids().len(), tab.client.status()), (3, Status::Live));
+}
+
+/// Returns a tab that resumes from a head that says nothing about integers, and the last of its two events. Their
+/// `a` is a text.
+fn resumed_with_text(text: &str) -> (Tab, String) {
+    let events = [1, 2].map(|it| event(it).replace(r#""a":1"#, &format!(r#""a":"{text}""#)));
+    let mut first = Tab::new(0);
+    first.pull(&page(&events, false));
+    let head = first.client.kept().unwrap().head.replace(r#","integers":"exact""#, "");
+    let mut tab = Tab::new(0);
+    assert!(tab.client.resume(&head, &[first.client.kept_events(&first.engine, 0..2).unwrap()]));
+    tab.step(ClientInput::Tick);
+    (tab, events[1].clone())
+}
+
+#[test]
+fn stored_events_with_long_integers_as_texts_stay_until_a_new_download_is_complete() {
+    let (mut tab, last) = resumed_with_text("1234567890123456789");
+    let data = |tab: &Tab| tab.engine.log().get(Position::new(1)).unwrap().data.into_owned();
+    let stored = data(&tab);
+
+    tab.pull(&page(&[last], false));
+    assert_eq!(tab.pull(&page(&[event(1), event(2)], true)), None);
+    let request = tab.next(is_pull).request();
+    tab.step(ClientInput::End { request, error: Some("offline") });
+    tab.send(1);
+    assert_eq!((data(&tab), tab.client.is_behind_since_resume()), (stored, true));
+    assert!(!tab.client.kept().unwrap().head.contains("integers"));
+
+    assert_eq!(tab.pull(&page(&[event(2), event(3)], false)).as_deref(), Some("1"));
+    assert_eq!(data(&tab), r#"{"a":1,"b":[2,3]}"#);
+    assert_eq!(tab.ids(), ["e1", "e2", "e3", "command/k1/1", "command/k1/2"]);
+    assert!(tab.client.kept().unwrap().head.contains(r#""integers":"exact""#));
+}
+
+#[test]
+fn short_texts_of_digits_are_downloaded_again_only_from_a_backend_with_bigints() {
+    for (text, has_bigints, after) in
+        [("500", false, Some("1")), ("500", true, None), ("five", true, Some("1"))]
+    {
+        let (mut tab, last) = resumed_with_text(text);
+        let plain = page(&[last], false);
+        tab.pull(&if has_bigints { with(&plain, r#""~bigints":true"#) } else { plain.clone() });
+        assert_eq!(tab.pull(&plain).as_deref(), after, "{text}");
+    }
 }

@@ -1,8 +1,11 @@
 // Calls the functions of a program's own backend. They stay on the page, since a function cannot be posted to a worker.
 // The engine decides when each is called and for how long, and checks the pages of events.
 
+import { exactJson } from "../app/exact-json.js";
 import type { FollowedBackend } from "./backend.js";
 import type { BackendRequest, BackendResponse } from "./backend-messages.js";
+
+const NAMES = ["id", "cursor", "source", "subject", "commandKey"];
 
 /** Carries out the requests of a `BackendProxy`. */
 export class BackendCaller {
@@ -68,9 +71,26 @@ function pageJson(page: unknown): string | undefined {
   try {
     return JSON.stringify(page);
   } catch {
-    // Event stores have positions as BigInts. A replacer is slow, so other pages do without it.
-    return JSON.stringify(page, (_, value) => (typeof value === "bigint" ? String(value) : value));
+    // A replacer is slow, so pages without a `bigint` do without it.
+    const { events, hasMore, generation } = Object(page);
+    if (!Array.isArray(events)) return exactJson(page);
+    const named = { events: events.map(withTextNames), hasMore, generation: textOf(generation) };
+    try {
+      return JSON.stringify(named);
+    } catch {
+      // The engine needs to know this for stored events, which may have such integers as texts.
+      return exactJson({ ...named, "~bigints": true });
+    }
   }
+}
+
+const textOf = (value: unknown) => (typeof value === "bigint" ? String(value) : value);
+
+/** Event stores have positions and ids as `bigint`s. These are names, and only the rest of an event has integers. */
+function withTextNames(event: unknown): object {
+  const copy = { ...(Object(event).toJSON?.() ?? event) };
+  for (const name of NAMES) copy[name] = textOf(copy[name]);
+  return copy;
 }
 
 /**

@@ -73,7 +73,7 @@ export class BackendProxy {
     };
     // The follower is still in the step that has asked for this.
     await undefined;
-    request.step("pushed", await (this.#lock?.pushOnce(key, request.signal, push) ?? push()));
+    request.step("pushed", await (this.#lock?.pushOnce(sender.command, request.signal, push) ?? push()));
   }
 
   async listen(request: FollowerRequest, after: string | undefined): Promise<void> {

@@ -3,6 +3,7 @@
 //
 // Only the number of requests depends on this. Where a lock or a receipt fails, the command is pushed again with its key.
 
+import type { Command } from "../exports.js";
 import { type EncryptedStore, nameOf } from "./encrypted-store.js";
 import type { StorageQueue } from "./storage-queue.js";
 
@@ -17,6 +18,8 @@ const LOCK_TIMEOUT_MS = 10_000;
 
 interface Receipt {
   key: string;
+  /** Tells commands with one key apart. */
+  digest?: string;
   time: number;
   rejected?: string | undefined;
 }
@@ -40,20 +43,22 @@ export class PushLock {
 
   /** Pushes a command, unless another tab has. Resolves to the reason for its rejection, as `push` does. */
   async pushOnce(
-    key: string,
+    { type, stream, data, key }: Command,
     signal: AbortSignal,
     push: () => Promise<string | undefined>,
   ): Promise<string | undefined> {
     if (!globalThis.navigator?.locks || this.#storage.isEnded) return push();
     const name = await nameOf(this.#scope);
+    const digest = await nameOf(JSON.stringify([type, stream, data]));
     const release = await acquire(`everview-push-${name}`, signal);
     let writing: Promise<unknown> = Promise.resolve();
     try {
       const receipts = (await this.#tryStorage((store) => readReceipts(store, name))) ?? [];
-      const known = receipts.find((receipt) => receipt.key === key && receipt.time > this.#trustedSince);
+      const isOwn = (receipt: Receipt) => receipt.key === key && (receipt.digest ?? digest) === digest;
+      const known = receipts.find((receipt) => isOwn(receipt) && receipt.time > this.#trustedSince);
       if (known) return known.rejected;
       const rejected = await push();
-      const latest = [{ key, time: Date.now(), rejected }, ...receipts].slice(0, MAX_RECEIPTS);
+      const latest = [{ key, digest, time: Date.now(), rejected }, ...receipts].slice(0, MAX_RECEIPTS);
       const text = JSON.stringify({ version: RECEIPTS_VERSION, receipts: latest });
       writing = this.#tryStorage((store) => store.put(RECEIPTS, name, text));
       return rejected;

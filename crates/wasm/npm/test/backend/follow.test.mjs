@@ -51,6 +51,22 @@ test("`push` gets a large integer exactly", async (context) => {
   assert.deepEqual(bank.pushes[0].data, data);
 });
 
+test("the backend decides a command whose key it has used", async (context) => {
+  const bank = new Bank();
+  const { shown, deposit } = await follow(context, bank, { keep: newKeep() });
+  await deposit(5, { key: "k" });
+  await assert.rejects(deposit(-700, { key: "k" }), { code: "command-rejected" });
+  assert.deepEqual([(await deposit(5, { key: "k" })).positions, shown], [[1], [5]]);
+});
+
+test("the `bigint`s of events are exact integers, and those of names are texts", async (context) => {
+  const data = { cents: 500n, account: 1234567890123456789n };
+  const events = [{ id: 1n, cursor: 1n, type: "Deposited", subject: 7n, data }];
+  const { db } = await follow(context, { name: "bank", pull: () => ({ events, hasMore: false, generation: 1n }) });
+  const [event] = await db.events("7");
+  assert.deepEqual([event.id, event.data], ["1", { ...data, cents: 500 }]);
+});
+
 test("a command ends without a prediction, without its key in the events, and without events", async (context) => {
   const bank = new Bank();
   const { db, shown, deposit } = await follow(context, bank);
