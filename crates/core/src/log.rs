@@ -48,6 +48,7 @@ mod receipts;
 mod reorder;
 mod segment;
 mod segment_list;
+mod shapes;
 mod stored;
 mod time_search;
 mod transfer;
@@ -170,6 +171,8 @@ pub struct Log {
     time_blocks: TimeBlocks,
     /// The receipts of the latest commands.
     receipts: Rc<ReceiptCache>,
+    /// The events that a later release of the application has written, and that no view may read.
+    pub(crate) later_events: Vec<Position>,
 }
 
 /// Returns the smallest sequence number that may follow another.
@@ -466,6 +469,7 @@ impl Log {
             return;
         }
         self.forget_receipts(last);
+        self.later_events.retain(|position| *position <= last);
         while self.len > kept {
             let Some(event_type) = self.type_code(self.head()) else { break };
             let Some(entry) = self.entry(self.len - 1) else { break };

@@ -129,6 +129,9 @@ pub enum ProjectError {
         /// The type of the event, after upcasters.
         found: String,
     },
+    /// A later release of the application has written the event, in a form that this one does not know.
+    #[error("a later release has written it")]
+    LaterRelease,
 }
 
 fn quoted(values: &[Value]) -> String {

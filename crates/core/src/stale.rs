@@ -28,6 +28,8 @@ pub struct Stale {
     pub event: Option<Position>,
     /// The error, if it is a derived view.
     pub error: Option<EvaluateError>,
+    /// True if the event is one that only a later release of the application can read.
+    pub is_of_later_release: bool,
 }
 
 /// The alternate form leaves out the error, which may have data of events.
@@ -39,6 +41,11 @@ impl fmt::Display for Stale {
             write!(f, "the view `{}` ", self.view)?;
         }
         match (self.event, &self.error) {
+            (Some(event), _) if self.is_of_later_release => write!(
+                f,
+                "lacks event {event}, which a later release has written: reload the page, or after a \
+                 rollback, give the application an upcaster for that event"
+            ),
             (Some(event), _) => write!(f, "has quarantined event {event}"),
             (_, Some(error)) if !f.alternate() => write!(f, "cannot compute a row ({error})"),
             (None, None) => f.write_str("lacks changes of its source"),

@@ -25,6 +25,7 @@ mod engine;
 mod error;
 mod follower;
 mod fork;
+mod later_events;
 mod lists;
 mod live;
 mod local_log;
@@ -42,6 +43,7 @@ pub use decider::DeciderDefinition;
 pub use domain::set_domain;
 pub use engine::{Engine, definitions_text};
 pub use follower::Follower;
+pub use later_events::{event_samples, later_versions, names_type, set_later_events, stream_at};
 pub use lists::{close_list, find_rows, poll_list, spelling_advice};
 pub use live::{
     connect, follow_with, forget_user, note_posted, predicted_rejections, rule_exceptions,

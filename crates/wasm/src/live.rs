@@ -175,7 +175,7 @@ pub fn forget_user(engine: &Engine) {
 /// Notes how far such a command has come. Returns true if it is still shown.
 #[wasm_bindgen(js_name = notePosted, skip_typescript)]
 pub fn note_posted(engine: &mut Engine, key: &str, stage: usize) -> bool {
-    let stages = [CommandStage::Accepted, CommandStage::Answered, CommandStage::Overdue];
+    let stages = [CommandStage::Accepted, CommandStage::Answered];
     engine.predict(|predictions, ahead| {
         predictions.note(ahead, key, stages.get(stage).copied().unwrap_or(CommandStage::Done));
         predictions.is_shown(key)

@@ -133,7 +133,12 @@ impl Dataflow {
                 |it: &_| matches!(it, Some(Value::Text(it)) if it.starts_with(ERASED_STREAM));
             if !key.iter().chain(&cells).any(is_erased) {
                 let error = Some(failed.error.clone());
-                let cause = Arc::new(Stale { view: name.into(), event: None, error });
+                let cause = Arc::new(Stale {
+                    view: name.into(),
+                    event: None,
+                    error,
+                    is_of_later_release: false,
+                });
                 rows.push(StaleRow { key, cells, is_missing: true, cause });
             }
         }

@@ -25,6 +25,7 @@
 
 pub(super) mod event_types;
 pub(super) mod interpreter;
+mod later_events;
 mod over_budget;
 pub(super) mod quarantine;
 pub(super) mod retention;
@@ -79,6 +80,9 @@ impl ViewSet {
         let last = self.read_batch(log, timeline.folded, last);
         let source = FoldSource { log, timeline, block: &segment.block };
         let mut refused = self.upcast_failures(log);
+        if !log.later_events.is_empty() {
+            self.withhold_later_events(log, (timeline.folded, last), &mut refused);
+        }
         for index in 0..self.all.len() {
             match self.all[index].fold {
                 _ if self.is_outside_trial.get(index) == Some(&true) => {}

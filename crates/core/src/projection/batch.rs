@@ -73,7 +73,7 @@ pub(crate) struct KindOf {
 
 impl KindOf {
     /// The kind of events that are hidden from all views.
-    const NONE: Self = Self { number: u32::MAX, is_read: false, may_be_upcast: false };
+    pub(crate) const NONE: Self = Self { number: u32::MAX, is_read: false, may_be_upcast: false };
 }
 
 /// The plan for reading the events of one layout.

@@ -76,6 +76,7 @@ impl Client {
         if head < engine.head() {
             self.keeping.past = Some(whole);
         } else {
+            whole.set_later_events(engine.later_events().into());
             engine.go_on_as(*whole.0);
         }
     }

@@ -100,7 +100,10 @@ export class Everview<Types extends AppTypes = any> {
     opened.#usage = new AppUsage(Object.keys(options.app?.views ?? {}));
     opened.#queries = new LiveQueries(definitions.text !== undefined || definitions.projectors.length > 0, rendered, last);
     const begin = async () => {
-      const engine = await start(worker, (news) => opened.#take(news));
+      const engine = await start(worker, ({ checks, ...news }) => {
+        if (!checks) opened.#take(news);
+        else if (checks.length > 0) engine.call("giveVerdicts", engine.pageSide.verdictsOf(options.app?.events, checks)).catch(() => undefined);
+      });
       opened.#pageSide = engine.pageSide;
       try {
         await engine.call("open", definitions, deciders);
@@ -557,7 +560,7 @@ export class Everview<Types extends AppTypes = any> {
     for (const number of tokens) this.#pageSide.tokenOrError(this.#token).then((answer) => this.#engine.call("giveToken", number, answer)).catch(() => undefined);
     if (backendRequests) this.#backend?.take(backendRequests, this.#pageSide.BackendCaller);
     const before = this.#state;
-    state.connection = this.#pageSide.withOutdated(state.connection, this.#usage.outdated(state.outdatedViews));
+    state.connection = this.#pageSide.withOutdated(state, this.#usage);
     const [one, other] = [before.connection, state.connection];
     if (JSON.stringify(one) === JSON.stringify(other)) state.connection = one;
     this.#state = state;

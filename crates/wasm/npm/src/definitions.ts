@@ -80,6 +80,8 @@ export interface Definitions {
   ofNode?: string | undefined;
   /** True for an application whose views are checked against the schemas of its events. */
   hasEventSchemas?: boolean;
+  /** The types of these events. */
+  eventTypes?: readonly string[];
 }
 
 /** Separates views that are functions from those that can be written down. */

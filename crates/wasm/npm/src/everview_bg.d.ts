@@ -24,3 +24,8 @@ export function draftInput<Added>(engine: object, reader: object, chunks: Uint8A
 export function plainReader(): object;
 export function readPart(engine: object, reader: object, bytes: Uint8Array): boolean;
 export function endInput<Added>(engine: object, reader: object): Added;
+export function eventSamples(engine: object, after?: number): string;
+export function laterVersions(engine: object, declared: readonly string[]): string[];
+export function namesType(engine: object, type: string): boolean;
+export function streamAt(engine: object, position: number): string | undefined;
+export function setLaterEvents(engine: object, positions: Float64Array): string[];

@@ -33,12 +33,14 @@ import type { Added, Connection, News } from "./messages/news.js";
 import type { PageChange } from "./host/page.js";
 import { withImported } from "./host/engine-plan.js";
 import { type Asked, type Table, withTexts } from "./query/table.js";
+import { backendAuthorship } from "./releases/authorship.js";
+import { LaterEvents } from "./releases/later-events.js";
 import { Watched } from "./watched.js";
 
 /** How far a command has come that the program posts itself, as `notePosted` takes it. */
-const [ACCEPTED, ANSWERED, OVERDUE, DONE] = [0, 1, 2, 3];
+const [ACCEPTED, ANSWERED, DONE] = [0, 1, 2];
 
-/** The time after its answer within which the events of such a command should come from another server, in milliseconds. */
+/** The time for which the expected events of such a command still show once its own should be here, in milliseconds. */
 const DUE_MS = 3_000;
 
 /** A part of an input with so many bytes comes from a load, and a smaller one is live. */
@@ -66,6 +68,9 @@ export class Host {
   #notices = new QueryNotices();
   #inputs = new AddedInputs(this.#engine);
   #reads = new ReadQueue();
+  #later = new LaterEvents(() => this.#changed());
+  /** True if the last news had no rows, since events wait for their verdicts. */
+  holdsAnswers = false;
   /** True if the latest part of an input was long, and more may follow. */
   #isReading = false;
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
@@ -105,6 +110,7 @@ export class Host {
 
   /** Runs a call of the page. */
   inTurn(name: string, run: () => unknown): unknown {
+    if (name !== "giveVerdicts" && this.#isChecking()) return this.#later.whenChecked(() => this.inTurn(name, run));
     if (this.#headStart?.delays(name)) return this.#headStart.ended.then(() => this.inTurn(name, run));
     if (SINGLE_READS.includes(name) && this.#awaitsLog()) return this.#reads.wait().then(() => this.inTurn(name, run));
     try {
@@ -138,6 +144,10 @@ export class Host {
     return true;
   }
 
+  #isChecking(): boolean {
+    return !this.#findPanic() && this.#later.isChecking();
+  }
+
   #findPanic(): string | undefined {
     return (this.#panic ??= (this.#early ?? this.#node)?.__connection.findPanic());
   }
@@ -146,6 +156,8 @@ export class Host {
   news(calls: readonly string[]): News {
     this.#reads.resume();
     try {
+      this.holdsAnswers = this.#isChecking();
+      if (this.holdsAnswers) return { ...this.#told, queries: [], tokens: [], keeping: undefined, checks: this.#later.takeChecks() };
       const rests = calls.every((name) => LOAD_CALLS.includes(name)) && this.#pacer.rests();
       return rests ? this.#newsWithoutRows(this.#told.connection, undefined) : this.#readNews();
     } catch (error) {
@@ -170,9 +182,10 @@ export class Host {
     const reloads = this.#following?.state?.reloads ?? 0;
     const { hasOldViews, lacksLatest, outdatedViews } = ofNode?.__connection ?? {};
     const connection = this.#connection();
-    this.#told = { position, head, confirmed, serverPosition, reloads, hasOldViews, lacksLatest, outdatedViews, connection };
+    const laterViews = this.#later.views;
+    this.#told = { position, head, confirmed, serverPosition, reloads, hasOldViews, lacksLatest, outdatedViews, laterViews, connection };
     // Spreading `#told` would cost a single event more than folding it does.
-    return { position, head, confirmed, serverPosition, reloads, hasOldViews, lacksLatest, outdatedViews, connection, queries, tokens, backendRequests: this.#backend?.takeRequests(), keeping };
+    return { position, head, confirmed, serverPosition, reloads, hasOldViews, lacksLatest, outdatedViews, laterViews, connection, queries, tokens, backendRequests: this.#backend?.takeRequests(), keeping };
   }
 
   #answerQueries(engine: HostedEngine): News["queries"] {
@@ -204,6 +217,7 @@ export class Host {
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
     [this.#definitions, this.#deciders] = definitions.imported ? withImported(definitions, this.app) : [definitions, deciders];
     this.#states.arePosted = definitions.imported !== undefined;
+    this.#later.declared = definitions.eventTypes ?? [];
     installExactData();
     this.#prepare(this.#engine);
   }
@@ -212,9 +226,9 @@ export class Host {
     this.#keeper.keep(keep, expected, isForgotten);
   }
 
-  async openLocal(keep: Keep | undefined, criticalViews: readonly string[]): Promise<void> {
-    this.#local = new LocalLog(this.#engine, criticalViews, this.#changed);
-    if (keep !== undefined) await this.#local.keep(keep);
+  async openLocal(keep: Keep | undefined, criticalViews: readonly string[], release: string): Promise<void> {
+    this.#local = new LocalLog(this.#engine, criticalViews, this.#later, this.#changed);
+    if (keep !== undefined) await this.#local.keep(keep, release);
     this.#past.beginLater();
   }
 
@@ -292,6 +306,7 @@ export class Host {
       throw coded("define-refused", "the views are those of the followed server: open with `views` to have your own");
     }
     this.#engine.define(text);
+    this.#later.checkAgain();
     this.#headStart?.end();
     this.#following?.__connection?.loadPast();
     if (this.#isOpening && !this.#node) this.#following?.define(text);
@@ -380,6 +395,7 @@ export class Host {
       this.#inputs.free();
       this.#engine.free();
       this.#engine = engine;
+      this.#later.watch(engine, backend && backendAuthorship(engine));
       this.#inputs = new AddedInputs(engine);
       this.#keeper.keepEvents(engine.__connection);
       this.#past.beginLater();
@@ -443,6 +459,10 @@ export class Host {
     this.#tokens.answer(number, answer);
   }
 
+  giveVerdicts(verdicts: boolean[][]): void {
+    this.#later.giveVerdicts(verdicts);
+  }
+
   giveBackendResponse(response: BackendResponse): void {
     this.#backend?.receive(response);
   }
@@ -475,7 +495,7 @@ export class Host {
     // A key that opens only some streams cannot ask the node how far it is.
     const arrived = node && this.#during(wait, (signal) => node.__connection.sync(key, signal)).catch(() => undefined);
     if (!isShown) await arrived;
-    else if (!node) (setTimeout(() => this.#note(key, OVERDUE), DUE_MS) as { unref?(): void }).unref?.();
+    else void Promise.resolve(arrived).then(() => (setTimeout(() => this.#note(key, DONE), DUE_MS) as { unref?(): void }).unref?.());
   }
 
   refuse(key: string): void {
@@ -506,6 +526,7 @@ export class Host {
     for (const wait of this.#logins.keys()) this.giveLogin(wait, undefined);
     this.#engine.free();
     this.#isClosed = true;
+    this.#later.end();
   }
 
   #newEngine(): FollowingEngine {

@@ -13,4 +13,5 @@ export { deleteFolder, openFolder } from "./keep/folder.js";
 export { openLocalLog, streamOf } from "./keep/local-log/page.js";
 export { connected, serve } from "./port.js";
 export { writeRows } from "./query/row-cache-writer.js";
+export { verdictsOf } from "./releases/schema-check.js";
 export { unpack } from "./unpack.js";

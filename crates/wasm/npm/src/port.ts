@@ -47,7 +47,7 @@ const TAKEN = "taken";
  */
 export function serve<News>(
   port: Port,
-  make: (changed: () => void) => { news(calls: readonly string[]): News; close(): void; inTurn(name: string, run: () => unknown): unknown },
+  make: (changed: () => void) => { news(calls: readonly string[]): News; close(): void; inTurn(name: string, run: () => unknown): unknown; holdsAnswers?: boolean },
   soon: (run: () => void) => void,
 ): () => void {
   let answers: Answer[] = [];
@@ -55,8 +55,10 @@ export function serve<News>(
   let [isDue, isTaken, isEnded] = [false, true, false];
   const tell = () => {
     if (isEnded) return;
-    const message: Message<News> = { news: target.news(answeredNames), answers };
-    [answers, answeredNames, isDue, isTaken] = [[], [], false, false];
+    const message: Message<News> = { news: target.news(answeredNames), answers: [] };
+    // An answer says that the rows are there, so it waits for news that has them.
+    if (!target.holdsAnswers) [message.answers, answers, answeredNames] = [answers, [], []];
+    [isDue, isTaken] = [false, false];
     port.postMessage(message);
   };
   const changed = () => {

@@ -96,13 +96,21 @@ test("an event with a command's key confirms it in any stream, before or after i
   }
 });
 
-test("an accepted command has a notice until its events arrive", async (context) => {
-  const { shop, sums } = await opened(context);
-  await shop.send("Add", "a", {}, { key: "k", post: async () => undefined, expect: expecting(1, 2) });
+test("the expected events of an accepted command go if its own do not arrive", async (context) => {
+  const { shop, row } = await opened(context);
+  await shop.send("Add", "a", {}, { post: async () => undefined, expect: expecting(1, 2) });
+  assert.equal((await row()).n, 3);
 
-  await until(async () => /`k` for `a` was accepted/.test(await shop.ignored()));
+  await until(async () => (await row()) === undefined);
+});
 
-  assert.deepEqual([await sums({ ...added(9), commandKey: "k" }), await shop.ignored()], [[9], []]);
+test("a failing status takes a posted command back, whichever HTTP client returns it", async (context) => {
+  const { shop, row } = await opened(context);
+  for (const response of [new Response(null, { status: 503 }), { status: 503 }, { statusCode: 503 }]) {
+    const sent = shop.send("Add", "a", {}, { post: async () => response, expect: expecting(1) });
+    await assert.rejects(sent, { code: "server-refused", message: /503/ });
+    assert.equal(await row(), undefined);
+  }
 });
 
 test("a prediction in several streams is never doubled", async (context) => {

@@ -17,7 +17,7 @@ use crate::engine::{Engine, FoldStrategy, ViewState};
 use crate::stale::{ROW_WORK, StaleSearch, WantedRows, exactly, known};
 use crate::table::{FROZEN, LOOSE, QuarantineEffect, QuarantinedKey, Slot};
 use crate::value::cell::{Cell, Dictionary};
-use crate::{Position, Stale, StaleRow, Value};
+use crate::{Position, ProjectError, Stale, StaleRow, Value};
 pub use candidates::StreamReader;
 pub(in crate::engine) use source_gaps::ViewGaps;
 
@@ -138,7 +138,11 @@ impl ViewState {
     }
 
     fn cause(&self, event: Option<Position>) -> Arc<Stale> {
-        Arc::new(Stale { view: self.definition().into(), event, error: None })
+        let kept = self.quarantine.kept();
+        let refused = kept.binary_search_by_key(&event, |it| Some(it.position));
+        let is_of_later_release =
+            refused.is_ok_and(|at| kept[at].error == ProjectError::LaterRelease);
+        Arc::new(Stale { view: self.definition().into(), event, error: None, is_of_later_release })
     }
 
     fn everything(&self, cause: Arc<Stale>) -> Vec<StaleRow> {

@@ -88,7 +88,12 @@ impl Engine {
 impl Stale {
     /// Returns the reason for a row that a query itself cannot compute.
     pub(crate) fn of_query(error: &EvaluateError) -> Self {
-        Self { view: String::new(), event: None, error: Some(error.clone()) }
+        Self {
+            view: String::new(),
+            event: None,
+            error: Some(error.clone()),
+            is_of_later_release: false,
+        }
     }
 }
 

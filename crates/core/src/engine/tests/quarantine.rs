@@ -177,3 +177,45 @@ fn an_erased_event_is_not_set_aside_and_holds_back_no_other() {
     assert_eq!(erased.quarantine().count(), 0);
     assert_eq!(erased.view("shared").unwrap().rows().count(), 1);
 }
+
+#[test]
+fn an_event_of_a_later_release_makes_only_its_rows_stale() {
+    let events = [
+        ("Shared", "a", r#"{"by":2}"#),
+        ("Shared", "b", r#"{"by":3}"#),
+        ("Shared.v2", "c", r#"{"parts":4}"#),
+        ("Shared", "b", r#"{"by":5}"#),
+    ];
+    let mut engine = engine(&shares(), &events);
+    let stale = |engine: &Engine, key| engine.stale_row("shares", &[crate::Value::text(key)]);
+    assert_eq!(engine.later_versions(&[]), ["Shared.v2"]);
+    assert!(engine.later_versions(&["Shared.v3".into()]).is_empty());
+
+    engine.set_later_events([2, 3].map(Position::new).into());
+
+    assert_eq!(rows(&engine, "shares"), ["a 30 1", "b 12 1"]);
+    assert_eq!(engine.views_behind_later_events(), ["shares"]);
+    assert_eq!(stale(&engine, "a"), None);
+    assert!(["b", "c"].iter().all(|key| stale(&engine, key).unwrap().is_of_later_release));
+
+    engine.rewind(Position::new(1));
+    feed(&mut engine, &[("Shared", "b", r#"{"by":6}"#)]);
+    assert_eq!(rows(&engine, "shares"), ["a 30 1", "b 10 1"]);
+}
+
+#[test]
+fn events_with_one_type_and_the_same_fields_form_a_group() {
+    let shapes = [
+        ("Shared", "a", r#"{"by":2,"lines":[{"sku":1}]}"#),
+        ("Shared", "a", r#"{"by":2,"lines":[{"article":1}]}"#),
+        ("Shared", "a", r#"{"by":3}"#),
+        ("Left", "a", r#"{"by":3}"#),
+        ("Shared", "b", r#"{"by":"2","lines":[{"sku":2},{"sku":3}]}"#),
+    ];
+    let events: Vec<_> = shapes.into_iter().cycle().take(50).collect();
+
+    let groups = engine(&shares(), &events).log().group_by_shape(Position::new(45));
+
+    let sizes: Vec<_> = groups.iter().map(|group| (group[0].get(), group.len())).collect();
+    assert_eq!(sizes, [(1, 18), (2, 9), (3, 9), (4, 9)]);
+}

@@ -1,16 +1,18 @@
-// Detects that the node runs another version of a view or command that this page has used.
+// Detects that another release has changed a view or command that this page has used.
 
-import type { Connection } from "../messages/news.js";
+import type { Connection, News } from "../messages/news.js";
 import type { Asked } from "../query/table.js";
 import { textOf } from "./condition.js";
 
-/** The parts of a page's application that the node has in another version. A reload should bring that. */
+/** The parts of a page's application that another release has changed. A reload should bring that. */
 export interface Outdated {
-  /** The views that the page has read, and whose rows would differ from the node's. */
+  /** The views that the page has read, and whose rows would differ in that release. */
   readonly views: readonly string[];
-  /** The commands that the page has sent, and that the node does not take in this form. */
+  /** The commands that the page has sent, and that the node does not take in this form, or that a local log has refused. */
   readonly commands: readonly string[];
 }
+
+type OutdatedNews = Pick<News, "connection" | "outdatedViews" | "laterViews">;
 
 /** Comments, strings, quoted names and words. */
 const SQL_TOKENS = /--.*|\/\*[\s\S]*?\*\/|'[^']*'|"[^"]*"|`[^`]*`|[\p{L}\p{N}_]+/gu;
@@ -40,15 +42,19 @@ export class AppUsage {
   }
 
   /** Returns the parts that the page uses, of those that differ. */
-  outdated(differing: readonly string[] = []): Outdated {
+  outdated(differing: readonly string[]): Outdated {
     return { views: differing.filter((view) => !this.#unread.has(view)), commands: [...this.#refused] };
   }
 }
 
-/** Returns a connection with `outdated`, unless that is empty. */
-export function withOutdated(connection: Connection | undefined, outdated: Outdated): Connection | undefined {
+/** Returns a connection with `outdated`, unless that is empty. Only then has a local log one. */
+export function withOutdated(news: OutdatedNews, usage: AppUsage): Connection | undefined {
+  const { connection, outdatedViews = [], laterViews = [] } = news;
+  const outdated = usage.outdated([...outdatedViews, ...laterViews]);
   const names = [...outdated.views, ...outdated.commands].join(", ");
-  if (!connection || !names) return connection;
-  const problem = connection.problem ?? `the server has another version of ${names}: reload the page`;
-  return { ...connection, problem, outdated };
+  if (!names) return connection;
+  const isOfNode = connection && laterViews.length === 0;
+  const cause = isOfNode ? "the server has another version of" : "a later release has written events for";
+  const problem = connection?.problem ?? `${cause} ${names}: reload the page`;
+  return { status: "live", ...connection, problem, outdated };
 }

@@ -30,6 +30,7 @@ export function planOf({ app, worker = true, ...given }: OpenOptions): EnginePla
     ? definitionsOf(app.views, upcastersOf(app.upcasters), app.tables)
     : definitionsOf(given.views, upcastersOf(given.upcasters));
   definitions.hasEventSchemas = app?.events !== undefined;
+  definitions.eventTypes = Object.keys(app?.events ?? {});
   if (typeof app?.views === "object" || app?.tables) {
     definitions.ofNode = JSON.stringify({ ...JSON.parse(`${definitions.text}`), slices: app.slices });
   }

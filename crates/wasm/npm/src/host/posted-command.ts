@@ -10,9 +10,11 @@ export async function postCommand(
 ): Promise<unknown> {
   try {
     const response = await during(post);
-    if (response instanceof Response && !response.ok) {
-      throw coded("server-refused", `the server answers ${response.status}`, response);
-    }
+    // HTTP clients other than `fetch` return a failure as a plain object.
+    const { statusCode, status = statusCode } = Object(response);
+    const hasFailed =
+      response instanceof Response ? !response.ok : Number.isInteger(status) && status >= 400 && status < 600;
+    if (hasFailed) throw coded("server-refused", `the server answers ${status}`, response);
     await during((wait) => call("accept", wait, key));
     return response;
   } catch (error) {

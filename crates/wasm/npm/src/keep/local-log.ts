@@ -15,6 +15,8 @@ import type { Outcome } from "../exports.js";
 import type { HostedEngine } from "../host/hosted-engine.js";
 import { bytesOf, type InputForm, type InputPart, InputReader } from "../host/input-reader.js";
 import type { Added } from "../messages/news.js";
+import { BlockedStreams } from "../releases/blocked-streams.js";
+import type { LaterEvents } from "../releases/later-events.js";
 import type { EventLines, LogRecord } from "./local-log/record.js";
 import { LogReplica } from "./local-log/replica.js";
 import { type LogStore, memoryLogStore, openLogStore } from "./local-log/store.js";
@@ -23,7 +25,7 @@ import type { OfflineState, PendingCommand, Submitted } from "./state.js";
 import { shownOf } from "./stored-commands.js";
 
 /** The stage of `notePosted` that ends a prediction. */
-const DONE = 3;
+const DONE = 2;
 
 /** Each record replays the predictions after it. So in a long queue, only this many commands have one. */
 const MAX_PREDICTED = 32;
@@ -44,8 +46,8 @@ interface WaitingCommand {
   isDecided?: boolean;
 }
 
-const stepOf = ({ lines, count }: EventLines): LogRecord | undefined =>
-  count > 0 ? { kind: "step", lines, count } : undefined;
+const streamsOf = (lines: string): string[] =>
+  lines.split("\n").flatMap((line) => (line ? JSON.parse(line).subject : []));
 
 export function requireLocal(log: LocalLog | undefined): LocalLog {
   if (!log) throw coded("not-local", "expected an application that was opened with `local: true`");
@@ -55,6 +57,8 @@ export function requireLocal(log: LocalLog | undefined): LocalLog {
 export class LocalLog {
   #engine: HostedEngine;
   #criticalViews: readonly string[];
+  #later: LaterEvents;
+  #blocked: BlockedStreams | undefined;
   #changed: () => void;
   #store: LogStore = memoryLogStore();
   #replica: LogReplica;
@@ -67,11 +71,13 @@ export class LocalLog {
   /** The reason for which the last write has failed. */
   #problem: string | undefined;
   #isStored = false;
+  #isClosed = false;
   #isPersistent = false;
   #isPullQueued = false;
   #hasNews = true;
 
-  constructor(engine: HostedEngine, criticalViews: readonly string[], changed: () => void) {
+  constructor(engine: HostedEngine, criticalViews: readonly string[], later: LaterEvents, changed: () => void) {
+    this.#later = later;
     this.#engine = engine;
     this.#criticalViews = criticalViews;
     this.#replica = new LogReplica(engine, this.#store);
@@ -81,8 +87,8 @@ export class LocalLog {
     };
   }
 
-  /** Reads the log in a user's storage, and writes there from now on. */
-  keep(keep: Keep): Promise<void> {
+  /** Reads the log in a user's storage, and writes there from now on. `release` is the digest of the application. */
+  keep(keep: Keep, release: string): Promise<void> {
     const ended = (error: Error) => {
       if (this.#ended) return;
       this.#ended = error;
@@ -90,8 +96,12 @@ export class LocalLog {
     };
     return this.#enqueue(async () => {
       this.#store = await openLogStore(keep, { changed: () => this.#pullSoon(), ended });
-      this.#replica = new LogReplica(this.#engine, this.#store);
+      this.#replica = new LogReplica(this.#engine, this.#store, await this.#store.releaseNumber(release));
       await this.#replica.load(keep);
+      if (this.#isClosed) return;
+      const { authorship } = this.#replica;
+      this.#later.watch(this.#engine, () => authorship);
+      this.#blocked = new BlockedStreams(this.#engine, this.#later, authorship);
       this.#isStored = true;
       this.#changed();
     });
@@ -131,8 +141,10 @@ export class LocalLog {
       if (!this.#waiting.has(entry)) throw coded("aborted", "the command was withdrawn");
       entry.isDecided = true;
       const { command, expected, time } = submitted;
+      this.#requireKnown(() => [command.stream]);
       const [lines, count, result] = draftCommand<Outcome>(this.#engine, command, expected, time, this.#criticalViews);
-      return { record: stepOf({ lines, count }), result };
+      this.#requireKnown(() => streamsOf(lines));
+      return { record: this.#stepOf({ lines, count }), result };
     };
     return this.#enqueue(() => this.#commit(draft).finally(() => this.#remove(entry)));
   }
@@ -162,7 +174,7 @@ export class LocalLog {
     this.#inputs.delete(input);
     const draft = () => {
       const [lines, count, result] = new InputReader(this.#engine, form).draft(parts);
-      return { record: stepOf({ lines, count }), result };
+      return { record: this.#stepOf({ lines, count }), result };
     };
     return this.#enqueue(() => this.#commit(draft));
   }
@@ -181,7 +193,7 @@ export class LocalLog {
       if (number === undefined) return { record: undefined, result: false };
       const [step] = await this.#store.read([number]);
       if (step && "count" in step)
-        return { record: { kind: "redo", lines: step.lines, count: step.count }, result: true };
+        return { record: { kind: "redo", lines: step.lines, count: step.count, release: step.release }, result: true };
       this.#replica.noteDamage(number, step && "is damaged");
       throw coded("storage-failed", `${this.#replica.damage}`);
     };
@@ -204,9 +216,19 @@ export class LocalLog {
   /** Starts no more writes. The engine may be freed when this returns. */
   close(): void {
     this.#ended = coded("closed", "this Everview was closed");
+    this.#isClosed = true;
     this.#waiting.clear();
     this.#replica.close();
     void this.#lastTask.then(() => this.#store.close());
+  }
+
+  #stepOf({ lines, count }: EventLines): LogRecord | undefined {
+    return count > 0 ? { kind: "step", lines, count, release: this.#replica.authorship.release } : undefined;
+  }
+
+  #requireKnown(streams: () => string[]): void {
+    const refusal = this.#blocked?.refusal(streams);
+    if (refusal) throw refusal;
   }
 
   #enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
@@ -221,9 +243,11 @@ export class LocalLog {
     try {
       for (;;) {
         await replica.pull();
-        if (this.#ended) throw this.#ended;
-        if (replica.damage) throw coded("storage-failed", replica.damage);
-        const { record, result } = await draft();
+        const { record, result } = await this.#later.whenChecked(() => {
+          if (this.#ended) throw this.#ended;
+          if (replica.damage) throw coded("storage-failed", replica.damage);
+          return draft();
+        });
         if (!record) return result;
         if (!(await this.#store.create(replica.history.last + 1, record))) continue;
         this.#problem = undefined;
@@ -264,11 +288,14 @@ export class LocalLog {
 
   #predict(): void {
     for (const entry of [...this.#waiting].slice(0, MAX_PREDICTED)) {
+      if (entry.isPredicted) continue;
       try {
-        if (!entry.isPredicted) showPosted(this.#engine, entry.submitted.command, entry.submitted.expected);
+        const { command, expected } = entry.submitted;
+        this.#requireKnown(() => [command.stream]);
+        showPosted(this.#engine, command, expected);
         entry.isPredicted = true;
       } catch {
-        // The command is malformed. Its decision throws the same error, to the right caller.
+        // The command is malformed or outdated. Its decision throws the same error, to the right caller.
       }
     }
     this.#changed();

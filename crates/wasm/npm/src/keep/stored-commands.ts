@@ -49,8 +49,9 @@ export function shownOf({
   };
 }
 
-/** Returns true if an error of a node shows that it has another version of a command than the page. */
+/** Returns true if an error shows that a node has another version of a command, or a local log a later release. */
 export function isOutdated({ version }: Submitted, code: string | undefined): boolean {
+  if (code === "stream-outdated") return true;
   return version !== undefined && (code === "command-unknown" || code === "command-invalid");
 }
 

@@ -4,6 +4,7 @@ import type { Outdated } from "../app/outdated.js";
 import type { Intake, LoadProgress, Refusal } from "../exports.js";
 import type { BackendRequest } from "../host/backend-messages.js";
 import type { OfflineState } from "../keep/state.js";
+import type { EventCheck } from "../releases/schema-check.js";
 import type { Watch } from "../watched.js";
 
 /** An event that a command is expected to cause. */
@@ -26,7 +27,7 @@ export interface Connection {
   readonly progress?: LoadProgress;
   /** Present while the rows come from a snapshot, and the events before it are loaded. Predictions and the past wait for them. */
   readonly past?: LoadProgress;
-  /** Present if the node runs another version of something that this page uses of its `app`, or of a projector. */
+  /** Present if the node runs another version of something that this page uses, or a later release has written events for it. */
   readonly outdated?: Outdated;
 }
 
@@ -45,6 +46,10 @@ export interface News {
   lacksLatest?: boolean | undefined;
   /** The views of the application whose rows differ from the node's. */
   outdatedViews?: readonly string[] | undefined;
+  /** The views that lack events of a later release. */
+  laterViews?: readonly string[] | undefined;
+  /** Events for `giveVerdicts`, since schemas cannot be passed to a worker. Such news has nothing else that is new. */
+  checks?: EventCheck[] | undefined;
   /** Changes by the numbers of queries. */
   queries: (readonly [number, Watch])[];
   /** The numbers of new requests for a token, which `giveToken` answers. A function cannot be passed to a worker. */

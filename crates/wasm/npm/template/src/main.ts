@@ -18,6 +18,8 @@ function showError(error: Error & { reason?: string }) {
 
 function draw() {
   find("[role=status]").textContent = `${user}: ${db.connection?.status ?? "not connected"}`;
+  // A tab may stay open through a release. Its rows may be wrong then.
+  find("#reload").hidden = !db.connection?.outdated;
   // These commands were left from an earlier visit, so no `send` can throw for them.
   const reasons = db.rejected.map(({ type, reason }) => `${type} was rejected: ${reason}`);
   find("#rejected").textContent = reasons.join(". ");
@@ -34,6 +36,7 @@ function draw() {
   find("ul").replaceChildren(...items);
 }
 
+find("#reload").onclick = () => location.reload();
 tasks.subscribe(draw);
 db.subscribe(draw);
 draw();

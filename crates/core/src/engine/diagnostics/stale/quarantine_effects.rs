@@ -26,7 +26,9 @@ impl ViewSet {
         let stream = stream_cell(log.stream_at(position), dictionary);
         let held = |plan| QuarantinedEvent { position, stream, plan };
         let number = batch.events.partition_point(|event| event.position < position);
-        if let Some((event_type, ..)) =
+        if log.later_events.binary_search(&position).is_ok() {
+            view.hold(self.interpreter, held(None), None);
+        } else if let Some((event_type, ..)) =
             batch.upcast_failures.iter().find(|(_, at, _)| *at == position)
         {
             for end in upcasters.ends(event_type) {

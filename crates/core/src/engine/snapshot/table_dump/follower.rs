@@ -20,6 +20,7 @@ impl Engine {
     pub fn can_dump_tables(&self) -> bool {
         self.can_dump()
             && !self.has_code()
+            && self.log.later_events.is_empty()
             && self.views.all.iter().all(|view| view.failure.is_none())
     }
 

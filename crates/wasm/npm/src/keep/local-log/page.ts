@@ -2,15 +2,19 @@
 
 import { coded } from "../../border.js";
 import type { OpenOptions } from "../../host/options.js";
+import { releaseDigest } from "../../releases/release-digest.js";
 import type { Running } from "../../start.js";
 import { placeOf } from "../encrypted-store.js";
 import type { Keep } from "../option.js";
 
 /** Lets an engine read its local log. */
-export async function openLocalLog({ call }: Running, { keep, app, rows }: OpenOptions): Promise<void> {
+export async function openLocalLog({ call }: Running, options: OpenOptions): Promise<void> {
+  const { keep, app, rows } = options;
   if (rows) throw coded("argument-invalid", "expected no `rows` with `local`, since they come from a server");
   const persistence = keep === undefined ? undefined : requestPersistence(keep);
-  const opening = call("openLocal", keep, app?.critical ?? []);
+  // Without Web Crypto, the storage says why it cannot be used.
+  const release = keep !== undefined && globalThis.crypto?.subtle ? await releaseDigest(options) : "";
+  const opening = call("openLocal", keep, app?.critical ?? [], release);
   // Firefox asks the user, who may never respond.
   persistence?.then((isGranted) => call("notePersistence", isGranted)).catch(() => undefined);
   await opening;

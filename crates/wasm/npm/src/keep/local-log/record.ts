@@ -9,8 +9,9 @@ export interface EventLines {
   count: number;
 }
 
-/** An `undo` names the record whose events it removes. */
-export type LogRecord = ({ kind: "step" | "redo" } & EventLines) | { kind: "undo"; undoes: number };
+/** A step has the number of the release that has written its events. An `undo` names the record whose events it removes. */
+export type LogRecord =
+  ({ kind: "step" | "redo"; release?: number | undefined } & EventLines) | { kind: "undo"; undoes: number };
 
 /** A record as it was read. Its random id lets a tab recognise its own. */
 export type FoundRecord = (LogRecord & { id: string }) | { kind: "unreadable"; cause: string };

@@ -3,6 +3,7 @@
 import { eventLines } from "../../everview_bg.js";
 import type { HostedEngine } from "../../host/hosted-engine.js";
 import { type InputPart, InputReader } from "../../host/input-reader.js";
+import { type LogStep, StepAuthorship } from "../../releases/authorship.js";
 import { EventCache } from "../event-cache.js";
 import type { Keep } from "../option.js";
 import { StorageQueue } from "../storage-queue.js";
@@ -19,8 +20,8 @@ const CACHE_NAME = "everview:local-log";
 interface StepHistory {
   /** The number of the last record. */
   last: number;
-  /** The steps in the engine, each with its record and the position before its events. */
-  done: [record: number, after: number][];
+  /** The steps in the engine. */
+  done: LogStep[];
   /** The records of the steps that can be redone. The next one is last. */
   undone: number[];
 }
@@ -29,6 +30,7 @@ export class LogReplica {
   history: StepHistory = { last: 0, done: [], undone: [] };
   /** Says which record cannot be read. The others are still applied, so that they can be exported. */
   damage: string | undefined;
+  readonly authorship: StepAuthorship;
   #engine: HostedEngine;
   #store: LogStore;
   #cache: { events: EventCache; storage: StorageQueue } | undefined;
@@ -36,7 +38,9 @@ export class LogReplica {
   #lastCached = 0;
   #rewoundTo: number | undefined;
 
-  constructor(engine: HostedEngine, store: LogStore) {
+  constructor(engine: HostedEngine, store: LogStore, release?: number) {
+    this.authorship = new StepAuthorship(release);
+    this.authorship.reset(this.history.done);
     this.#engine = engine;
     this.#store = store;
   }
@@ -52,6 +56,7 @@ export class LogReplica {
     if (format === LOG_FORMAT) {
       this.#append(blocks);
       this.history = history;
+      this.authorship.reset(history.done);
       this.#lastCached = history.last;
     } else this.#rewoundTo = 0;
     events.source = {
@@ -79,7 +84,9 @@ export class LogReplica {
       const after = this.#engine.confirmed;
       this.#append([record.lines]);
       if (this.#engine.confirmed !== after + record.count) this.noteDamage(number, "has events that cannot be read");
-      done.push([number, after]);
+      const step: LogStep = record.release ? [number, after, record.release] : [number, after];
+      done.push(step);
+      this.authorship.note(step);
       if (record.kind === "redo") undone.pop();
       else undone.length = 0;
     }
@@ -142,6 +149,7 @@ export class LogReplica {
       done.pop();
       undone.push(number);
     }
+    this.authorship.noteUndo();
   }
 
   #append(lines: InputPart[]): void {

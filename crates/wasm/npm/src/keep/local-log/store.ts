@@ -11,6 +11,9 @@ import { decodeRecord, encodeRecord, type FoundRecord, type LogRecord } from "./
 /** Announcements do not reach other processes, and a tab may end between a write and its announcement. */
 const POLL_MS = 1_000;
 
+/** The part with the digests of the releases that have opened the log, by their numbers. */
+const RELEASES = "releases";
+
 /** Records by their numbers, from 1. No method replaces or removes one. All throw `storage-failed`. */
 export interface LogStore {
   /** Returns the numbers of all records, in order. */
@@ -19,6 +22,8 @@ export interface LogStore {
   read(numbers: number[]): Promise<(FoundRecord | undefined)[]>;
   /** Writes a record, and returns false if another tab has taken its number. */
   create(number: number, record: LogRecord): Promise<boolean>;
+  /** Returns the number of the release with a digest. One that opens the log for the first time gets the next. */
+  releaseNumber(digest: string): Promise<number | undefined>;
   close(): void;
 }
 
@@ -38,6 +43,7 @@ export function memoryLogStore(): LogStore {
       records.set(number, { ...record, id: newId() });
       return true;
     },
+    releaseNumber: async () => undefined,
     close: () => records.clear(),
   };
 }
@@ -83,7 +89,17 @@ export async function openLogStore(keep: Keep, listener: LogListener): Promise<L
     if (found) return found.kind !== "unreadable" && found.id === id;
     throw result.status === "rejected" ? result.reason : new Error(`record ${number} exists, but cannot be read`);
   };
+  const releaseNumber = async (digest: string): Promise<number> => {
+    const known = await store.read(RELEASES);
+    const own = [...known].find(([, text]) => text === digest);
+    if (own) return Number(own[0]);
+    const next = Math.max(0, ...Array.from(known.keys(), (name) => Number(name) || 0)) + 1;
+    // A full storage must still open. The release counts as the latest then, as it would anyway.
+    const isCreated = await store.create(RELEASES, recordName(next), digest).catch(() => true);
+    return isCreated ? next : releaseNumber(digest);
+  };
   return {
+    releaseNumber: (digest) => releaseNumber(digest).catch(fail),
     numbers: () => store.names(LOG).then((names) => names.filter((name) => /^\d{12}$/.test(name)).map(Number), fail),
     read: (numbers) => read(numbers).catch(fail),
     async create(number, record) {

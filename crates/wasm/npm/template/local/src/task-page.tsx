@@ -1,5 +1,5 @@
 import { isCommandInvalid } from "everview";
-import { useLive, useLiveQuery } from "everview/react";
+import { useConnection, useLiveQuery } from "everview/react";
 import { type SyntheticEvent, useState, useSyncExternalStore } from "react";
 import type { Task } from "../app.ts";
 import type { Client } from "./main.tsx";
@@ -14,7 +14,9 @@ export interface Actions {
 
 export function TaskPage({ db }: { db: Client }) {
   const { rows: tasks, isLoading } = useLiveQuery(db, { view: "tasks", orderBy: "addedAt" });
-  const [progress] = useLive(db, { view: "progress" });
+  const [progress] = useLiveQuery(db, { view: "progress" }).rows;
+  // Another tab may run a later release, whose events this one cannot read.
+  const { outdated } = useConnection(db);
   const storage = useSyncExternalStore(db.subscribe, () => db.storage);
   const [error, setError] = useState<string>();
 
@@ -35,6 +37,11 @@ export function TaskPage({ db }: { db: Client }) {
         <h1>Tasks</h1>
         <Toolbar db={db} report={report} />
       </header>
+      {outdated && (
+        <button type="button" onClick={() => location.reload()}>
+          Load the new version
+        </button>
+      )}
       <NewTask db={db} report={report} />
       <p role="alert">{error ?? storage?.problem}</p>
       <ul>

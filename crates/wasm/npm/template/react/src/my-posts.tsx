@@ -34,7 +34,7 @@ export default function MyPosts({ login }: { login: Login }) {
 }
 
 function SyncStatus({ db }: { db: Client }) {
-  const { status, problem, pending } = useConnection(db);
+  const { status, problem, pending, outdated } = useConnection(db);
   const rejected = useSyncExternalStore(db.subscribe, () => db.rejected);
   const connection = status === "live" ? "Connected" : problem ? `Not connected: ${problem}` : "Connecting…";
   return (
@@ -42,6 +42,11 @@ function SyncStatus({ db }: { db: Client }) {
       <p role="status" className="note">
         {connection} · {pending > 0 ? `${pending} unsent` : "all saved"}
       </p>
+      {outdated && (
+        <button type="button" onClick={() => location.reload()}>
+          Load the new version
+        </button>
+      )}
       {rejected.map(({ key, reason }) => (
         <p role="alert" key={key}>
           {reason}{" "}

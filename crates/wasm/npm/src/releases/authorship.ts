@@ -1,0 +1,89 @@
+// Says which events of a log a later release may have written.
+
+import type { FollowingEngine } from "../host/following-engine.js";
+
+/** The release that has written an event: this one or an earlier one, a later one, or any of these. */
+export type Author = "known" | "later" | "uncertain";
+
+/** What is known about the authors of a log's events. */
+export interface Authorship {
+  /** True if the author of some event may be uncertain. */
+  hasHistory: boolean;
+  /** The position before the first event that a later release may have written, if there is one. */
+  laterAfter: number | undefined;
+  /** Changes whenever events that were checked may have been replaced. */
+  edition: string;
+  authorAt(position: number): Author;
+}
+
+/** A backend says nothing about releases. All that it had when the page came is history, and the rest may be later. */
+export function backendAuthorship(engine: FollowingEngine): () => Authorship | undefined {
+  let caughtUp: { reloads: number; position: number } | undefined;
+  return () => {
+    const connection = engine.__connection;
+    if (!engine.state || connection.isLoading) return undefined;
+    const { status, reloads = 0 } = engine.state;
+    if (caughtUp?.reloads !== reloads) caughtUp = undefined;
+    if (status === "live" && !connection.lacksLatest) caughtUp ??= { reloads, position: engine.confirmed };
+    const historyEnd = caughtUp?.position ?? engine.confirmed;
+    return {
+      hasHistory: historyEnd > 0,
+      laterAfter: historyEnd,
+      edition: `${reloads} ${connection.lacksPast} ${historyEnd}`,
+      authorAt: (position) => (position <= historyEnd ? "uncertain" : "later"),
+    };
+  };
+}
+
+/** A step of a local log: its record, the position before its events, and the number of its release, if it has one. */
+export type LogStep = [record: number, after: number, release?: number | undefined];
+
+/**
+ * The releases of a local app are numbered in the order in which they have first opened its log. One with a lower number
+ * is not certain to be earlier, since the app may have been rolled back to a release that this device never had.
+ */
+export class StepAuthorship implements Authorship {
+  hasHistory = false;
+  laterAfter: number | undefined;
+  edition = "0";
+  readonly release: number | undefined;
+  #steps: readonly LogStep[] = [];
+
+  constructor(release?: number) {
+    this.release = release;
+  }
+
+  /** Reads a list of steps anew. Later ones are appended to it, and passed to `note`. */
+  reset(steps: readonly LogStep[]): void {
+    [this.#steps, this.hasHistory, this.laterAfter] = [steps, false, undefined];
+    this.edition = String(Number(this.edition) + 1);
+    for (const step of steps) this.note(step);
+  }
+
+  /** Notes that the last steps were removed from the list. */
+  noteUndo(): void {
+    this.edition = String(Number(this.edition) + 1);
+    if ((this.#steps.at(-1)?.[1] ?? -1) < (this.laterAfter ?? 0)) this.laterAfter = undefined;
+  }
+
+  note(step: LogStep): void {
+    const author = this.#authorOf(step);
+    this.hasHistory ||= author === "uncertain";
+    if (author === "later") this.laterAfter ??= step[1];
+  }
+
+  authorAt(position: number): Author {
+    let [low, high] = [0, this.#steps.length];
+    while (high - low > 1) {
+      const middle = (low + high) >> 1;
+      if (this.#steps[middle][1] < position) low = middle;
+      else high = middle;
+    }
+    return this.#authorOf(this.#steps[low]);
+  }
+
+  #authorOf([, , release]: LogStep): Author {
+    if (!release || !this.release || release === this.release) return "known";
+    return release > this.release ? "later" : "uncertain";
+  }
+}
