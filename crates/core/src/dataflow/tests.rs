@@ -149,7 +149,7 @@ fn qualify_replaces_removed_rows_with_the_next_ones() {
 fn window_functions_follow_the_rows_of_their_partition() {
     steps(
         "SELECT id, RANK() OVER (PARTITION BY g ORDER BY n DESC) AS place, SUM(n) OVER (PARTITION BY g \
-         ORDER BY n) AS running, n * 100 / SUM(n) OVER () AS share, \
+         ORDER BY n) AS running, trunc(n * 100 / SUM(n) OVER ()) AS share, \
          n - LAG(n) OVER (PARTITION BY g ORDER BY n) AS more FROM l",
         &[
             (r#"l+ a {"g":1,"n":1}; l+ b {"g":1,"n":3}"#, &["a 2 1 25 NULL", "b 1 4 75 2"]),

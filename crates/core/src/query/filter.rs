@@ -293,6 +293,12 @@ fn served(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnFil
         Expr::Binary(Operator::Equal, a, b) if matches!(**a, Expr::Call(..)) => {
             prefix(a, b, dictionary)
         }
+        // A part of a text is a text, so the constant stands for nothing else.
+        Expr::Call(Function::EqualsQuoted, arguments)
+            if let [call @ Expr::Call(..), text] = &**arguments =>
+        {
+            prefix(call, text, dictionary)
+        }
         _ => compared(expr, dictionary),
     }
 }

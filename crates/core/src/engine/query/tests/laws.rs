@@ -58,7 +58,8 @@ impl Comparison {
         }
     }
 
-    /// Booleans count as 0 and 1 here, because they stand beside numbers.
+    /// Booleans count as 0 and 1 here, because they stand beside numbers. Ordering a text against a
+    /// number fails, which leaves the row out.
     fn holds(&self, row: &Row) -> bool {
         let plain = |value: &Value| match value {
             Value::Bool(truth) => Value::Int(i64::from(*truth)),
@@ -69,7 +70,18 @@ impl Comparison {
         let first = &all[0];
         let last = &all[all.len() - 1];
         let known = !value.is_null();
+        let is_number = |value: &Value| matches!(value, Value::Int(_) | Value::Decimal(_));
+        let fails = |constant: &Value| match (&row[self.column], constant) {
+            (Value::Text(_), other) | (other, Value::Text(_)) => is_number(other),
+            _ => false,
+        };
         match self.operator {
+            "<" | "<=" | ">" | ">=" | "mirrored" | "OR" | "BETWEEN"
+                if fails(&self.constants[0]) =>
+            {
+                false
+            }
+            "BETWEEN" if fails(&self.constants[all.len() - 1]) => false,
             "IN" => known && all.contains(&value),
             "OR" => known && (value < *first && !first.is_null() || value == *last),
             "BETWEEN" => known && !first.is_null() && value >= *first && value <= *last,
