@@ -113,7 +113,7 @@ const ENUM_QUERIES = [
   "SELECT percentile_disc(0.3) WITHIN GROUP (ORDER BY v) AS v FROM films",
 ];
 
-test("the proposal gives enums their order in views, queries and `where`", async (context) => {
+test("enums have their order in views, queries and `where`, also after a migration", async (context) => {
   const dice = new Dice("enums");
   const label = () => dice.pick(["'G'", "'PG-13'", "'R'", "'NC-17'", "'1''st'"]);
   const rows = Array.from({ length: 30 }, (_, id) => `(${id}, ${id % 5 ? label() : "NULL"}, ${label()})`);
@@ -126,7 +126,7 @@ test("the proposal gives enums their order in views, queries and `where`", async
   );
   const table = team
     .check("[views]")
-    .stdout.match(/(key|columns|enums\.\w) = .*/g)
+    .stdout.match(/(key|columns) = .*/g)
     .join("\n");
   const views = ENUM_QUERIES.map((sql, at) => `views.q${at}.sql = ${JSON.stringify(sql)}`).join("\n");
   const definitions = `${views}\nviews.rated.sql = "${rated}"\n[tables.films]\n${table}`;
@@ -147,8 +147,23 @@ test("the proposal gives enums their order in views, queries and `where`", async
   assert.deepEqual((await team.source()).notices, []);
 
   await team.sql("ALTER TYPE rating ADD VALUE 'PG' BEFORE 'PG-13'");
-  await until("a notice has the new line", async () => /enums.v = ."G", "PG",/.test((await team.source()).notices));
-  await team.define(`${definitions.replaceAll('"G",', '"G", "PG",')}\nwhere = "v <= 'R'"`);
+  await team.sql("UPDATE films SET v = 'PG' WHERE id % 3 = 0");
+  await until("the new label has its place", async () => {
+    const { rows: sorted } = await query({ where: "v < 'PG-13'", order: "v, id" });
+    await assertSame(sorted, "SELECT id, w, v FROM films WHERE v < 'PG-13' ORDER BY v, id");
+    return true;
+  });
+
+  const { in_use: version } = await node.ask("/definitions/versions");
+  await node.kill();
+  await node.start();
+  await team.synced();
+  assert.equal((await node.ask("/definitions/versions")).in_use, version);
+  assert.doesNotMatch(node.said, /is not used/);
+
+  const filtered = `${definitions}\nwhere = "v <= 'R'"`;
+  assert.doesNotMatch(team.check(filtered).stdout, /`where`|enum/);
+  await team.define(filtered);
   await team.equals("films", "SELECT id, w, v FROM films WHERE v <= 'R'");
 });
 
@@ -204,13 +219,11 @@ test("clients have the order of enums, and `enum_fallback` changes nothing", asy
     CREATE TABLE films (id int, v rating, w rating, PRIMARY KEY (id, w));
     INSERT INTO films VALUES (1, 'NC-17', 'G'), (2, 'R', 'NC-17'), (3, 'G', 'R'), (4, 'PG-13', 'R')`,
   );
-  const labels = ["G", "PG-13", "R", "NC-17"];
-  const plain = { key: ["id", "w"], columns: ["v"] };
-  const films = { ...plain, enums: { v: labels, w: labels }, enum_fallback: true };
+  const films = { key: ["id", "w"], columns: ["v"] };
   const views = Object.fromEntries(ENUM_QUERIES.map((sql, at) => [`q${at}`, { sql }]));
   views.rated = { sql: "SELECT * FROM films WHERE v IS NOT NULL" };
   views.reader = { sql: "SELECT count(*) AS n FROM q1" };
-  const node = await team.serve(JSON.stringify({ tables: { films }, views }));
+  const node = await team.serve(JSON.stringify({ tables: { films: { ...films, enum_fallback: true } }, views }));
   await team.synced();
 
   const { Everview } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);

@@ -62,9 +62,11 @@ export class Team extends Cluster {
   async define(body) {
     const { status, text } = await (await this.leader()).ask("/definitions", { method: "PUT", body });
     assert.ok(status < 300, text);
+    // The node writes the labels of enums itself.
+    const withoutEnums = (definitions) => definitions.replaceAll(/enums\.\w+ = \[.*?\][,\n] */g, "").trim();
     await until(
       "the definitions are in use",
-      async () => (await this.nodes[0].ask("/definitions?original=true")).text === body.trim(),
+      async () => withoutEnums((await this.nodes[0].ask("/definitions?original=true")).text) === withoutEnums(body),
     );
   }
 

@@ -1,4 +1,4 @@
-//! The notices about rows that differ in a slice.
+//! Rows that differ in a slice: the notices of the node, and the outdated views of a client.
 
 use super::{Shop, VIEWS, admin, user};
 
@@ -36,7 +36,11 @@ fn rows_that_events_of_other_groups_have_made_are_told_until_these_are_shared() 
 
     ann.run_until(|_| !differing(&shop).is_empty());
     assert_eq!(differing(&shop), ["bad_cell", "bad_deleted", "bad_missing", "bad_sum"]);
+    ann.run_until(|ann| {
+        ann.client.outdated_views() == ["bad_cell", "bad_deleted", "bad_missing", "bad_sum"]
+    });
+    assert!(ann.client.problem().unwrap().contains("outside the slice"));
 
     shop.add(&["d Shared o-2 north"]);
-    ann.run_until(|_| differing(&shop).is_empty());
+    ann.run_until(|ann| differing(&shop).is_empty() && ann.client.outdated_views().is_empty());
 }
