@@ -24,6 +24,7 @@
 //! [`Limits::input_bytes`].
 
 mod access_log;
+mod amounts;
 mod batch;
 mod csv;
 mod csv_columns;
@@ -54,6 +55,7 @@ use alloc::vec::Vec;
 use crate::Limits;
 use crate::encoding::json::Json;
 use crate::log::{EnvelopePaths, EnvelopeRole, ParsedRecord, RecordEnd, input_with};
+use batch::EarlierObjects;
 pub use csv_columns::DecimalMark;
 use csv_table::{CsvLine, CsvTable};
 use detect::InputForm;
@@ -99,6 +101,8 @@ pub struct Reader {
     source: String,
     /// The number of records so far. Refused records count, the header of a CSV file does not.
     records: u64,
+    /// True if an object has held a list of records.
+    has_pages: bool,
     table: CsvTable,
     pending: PendingMessage,
     is_full: bool,
@@ -156,6 +160,7 @@ impl Reader {
             mapping,
             source: source.into(),
             records: 0,
+            has_pages: false,
             table: CsvTable::default(),
             pending: PendingMessage::default(),
             is_full: false,
@@ -389,6 +394,9 @@ impl Reader {
             Some(_) => embedded_json::split_at_object(json),
         };
         let Some((before, object)) = found else { return self.object(place, json, sink) };
+        if let Some(record) = embedded_json::with_kafka_fields(before, object) {
+            return self.object(place, &record, sink);
+        }
         sink.remark(place, NoticeKind::TextBefore { text: before.chars().take(100).collect() });
         self.object(place, object, sink);
     }
@@ -434,7 +442,13 @@ impl Reader {
                 }
                 None => {}
             }
-            if let Some(list) = self.mapping.list_in(object) {
+            let earlier = match self.records {
+                _ if self.has_pages => EarlierObjects::Pages,
+                0 => EarlierObjects::None,
+                _ => EarlierObjects::Records,
+            };
+            if let Some(list) = self.mapping.list_in(object, earlier) {
+                self.has_pages = true;
                 return self.list(place, json, list, sink);
             }
         }

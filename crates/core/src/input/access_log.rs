@@ -16,6 +16,9 @@ use super::{Mapping, RefuseReason};
 use crate::Timestamp;
 use crate::encoding::json::quote;
 
+/// The number of brackets in a line that are tried as the beginning of its time.
+const MAX_BRACKETS: usize = 8;
+
 impl Mapping {
     /// Returns the mapping for an input that begins with these bytes, if it is the access log of a
     /// web server: the method is the type, and the client is the stream.
@@ -51,23 +54,31 @@ pub(super) fn object(line: &str) -> Result<String, RefuseReason> {
 
 #[inline(never)]
 fn parse(line: &str) -> Option<String> {
-    let (before, rest) = line.split_once('[')?;
-    let (time, rest) = rest.split_once(']')?;
+    // nginx writes the name of a user as it is, also with spaces and brackets.
+    let (before, time, rest) = line.match_indices('[').take(MAX_BRACKETS).find_map(|(at, _)| {
+        let (time, rest) = line[at + 1..].split_once(']')?;
+        time.parse::<Timestamp>().is_ok().then_some((&line[..at], time, rest))
+    })?;
     let (request, rest) = quoted(rest)?;
     let (status, rest) = word(rest);
     let (bytes, mut rest) = word(rest);
     let words: Vec<&str> = before.split_ascii_whitespace().collect();
-    let (host, client, ident, user) = match words[..] {
-        [client, ident, user] => ("", client, ident, user),
-        [host, client, ident, user] => (host, client, ident, user),
+    let (host, client, ident, user) = match &words[..] {
+        [host, client, "-", user @ ..] if !user.is_empty() => (*host, *client, "-", user.join(" ")),
+        [client, "-", user @ ..] if !user.is_empty() => ("", *client, "-", user.join(" ")),
+        [client, ident, user] => ("", *client, *ident, (*user).into()),
+        [host, client, ident, user] => (*host, *client, *ident, (*user).into()),
         _ => return None,
     };
+    let user = unescaped(&user);
     // A table may have such a line in one of its columns.
-    if before.contains([',', ';', '|', '\t']) || time.parse::<Timestamp>().is_err() {
+    if before.contains('\t') || [host, client, ident].iter().any(|it| it.contains([',', ';', '|']))
+    {
         return None;
     }
     // Servers also log what is no HTTP, such as `-` or a TLS handshake. Its method is `-`.
-    let is_method = |method: &str| method.bytes().all(|byte| byte.is_ascii_uppercase());
+    let is_method =
+        |method: &str| method.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'-');
     let (method, target) = match word(&request) {
         (method, target) if is_method(method) && !target.is_empty() => (method, target),
         _ => ("-", &*request),
@@ -83,7 +94,7 @@ fn parse(line: &str) -> Option<String> {
     }
     put_number("status", status, &mut out)?;
     put_number("bytes", bytes, &mut out)?;
-    for (name, text) in [("time", time), ("client", client), ("user", user)] {
+    for (name, text) in [("time", time), ("client", client), ("user", &user)] {
         put_text(name, text, &mut out);
     }
     for name in ["referer", "user_agent"] {
@@ -107,17 +118,35 @@ fn word(text: &str) -> (&str, &str) {
     text.split_once(' ').unwrap_or((text, ""))
 }
 
-/// Splits off a text in quotes, in which Apache writes a quote as `\"` and a backslash as `\\`.
+/// Splits off a text in quotes.
 fn quoted(text: &str) -> Option<(String, &str)> {
-    let mut letters = text.trim_ascii_start().strip_prefix('"')?.chars();
-    let mut inner = String::new();
-    loop {
-        inner.push(match letters.next()? {
-            '"' => return Some((inner, letters.as_str())),
-            '\\' if letters.as_str().starts_with(['"', '\\']) => letters.next()?,
-            letter => letter,
-        });
+    let text = text.trim_ascii_start().strip_prefix('"')?;
+    let mut is_escaped = false;
+    let end = text.bytes().position(|byte| {
+        let is_end = byte == b'"' && !is_escaped;
+        is_escaped = byte == b'\\' && !is_escaped;
+        is_end
+    })?;
+    Some((unescaped(&text[..end]), &text[end + 1..]))
+}
+
+/// Decodes Apache's `\"` and `\\`, and nginx's `\xHH`. Bytes that are no printable text stay as they are written.
+fn unescaped(text: &str) -> String {
+    let mut bytes = Vec::with_capacity(text.len());
+    let mut rest = text.as_bytes();
+    while let [first, others @ ..] = rest {
+        let hex = || u8::from_str_radix(core::str::from_utf8(others.get(1..3)?).ok()?, 16).ok();
+        let (byte, length) = match rest {
+            [b'\\', escaped @ (b'"' | b'\\'), ..] => (*escaped, 2),
+            [b'\\', b'x', ..] => {
+                hex().filter(|it| !it.is_ascii_control()).map_or((*first, 1), |it| (it, 4))
+            }
+            _ => (*first, 1),
+        };
+        bytes.push(byte);
+        rest = &rest[length..];
     }
+    String::from_utf8(bytes).unwrap_or_else(|_| text.into())
 }
 
 fn put_name(name: &str, out: &mut String) {

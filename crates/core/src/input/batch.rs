@@ -12,6 +12,14 @@ use crate::log::EnvelopeRole;
 /// The deepest level at which the list is looked for.
 const MAX_LIST_DEPTH: usize = 3;
 
+/// What an input has had so far.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum EarlierObjects {
+    None,
+    Pages,
+    Records,
+}
+
 impl CompiledMapping {
     /// Returns true if an object has a list, and is not an event itself.
     pub(super) fn may_be_batch(&self, object: Json<'_>) -> bool {
@@ -19,14 +27,31 @@ impl CompiledMapping {
     }
 
     /// Returns the list of events in an object that may be a batch.
-    pub(super) fn list_in<'a>(&self, object: Json<'a>) -> Option<Json<'a>> {
+    pub(super) fn list_in<'a>(
+        &self,
+        object: Json<'a>,
+        earlier: EarlierObjects,
+    ) -> Option<Json<'a>> {
+        let is_mapped = self.paths().iter().any(Option::is_some);
         let is_events = |list: Json<'a>| {
-            let first = list.elements().next();
-            first.is_some_and(|first| first.text().starts_with('{') && self.is_event(first))
+            list.elements().next().is_some_and(|first| {
+                // The items of an order have a type, but only the order has a time.
+                first.text().starts_with('{')
+                    && self.is_event(first)
+                    && (is_mapped || !has_time(object) || has_time(first))
+            })
         };
-        // The last page has no events.
+        // The last page has no events. Among records, an empty list is just a value.
+        let may_be_page = match earlier {
+            EarlierObjects::None => {
+                self.paths()[EnvelopeRole::Type as usize].is_some() || object.members().count() == 1
+            }
+            EarlierObjects::Pages => true,
+            EarlierObjects::Records => false,
+        };
         let is_last_page = |list: Json<'a>| {
-            list.elements().next().is_none()
+            may_be_page
+                && list.elements().next().is_none()
                 && self.paths().iter().flatten().all(|path| object.get(&path[0]).is_none())
         };
         find(object, MAX_LIST_DEPTH, &is_events).or_else(|| find(object, 1, &is_last_page))
@@ -56,10 +81,12 @@ impl CompiledMapping {
 
 /// Returns the list of rows with a time in an object that has no type.
 pub(super) fn table_in(object: Json<'_>) -> Option<Json<'_>> {
-    let is_table = |list: Json<'_>| {
-        list.elements().next().is_some_and(|row| Mapping::guess(row.text()).is_some())
-    };
+    let is_table = |list: Json<'_>| list.elements().next().is_some_and(has_time);
     find(object, MAX_LIST_DEPTH, &is_table).filter(|_| !has_type(object))
+}
+
+fn has_time(object: Json<'_>) -> bool {
+    Mapping::guess(object.text()).is_some_and(|mapping| mapping.time.is_some())
 }
 
 /// Returns the first list in an object that `is_wanted` accepts. Lists at a higher level come

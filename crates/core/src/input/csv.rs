@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use super::RefuseReason;
 use super::csv_columns::CsvColumns;
 use crate::encoding::json::quote;
+use crate::value::time::parse;
 
 /// The header of a CSV file: the names of the fields and the separator.
 #[derive(Debug, Clone)]
@@ -54,6 +55,16 @@ impl CsvHeader {
     /// Returns true if this line may be a title, a comment or a line of headings above the header.
     pub(super) fn is_title(&self) -> bool {
         self.filled() < 2 || self.filled() * 2 <= self.names.len() || self.is_comment()
+    }
+
+    /// Returns true if a field is an amount or a count rather than a name.
+    pub(super) fn has_number(&self) -> bool {
+        self.names.iter().any(|name| super::csv_columns::is_number(name))
+    }
+
+    /// Returns true if this is the first row of a table without a header. Dates or years alone may be names.
+    pub(super) fn is_row(&self) -> bool {
+        self.has_number() && self.names.iter().any(|name| parse::read(name.as_bytes()).is_some())
     }
 
     pub(super) fn is_comment(&self) -> bool {

@@ -8,6 +8,7 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::amounts::Amount;
 use super::suggest_mapping::words;
 use crate::encoding::json::{Json, quote};
 
@@ -55,6 +56,8 @@ pub(super) struct CsvColumns {
     /// A value of each column whose point or comma may be a decimal mark or a thousands separator,
     /// with its column.
     unclear: Vec<(usize, String)>,
+    /// The currency sign of each column's first amounts.
+    currencies: Vec<Option<char>>,
     /// The [`ColumnSample::written`] of each column.
     spellings: Vec<BTreeMap<String, usize>>,
     /// Later numbers that differ from one of the first only in the zeros at their end, each with its
@@ -127,6 +130,7 @@ impl CsvColumns {
         self.usual = usual;
         self.has_commas = has_commas;
         self.kinds = Some(columns.iter().map(|column| column.kind(usual, has_commas)).collect());
+        self.currencies = columns.iter().map(|column| column.currency).collect();
         self.spellings = columns.into_iter().map(|column| column.written).collect();
     }
 
@@ -165,16 +169,23 @@ impl CsvColumns {
         {
             self.respelled.push((column, field.chars().take(60).collect()));
         }
-        let number = match *kind {
+        let mark = match *kind {
             ColumnKind::Open | ColumnKind::Texts => return quote(field, out),
             ColumnKind::Numbers(DecimalMark::Point) if is_plain(field) => {
                 return out.push_str(field);
             }
-            ColumnKind::Numbers(mark) => CsvNumber::parse(field, mark),
+            ColumnKind::Numbers(mark) => Some(mark),
             ColumnKind::Codes if !is_integer(field.trim_ascii()) => None,
-            ColumnKind::Integers | ColumnKind::Codes => CsvNumber::parse(field, self.usual),
+            ColumnKind::Integers | ColumnKind::Codes => Some(self.usual),
         };
-        match number {
+        let amount = Amount::of(field);
+        if self.currencies.len() <= column {
+            self.currencies.resize(column + 1, None);
+        }
+        // Amounts in another currency must not be added to those before them.
+        let is_same =
+            amount.currency.is_none_or(|it| it == *self.currencies[column].get_or_insert(it));
+        match mark.filter(|_| is_same).and_then(|mark| CsvNumber::parse(&amount.text, mark)) {
             Some(number) => number.write(out),
             None if is_missing(field) => out.push_str("null"),
             None => {
@@ -198,6 +209,13 @@ impl CsvColumns {
     pub(super) fn take_odd(&mut self) -> Vec<(usize, String)> {
         core::mem::take(&mut self.odd)
     }
+}
+
+pub(super) fn is_number(field: &str) -> bool {
+    let amount = Amount::of(field);
+    [DecimalMark::Point, DecimalMark::Comma]
+        .iter()
+        .any(|it| CsvNumber::parse(&amount.text, *it).is_some())
 }
 
 fn is_integer(field: &str) -> bool {
@@ -298,6 +316,7 @@ fn is_grouped(whole: &str, separator: char) -> bool {
 
 /// The common form of the first values of a column.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 struct ColumnSample {
     /// Its name says that its values are versions, or other codes.
     is_version: bool,
@@ -322,6 +341,9 @@ struct ColumnSample {
     written: BTreeMap<String, usize>,
     /// Two numbers differ only in the zeros at their end, so these zeros mean something.
     has_meaningful_zeros: bool,
+    /// The first currency sign, and whether another one follows.
+    currency: Option<char>,
+    has_other_currency: bool,
 }
 
 impl ColumnSample {
@@ -339,7 +361,10 @@ impl ColumnSample {
         if is_missing(field) {
             return;
         }
-        let text = field.trim_ascii();
+        let amount = Amount::of(field);
+        self.has_other_currency |=
+            amount.currency.is_some_and(|it| it != *self.currency.get_or_insert(it));
+        let text = amount.text.trim_ascii();
         if !text
             .trim_start_matches(['-', '+', '.'])
             .starts_with(|first: char| first.is_ascii_digit())
@@ -392,7 +417,7 @@ impl ColumnSample {
         if self.values + self.others == 0 {
             return ColumnKind::Open;
         }
-        if self.others * 4 > self.values || self.is_spelled_code() {
+        if self.others * 4 > self.values || self.is_spelled_code() || self.has_other_currency {
             return ColumnKind::Texts;
         }
         let is_number = self.points == self.values || self.commas == self.values;
@@ -447,6 +472,10 @@ mod tests {
             ("cost", &["1,234.50", "7", "12,345,678"], "1234.50 7 12345678 "),
             ("cost", &["1 234,50", "7"], "1234.50 7 "),
             ("cost", &["1'234.50", "7"], "1234.50 7 "),
+            ("cost", &["$1,201.00", "-$12.75", "($4.50)", "3"], "1201.00 -12.75 -4.50 3 "),
+            ("cost", &["1.201,00 €", "−12,75 €", "4,50-"], "1201.00 -12.75 -4.50 "),
+            ("cost", &["$1.50", "€2.50"], "\"$1.50\" \"€2.50\" "),
+            ("note", &["(1)", "18-"], "\"(1)\" \"18-\" "),
             ("zip", &["75001", "01000"], "\"75001\" \"01000\" "),
             ("customer", &["42", "abc"], "\"42\" \"abc\" "),
             ("code", &["12e4", "7"], "\"12e4\" \"7\" "),

@@ -9,6 +9,9 @@ use super::{NoticeKind, RefuseReason};
 /// The number of lines in which the header is looked for.
 const MAX_HEADER_LINES: u32 = 5;
 
+/// The number of lines above a header that is wider than they are, such as those about an account.
+const MAX_PREFACE_LINES: u32 = 30;
+
 /// The state of reading a CSV file.
 #[derive(Debug, Clone, Default)]
 pub(super) struct CsvTable {
@@ -16,9 +19,22 @@ pub(super) struct CsvTable {
     /// The delimiter from a line such as `sep=;`, which spreadsheets write.
     delimiter: Option<u8>,
     lines: u32,
+    /// The number of the header among the lines, if looking ahead has shown it. Otherwise 0.
+    header_line: u32,
+    wider: Option<WiderLine>,
+    /// True if the first line is a row itself.
+    lacks_header: bool,
     /// True once the notices about the columns were reported.
     is_remarked: bool,
     pub(super) columns: CsvColumns,
+}
+
+/// A line of names that is wider than the header, and below which no row has fitted the header.
+#[derive(Debug, Clone, Copy)]
+struct WiderLine {
+    number: u32,
+    fields: usize,
+    has_rows: bool,
 }
 
 /// The kind of a line in a CSV file.
@@ -35,6 +51,13 @@ pub(super) enum CsvLine {
 impl CsvTable {
     pub(super) fn take(&mut self, line: &str) -> Result<CsvLine, RefuseReason> {
         self.lines = self.lines.saturating_add(1);
+        if self.lines < self.header_line {
+            return Ok(CsvLine::NoRow);
+        }
+        if self.lines == self.header_line {
+            self.header = Some(CsvHeader::parse(line, None)?);
+            return Ok(CsvLine::HeaderBelow);
+        }
         let Some(header) = &self.header else {
             let separator = line.trim_ascii().strip_prefix("sep=").map(str::as_bytes);
             if let Some([separator]) = separator {
@@ -43,7 +66,9 @@ impl CsvTable {
                 // The tab was trimmed.
                 self.delimiter = Some(b'\t');
             } else {
-                self.header = Some(CsvHeader::parse(line, self.delimiter)?);
+                let header = CsvHeader::parse(line, self.delimiter)?;
+                self.lacks_header = header.is_row() && !header.is_title();
+                self.header = Some(header);
             }
             return Ok(CsvLine::NoRow);
         };
@@ -60,7 +85,34 @@ impl CsvTable {
                 return Ok(CsvLine::NoRow);
             }
         }
-        header.object(line, &mut self.columns).map(CsvLine::Row)
+        let row = header.object(line, &mut self.columns);
+        match (&row, &mut self.wider) {
+            (Ok(_), _) if self.lacks_header => {
+                let instead = "put a line with the names of its columns above it";
+                return Err(RefuseReason::Foreign { found: "a table without a header", instead });
+            }
+            (Ok(_), wider) => *wider = None,
+            (Err(RefuseReason::FieldCount { found, .. }), Some(wider))
+                if wider.fields >= *found =>
+            {
+                wider.has_rows |= wider.fields == *found;
+            }
+            (Err(RefuseReason::FieldCount { expected, found }), wider)
+                if expected < found
+                    && self.lines <= MAX_PREFACE_LINES
+                    && CsvHeader::parse(line, None).is_ok_and(|it| !it.has_number()) =>
+            {
+                *wider = Some(WiderLine { number: self.lines, fields: *found, has_rows: false });
+            }
+            _ => {}
+        }
+        row.map(CsvLine::Row)
+    }
+
+    /// Takes the header that a copy of this table has found further down. Returns false if there is none.
+    pub(super) fn take_header_of(&mut self, ahead: &Self) -> bool {
+        let found = ahead.wider.filter(|it| it.has_rows && self.lines + self.header_line == 0);
+        found.inspect(|it| self.header_line = it.number).is_some()
     }
 
     /// Returns the problem with a file that has a header and no rows. A single word is not a

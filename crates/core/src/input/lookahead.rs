@@ -115,6 +115,9 @@ impl Reader {
                 Some(window) => ahead.feed(window, &mut sampled),
                 None => ahead.finish(&mut sampled),
             }
+            if self.table.take_header_of(&ahead.table) {
+                return self.look_ahead(next, is_end);
+            }
             if sampled.records.is_empty() {
                 continue;
             }

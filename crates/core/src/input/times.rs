@@ -86,6 +86,18 @@ impl TimeDetector {
         let is_other = |number: Decimal| !self.is_given && !self.format.suits(whole(number));
         let result = match (&text, number) {
             (_, Some(number)) if is_other(number) => Err(TimeProblem::OtherUnit),
+            (_, Some(number)) if !self.is_given && has_other_epoch(whole(number)) => {
+                Err(TimeProblem::OtherEpoch)
+            }
+            (Some(text), _) if has_ambiguous_zone(text) => {
+                let expected =
+                    "a time with an offset, since CST is ambiguous between China and Chicago";
+                return Err(RefuseReason::Field {
+                    field: field(),
+                    expected,
+                    found: text.chars().take(100).collect(),
+                });
+            }
             (Some(text), _) => self.format.read(text.as_bytes()),
             (None, Some(number)) => self.format.read_number(number).ok_or(TimeProblem::NoTime),
             (None, None) => Err(TimeProblem::NoTime),
@@ -123,6 +135,21 @@ impl Timestamp {
             || matches!(written, Some(WrittenTime::Numbers(_)));
         has_format.then(|| times.read(value, String::new).ok()).flatten()
     }
+}
+
+/// Returns true for nanoseconds before 2001, as ticks since the year 1 or 1601 would be, and for the
+/// microseconds since 1601 that Chrome writes.
+fn has_other_epoch(number: i64) -> bool {
+    (11_644_473_600_000_000..978_307_200_000_000_000).contains(&number)
+}
+
+/// Returns true if a time has `CST` in another form than that of RFC 2822, which defines it as Chicago's.
+fn has_ambiguous_zone(text: &str) -> bool {
+    let mut words = text.split_ascii_whitespace().rev();
+    let is_of_mail = words.next() == Some("CST")
+        && words.nth(2).is_some_and(|month| month.starts_with(char::is_alphabetic))
+        && words.next().is_some_and(|day| day.starts_with(|it: char| it.is_ascii_digit()));
+    !is_of_mail && text.contains("CST")
 }
 
 /// Returns true if a value stands for a missing time.

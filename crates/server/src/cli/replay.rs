@@ -341,7 +341,7 @@ impl ReplaySources {
             Some(folder) => read_log(folder, engine)?,
             None => self.read_files(engine, doubted, &mut report)?,
         };
-        guesses::check_reading(&engine)?;
+        guesses::check_reading(&engine, self.files.len())?;
         if self.reading.by_time {
             engine.order_by_time().map_err(ReplayError::Order)?;
         }

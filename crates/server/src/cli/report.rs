@@ -120,9 +120,14 @@ impl ReplayReport {
     }
 }
 
-/// Returns true if the events lack something that their file has.
+/// Returns true if the events lack something that their file has, or that the other files have.
 const fn is_loss(notice: &Notice) -> bool {
-    matches!(notice.remark, NoticeKind::SameColumn { .. } | NoticeKind::TrailingZeros { .. })
+    matches!(
+        notice.remark,
+        NoticeKind::NoField { .. }
+            | NoticeKind::SameColumn { .. }
+            | NoticeKind::TrailingZeros { .. }
+    )
 }
 
 /// Returns true if a warning comes from the events or the rows, and not from the definitions alone.

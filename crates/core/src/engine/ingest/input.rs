@@ -108,7 +108,13 @@ impl Engine {
             });
             self.log.version(source).saturating_sub(earlier.map(|notice| notice.count).sum())
         };
-        let streams = self.log.sequences().map(|(source, _)| (source, unreported(source)));
+        // So does an input in which no record has the field.
+        let lacks_field = |source: &str| {
+            let mut notices = self.notices.iter();
+            notices.any(|it| it.input == source && matches!(it.remark, NoticeKind::NoField { .. }))
+        };
+        let sources = self.log.sequences().filter(|(source, _)| !lacks_field(source));
+        let streams = sources.map(|(source, _)| (source, unreported(source)));
         let Some((stream, count)) = { streams }.find(|(_, count)| *count > 0) else { return };
         let input = reader.name().to_string();
         let stream = stream.to_string();

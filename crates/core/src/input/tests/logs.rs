@@ -132,3 +132,60 @@ fn the_suggested_data_leaves_out_no_field() {
     assert_eq!(data("").as_deref(), Some("payload"));
     assert_eq!([data(r#""repo":{"name":"a/b"},"#), data(r#""public":true,"#)], [None, None]);
 }
+
+fn records(input: &str) -> Vec<String> {
+    crate::sample(Format::detect(input.as_bytes()), input.as_bytes(), 9)
+}
+
+fn refusals(engine: &Engine) -> String {
+    engine.intake().refusals.iter().map(|it| it.reason.to_string()).collect()
+}
+
+#[test]
+fn nginx_has_any_name_of_a_user_and_escapes_bytes() {
+    let line = r#"::1 - j\xC3\xBC, [ops] [02/Mar/2026:10:05:01 +0000] "VERSION-CONTROL /a HTTP/1.1" 200 2 "-" "\x22a\x5Cb""#;
+    let record = records(line).concat();
+    for part in [
+        r#""method":"VERSION-CONTROL""#,
+        r#""client":"::1","user":"jü, [ops]""#,
+        r#""user_agent":"\"a\\b""#,
+    ] {
+        assert!(record.contains(part), "{record}");
+    }
+}
+
+#[test]
+fn the_key_and_time_that_kafka_prints_are_fields() {
+    let expected = r#"{"timestamp":1767225600000,"key":"o-1","type":"Placed"}"#;
+    assert_eq!(
+        records("CreateTime:1767225600000\tOffset:4\to-1\t{\"type\":\"Placed\"}\n"),
+        [expected]
+    );
+}
+
+#[test]
+fn a_record_with_a_list_is_no_page() {
+    let coupons = "{\"total\":25,\"coupons\":[]}\n{\"total\":7,\"coupons\":[]}\n";
+    let order = r#"{"placed_at":"2026-01-02T10:00:00Z","items":[{"id":"i-1","type":"book"}]}"#;
+    for input in [coupons, order] {
+        assert_eq!(records(input), input.lines().collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn the_header_is_as_wide_as_the_rows_and_is_no_row_itself() {
+    let statement =
+        "Account;XX00\n\nBalance;1.140,25\nbooked;payee;amount\n27.03.2026;Water;-48,00\n";
+    assert_eq!(records(statement), [r#"{"booked":"27.03.2026","payee":"Water","amount":-48.00}"#]);
+
+    let bare = with_time("at", "14.03.2026;Works;1201,00\n16.03.2026;Shop;-12,75\n");
+    assert!(times(&bare).is_empty() && refusals(&bare).contains("without a header"));
+}
+
+#[test]
+fn a_time_that_may_be_of_another_zone_or_epoch_is_refused() {
+    let read = |time: &str| with_time("at", &format!("{{\"at\":{time}}}\n"));
+    assert!(refusals(&read("\"Mon Mar 02 10:05:01 CST 2026\"")).contains("China"));
+    assert!(refusals(&read("639080139010000000")).contains("ticks"));
+    assert_eq!(times(&read("\"Mon, 02 Mar 2026 10:05:01 CST\"")), ["2026-03-02T16:05:01"]);
+}

@@ -155,6 +155,9 @@ pub enum TimeProblem {
     /// It is a number in another unit.
     #[error("counts something else since 1970 than those before it")]
     OtherUnit,
+    /// It is a number that would be an unlikely time since 1970.
+    #[error("may count from another year than 1970, as the ticks of .NET and Windows do")]
+    OtherEpoch,
 }
 
 impl TimeFormat {

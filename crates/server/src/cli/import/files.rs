@@ -64,7 +64,7 @@ pub(super) fn import(
             if std::mem::replace(&mut problems, found) < found {
                 tally.bar.suspend(|| report.note(&name, &engine));
             }
-            check_reading(&engine).map_err(ReplayError::Guess)?;
+            check_reading(&engine, 1).map_err(ReplayError::Guess)?;
             while !reads_all_first && taken < engine.head() {
                 taken = taken.next();
                 batch.add_logged(&engine, taken, tally)?;

@@ -31,9 +31,14 @@ const fn remedy(notice: &NoticeKind) -> Option<&'static str> {
     }
 }
 
-/// Returns an error if a mapped field is absent, or a number or a date is ambiguous.
-pub(crate) fn check_reading(engine: &Engine) -> Result<(), Guess> {
-    let guessed = engine.notices().iter().find(|notice| remedy(&notice.remark).is_some());
+/// Returns an error if a number or a date is ambiguous, or so many files lack a mapped field.
+pub(crate) fn check_reading(engine: &Engine, files: usize) -> Result<(), Guess> {
+    let is_common = |notice: &Notice| {
+        let NoticeKind::NoField { field, .. } = &notice.remark else { return true };
+        let lacks_it = |it: &&Notice| matches!(&it.remark, NoticeKind::NoField { field: other, .. } if other == field);
+        files <= engine.notices().iter().filter(lacks_it).count()
+    };
+    let guessed = engine.notices().iter().find(|it| remedy(&it.remark).is_some() && is_common(it));
     guessed.map_or(Ok(()), |notice| Err(Guess::Reading(notice.clone())))
 }
 

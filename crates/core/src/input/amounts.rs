@@ -1,0 +1,40 @@
+//! Reads amounts as banks write them: `$12.75`, `12,75 €`, `(12.75)`, `12.75-` and `−12.75`.
+
+use alloc::borrow::Cow;
+
+const CURRENCIES: [char; 5] = ['$', '€', '£', '¥', '₹'];
+const MINUS: [char; 2] = ['-', '−'];
+
+/// A field without its currency sign, and with a plain minus in front.
+pub(super) struct Amount<'a> {
+    pub(super) text: Cow<'a, str>,
+    pub(super) currency: Option<char>,
+}
+
+impl<'a> Amount<'a> {
+    /// Reads a field. One that is no such amount stays as it is.
+    pub(super) fn of(field: &'a str) -> Self {
+        Self::decorated(field).unwrap_or(Self { text: field.into(), currency: None })
+    }
+
+    fn decorated(field: &'a str) -> Option<Self> {
+        let text = field.trim();
+        let is_digit = |it: char| it.is_ascii_digit();
+        let start = text.find(is_digit)?;
+        let end = text.rfind(is_digit)? + 1;
+        let (digits, before, after) = (&text[start..end], &text[..start], &text[end..]);
+        let signs = || before.chars().chain(after.chars()).filter(|it| !it.is_whitespace());
+        let currency = signs().find(|it| CURRENCIES.contains(it));
+        let minuses = signs().filter(|it| MINUS.contains(it)).count();
+        let has_brackets = before.contains('(') && after.contains(')');
+        let known = usize::from(currency.is_some()) + minuses + 2 * usize::from(has_brackets);
+        // `(3)` is rather a footnote, and `18-` a range.
+        let is_clear = currency.is_some() || after.is_empty() || digits.contains(['.', ',']);
+        let text = match minuses + usize::from(has_brackets) {
+            0 => digits.into(),
+            1 => ["-", digits].concat().into(),
+            _ => return None,
+        };
+        (is_clear && signs().count() == known).then_some(Self { text, currency })
+    }
+}
