@@ -177,7 +177,7 @@ impl Outbox {
 
     /// From now on, a command is [`DispatchError::Undecided`] if a view quarantines one of its events. A
     /// command that a server will refuse then makes no row stale, and shows no half of a transfer.
-    pub const fn hide_halves(&mut self) {
+    pub const fn hide_refused(&mut self) {
         self.hides_refused = true;
     }
 

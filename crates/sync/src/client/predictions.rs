@@ -155,7 +155,7 @@ impl Predictions {
         }
         // `settle` needs it for a command of which only some events have arrived.
         EchoDecider::add_to(ahead.bus);
-        ahead.outbox.hide_halves();
+        ahead.outbox.hide_refused();
         // Without a decider for it, a command shows only once the server has decided it.
         let rejection = match ahead.predict(&command, stage, now).ok()? {
             Outcome::Rejected(reason) => Some(RejectionReason::split(&reason).message.into()),

@@ -33,6 +33,12 @@ export const frozenName = {
   async run(world, dice) {
     const { bank, ledger } = world;
     const account = await world.openAccount(EVERYBODY);
+    // Only an append can freeze a name. A command without one would leave the view without a key.
+    const nameless = world.devices[0].send("Claim", account, {});
+    nameless.mayEndAs = ["command-breaks-view"];
+    await endsAs(nameless, "command-breaks-view");
+    await namesAreStale(world, undefined);
+
     const name = world.newName("name");
     await world.append([`Misdated${ledger.version}`, account, { name, day: "" }]);
     // The reward is due at the time of its claim.
