@@ -243,6 +243,18 @@ fn a_function_that_uses_its_own_everview_gets_an_error_and_does_not_wait() {
 }
 
 #[test]
+fn an_event_from_json_has_the_sequence_of_its_new_log() {
+    let last = |bank: &Everview| {
+        bank.ask(|engine| engine.log().get(engine.head()).unwrap().to_json()).unwrap()
+    };
+    for (first, second) in banks().zip(banks()) {
+        first.append([imported("1")]).unwrap();
+        second.append([imported("2"), NewEvent::from_json(&last(&first)).unwrap()]).unwrap();
+        assert!(last(&second).contains(r#""sequence":"2""#), "{}", last(&second));
+    }
+}
+
+#[test]
 fn a_saved_and_restored_log_keeps_its_senders_and_other_attributes() {
     let export = |bank: &Everview| -> Vec<(String, NewEvent)> {
         let saved = |event: Event<'_>| (event.to_json(), event.to_new());

@@ -106,7 +106,8 @@ impl Reader {
 
 impl NewEvent {
     /// Reads an event with all its attributes from CloudEvents 1.0 JSON. Without `data`, its data is `null`.
-    /// Without `subject`, its stream is named like its source.
+    /// Without `subject`, its stream is named like its source. An `epoch` and the `sequence` beside it are left
+    /// out, since [`Event::to_json`](crate::Event::to_json) adds them for the event's place in one log.
     ///
     /// ```
     /// use everview_core::NewEvent;
@@ -123,7 +124,11 @@ impl NewEvent {
     /// Returns the reason if it cannot be read.
     pub fn from_json(json: &str) -> Result<Self, RefuseReason> {
         let event = EventParser::default().parse(json)?;
-        Ok(Self { attributes: attributes_of(Json::parse(json)?), ..event })
+        let mut attributes = attributes_of(Json::parse(json)?);
+        if attributes.iter().any(|(name, _)| name == "epoch") {
+            attributes.retain(|(name, _)| name != "epoch" && name != "sequence");
+        }
+        Ok(Self { attributes, ..event })
     }
 }
 
