@@ -84,7 +84,7 @@ test("values that SQL lacks stay exact in the state", async (context) => {
   const db = await withReducer(context, { evolve: () => state, columns: Object.keys(state) }, EVENTS[0]);
   assert.deepEqual(await db.query(CARTS), [state]);
   assert.deepEqual(await db.query({ sql: "SELECT id, ratio, tiny, map FROM carts" }), [
-    { id: "a", ratio: null, tiny: 0, map: '{"k":"1"}' },
+    { id: "a", ratio: null, tiny: 0, map: '{"k":1}' },
   ]);
 });
 
