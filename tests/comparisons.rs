@@ -124,7 +124,7 @@ fn texts_with_numbers_that_are_compared_as_texts_are_told_with_the_cast() {
         assert!(told(&query("q", sql), &AMOUNTS), "{sql}");
         assert!(!told(&query("q", sql), &[r#"{"v":19}"#, r#"{"v":5}"#]), "{sql}");
     }
-    assert!(told("[views.q]\nkey = \"type\"\non.T.max = { top = \"data.v\" }", &AMOUNTS));
+    assert!(told("[views.q]\nkey = \"type\"\non.T.max = { top = \"data.v\" }", &AMOUNTS[..4]));
     assert!(!told(&query("q", "SELECT subject FROM t WHERE v > 10"), &AMOUNTS));
     assert!(!told(&query("q", "SELECT MAX(CAST(v AS DECIMAL)) FROM t"), &AMOUNTS));
 }

@@ -179,5 +179,8 @@ fn an_earlier_snapshot_with_ilike_and_local_times_is_folded_again() {
 fn such_a_snapshot_without_events_warns_of_those_views_alone() {
     let engine = resumed(include_bytes!("fixtures/corrected/local/views-only.evsnapshot"));
     let told: Vec<_> = engine.warnings().into_iter().map(|it| (it.view, it.concern)).collect();
-    assert_eq!(told, ["tasks", "found"].map(|view| (view.to_owned(), WarningKind::Outdated)));
+    assert_eq!(
+        told,
+        ["tasks", "found", "late"].map(|view| (view.to_owned(), WarningKind::Outdated))
+    );
 }

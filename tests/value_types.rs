@@ -116,6 +116,25 @@ fn values_that_are_equal_form_one_group_under_their_least_spelling() {
 }
 
 #[test]
+fn a_value_keeps_its_spelling_where_no_other_occurs() {
+    for value in [r#""10115""#, r#""2026-01-02""#, "true"] {
+        let row = format!(r#"{{"v":{value}}}"#);
+        for source in [
+            "SELECT DISTINCT v FROM t",
+            "SELECT v FROM t UNION SELECT v FROM t",
+            "SELECT v FROM t INTERSECT SELECT v FROM t",
+            "SELECT v FROM t GROUP BY v",
+            "SELECT DISTINCT ON (v) v FROM t",
+            "SELECT v, COUNT(*) OVER (PARTITION BY v) FROM t LIMIT 1",
+            "SELECT json_group_array(DISTINCT v) ->> 0 AS v FROM t",
+        ] {
+            let sql = format!("SELECT json_quote(v) FROM ({source})");
+            assert_eq!(select(&sql, &[&row, &row]), value, "{source}");
+        }
+    }
+}
+
+#[test]
 fn a_table_view_with_one_key_in_two_spellings_gets_a_warning() {
     let concerns = |data: &[&str]| {
         let warnings = engine("[views.q]\nkey = 'data.v'\non.T = {}", data).warnings();

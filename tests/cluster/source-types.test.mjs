@@ -238,3 +238,15 @@ test("clients have the order of enums, and `enum_fallback` changes nothing", asy
   }
   assert.doesNotMatch((await node.ask("/definitions")).text, /enum_fallback/);
 });
+
+test("a quotient is truncated by the types of its columns, as in PostgreSQL", async (context) => {
+  const team = await new Team().open(
+    context,
+    `CREATE TABLE goods (id int PRIMARY KEY, stock int, price numeric, weight float8);
+    INSERT INTO goods VALUES (1, 7, 7, 7)`,
+  );
+  const sql = "SELECT stock / 2 AS stock, price / 2 AS price, weight / 2 AS weight FROM goods";
+  await team.serve(`views.halves.sql = "${sql}"\n[tables.goods]\nkey = "id"\ncolumns = ["stock", "price", "weight"]`);
+  await team.synced();
+  assert.deepEqual(await team.rows("halves"), [{ stock: 3, price: 3.5, weight: 3.5 }]);
+});

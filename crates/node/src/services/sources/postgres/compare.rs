@@ -236,6 +236,8 @@ fn in_form_of(present: &str, last: &str, replaced: &[&String]) -> String {
         quote(&name, &mut row);
         row.push(':');
         let earlier = last.get(&name).filter(|_| replaced.iter().all(|it| **it != name));
+        // Earlier releases wrote a whole decimal without a point. Adding it is no change by the application.
+        let earlier = earlier.filter(|it| value.text().strip_suffix(".0") != Some(it.text()));
         row.push_str(earlier.unwrap_or(value).text());
     }
     row + "}"
