@@ -207,7 +207,7 @@ test("errors have codes, and those of a query are thrown where its rows are read
     [() => shop.add({ subject: "a" }), "argument-invalid"],
     [() => shop.add(null), "argument-invalid"],
     [() => shop.add("OrderPlaced"), "argument-invalid"],
-    [() => shop.add(placed("a", 1n)), "argument-invalid"],
+    [() => shop.add(placed("a", globalThis)), "argument-invalid"],
     [() => shop.seek("now"), "argument-invalid"],
     [() => shop.query({ view: "orders", where: "cent > 1" }), "query-invalid"],
     [() => shop.send("PayOrder", "a"), "not-following"],

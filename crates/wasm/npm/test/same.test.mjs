@@ -28,6 +28,7 @@ test("the cases are decided in Node.js", () => {
 
   assert.deepEqual(Object.fromEntries(failures.map(([name, { code, field }]) => [name, field ?? code])), {
     "no row": "command-rejected",
+    "zod other": "other",
     "zod site": "site",
     "zod mail": "mail",
     "valibot site": "site",
