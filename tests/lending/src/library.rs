@@ -157,3 +157,11 @@ fn an_unknown_version_of_a_known_event_is_not_skipped() -> Result<()> {
     assert!(matches!(error, Error::Dispatch(DispatchError::UnreadableEvent { .. })), "{error}");
     Ok(())
 }
+
+#[test]
+fn a_function_that_uses_its_own_everview_gets_an_error_and_does_not_wait() {
+    let bank = Everview::in_memory();
+    let inner = bank.clone();
+    let error = bank.ask(move |_| inner.view("sums").err()).unwrap().unwrap();
+    assert!(error.to_string().contains("must not use it"));
+}

@@ -166,11 +166,3 @@ fn without_a_node_a_second_read_in_the_past_is_as_quick_as_one_in_the_present() 
     });
     assert!(past < present * 20, "{past:?} against {present:?}");
 }
-
-#[test]
-fn a_function_that_uses_its_own_everview_gets_an_error_and_does_not_wait() {
-    let bank = Everview::in_memory();
-    let inner = bank.clone();
-    let error = bank.ask(move |_| inner.view("sums").err()).unwrap().unwrap();
-    assert!(error.to_string().contains("must not use it"));
-}

@@ -13,13 +13,7 @@ import type { OptionalQuery } from "./query/table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
-// The overload for views comes first, since TypeScript widens the names in a getter for the first overload that it
-// tries. It also comes last, since `Parameters` and `ReturnType` read the last one.
-/** Returns the rows of a `SELECT`. */
-export function useLive<Row extends object = AnyRow>(
-  source: Everview,
-  query: MaybeRefOrGetter<SelectQuery<Row> | null | undefined>,
-): Readonly<ShallowRef<readonly Row[]>>;
+// A `SELECT` has no overload of its own: TypeScript widens the names in a getter for the first overload that it tries.
 /** Returns a ref with the rows of a query. The query may be a ref or a getter. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
@@ -29,11 +23,6 @@ export function useLive(source: Source, query: MaybeRefOrGetter<OptionalQuery>):
   return refOf(source, query, ({ rows }) => rows);
 }
 
-/** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow>(
-  source: Everview,
-  query: MaybeRefOrGetter<SelectQuery<Row> | null | undefined>,
-): Readonly<ShallowRef<LiveResult<Row>>>;
 /** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
 export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
