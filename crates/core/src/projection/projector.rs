@@ -6,7 +6,6 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use super::{ProjectError, ProjectorInput, StreamPatterns};
-use crate::log::message::Message;
 use crate::sql::JsonNesting;
 use crate::table::ChangeRecorder;
 use crate::unwind::catch_panic;
@@ -15,6 +14,10 @@ use crate::value::cell::Dictionary;
 
 /// The rows of a view, as a projector sees them while it folds one event.
 #[derive(Debug)]
+#[cfg_attr(
+    not(any(test, feature = "serde")),
+    expect(dead_code, reason = "only typed views read it")
+)]
 pub(crate) struct Rows<'a> {
     pub(crate) dictionary: &'a mut Dictionary,
     pub(crate) recorder: ChangeRecorder<'a>,
@@ -59,7 +62,8 @@ pub(crate) trait AnyProjector: fmt::Debug {
 }
 
 /// Returns the recorded types of a message that it does not write.
-pub(crate) fn aliases_of<E: Message>() -> &'static [&'static str] {
+#[cfg(feature = "serde")]
+pub(crate) fn aliases_of<E: crate::log::message::Message>() -> &'static [&'static str] {
     E::RECORDED_TYPES.get(E::TYPES.len()..).unwrap_or_default()
 }
 
