@@ -19,6 +19,7 @@ for (const place of ["beside the page", "in a worker"]) {
     assert.deepEqual([status, positions], ["accepted", [6]]);
     assert.deepEqual(bank.pushes, [{ type: "Deposit", stream: "ann", data: { cents: 10 }, key: "k" }]);
     await assert.rejects(deposit(-1), { code: "command-rejected", message: "no amount" });
+    bank.aroundPush = (run) => run();
     await deposit(10, { key: "k" });
     bank.append(100);
     await until(() => balance() === 125, 5_000);
