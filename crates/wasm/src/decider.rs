@@ -214,7 +214,7 @@ impl Decider {
     }
 
     /// Returns the events of a stream after a version as one JSON text.
-    fn events(&self, context: &Context<'_>, after: usize) -> Result<String, DispatchError> {
+    fn events(context: &Context<'_>, after: usize) -> Result<String, DispatchError> {
         let mut out = String::from("[");
         for event in context.events.iter().skip(after) {
             let upcast = context.upcast(event)?;
@@ -264,7 +264,7 @@ impl AnyDecider for Decider {
         let digests = self.digests(context.events);
         let head = self.environment.confirmed.get();
         let confirmed = context.events.partition_point(|event| event.position <= head);
-        let events = self.events(context, self.functions.folded(context.stream, &digests))?;
+        let events = Self::events(context, self.functions.folded(context.stream, &digests))?;
         let command = self.command(context, command_type, data);
         let find =
             |view: String, question: String| rows(context, &view, &question).unwrap_or_default();

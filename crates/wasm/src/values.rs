@@ -109,7 +109,7 @@ impl Tape {
 
     fn integer(&mut self, number: i128) {
         match i64::try_from(number) {
-            Ok(safe) if Cell::is_safe(safe) => self.number(float(safe)),
+            Ok(safe) if everview_core::is_safe_integer(safe) => self.number(float(safe)),
             _ => {
                 self.tag(TapeTag::BigInt);
                 let from = self.text.len();

@@ -19,19 +19,12 @@ impl From<&Value> for Cell {
     }
 }
 
-impl Cell {
-    /// Returns true if a JavaScript number holds the integer exactly.
-    pub const fn is_safe(integer: i64) -> bool {
-        is_safe_integer(integer)
-    }
-}
-
 impl Serialize for Cell {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match &self.0 {
             Value::Null => serializer.serialize_unit(),
             Value::Bool(truth) => serializer.serialize_bool(*truth),
-            Value::Int(number) if Self::is_safe(*number) => serializer.serialize_i64(*number),
+            Value::Int(number) if is_safe_integer(*number) => serializer.serialize_i64(*number),
             // A value of 128 bits becomes a bigint.
             Value::Int(number) => serializer.serialize_i128(i128::from(*number)),
             Value::Decimal(number) => match number.to_bigint() {
