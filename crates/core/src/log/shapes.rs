@@ -1,7 +1,7 @@
 //! Groups events by their type and the names of their fields, so that one of each group can stand for all.
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
-use alloc::vec;
 use alloc::vec::Vec;
 
 use super::block::NO_OFFSET;
@@ -23,12 +23,11 @@ impl Log {
             && first < segment.len()
         {
             let block = &*segment.block;
-            // Most events need not be unpacked, since their layout has the names of all their fields.
-            let mut of_layouts = vec![None; block.layouts().len()];
+            // Only the first event with a fingerprint is unpacked.
+            let mut by_fingerprint = BTreeMap::new();
             for index in first..segment.len() {
-                let layout = block.locate(index).0;
-                let is_flat = is_flat(block, index);
-                let known = of_layouts[layout].filter(|_| is_flat);
+                let fingerprint = fingerprint(block, index);
+                let known = fingerprint.and_then(|it| by_fingerprint.get(&it).copied());
                 let group = known.or_else(|| {
                     let event = self.read(position, &mut text)?;
                     let mut shape = String::new();
@@ -39,7 +38,9 @@ impl Log {
                 if let Some(group) = group.filter(|_| position <= last) {
                     groups.resize(groups.len().max(group + 1), Vec::new());
                     groups[group].push(position);
-                    of_layouts[layout] = if is_flat { Some(group) } else { of_layouts[layout] };
+                    if let Some(fingerprint) = fingerprint.filter(|_| known.is_none()) {
+                        by_fingerprint.insert(fingerprint, group);
+                    }
                 }
                 position = position.next();
             }
@@ -48,13 +49,46 @@ impl Log {
     }
 }
 
-/// Returns true if no value of an event has fields of its own.
-fn is_flat(block: &EventBlock, index: usize) -> bool {
+/// Returns a hash that events of a block share only if they have one shape. The layout has the type and the outer
+/// fields, and the others are in lists and objects among its values. Returns none if a string may hold the data.
+fn fingerprint(block: &EventBlock, index: usize) -> Option<u64> {
     let (layout, first) = block.locate(index);
     let envelope = &block.layouts()[layout].envelope;
-    let values = &block.values()[first..first + usize::from(envelope.width)];
-    envelope.wrapped == NO_OFFSET
-        && !values.iter().any(|it| matches!(block.read(*it), FieldValue::Json([b'{' | b'[', ..])))
+    let mut hash = mix(0, layout as u64);
+    for value in &block.values()[first..first + usize::from(envelope.width)] {
+        let names = match block.read(*value) {
+            FieldValue::Json(json @ [b'{' | b'[', ..]) => hash_names(json),
+            _ => 0,
+        };
+        hash = mix(hash, names);
+    }
+    (envelope.wrapped == NO_OFFSET).then_some(hash)
+}
+
+/// Hashes the brackets of a JSON text and the names of its members.
+fn hash_names(json: &[u8]) -> u64 {
+    let mut hash = 0;
+    let mut last_text = 0;
+    let mut bytes = json.iter().copied();
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'{' | b'}' | b'[' | b']' => hash = mix(hash, byte.into()),
+            b':' => hash = mix(hash, last_text),
+            b'"' => {
+                last_text = 0;
+                while let Some(byte) = bytes.next().filter(|byte| *byte != b'"') {
+                    let escaped = if byte == b'\\' { bytes.next() } else { None };
+                    last_text = mix(last_text, escaped.unwrap_or(byte).into());
+                }
+            }
+            _ => {}
+        }
+    }
+    hash
+}
+
+const fn mix(hash: u64, part: u64) -> u64 {
+    (hash.rotate_left(23) ^ part).wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 
 /// Writes a value without its scalars. The elements of a list that are like the one before do not count.
