@@ -1,5 +1,6 @@
 // The reads of an `Everview` other than queries: a row's history, Why, Diff, and the events of a stream.
 
+import { parseExact } from "../app/exact-json.js";
 import type { AnyRow, Unknown } from "../app/typing.js";
 import { counted } from "../border.js";
 import type { Cell, Delta, RecordedEvent } from "../exports.js";
@@ -67,7 +68,7 @@ export const inquiries = {
     const events = engine.streamEvents(stream, counted(after, "after"), counted(limit, "limit"));
     return events.map((event) => ({
       ...event,
-      data: JSON.parse(event.data),
+      data: parseExact(event.data),
       isPending: event.position > engine.confirmed,
     }));
   },
