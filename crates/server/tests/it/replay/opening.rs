@@ -107,7 +107,7 @@ fn a_file_that_needs_a_guess_gives_no_rows_until_an_option_decides() {
 fn a_dropped_record_or_column_and_a_view_that_was_emptied_fail_the_replay() {
     let other =
         written("other.ndjson", (event(1, "Placed", "") + &event(1, "Paid", "")).as_bytes());
-    check_errors(&replay(&other, &streams(), &[]), 4, &["not the same content"]);
+    check_errors(&replay(&other, &streams(), &[]), 4, &["but other content"]);
     let twice = written("twice.csv", b"kind,n,n\nPlaced,1,2\n");
     check_errors(
         &replay(&twice, &streams(), &["--map", "type=kind"]),

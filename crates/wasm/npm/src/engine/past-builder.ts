@@ -21,7 +21,7 @@ export class PastBuilder {
   }
 
   beginSoon(): void {
-    this.#schedule(0);
+    this.#schedule();
   }
 
   /** Begins once nothing has been loaded for a while. */
@@ -38,7 +38,7 @@ export class PastBuilder {
     if (!this.#build(events)) this.beginSoon();
   }
 
-  #schedule(delayMs: number): void {
+  #schedule(delayMs?: number): void {
     this.pause();
     this.#timer = setTimeout(() => this.#step(STEP_EVENTS), delayMs);
     (this.#timer as { unref?(): void }).unref?.();

@@ -114,7 +114,7 @@ fn a_mapped_file_that_needs_a_guess_imports_nothing_and_a_dropped_record_fails_t
     site.expect(&format!("{import}order --file-order"), 0, "imported 2 events\n");
 
     site.write("events", lines(&[item("a", "1", "{}"), item("b", "1", "{}")]));
-    site.expect("import events --data log", 4, "not the same content");
+    site.expect("import events --data log", 4, "but other content");
 }
 
 #[test]
