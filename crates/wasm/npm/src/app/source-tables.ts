@@ -14,10 +14,8 @@ export interface SourceTable {
   table?: string | undefined;
   /** The columns whose arrays and JSON reach programs as values, and not as strings. */
   json?: readonly string[] | undefined;
-  /** The labels of each enum column, in the order in which SQL sorts and compares them. */
+  /** The labels of each enum column, in their order. Without them, the server supplies those of PostgreSQL. */
   enums?: Readonly<Record<string, readonly string[]>> | undefined;
-  /** It has no effect. */
-  enum_fallback?: boolean | undefined;
   /** The name of a further column with each row's stream, for permissions. */
   stream?: string | undefined;
   /** A condition in SQL on the listed columns. Other rows do not reach the log. */
