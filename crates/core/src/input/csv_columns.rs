@@ -178,6 +178,9 @@ impl CsvColumns {
             ColumnKind::Codes if !is_integer(field.trim_ascii()) => None,
             ColumnKind::Integers | ColumnKind::Codes => Some(self.usual),
         };
+        if let Some(number) = mark.and_then(|mark| CsvNumber::parse(field, mark)) {
+            return number.write(out);
+        }
         let amount = Amount::of(field);
         if self.currencies.len() <= column {
             self.currencies.resize(column + 1, None);

@@ -145,6 +145,9 @@ fn has_other_epoch(number: i64) -> bool {
 
 /// Returns true if a time has `CST` in another form than that of RFC 2822, which defines it as Chicago's.
 fn has_ambiguous_zone(text: &str) -> bool {
+    if memchr::memchr(b'C', text.as_bytes()).is_none() {
+        return false;
+    }
     let mut words = text.split_ascii_whitespace().rev();
     let is_of_mail = words.next() == Some("CST")
         && words.nth(2).is_some_and(|month| month.starts_with(char::is_alphabetic))

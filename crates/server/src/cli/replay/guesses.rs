@@ -11,7 +11,7 @@ const CHOOSE_ORDER: &str = "pass --by-time to sort the events, or --file-order t
 /// What a file leaves open. No rows or events were written.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Guess {
-    #[error("{}{}", printable(&.0.to_string()), remedy(&.0.remark).unwrap_or_default())]
+    #[error("{}{}", printable(&.0.to_string()), remedy(&.0.remark))]
     Reading(Notice),
     #[error(
         "the events are not in order of time, and the view `{0}` has other rows if they are: {CHOOSE_ORDER}"
@@ -21,13 +21,12 @@ pub(crate) enum Guess {
     Order(OutOfOrder),
 }
 
-/// Returns what to add to a notice, if it says that the events may be wrong as they were read.
-const fn remedy(notice: &NoticeKind) -> Option<&'static str> {
+/// Names the option that decides a guess, unless its notice does.
+const fn remedy(notice: &NoticeKind) -> &'static str {
     match notice {
-        NoticeKind::NoField { .. } => Some(": correct --map"),
-        NoticeKind::UnclearNumber { .. } => Some(". Pass --decimal-mark point or comma"),
-        NoticeKind::UnclearYear { .. } => Some(". Pass --time-format either way"),
-        _ => None,
+        NoticeKind::UnclearNumber { .. } => ". Pass --decimal-mark point or comma",
+        NoticeKind::UnclearYear { .. } => ". Pass --time-format either way",
+        _ => "",
     }
 }
 
@@ -38,7 +37,7 @@ pub(crate) fn check_reading(engine: &Engine, files: usize) -> Result<(), Guess> 
         let lacks_it = |it: &&Notice| matches!(&it.remark, NoticeKind::NoField { field: other, .. } if other == field);
         files <= engine.notices().iter().filter(lacks_it).count()
     };
-    let guessed = engine.notices().iter().find(|it| remedy(&it.remark).is_some() && is_common(it));
+    let guessed = engine.notices().iter().find(|it| it.remark.is_guess() && is_common(it));
     guessed.map_or(Ok(()), |notice| Err(Guess::Reading(notice.clone())))
 }
 

@@ -136,9 +136,11 @@ fn a_long_file_gives_the_same_answer_whether_or_not_its_events_are_kept() {
     };
     let usual: String = (0..80_000).map(|id| (id, 1, 11)).map(line).collect();
     let early = line((70_000, 1, 10)).replacen("70000", "early", 1);
-    for (end, notice) in
-        [(String::new(), "data.m"), (line((70_000, 2, 11)), "other content"), (early, "is earlier")]
-    {
+    for (end, notice) in [
+        (String::new(), "data.m"),
+        (line((70_000, 2, 11)), "other content"),
+        (early, "80001 events"),
+    ] {
         let (first, rest) = usual.split_at(usual.find(&line((9_000, 1, 11))).unwrap());
         let file = written("long.ndjson", [first, "{\n", rest, &end].concat().as_bytes());
         let dropped = replay(&file, &views, &[]);
