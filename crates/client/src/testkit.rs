@@ -171,7 +171,11 @@ impl Scenario {
             let sender = self.metadata.get("identity").map(String::as_str);
             or_fail(self.engine.append_by(EPOCH, &event, sender));
         }
-        self.expect_folded(before)
+        if let Some(refused) = self.engine.quarantine().find(|it| before < it.position) {
+            let everview_core::Quarantined { view, position, error } = refused;
+            panic!("the view `{view}` has quarantined event {position}: {error}");
+        }
+        self
     }
 
     /// Dispatches a command for the stream.
@@ -254,21 +258,10 @@ impl Scenario {
     pub const fn engine(&mut self) -> &mut Engine {
         &mut self.engine
     }
-
-    #[track_caller]
-    fn expect_folded(self, after: Position) -> Self {
-        if let Some(refused) = self.engine.quarantine().find(|it| after < it.position) {
-            panic!(
-                "the view `{}` has quarantined event {}: {}",
-                refused.view, refused.position, refused.error
-            );
-        }
-        self
-    }
 }
 
 impl Dispatched {
-    /// Expects exactly these events, in whichever streams, and that all views fold them.
+    /// Expects exactly these events, in whichever streams.
     #[track_caller]
     pub fn then(self, events: impl IntoIterator<Item: Message>) -> Scenario {
         let expected: Vec<_> =
@@ -287,14 +280,14 @@ impl Dispatched {
         self.then_accepted()
     }
 
-    /// Expects that the command is accepted, and that all views fold its events.
+    /// Expects that the command is accepted.
     #[track_caller]
     pub fn then_accepted(self) -> Scenario {
         self.expect(
             matches!(self.outcome, Ok(Outcome::Accepted { .. })),
             &"the command to be accepted",
         );
-        self.scenario.expect_folded(self.before)
+        self.scenario
     }
 
     /// Expects a rejection: a typed one, or any with this message.

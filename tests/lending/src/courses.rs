@@ -104,7 +104,6 @@ struct Student {
 impl Aggregate for Student {
     type Event = StudentEvent;
     type Command = StudentCommand;
-    const CRITICAL_VIEWS: &[&str] = &[Course::VIEW];
 
     fn evolve(&mut self, event: StudentEvent) {
         match event {

@@ -94,6 +94,32 @@ fn a_command_that_a_projector_refuses_leaves_no_trace() {
 }
 
 #[test]
+fn an_error_in_a_derived_view_refuses_a_command_only_if_the_view_is_critical() {
+    #[derive(Default)]
+    struct Till;
+    impl Aggregate for Till {
+        type Event = Booked;
+        type Command = Booked;
+        const CRITICAL_VIEWS: &[&str] = &["shares"];
+
+        fn evolve(&mut self, _: Booked) {}
+
+        fn decide(&self, booked: Booked, _: &Context<'_>) -> Decided<Booked> {
+            Ok(vec![booked])
+        }
+    }
+    let derived = "[views.shares]\nsql = 'SELECT 9 / cents AS n FROM sums'\n\
+                   [views.others]\nsql = 'SELECT 9 / (cents - 1) AS n FROM sums'";
+    for mut bank in all_hosts() {
+        bank.define_toml(&format!("{VIEWS}\n{derived}")).unwrap();
+        bank.register(Till::decider()).unwrap();
+
+        assert_eq!(broken_view(bank.dispatch(book("ada", 0))).unwrap(), "shares");
+        bank.dispatch(book("ada", 1)).unwrap();
+    }
+}
+
+#[test]
 fn a_command_adds_no_duplicate_to_a_unique_index_but_an_append_may() {
     for mut bank in banks() {
         bank.define_toml(&format!("{VIEWS}\nunique = ['cents']")).unwrap();
