@@ -1,9 +1,8 @@
 //! Untidy, repeated and broken records give the same results as in the engine that stored shapes and packed values.
 //!
 //! Each seed generates records and reads them in random chunks, between seeks, rewinds, stored events and snapshots.
-//! A transcript has all that a user can see of this. `fixtures/untidy.digests` has the digest of each transcript as
-//! commit 38f8fa83 wrote it, whose transcripts were those of 39e5ee15. To find a difference,
-//! print [`transcript`] at both commits.
+//! A transcript has all that a user can see of this. `fixtures/untidy.digests` has the digest of each transcript, mostly
+//! as commit 38f8fa83 wrote it. To find a difference, print [`transcript`] there and at the file's last commit.
 
 mod records;
 
