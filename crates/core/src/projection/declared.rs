@@ -56,11 +56,11 @@ pub(crate) struct DeclaredProjection {
     /// The clauses.
     changes: Box<[CompiledClause]>,
     /// The clauses that apply to each event type with its own entry, by their indexes.
-    plans: Vec<(String, Vec<usize>)>,
+    plans: Box<[(String, Vec<usize>)]>,
     /// The clauses that apply to events of all other types, except a server's own.
     any: Vec<usize>,
     /// The same plans as flat steps, where that is possible.
-    flat: Vec<Option<FlatPlan>>,
+    flat: Box<[Option<FlatPlan>]>,
 }
 
 #[derive(Debug, Clone)]

@@ -62,7 +62,7 @@ fn an_event_without_a_key_is_set_aside_alone() {
     let views = definitions(&[("v", table("1 / data.by", &[("Shared", &["add n = 1"])]))]);
     let engine =
         engine(&views, &[SHARED[1], SHARED[0], SHARED[1], ("Shared", "a", "{}"), SHARED[0]]);
-    assert_eq!(rows(&engine, "v"), ["0 2"]);
+    assert_eq!(rows(&engine, "v"), ["0.5 2"]);
     assert_eq!(
         quarantine(&engine),
         ["#1 key: `/` by zero", "#3 key: `/` by zero", "#4 the key is NULL"]

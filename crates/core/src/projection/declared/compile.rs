@@ -87,7 +87,7 @@ impl DeclaredProjection {
         let nesting = nesting.into();
         let defaults = defaults.into();
         let columns = names;
-        let flat = Vec::new();
+        let flat = [].into();
         Ok(Self {
             key: key.into(),
             each,
@@ -100,7 +100,7 @@ impl DeclaredProjection {
             divides_unknown_types: compiler.divides_unknown_types,
             defaults,
             changes: changes.into(),
-            plans,
+            plans: plans.into(),
             any,
             flat,
         }

@@ -96,6 +96,9 @@ pub(crate) enum Function {
     Zoned(ZoneStep, Option<Zone>),
 }
 
+/// The [`Function::OrderClass`] of texts that are no numbers.
+pub(in crate::sql) const WORDS: &str = "text";
+
 /// The types to which `CAST` converts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CastType {

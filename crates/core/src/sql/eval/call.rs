@@ -9,7 +9,7 @@ use super::error::EvaluateError;
 use super::operator::{compare, order};
 use crate::Value;
 use crate::sql::ast::enum_labels::EnumLabels;
-use crate::sql::ast::function::Function;
+use crate::sql::ast::function::{Function, WORDS};
 use crate::sql::ast::quoted::quoted_values;
 use crate::value::cell::{Cell, Dictionary};
 use crate::value::{amount_of, collation};
@@ -67,7 +67,7 @@ impl Function {
         if let Some(cell) = self.of_moment(arguments, dictionary)? {
             return Ok(cell);
         }
-        let result = self.of_values(dictionary.values(arguments))?;
+        let result = self.of_values(&dictionary.values::<Vec<_>>(arguments))?;
         Ok(match (self, &result) {
             (Self::Member | Self::Part, Value::Text(part)) if arguments[0].is_list() => {
                 dictionary.version(part)
@@ -106,7 +106,7 @@ impl Function {
             // The names of the classes are no numbers, so GROUP BY finds no other value equal to them.
             return match dictionary.value(arguments[0]) {
                 Value::Int(_) | Value::Decimal(_) => dictionary.text("number"),
-                Value::Text(text) if amount_of(&text).is_none() => dictionary.text("text"),
+                Value::Text(text) if amount_of(&text).is_none() => dictionary.text(WORDS),
                 Value::Bool(truth) => dictionary.text(if truth { "true" } else { "false" }),
                 Value::Null | Value::Text(_) => arguments[0],
             };
@@ -128,7 +128,7 @@ impl Function {
     /// Calls a function that needs its arguments as values. It is not inlined because few views
     /// call one.
     #[inline(never)]
-    fn of_values(self, values: Vec<Value>) -> Result<Value, EvaluateError> {
+    fn of_values(self, values: &[Value]) -> Result<Value, EvaluateError> {
         Ok(match self {
             Self::Abs
             | Self::Cast(_)
@@ -137,14 +137,14 @@ impl Function {
             | Self::Mod
             | Self::Round
             | Self::Sign
-            | Self::Truncate => self.of_numbers(&values)?,
+            | Self::Truncate => self.of_numbers(values)?,
             Self::Collate => match &values[0] {
                 Value::Text(text) => Value::text(&collation::sort_key(text)),
                 other => other.clone(),
             },
-            Self::Enum | Self::EnumKey | Self::EnumLabel => EnumLabels::evaluate(self, &values),
+            Self::Enum | Self::EnumKey | Self::EnumLabel => EnumLabels::evaluate(self, values),
             Self::Member | Self::Part => self.of_json(&values[0], &values[1])?,
-            _ => self.of_texts(&values)?,
+            _ => self.of_texts(values)?,
         })
     }
 }

@@ -56,7 +56,7 @@ impl Parser<'_> {
             }
             "if" | "iif" => {
                 let [when, then, otherwise] = self.arguments("iif", "3 arguments", offset)?;
-                Ok(Expr::Case(vec![(when, then)], Box::new(otherwise)))
+                Ok(Expr::Case(vec![(self.guard_of_cast(when, &then)?, then)], Box::new(otherwise)))
             }
             "date_part" | "date_trunc" => self.date_call(word, offset),
             "timezone" => self.timezone(),

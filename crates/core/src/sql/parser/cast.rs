@@ -3,10 +3,10 @@
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use super::state::Parser;
+use super::state::{Parser, binary};
 use crate::Value;
-use crate::sql::ast::expr::{Expr, Leaf};
-use crate::sql::ast::function::{CastType, Function};
+use crate::sql::ast::expr::{Expr, Leaf, Operator};
+use crate::sql::ast::function::{CastType, Function, WORDS};
 use crate::sql::ast::json::JsonFunction;
 use crate::sql::ast::time::{DatePart, SECOND, TimeSpan};
 use crate::sql::error::SqlError;
@@ -64,6 +64,27 @@ impl Parser<'_> {
             }
             _ => cast,
         })
+    }
+
+    /// Returns the condition of `iif(x < 1e30, CAST(x AS DECIMAL), …)` so that it is false for a text
+    /// that is no number. Proposed views skip odd cells in this way, and servers and sessions store them.
+    pub(super) fn guard_of_cast(
+        &mut self,
+        when: Expr<Leaf>,
+        then: &Expr<Leaf>,
+    ) -> Result<Expr<Leaf>, SqlError> {
+        let (Expr::Binary(Operator::Less, value, limit), Expr::Call(function, cast)) =
+            (&when, then)
+        else {
+            return Ok(when);
+        };
+        let is_limit = matches!(&**limit, Expr::Literal(Value::Decimal(it)) if "1e30".parse().ok() == Some(*it));
+        if !is_limit || *function != Function::Cast(CastType::Decimal) || cast[0] != **value {
+            return Ok(when);
+        }
+        let class = Expr::Call(Function::OrderClass, vec![self.copy(value)?]);
+        let is_number = binary(Operator::NotEqual, class, Expr::Literal(WORDS.into()));
+        Ok(binary(Operator::And, is_number, when))
     }
 
     /// Parses the sizes in parentheses after a type, if there are any.

@@ -38,6 +38,10 @@ fn literals_and_functions_agree_with_postgresql() {
         (r"'a_c' LIKE 'a\_c' AND 'abc' NOT LIKE 'a\_c' AND 'a\c' LIKE 'a\_' ESCAPE ''", "true"),
         (r#"'{"a":true}' ->> 'a' = 'true' AND 'f' = FALSE AND TRUE <> 'off'"#, "true"),
         ("2.5 = '2.50' AND 7 IN ('a', '007') AND '7' <> '007' AND 1 <> 'true'", "true"),
+        (
+            "iif(t < 1e30, CAST(t AS DECIMAL), 0) + iif('1.50' < 1e30, CAST('1.50' AS DECIMAL), 0)",
+            "1.5",
+        ),
         ("n IN ('007', NULL)", "NULL"),
         ("'2026-01-05' - '2026-01-02' > '2 days'", "true"),
         (r#"'{"a": 1, "b": 2}' || '{"a":[3]}'"#, r#"{"b":2,"a":[3]}"#),

@@ -86,7 +86,7 @@ fn no_line_has_a_secret_or_event_data_even_at_the_lowest_level() {
     assert!(node.get("/views").1.contains("PRIVATE"));
     let failed = node.says("the rules have failed");
     assert!(failed.contains("app.js:7") && failed.contains("TypeError"), "{failed}");
-    for text in ["events in quarantine", "`cast` leaves out rows", "is compared with a number"] {
+    for text in ["events in quarantine", "`cast` leaves out rows", "`large` leaves out rows"] {
         node.says(text);
     }
     let said = node.stop().join("\n");

@@ -248,7 +248,7 @@ fn an_empty_page_tells_of_a_spelling_that_postgresql_reads_otherwise() {
     let event = r#"{"specversion":"1.0","id":"1","source":"/s","type":"T","subject":"a"}"#;
     assert_eq!(node.post("/events", event).0, 201);
     let warnings = |literal| {
-        node.get(&format!("/views/t?after=1&where=price={literal}")).1["warnings"].clone()
+        node.get(&format!("/views/t?after=1&where=price%20IS%20{literal}")).1["warnings"].clone()
     };
 
     assert!(warnings("'2.50'")[0].as_str().unwrap().contains("without quotes"));
