@@ -68,6 +68,7 @@ mod unmatched;
 mod untidy;
 #[cfg(not(target_family = "wasm"))]
 mod upcasters;
+#[cfg(not(target_family = "wasm"))]
 mod value_types;
 #[cfg(not(target_family = "wasm"))]
 mod zones;
