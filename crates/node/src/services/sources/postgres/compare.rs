@@ -176,7 +176,7 @@ impl TableComparison {
             let kind = history_of_rows(table).filter(|_| is_inserted != Some(true));
             return self.collect(table, event("inserted", &data), kind, batch).await;
         }
-        let last = batch.last_row(&stream)?;
+        let last = batch.last_row(&stream)?.map(|last| with_points_of(&data, last));
         if last.as_ref() == Some(&data) && known.len() == 1 {
             return Ok(());
         }
@@ -224,6 +224,26 @@ const fn history_of_rows(table: &FollowedTable) -> Option<HistoryKind> {
     }
 }
 
+/// Returns `last` with `7.0` for each `7` that `present` spells so. Earlier releases wrote no point into a whole
+/// decimal, and the row has not changed by that.
+fn with_points_of(present: &str, last: String) -> String {
+    if last == present || !present.contains(".0") {
+        return last;
+    }
+    let (Ok(present), Ok(columns)) = (Json::parse(present), Json::parse(&last)) else {
+        return last;
+    };
+    let mut row = String::from("{");
+    for (name, value) in columns.members() {
+        row.push_str(if row.len() > 1 { "," } else { "" });
+        quote(&name, &mut row);
+        row.push(':');
+        let is_same = |it: &Json<'_>| it.text().strip_suffix(".0") == Some(value.text());
+        row.push_str(present.get(&name).filter(is_same).unwrap_or(value).text());
+    }
+    row + "}"
+}
+
 /// Returns a row with the columns of `present`. They have their values in `last`, apart from those that it
 /// lacks and from the `replaced` ones.
 fn in_form_of(present: &str, last: &str, replaced: &[&String]) -> String {
@@ -236,8 +256,6 @@ fn in_form_of(present: &str, last: &str, replaced: &[&String]) -> String {
         quote(&name, &mut row);
         row.push(':');
         let earlier = last.get(&name).filter(|_| replaced.iter().all(|it| **it != name));
-        // Earlier releases wrote a whole decimal without a point. Adding it is no change by the application.
-        let earlier = earlier.filter(|it| value.text().strip_suffix(".0") != Some(it.text()));
         row.push_str(earlier.unwrap_or(value).text());
     }
     row + "}"
@@ -295,4 +313,16 @@ async fn keys_in_view(
         }
     }
     Err(unfit(&table.definition, "its view has failed, so it cannot be compared: /views says why"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::with_points_of;
+
+    #[test]
+    fn a_point_that_an_earlier_release_left_out_is_no_change() {
+        let last = r#"{"id":1,"price":7,"weight":2}"#;
+        let found = with_points_of(r#"{"id":1,"price":7.0,"weight":3.0}"#, last.into());
+        assert_eq!(found, r#"{"id":1,"price":7.0,"weight":2}"#);
+    }
 }
