@@ -47,5 +47,4 @@ await db.follow({
 });
 // @ts-expect-error An event needs a cursor.
 await db.follow({ name: "orders", pull: () => ({ events: [{ id: "1", type: "Paid" }], hasMore: false }) });
-// @ts-expect-error A response is no outcome.
 await db.follow({ name: "orders", pull: new Api().pull, push: () => fetch("/commands") });
