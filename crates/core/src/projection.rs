@@ -130,7 +130,7 @@ pub enum ProjectError {
         found: String,
     },
     /// A later release of the application has written the event, in a form that this one does not know.
-    #[error("a later release has written it")]
+    #[error("it has no form that this release knows")]
     LaterRelease,
 }
 

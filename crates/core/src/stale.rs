@@ -43,8 +43,8 @@ impl fmt::Display for Stale {
         match (self.event, &self.error) {
             (Some(event), _) if self.is_of_later_release => write!(
                 f,
-                "lacks event {event}, which a later release has written: reload the page, or after a \
-                 rollback, give the application an upcaster for that event"
+                "lacks event {event}, which fails its schema or is of a later release: reload the page, \
+                 and if that does not help, give the application a schema or an upcaster for that event"
             ),
             (Some(event), _) => write!(f, "has quarantined event {event}"),
             (_, Some(error)) if !f.alternate() => write!(f, "cannot compute a row ({error})"),

@@ -400,6 +400,7 @@ impl Follower {
             client.lacks_past().into(),
             client.is_loading().into(),
             client.is_reloading().into(),
+            client.refused_page().into(),
         ])
     }
 }

@@ -224,6 +224,11 @@ class Connection {
     return this.#follower !== undefined && this.#parts[15];
   }
 
+  /** The reason why events of the backend cannot be taken. */
+  get refusedPage() {
+    return this.#parts[17];
+  }
+
   /** Folds so many blocks of these events, or all. */
   loadPast(blocks) {
     if (this.lacksPast) this.#step("past", 0, undefined, blocks);

@@ -157,6 +157,8 @@ pub(super) struct BackendState {
     pub(super) keys: KeyIndex,
     /// The reason for the last reload that the backend has not announced.
     pub(super) notice: Option<String>,
+    /// The reason why a page with events was refused, until a catch-up succeeds.
+    refusal: Option<String>,
     calls: VecDeque<BackendCall>,
 }
 
@@ -203,6 +205,12 @@ impl Client {
     /// Returns true if it was created by [`Client::of_backend`].
     pub const fn has_backend(&self) -> bool {
         self.backend.is_followed
+    }
+
+    /// Returns the reason if the backend has events that the client cannot take. Unlike in an outage, its rows are
+    /// then known to lack some.
+    pub fn refused_page(&self) -> Option<&str> {
+        self.backend.refusal.as_deref()
     }
 
     /// Returns the next call for the driver to make.

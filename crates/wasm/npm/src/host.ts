@@ -123,12 +123,13 @@ export class Host {
     }
   }
 
-  /** Returns true while the rows lack events that are being loaded. Throws `closed` if these will not come. */
+  /** Returns true while the rows lack events that are being loaded. Throws if these will not come. */
   #awaitsLog(): boolean {
     if (this.#early) return false;
     if (this.#isOpening) return true;
     const node = this.#node;
     if (!node?.__connection.isReloading) return false;
+    if (node.__connection.refusedPage) throw coded("follow-failed", node.__connection.refusedPage);
     if (node.state.status !== "closed") return true;
     throw coded("closed", `the connection has ended while the events were loaded again: ${node.state.problem}`);
   }
@@ -271,7 +272,8 @@ export class Host {
     const table = findRows(this.#early ?? this.#engine, query, position, aggregates);
     this.#notices.note(query);
     this.#states.attachTo(table);
-    return table;
+    const refusal = position === undefined && this.#node?.__connection.refusedPage;
+    return refusal ? { ...table, doubt: `it lacks the events of a refused page: ${refusal}` } : table;
   }
 
   findAt(asked: Asked, position: number): Table {

@@ -184,6 +184,7 @@ impl Client {
             self.problem = None;
         }
         self.keeping.is_behind = false;
+        self.backend.refusal = None;
         self.backend.poll_at = self.now + self.backend.poll_ms;
         self.confirm_pushed(log);
     }
@@ -191,6 +192,9 @@ impl Client {
     /// Reports a faulty page. A program that waits for its first events gets that as an error.
     fn refuse_page(&mut self, error: &PageError) {
         let message = ["`pull` of `", self.name_of(0), "`: ", &error.to_string()].concat();
+        if error.has_events() {
+            self.backend.refusal = Some(message.clone());
+        }
         if self.phase == Phase::Loading && !self.handshake.retries_forever {
             self.fail(ClientError::new("follow-failed", message));
         } else {

@@ -54,6 +54,13 @@ pub struct PageError(#[from] PageProblem);
 pub(super) enum PageProblem {
     #[error("expected a page of events in JSON, found `{found}`: {error}")]
     Json { error: JsonError, found: String },
+    #[error("expected a page with the list `events`, found `{found}`")]
+    NoEvents { found: String },
+    #[error(
+        "expected the oldest event first, found cursors that fall from {first} to {last}: \
+         sort them in ascending order"
+    )]
+    NewestFirst { first: i128, last: i128 },
     #[error("expected {expected}, found `{found}`")]
     Shape { expected: &'static str, found: String },
     #[error("the event at the cursor `{cursor}` cannot be read: {reason}")]
@@ -78,6 +85,13 @@ pub(super) enum PageProblem {
          if it is stored twice, let `pull` return only the first"
     )]
     NotLogged { id: String },
+}
+
+impl PageError {
+    /// Returns true if the backend has returned events. Anything else may be the response of an outage.
+    pub(super) const fn has_events(&self) -> bool {
+        !matches!(self.0, PageProblem::Json { .. } | PageProblem::NoEvents { .. })
+    }
 }
 
 impl PageProblem {
@@ -113,7 +127,7 @@ impl EventPage {
         let [list, has_more, generation, bigints] =
             members(page, ["events", "hasMore", "generation", "~bigints"]);
         let list = list.filter(|list| list.text().starts_with('['));
-        let list = list.ok_or_else(|| unexpected("a page with the list `events`", page))?;
+        let list = list.ok_or_else(|| PageProblem::NoEvents { found: excerpt(page.text()) })?;
         let has_more = has_more.and_then(Json::as_bool);
         let has_more = has_more.ok_or_else(|| unexpected("true or false as `hasMore`", page))?;
         let mut events = Vec::new();

@@ -69,6 +69,10 @@ impl LogTail {
         if let Some(event) = events.iter().find(|it| Some(&it.cursor) == self.before.as_ref()) {
             return Err(PageProblem::RepeatedCursor { cursor: event.cursor.clone() }.into());
         }
+        // Any later page would lack its overlap, and cause a reload.
+        if self.digest.is_none() {
+            check_order(&events)?;
+        }
         let mut parser = EventParser::default();
         let mut parse = |event: &PulledEvent| {
             let refused = |reason| PageProblem::of_event(event.cursor.clone(), reason);
@@ -126,6 +130,20 @@ impl LogTail {
             generation: text_at(json, "generation"),
             integers: IntegerForm::named(text_at(json, "integers").as_deref()),
         })
+    }
+}
+
+/// Refuses events whose cursors are integers that only fall. Some may fall, as ids do in the order of their commits.
+fn check_order(events: &[PulledEvent]) -> Result<(), PageProblem> {
+    let number = |event: &PulledEvent| event.cursor.trim_matches('"').parse::<i128>().ok();
+    let falls = |pair: &[PulledEvent]| {
+        number(&pair[0]).zip(number(&pair[1])).is_some_and(|(one, next)| next < one)
+    };
+    match events.first().and_then(number).zip(events.last().and_then(number)) {
+        Some((first, last)) if last < first && events.windows(2).all(falls) => {
+            Err(PageProblem::NewestFirst { first, last })
+        }
+        _ => Ok(()),
     }
 }
 

@@ -54,7 +54,9 @@ export function withOutdated(news: OutdatedNews, usage: AppUsage): Connection | 
   const names = [...outdated.views, ...outdated.commands].join(", ");
   if (!names) return connection;
   const isOfNode = connection && laterViews.length === 0;
-  const cause = isOfNode ? "the server has another version of" : "a later release has written events for";
+  const cause = isOfNode
+    ? "the server has another version of"
+    : "events fail their schema or are of a later release, for";
   const problem = connection?.problem ?? `${cause} ${names}: reload the page`;
   return { status: "live", ...connection, problem, outdated };
 }

@@ -14,6 +14,7 @@ export interface FollowingEngine extends HostedEngine, Pick<Live, "close" | "ser
     lacksPast: boolean | undefined;
     lacksSnapshot: boolean | undefined;
     outdatedViews: string[];
+    refusedPage: string | undefined;
     findPanic(): string | undefined;
     hold(): void;
     loadPast(blocks?: number): void;

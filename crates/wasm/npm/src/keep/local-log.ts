@@ -15,6 +15,7 @@ import type { Outcome } from "../exports.js";
 import type { HostedEngine } from "../host/hosted-engine.js";
 import { bytesOf, type InputForm, type InputPart, InputReader } from "../host/input-reader.js";
 import type { Added } from "../messages/news.js";
+import { IMPORTED } from "../releases/authorship.js";
 import { BlockedStreams } from "../releases/blocked-streams.js";
 import type { LaterEvents } from "../releases/later-events.js";
 import type { EventLines, LogRecord } from "./local-log/record.js";
@@ -58,7 +59,7 @@ export class LocalLog {
   #engine: HostedEngine;
   #criticalViews: readonly string[];
   #later: LaterEvents;
-  #blocked: BlockedStreams | undefined;
+  #blocked: BlockedStreams;
   #changed: () => void;
   #store: LogStore = memoryLogStore();
   #replica: LogReplica;
@@ -81,6 +82,7 @@ export class LocalLog {
     this.#engine = engine;
     this.#criticalViews = criticalViews;
     this.#replica = new LogReplica(engine, this.#store);
+    this.#blocked = this.#watchReleases();
     this.#changed = () => {
       this.#hasNews = true;
       changed();
@@ -99,9 +101,7 @@ export class LocalLog {
       this.#replica = new LogReplica(this.#engine, this.#store, await this.#store.releaseNumber(release));
       await this.#replica.load(keep);
       if (this.#isClosed) return;
-      const { authorship } = this.#replica;
-      this.#later.watch(this.#engine, () => authorship);
-      this.#blocked = new BlockedStreams(this.#engine, this.#later, authorship);
+      this.#blocked = this.#watchReleases();
       this.#isStored = true;
       this.#changed();
     });
@@ -174,7 +174,7 @@ export class LocalLog {
     this.#inputs.delete(input);
     const draft = () => {
       const [lines, count, result] = new InputReader(this.#engine, form).draft(parts);
-      return { record: this.#stepOf({ lines, count }), result };
+      return { record: this.#stepOf({ lines, count }, form === "plain" ? undefined : IMPORTED), result };
     };
     return this.#enqueue(() => this.#commit(draft));
   }
@@ -222,12 +222,18 @@ export class LocalLog {
     void this.#lastTask.then(() => this.#store.close());
   }
 
-  #stepOf({ lines, count }: EventLines): LogRecord | undefined {
-    return count > 0 ? { kind: "step", lines, count, release: this.#replica.authorship.release } : undefined;
+  #watchReleases(): BlockedStreams {
+    const { authorship } = this.#replica;
+    this.#later.watch(this.#engine, () => authorship);
+    return new BlockedStreams(this.#engine, this.#later, authorship);
+  }
+
+  #stepOf({ lines, count }: EventLines, release = this.#replica.authorship.release): LogRecord | undefined {
+    return count > 0 ? { kind: "step", lines, count, release } : undefined;
   }
 
   #requireKnown(streams: () => string[]): void {
-    const refusal = this.#blocked?.refusal(streams);
+    const refusal = this.#blocked.refusal(streams);
     if (refusal) throw refusal;
   }
 

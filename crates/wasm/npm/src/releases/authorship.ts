@@ -12,7 +12,7 @@ export interface Authorship {
   /** The position before the first event that a later release may have written, if there is one. */
   laterAfter: number | undefined;
   /** Changes whenever events that were checked may have been replaced. */
-  edition: string;
+  readonly edition: string;
   authorAt(position: number): Author;
 }
 
@@ -35,6 +35,9 @@ export function backendAuthorship(engine: FollowingEngine): () => Authorship | u
   };
 }
 
+/** Stands for the release of a step that was read from a file, which any release may have exported. */
+export const IMPORTED = 0;
+
 /** A step of a local log: its record, the position before its events, and the number of its release, if it has one. */
 export type LogStep = [record: number, after: number, release?: number | undefined];
 
@@ -45,7 +48,7 @@ export type LogStep = [record: number, after: number, release?: number | undefin
 export class StepAuthorship implements Authorship {
   hasHistory = false;
   laterAfter: number | undefined;
-  edition = "0";
+  #revision = 0;
   readonly release: number | undefined;
   #steps: readonly LogStep[] = [];
 
@@ -53,22 +56,28 @@ export class StepAuthorship implements Authorship {
     this.release = release;
   }
 
+  get edition(): string {
+    return String(this.#revision);
+  }
+
   /** Reads a list of steps anew. Later ones are appended to it, and passed to `note`. */
   reset(steps: readonly LogStep[]): void {
     [this.#steps, this.hasHistory, this.laterAfter] = [steps, false, undefined];
-    this.edition = String(Number(this.edition) + 1);
+    this.#revision += 1;
     for (const step of steps) this.note(step);
   }
 
   /** Notes that the last steps were removed from the list. */
   noteUndo(): void {
-    this.edition = String(Number(this.edition) + 1);
+    this.#revision += 1;
     if ((this.#steps.at(-1)?.[1] ?? -1) < (this.laterAfter ?? 0)) this.laterAfter = undefined;
   }
 
   note(step: LogStep): void {
     const author = this.#authorOf(step);
     this.hasHistory ||= author === "uncertain";
+    // History is judged as a whole.
+    if (step[2] === IMPORTED) this.#revision += 1;
     if (author === "later") this.laterAfter ??= step[1];
   }
 
@@ -83,6 +92,7 @@ export class StepAuthorship implements Authorship {
   }
 
   #authorOf([, , release]: LogStep): Author {
+    if (release === IMPORTED) return "uncertain";
     if (!release || !this.release || release === this.release) return "known";
     return release > this.release ? "later" : "uncertain";
   }

@@ -33,9 +33,9 @@ export class BlockedStreams {
     for (const stream of blocked.length > 0 ? streams() : []) {
       const position = blocked.find((events) => events.has(stream))?.get(stream);
       if (position === undefined) continue;
-      const found = `found event ${position} of a later release`;
+      const found = `found event ${position}, which fails its schema or is of a later release`;
       const repair =
-        "reload the page, or after a rollback, give the application a schema or an upcaster for that event";
+        "reload the page, and if that does not help, give the application a schema or an upcaster for that event";
       return coded("stream-outdated", `expected only known events in \`${stream}\`, ${found}: ${repair}`);
     }
     return undefined;

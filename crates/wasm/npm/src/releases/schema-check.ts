@@ -71,8 +71,8 @@ function hasReplacedField(data: unknown, validate: Validate, seen: ReadonlySet<s
   return askedObjects(data, validate).some(({ path, fields, asked }) => {
     const names = Object.keys(fields);
     const hasNew = names.some((name) => !asked.has(name) && !wasSeen(path + name));
-    const isForeign = !names.some((name) => asked.has(name));
-    const lacking = [...asked].filter((name) => !(name in fields) && hasIssue(path + name));
+    const isForeign = !names.some((name) => asked.has(name) && fields[name] !== null);
+    const lacking = [...asked].filter((name) => (fields[name] ?? null) === null && hasIssue(path + name));
     return hasNew && lacking.some((name) => isForeign || wasSeen(path + name));
   });
 }

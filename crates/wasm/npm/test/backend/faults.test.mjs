@@ -54,6 +54,34 @@ describe("a faulty backend", { concurrency: true }, () => {
     });
   }
 
+  test("reads carry a doubt while events are refused, but not in an outage", async (context) => {
+    const bank = new Bank([1]);
+    const { db } = await follow(context, bank);
+    bank.aroundPull = () => ({ error: "down" });
+    bank.append(2);
+    await until(() => db.connection.problem);
+    assert.equal((await db.query({ view: "accounts" }))[0].cents, 1);
+
+    bank.log[1].time = "31.02.2026";
+    bank.aroundPull = (run) => run();
+    await until(async () => (await db.page({ view: "accounts" })).doubt);
+    await assert.rejects(db.query({ view: "accounts" }), { code: "row-stale", message: /refused page.*cursor/ });
+
+    delete bank.log[1].time;
+    await until(() => db.connection.status === "live");
+    assert.equal((await db.query({ view: "accounts" }))[0].cents, 3);
+  });
+
+  test("a log with the newest event first is refused, but not one with a late commit", async (context) => {
+    const { log } = new Bank([1, 2, 3], Number);
+    const backendOf = (events) => ({ name: "bank", pull: () => ({ events, hasMore: false }) });
+    await assert.rejects(follow(context, backendOf(log.toReversed())), {
+      code: "follow-failed",
+      message: /oldest event first/,
+    });
+    assert.equal((await follow(context, backendOf([log[0], log[2], log[1]]))).balance(), 6);
+  });
+
   for (const [name, [push, message]] of Object.entries(BAD_PUSHES)) {
     test(`a push that ${name} is repeated, while events go on`, async (context) => {
       const bank = Object.assign(new Bank(), { aroundPush: push });

@@ -118,12 +118,14 @@ test("history that fails a tightened schema is read", async (context) => {
 
 test("after a rollback, the rows of the later release stay in doubt until an upcaster converts its events", async (context) => {
   const budget = new Budget(["tea", { what: "tea", euros: 5 }], ["sofa", { what: "sofa", cents: 100 }]);
+  budget.append("lamp", { what: "lamp", euros: null, cents: 0 });
   const Spent = z.object({ what: z.string(), euros: z.number() });
   const keep = newKeep();
   const offline = { name: "budget", pull: () => Promise.reject(new Error("offline")) };
   for (const backend of [budget, offline]) {
     const { db } = await follow(context, backend, { app: appWith(Spent), keep });
     await assert.rejects(db.query({ view: "total" }), IN_DOUBT);
+    await assert.rejects(db.query({ view: "spendings", where: "subject = 'lamp'" }), IN_DOUBT);
     assert.equal((await db.query({ view: "spendings", where: "subject = 'tea'" })).length, 1);
     db.close();
   }

@@ -75,6 +75,18 @@ test("an unknown type stops commands on its stream and outdates no view, and an 
   assert.deepEqual(old.connection.outdated, { views: [], commands: ["WriteSpent"] });
 });
 
+test("an imported file is judged as history", async (context) => {
+  const newer = await new Folder(context).open({ app: second });
+  await newer.send("WriteSpent", "sofa", { cents: 100 });
+  for (const options of [{}, { keep: undefined }]) {
+    const old = await new Folder(context).open({ app: first, ...options });
+    await old.add(await newer.export());
+    await assert.rejects(old.query({ view: "total" }), { code: "row-stale" });
+    await old.undo();
+    assert.deepEqual(await old.query({ view: "spendings" }), []);
+  }
+});
+
 test("undo ends the doubt, and redo in the old tab brings it back", async (context) => {
   const folder = new Folder(context);
   const old = await folder.open({ app: first });

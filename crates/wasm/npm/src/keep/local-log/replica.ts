@@ -84,7 +84,7 @@ export class LogReplica {
       const after = this.#engine.confirmed;
       this.#append([record.lines]);
       if (this.#engine.confirmed !== after + record.count) this.noteDamage(number, "has events that cannot be read");
-      const step: LogStep = record.release ? [number, after, record.release] : [number, after];
+      const step: LogStep = record.release === undefined ? [number, after] : [number, after, record.release];
       done.push(step);
       this.authorship.note(step);
       if (record.kind === "redo") undone.pop();
