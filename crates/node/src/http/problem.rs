@@ -93,8 +93,14 @@ impl Problem {
 
     /// Creates the error for an invalid event. `number` counts from 1 in the request.
     pub(super) fn event(number: usize, reason: &RefuseReason) -> Self {
-        Self::new(StatusCode::UNPROCESSABLE_ENTITY, "event-invalid", reason.to_string())
-            .with("event", number)
+        let detail = match reason {
+            // Its advice is about the options of a file.
+            RefuseReason::UnclearTime { field, found, problem } => {
+                format!("`{field}`: the time `{found}` {problem}: write it as 2026-01-31T12:00:00Z")
+            }
+            _ => reason.to_string(),
+        };
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, "event-invalid", detail).with("event", number)
     }
 }
 

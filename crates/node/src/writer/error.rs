@@ -33,8 +33,8 @@ pub enum WriteError {
     },
     /// The source and id of an event are taken.
     #[error(
-        "event {position} of the log also has the source `{source_name}` and the id `{id}`, but other \
-         content: give every event an id of its own"
+        "event {position}, in the log or earlier in this request, also has the source `{source_name}` and \
+         the id `{id}`, but other content: give every event an id of its own"
     )]
     OtherEvent {
         /// The source.

@@ -1,7 +1,7 @@
 //! Reports on standard error what a replay refused, and how many events it read.
 
 use everview_core::{
-    Engine, Notice, NoticeKind, OverBudget, RefuseReason, Value, Warning, WarningKind,
+    Engine, Notice, NoticeKind, OverBudget, RefuseReason, Unmatched, Value, Warning, WarningKind,
 };
 use everview_node::platform::logging::{eprint_line, printable};
 
@@ -73,7 +73,9 @@ impl ReplayReport {
         for notice in losses.iter().chain(&others).take(MAX_LISTED) {
             self.print(&notice.to_string());
         }
-        for unmatched in engine.unmatched().iter().take(MAX_LISTED) {
+        let (misspelt, absent): (Vec<_>, Vec<_>) =
+            engine.unmatched().into_iter().partition(is_misspelt_field);
+        for unmatched in misspelt.iter().chain(&absent).take(MAX_LISTED) {
             self.print(&unmatched.to_string());
         }
         let warnings = engine.warnings();
@@ -109,6 +111,7 @@ impl ReplayReport {
         let is_clean = intake.refused + quarantined + failed == 0
             && left_out.is_empty()
             && losses.is_empty()
+            && misspelt.is_empty()
             && !warnings.iter().any(is_about_rows);
         if is_clean { ReplayOutcome::Clean } else { ReplayOutcome::SomeRefused }
     }
@@ -128,6 +131,11 @@ const fn is_loss(notice: &Notice) -> bool {
             | NoticeKind::SameColumn { .. }
             | NoticeKind::TrailingZeros { .. }
     )
+}
+
+/// Returns true if a view reads a field that no event has, while events have one of a similar name.
+fn is_misspelt_field(unmatched: &Unmatched) -> bool {
+    unmatched.name.starts_with("data.") && unmatched.closest.is_some()
 }
 
 /// Returns true if a warning comes from the events or the rows, and not from the definitions alone.

@@ -133,7 +133,7 @@ fn the_events_of_a_server_itself_reach_only_clauses_that_name_them() {
 }
 
 #[test]
-fn a_name_that_no_event_has_is_reported_with_a_similar_one() {
+fn a_name_that_no_event_has_is_reported_with_a_similar_one_and_such_a_field_fails() {
     let file =
         written("prices.ndjson", event(1, "order_placed", ",\"data\":{\"price\":7}").as_bytes());
     let views = written(
@@ -141,8 +141,8 @@ fn a_name_that_no_event_has_is_reported_with_a_similar_one() {
         b"[views.a]\nkey = \"subject\"\n[views.a.on.OrderPlaced]\nset = { x = \"1\" }\n[views.b]\nkey = \"subject\"\n[views.b.on.\"*\"]\nadd = { total = \"data.prise\" }\n",
     );
     let run = replay(&file, &views, &[]);
-    check_errors(&run, 0, &["no event has `OrderPlaced`; there is `order_placed`"]);
-    check_errors(&run, 0, &["on.*.add.total: no event has `data.prise`; there is `data.price`"]);
+    check_errors(&run, 4, &["no event has `OrderPlaced`; there is `order_placed`"]);
+    check_errors(&run, 4, &["on.*.add.total: no event has `data.prise`; there is `data.price`"]);
 }
 
 #[test]

@@ -75,6 +75,13 @@ fn a_node_tells_of_an_event_far_ahead_and_of_fields_that_no_event_has() {
 }
 
 #[test]
+fn an_ambiguous_time_is_refused_with_a_form_that_the_node_reads() {
+    let dated = event("1", "Seen", "{}").replacen('{', r#"{"time":"01/02/2026","#, 1);
+    let detail = started().post("/events", &dated).1["detail"].to_string();
+    assert!(detail.contains("write it as 2026-"), "{detail}");
+}
+
+#[test]
 fn a_time_far_ahead_is_refused_while_a_view_retains_by_time() {
     let node = started();
     assert_eq!(post(&node, &["9000-01-01"]).1["code"], "time-ahead");
