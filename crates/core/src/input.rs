@@ -99,6 +99,7 @@ pub struct Reader {
     time_columns: Option<TimeColumns>,
     /// The input's name, which is the source of records that have no source field.
     source: String,
+    pub(crate) id_prefix: Option<Arc<str>>,
     /// The number of records so far. Refused records count, the header of a CSV file does not.
     records: u64,
     /// True if an object has held a list of records.
@@ -157,6 +158,7 @@ impl Reader {
             framer: Framer::new(format, limits.record_bytes),
             limits,
             time_columns: time.and_then(TimeColumns::of),
+            id_prefix: None,
             mapping,
             source: source.into(),
             records: 0,
@@ -183,6 +185,14 @@ impl Reader {
     /// times.
     pub(crate) fn kind(&self) -> (&Arc<EnvelopePaths>, Cow<'_, str>) {
         (self.mapping.paths(), input_with(&self.source, self.mapping.times.format))
+    }
+
+    /// Puts a text before the numbers that records get as ids, if the mapping has no id. With a text of its
+    /// own, no record repeats one of another input with the same name.
+    #[must_use]
+    pub fn with_id_prefix(self, prefix: &str) -> Self {
+        let lacks_ids = self.mapping.paths()[EnvelopeRole::Id as usize].is_none();
+        Self { id_prefix: lacks_ids.then(|| prefix.into()), ..self }
     }
 
     /// Returns the name of the input.

@@ -41,6 +41,7 @@ export interface ReadOptions {
 pub struct Reader {
     options: ReadOptions,
     form: InputForm,
+    id_prefix: Option<String>,
     /// The core's reader, once the first bytes have decided the format.
     begun: Option<core::Reader>,
     /// What its engine had read before this input.
@@ -109,6 +110,12 @@ pub fn plain_reader() -> Reader {
             Reader::default().core_reader(b"{").ok().map(core::Reader::for_plain_lines);
     }
     Reader { begun: PLAIN.with(Clone::clone), ..Reader::default() }
+}
+
+/// Gives a reader that has not begun the text for [`core::Reader::with_id_prefix`].
+#[wasm_bindgen(js_name = setIdPrefix, skip_typescript)]
+pub fn set_id_prefix(reader: &mut Reader, prefix: String) {
+    reader.id_prefix = Some(prefix);
 }
 
 /// Reads a part of an input, of any length. Returns true if no record of the input was refused so far.
@@ -181,6 +188,8 @@ impl Reader {
         let name = self.options.name.as_deref().unwrap_or("/input");
         let reader = core::Reader::new(format, &mapping, name, core::Limits::default())
             .map_err(with_code(Code::MappingInvalid))?;
+        let reader =
+            self.id_prefix.as_deref().into_iter().fold(reader, core::Reader::with_id_prefix);
         let reader = self.form.time_format.into_iter().fold(reader, core::Reader::with_time_format);
         Ok(self.form.decimal_mark.into_iter().fold(reader, core::Reader::with_decimal_mark))
     }

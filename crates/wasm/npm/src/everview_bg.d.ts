@@ -22,6 +22,7 @@ export function eventLines(engine: object, after: number, last: number): Uint8Ar
 export function draftCommand<Outcome>(engine: object, command: object, expected: string | undefined, now: number, criticalViews: readonly string[]): [lines: string, count: number, outcome: Outcome];
 export function draftInput<Added>(engine: object, reader: object, chunks: Uint8Array[]): [lines: string, count: number, added: Added];
 export function plainReader(): object;
+export function setIdPrefix(reader: object, prefix: string): void;
 export function readPart(engine: object, reader: object, bytes: Uint8Array): boolean;
 export function endInput<Added>(engine: object, reader: object): Added;
 export function eventSamples(engine: object, after?: number): string;

@@ -138,6 +138,18 @@ for (const local of [false, true]) {
     assert.deepEqual(await db.query(query), rowsOf(events.toSpliced(8_001, 1)));
   });
 
+  test(`equal rows of two files are different events ${place}, unless the files have the same name`, async (context) => {
+    const db = await open(context, { local });
+    const file = Buffer.from(`type,shop,cents\n${"Sold,a,1\n".repeat(50)}`);
+    const mapping = { type: "type", subject: "shop" };
+
+    const accepted = [];
+    for (const name of [undefined, undefined, undefined, "may.csv", "may.csv"])
+      accepted.push((await db.add(file, { mapping, name })).accepted);
+
+    assert.deepEqual([accepted, (await db.query(query))[0].cents], [[50, 50, 50, 50, 0], 200]);
+  });
+
   test(`a known id is a duplicate ${place} only with the same content`, async (context) => {
     const db = await open(context, { local });
     const action = { type: "tasks/renamed", id: "t-1", text: "Buy tea" };
@@ -158,10 +170,13 @@ test("an export imports whole beside rows of another file, which have the same i
   const options = { format: "csv", mapping: { type: "type", subject: "shop" } };
   await one.add(Buffer.from("type,shop,cents\nSold,a,1\nSold,a,2\n"), options);
   await one.add(Buffer.from("type,shop,cents\nSold,a,4\n"), options);
-  await other.add(Buffer.from("type,shop,cents\nSold,a,8\n"), options);
-
+  await other.add(Buffer.from("type,shop,cents\nSold,a,1\n"), options);
   for (const accepted of [3, 0]) assert.equal((await other.add(await one.export())).accepted, accepted);
-  assert.equal((await other.query(query))[0].cents, 15);
+
+  // The exports of 0.1.1 have the bare numbers of rows as ids.
+  const exported = (cents) => linesOf([{ id: "1", source: "/input", type: "Sold", subject: "a", data: { cents } }]);
+  for (const cents of [16, 32, 32]) await other.add(exported(cents));
+  assert.equal((await other.query(query))[0].cents, 56);
 });
 
 test("a file that could be read only with a guess is refused until an option decides", async (context) => {

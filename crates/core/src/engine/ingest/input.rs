@@ -58,7 +58,7 @@ impl Engine {
 
     /// Returns a matcher for the later lines of an input, if the log can take them without the parser.
     pub(super) fn line_matcher(&mut self, reader: &Reader) -> Option<LineMatcher> {
-        let next = reader.next_line()?;
+        let next = reader.next_line().filter(|_| reader.id_prefix.is_none())?;
         let kind = self.intake_of(reader).kind;
         self.log.line_matcher(kind, next)
     }
@@ -128,7 +128,7 @@ impl Engine {
         let kind = self.log.kind(paths, &input);
         RecordSink {
             epoch: self.log.epoch(),
-            prefix: self.log.prefix(kind),
+            prefix: reader.id_prefix.clone().unwrap_or_else(|| self.log.prefix(kind)),
             log: &mut self.log,
             intake: &mut self.intake,
             notices: &mut self.notices,

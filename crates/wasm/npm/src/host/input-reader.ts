@@ -2,7 +2,8 @@
 // the local log. The form of an input is detected once, and the module gets it in bounded slices.
 
 import { coded, takeBytes } from "../border.js";
-import { draftInput, endInput, plainReader, readPart } from "../everview_bg.js";
+import { newId } from "../events.js";
+import { draftInput, endInput, plainReader, readPart, setIdPrefix } from "../everview_bg.js";
 import { Reader } from "../exports.js";
 import type { Added } from "../messages/news.js";
 import type { HostedEngine } from "./hosted-engine.js";
@@ -26,12 +27,22 @@ export class InputReader {
   readonly skipsRefused: boolean;
   #engine: HostedEngine;
   #reader: Reader;
+  /** True if its records may lack ids, and no name tells it from another input. */
+  #isAnonymous: boolean;
 
   constructor(engine: HostedEngine, form: InputForm) {
     this.#engine = engine;
     const { skipRefused, ...options }: AddOptions = (form !== "plain" && form) || {};
     this.skipsRefused = skipRefused === true;
     this.#reader = form === "plain" ? (plainReader() as Reader) : new Reader(options);
+    this.#isAnonymous = Boolean(options.mapping) && !options.name;
+    // Plain numbers take less time and memory, and in an empty log they repeat nothing.
+    if (this.#isAnonymous && engine.head > 0) this.#makeIdsUnique();
+  }
+
+  /** Records without ids get their numbers, so equal ones in the same line of two files would count as duplicates. */
+  #makeIdsUnique(): void {
+    setIdPrefix(this.#reader, `${newId()}#`);
   }
 
   /** Returns true if no record was refused so far. */
@@ -68,6 +79,8 @@ export class InputReader {
   /** Returns the events that a whole input would add, as lines. The log stays as it is. Throws as `requireWhole` does. */
   draft(parts: readonly InputPart[]): [lines: string, count: number, added: Added] {
     try {
+      // An export may meet the records of another log.
+      if (this.#isAnonymous) this.#makeIdsUnique();
       const draft = draftInput<Added>(this.#engine, this.#reader, parts.map(bytesOf));
       this.requireWhole(draft[2]);
       return draft;
