@@ -10,7 +10,7 @@ import { abortable } from "./host/abortable.js";
 import { InputSender } from "./host/input-sender.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./host/inquiries.js";
 import { isOutdated } from "./keep/stored-commands.js";
-import { forget, noteClosing } from "./keep/forget.js";
+import { forget, noteClosing, noteOpening } from "./keep/forget.js";
 import { CommandHandover } from "./keep/handover.js";
 import type { Keep } from "./keep/option.js";
 import type { OfflineState, PendingCommand, RejectedCommand, StorageState, Submitted } from "./keep/state.js";
@@ -93,6 +93,7 @@ export class Everview<Types extends AppTypes = any> {
     const { definitions, deciders, worker } = planOf(options);
     const { keep, rows, local = false } = options;
     const rendered = rows === undefined ? undefined : initialRowsOf(rows);
+    if (keep !== undefined) noteOpening(keep);
     const opened = new Everview();
     const last = keep === undefined || local ? undefined : opened.#openStore(keep, definitions.text ?? "");
     opened.#isLocal = local;

@@ -10,13 +10,24 @@ import { unsentCount } from "./unsent-count.js";
 /** The last writes of the clients that were closed. A logout often follows at once, and has to find their commands. */
 let closing: Promise<unknown> | undefined;
 
+/** The users that were opened with a folder. Their name alone means another storage, whose deletion would succeed. */
+const usersWithFolders = new Set<string>();
+
+export function noteOpening(keep: Keep): void {
+  const { user, folder } = placeOf(keep);
+  if (folder) usersWithFolders.add(user);
+}
+
 export function noteClosing(writes: Promise<unknown> | undefined): void {
   closing = Promise.allSettled([closing, writes]).then(() => undefined);
 }
 
 /** Throws `commands-unsent` after all else is deleted, `argument-invalid`, and the error of the storage. */
 export async function forget(keep: Keep, discardsUnsent: boolean | undefined): Promise<void> {
-  if (!(placeOf(keep).folder || globalThis.indexedDB) || !globalThis.crypto?.subtle) return;
+  const { user, folder } = placeOf(keep);
+  if (!folder && usersWithFolders.has(user))
+    throw coded("argument-invalid", "expected { user, folder } as it was given to `open`, found no folder");
+  if (!(folder || globalThis.indexedDB) || !globalThis.crypto?.subtle) return;
   await closing;
   const unsent = discardsUnsent ? [] : await readUnsent(keep);
   // Only the deletion of the whole store ends its key, and keeps other tabs and processes from storing events again.

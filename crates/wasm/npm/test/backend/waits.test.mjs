@@ -46,6 +46,7 @@ test("`forget` deletes events and rows, but unsent commands only if it is told t
     first.deposit(2).catch(() => undefined);
     first.db.close();
 
+    await assert.rejects(Everview.forget(keep.user), { code: "argument-invalid" });
     const code = await Everview.forget(keep, { discardUnsent }).catch((error) => error.code);
 
     const store = await EncryptedStore.open(keep);
