@@ -86,7 +86,10 @@ class Reader {
       const rows = [...new Map(changes.map(({ key, values }) => [key, values]))].filter(([, values]) => values);
       return new Set(rows.map(([key, values]) => [...JSON.parse(key), ...JSON.parse(values)]));
     };
-    const ledgers = await this.db.queryAt(position, { view: "ledgers" });
+    // Some ledgers are stale, and of the reads of the past only `page` gives such rows.
+    await this.db.seek(position);
+    const { rows: ledgers } = await this.db.page({ view: "ledgers" });
+    await this.db.seek("live");
     const cellsOf = ({ id, ...state }) => [id, state.share, JSON.stringify(state)];
     assert.deepEqual(rowsOf("ledgers"), new Set(ledgers.map(cellsOf)));
     const amounts = await this.db.queryAt(position, { view: "amounts" });
