@@ -11,7 +11,12 @@ import { DECIDER, Shop, token, VIEWS } from "./users.mjs";
 
 const { Everview } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);
 
-const SUMS = '[views.sold]\nkey = "data.sku"\non.ItemAdded.add.items = "data.quantity"\n';
+const SUMS = `[views.lines]
+key = ["subject", "data.sku"]
+on.ItemAdded.add.items = "data.quantity"
+[views.sold]
+sql = "SELECT sku, SUM(items) AS items FROM lines GROUP BY sku"
+`;
 const ALL_EVENTS = /^GET \/slice\?after=0&/;
 
 let count = 0;
