@@ -243,7 +243,9 @@ test("visitors get stale posts, but none whose deletion waits behind a quarantin
   await blog.append(["Rated", "a-0", { stars: "5" }], ["Rated", "a-1", { stars: "5" }]);
   await blog.append(["Deleted", "a-0", {}]);
 
-  await shows(live, "subject", ["a-1", "a-2"]);
+  await until("a post has left", () => live.rows.length === 2);
+  assert.deepEqual([live.rows.map((row) => row.subject), live.isCurrent], [["a-1", "a-2"], false]);
+  assert.match(live.doubt, /stale/);
   assert.deepEqual((await blog.visit("/views/posts")).text.match(/a-\d/g), ["a-1", "a-2"]);
   assert.equal((await blog.node.ask("/views/posts")).rows.length, 3);
 });
