@@ -52,32 +52,8 @@ function isObject(value) {
   return value !== null && typeof value === "object" && !Array.isArray(value);
 }
 
-/** Returns JSON as `JSON.stringify` does, and writes a `bigint` with all its digits. */
-function written(value) {
-  const exact = (part) => {
-    if (typeof part === "bigint") return String(part);
-    if (Array.isArray(part)) return `[${Array.from(part, (each) => exact(each) ?? "null")}]`;
-    if (!isObject(part) || typeof part.toJSON === "function") return JSON.stringify(part);
-    const fields = Object.keys(part).map((name) => [JSON.stringify(name), exact(part[name])]);
-    return `{${fields.filter(([, text]) => text !== undefined).map((field) => field.join(":"))}}`;
-  };
-  try {
-    return JSON.stringify(value);
-  } catch {
-    // This throws again unless a `bigint` was the cause.
-    JSON.stringify(value, (_, part) => (typeof part === "bigint" ? 0 : part));
-    return exact(value);
-  }
-}
-
-/** A replacer that throws for the values which JSON would turn into null or an empty object. */
-function refuseLost(name, part) {
-  const isCollection = (part instanceof Map || part instanceof Set) && part.size > 0;
-  if (isCollection || (typeof part === "number" && !Number.isFinite(part))) {
-    throw new TypeError(`expected JSON values in an event, found ${isCollection ? "a Map or a Set" : part} in \`${name}\``);
-  }
-  return typeof part === "bigint" ? 0 : part;
-}
+/** The package and the server give a definition the functions of `exact-json.ts` as `~json`, in place of these. */
+const PLAIN_JSON = { parseExact: JSON.parse, exactJson: JSON.stringify, dataJson: JSON.stringify };
 
 const COMPARISONS = ["eq", "lt", "lte", "gt", "gte"];
 
@@ -103,18 +79,18 @@ function userOf({ user: id, rights = id === "$anonymous" ? {} : undefined }) {
 }
 
 /** Returns the third argument of a decide function. */
-function contextOf(asked, find) {
+function contextOf(asked, find, exactJson) {
   const row = (view, key) => {
     const parts = Array.isArray(key) ? key : [key];
     if (typeof view !== "string" || parts.some((part) => Object(part) === part && !(part instanceof Date))) {
       throw new TypeError("expected the name of a view and a key for `row`: one value, or a list of values");
     }
-    const found = find(view.toWellFormed(), written(parts));
+    const found = find(view.toWellFormed(), exactJson(parts));
     // A missing value is written as null, and must not find the group of nulls.
     return parts.some((part) => part === undefined || Number.isNaN(part)) ? undefined : found?.[0];
   };
   const rows = (view, range) => {
-    const found = typeof view === "string" && isObject(range) && isRange(range) && find(view.toWellFormed(), written(range));
+    const found = typeof view === "string" && isObject(range) && isRange(range) && find(view.toWellFormed(), exactJson(range));
     if (found) return found;
     throw new TypeError(`expected the name of a view and a range for \`rows\`: ${COMPARISONS.join(", ")} with a value for each column, orderBy and limit`);
   };
@@ -141,7 +117,7 @@ export class Decider {
   /** `check(type, data, version)` returns `{ value }` or `{ field, problem, issues }`. The package's `deciders.ts` makes it. */
   #check;
   #checkEvent;
-  #parse;
+  #json;
   /** The part `writes` of its application. */
   #writes;
   /** For each stream, the states after its confirmed events and after all. The stream that was used last is last. */
@@ -171,7 +147,7 @@ export class Decider {
     }
     this.#checkEvent = definition["~checkEvent"];
     this.#check = definition["~check"] ?? ((_, value) => ({ value }));
-    this.#parse = definition["~parse"] ?? JSON.parse;
+    this.#json = definition["~json"] ?? PLAIN_JSON;
     this.#writes = definition["~writes"] ?? {};
   }
 
@@ -237,8 +213,8 @@ export class Decider {
    * Returns JSON: a list of `[type, data, stream?]`, the reason of a rejection, or `{ field, problem, issues }` for invalid data.
    */
   decide(command, events, row, marks, confirmed) {
-    const asked = this.#parse(command);
-    const state = this.#fold(asked.stream, this.#parse(events), marks, confirmed);
+    const asked = this.#json.parseExact(command);
+    const state = this.#fold(asked.stream, this.#json.parseExact(events), marks, confirmed);
     const { type, version, run } = this.#commands.get(asked.type);
     asked.type = type;
     // A reaction belongs to the module that runs, so its row needs no conversion.
@@ -247,25 +223,21 @@ export class Decider {
       const wellFormed = (_, part) => (typeof part === "string" ? part.toWellFormed() : part);
       return JSON.stringify({ field, problem, issues: issues.slice(0, MAX_ISSUES) }, wellFormed);
     }
-    const decided = run(state, value, contextOf(asked, row));
+    const decided = run(state, value, contextOf(asked, row, this.#json.exactJson));
     if (isObject(decided) && typeof decided.rejected === "string") {
       return JSON.stringify(decided.rejected.toWellFormed());
     }
     if (!Array.isArray(decided) || !decided.every((event) => typeof event?.type === "string")) {
       throw new TypeError("expected a list of events, each with a `type`, or `{ rejected: reason }`");
     }
-    const drafts = decided.map((event) => this.#draftOf(event, asked));
-    const json = written(drafts);
-    // A replacer is slow, and a lost value leaves one of these.
-    if (json.includes("null") || json.includes("{}")) JSON.stringify(drafts, refuseLost);
-    return json;
+    return this.#json.dataJson(decided.map((event) => this.#draftOf(event, asked)));
   }
 
   #draftOf(event, command) {
     const unknown = Object.keys(event).find((name) => name !== "type" && name !== "data" && name !== "stream");
     if (unknown !== undefined) throw new TypeError(`expected only type, data and stream in an event, found \`${unknown}\`: move it into \`data\``);
     const draft = [event.type.toWellFormed(), event.data ?? {}];
-    this.#checkEvent?.(event.type, this.#parse(written(draft[1])));
+    this.#checkEvent?.(event.type, this.#json.parseExact(this.#json.dataJson(draft[1])));
     const { stream } = event;
     if (!("stream" in event) || stream === command.stream) return draft;
     if (!Object.hasOwn(this.#writes, command.type)) {

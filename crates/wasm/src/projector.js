@@ -259,8 +259,8 @@ export class Projector {
       throw new TypeError("expected a projector: an object with `key`, `columns` and handlers");
     }
     if (definition["~reducer"]) throw new TypeError("expected a projector, found a `projection`, which only `Everview.open` takes");
-    const { key, columns, events, project, on, "~run": run, "~parse": parse = JSON.parse } = definition;
-    this.#parse = parse;
+    const { key, columns, events, project, on, "~run": run, "~json": json } = definition;
+    this.#parse = json?.parseExact ?? JSON.parse;
     this.keepsStates = run !== undefined;
     if (run) this.run = (text, ends, numbers, find) => run({ text, ends: ends.slice(), numbers: numbers.slice() }, find, message);
     this.key = names(key, "key");

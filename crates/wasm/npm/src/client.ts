@@ -35,7 +35,7 @@ import { inVersion, submittedOf } from "./app/outgoing-command.js";
 import { type PageSide, type Running, start } from "./start.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./app/typing.js";
 import type { EventName, Found, Opened, RowOf, RowsOf, Sent, SqlRowOf, ViewName } from "./app/typing.js";
-import { exactJson } from "./app/exact-json.js";
+import { dataJson } from "./app/exact-json.js";
 import { developmentWarnings } from "./warnings.js";
 
 type AnyQuery = RowQuery<AnyRow, Condition> | SelectQuery;
@@ -212,7 +212,7 @@ export class Everview<Types extends AppTypes = any> {
     if (!old) throw coded("argument-invalid", `expected the key of a command in \`rejected\`, found ${key}`);
     // Two clicks or tabs make the same key, so it is done once.
     const next = key.replace(/(?:~(\d+))?$/, (_, count = 0) => `~${Number(count) + 1}`);
-    const command = { type: old.type, stream: old.stream, data: exactJson(data ?? old.data ?? {}), key: next };
+    const command = { type: old.type, stream: old.stream, data: dataJson(data ?? old.data ?? {}), key: next };
     const submitted = data === undefined ? inVersion(command, old.version) : submittedOf(this.#app, command);
     return (await Promise.all([this.#decide(old.type, { ...submitted, isResent: true }), this.dismiss(key)]))[0];
   }
@@ -459,8 +459,8 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   async #send({ type, stream, data, key }: SentCommand, { expect, post, signal }: PostOptions): Promise<unknown> {
-    const expected = expect && exactJson([expect].flat());
-    const submitted = { ...submittedOf(this.#app, { type, stream, data: exactJson(data), key }), expected };
+    const expected = expect && dataJson([expect].flat());
+    const submitted = { ...submittedOf(this.#app, { type, stream, data: dataJson(data), key }), expected };
     this.#warnings?.expect();
     if (!post) this.#backend?.requirePush();
     if (!post) return this.#decide(type, submitted, signal);

@@ -1,6 +1,6 @@
 // Events as programs write them, and as the engine reads them.
 
-import { exactJson } from "./app/exact-json.js";
+import { dataJson } from "./app/exact-json.js";
 import { coded } from "./border.js";
 
 /** An event. What is left out is filled in. */
@@ -54,7 +54,7 @@ function lineOf(event: EventInput): string {
     const id = event.id === undefined ? `"id":"${newId()}",` : "";
     const source = event.source === undefined ? '"source":"/",' : "";
     const version = event.specversion === undefined ? '"specversion":"1.0",' : "";
-    return `{${version}${id}${source}${exactJson(event).slice(1)}`;
+    return `{${version}${id}${source}${dataJson(event).slice(1)}`;
   } catch (cause) {
     throw coded("argument-invalid", `expected JSON values in \`${event.type}\`: ${(cause as Error).message}`, cause);
   }

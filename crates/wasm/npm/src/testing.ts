@@ -3,7 +3,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { withIssues } from "./app/command-invalid.js";
-import { exactJson, parseExact } from "./app/exact-json.js";
+import { dataJson, parseExact } from "./app/exact-json.js";
 import { eventChecker } from "./app/schema.js";
 import { isRowEvent, type RowEvent } from "./app/source-tables.js";
 import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./app/typing.js";
@@ -141,11 +141,11 @@ export class TestApp<Module = Unknown> {
   async given(...events: (TestEvent<Module> | RowEvent<Module>)[]): Promise<void> {
     const { events: schemas, deciders, tables } = this.#app;
     const all = (events as TestEvent<Unknown>[]).map(({ type, stream, data = {} }) => {
-      if (schemas && !isRowEvent(type, tables)) eventChecker(schemas)(type, parseExact(exactJson(data)));
+      if (schemas && !isRowEvent(type, tables)) eventChecker(schemas)(type, parseExact(dataJson(data)));
       const source = deciders?.[0]?.source ?? "/test";
       return { specversion: "1.0", id: newId(), source, type, subject: stream, time: this.#time, data };
     });
-    if (all.length > 0) await this.#node.request("/events", { method: "POST", body: exactJson(all) });
+    if (all.length > 0) await this.#node.request("/events", { method: "POST", body: dataJson(all) });
     await this.work();
     // These are no errors, since a test may be about stale rows.
     for (const warning of await this.#node.quarantined()) {
@@ -228,7 +228,7 @@ export class TestApp<Module = Unknown> {
   async #send(type: string, stream: string, data: unknown, token: string): Promise<unknown[]> {
     const path = `/commands/${encodeURIComponent(type)}?${new URLSearchParams({ stream })}`;
     const response = await this.#node
-      .request(path, { method: "POST", body: exactJson(data) }, token)
+      .request(path, { method: "POST", body: dataJson(data) }, token)
       .catch(async (error) => {
         if (error.code === "command-invalid") throw withIssues(error, type);
         throw error.code === "command-undecided" ? coded(error.code, await this.#node.exception(type, stream)) : error;

@@ -83,12 +83,20 @@ test("a field that an event or a command would lose fails the command, also with
   assert.deepEqual([db.head, plain.head], [0, 0]);
 });
 
-test("an event with a value that JSON would lose fails its command", async (context) => {
-  const values = [Number.NaN, 1 / 0, new Set([1]), new Map([[1, 2]])];
+test("a value that JSON would lose is refused in a decided event, in a command and by `add`", async (context) => {
+  const values = [Number.NaN, 1 / 0, new Date(""), new Set([1]), new Map([[1, 2]])];
   const Put = (_, at) => [{ type: "Named", data: { title: "x", n: values[at] ?? null, id: 1n, more: {} } }];
   const db = await opened(context, { views: NAMES, deciders: [decider({ Put })], local: true });
 
-  for (const at of values.keys()) await assert.rejects(db.send("Put", "a", at), /JSON values in an event.* in `n`/);
+  const message = /JSON cannot hold .* in `n`/;
+  const refusal = { code: "argument-invalid", message };
+  for (const [at, n] of values.entries()) {
+    const named = { type: "Named", data: { title: "x", n } };
+    await assert.rejects(db.send("Put", "a", at), { code: "command-undecided", message });
+    await assert.rejects(db.send("Put", "a", { list: [{ n }] }), refusal);
+    await assert.rejects(db.send("Put", "a", {}, { expect: named }), refusal);
+    await assert.rejects(db.add(named), refusal);
+  }
   await db.send("Put", "a", values.length);
   assert.equal(db.head, 1);
 });

@@ -2,7 +2,7 @@
 
 import { decidersOf } from "../../../../wasm/npm/src/app/deciders.js";
 import { APP_PARTS, checkDeclarations } from "../../../../wasm/npm/src/app/declarations.js";
-import { parseExact } from "../../../../wasm/npm/src/app/exact-json.js";
+import { dataJson, exactJson, parseExact } from "../../../../wasm/npm/src/app/exact-json.js";
 import { describe } from "../../../../wasm/npm/src/app/json-schema.js";
 import { ambiguitiesOf } from "../../../../wasm/npm/src/app/version-ambiguities.js";
 import { type Conversions, versionedTypes, withVersions } from "../../../../wasm/npm/src/app/versions.js";
@@ -139,7 +139,7 @@ export function start(natives: Natives) {
         return {
           initial: () => functions.initial(),
           evolve,
-          decider: new Decider({ ...rules, initial, "~parse": parse }),
+          decider: new Decider({ ...rules, initial, "~json": { parseExact: parse, exactJson, dataJson } }),
         };
       });
       const described = given.map(({ source, evolve, decide }) => ({

@@ -35,6 +35,25 @@ export function exactJson(value: unknown, replacer?: Replacer): string {
   }
 }
 
+/** Returns `exactJson` of data that will be stored. Throws for a value that JSON would turn into null or `{}`. */
+export function dataJson(data: unknown): string {
+  const json = exactJson(data);
+  // Most data has neither, and needs no search.
+  if (json?.includes("null") || json?.includes("{}")) refuseLost(data, "data");
+  return json;
+}
+
+function refuseLost(value: unknown, name: string): void {
+  const isNumeric = typeof value === "number" || value instanceof Date;
+  const isCollection = value instanceof Map || value instanceof Set;
+  if (isNumeric ? !Number.isFinite(+value) : isCollection && value.size > 0 && !("toJSON" in value)) {
+    const message = `JSON cannot hold ${isNumeric ? value : "a Map or a Set"} in \`${name}\``;
+    throw Object.assign(new TypeError(message), { code: "argument-invalid" });
+  }
+  if (typeof value !== "object" || !value || "toJSON" in value) return;
+  for (const [field, part] of Object.entries(value)) refuseLost(part, field);
+}
+
 function jsonWithBigints(value: unknown, replacer: Replacer = (_, part) => part): string {
   const withMark = (mark: string) =>
     JSON.stringify(value, (name, part) => (typeof part === "bigint" ? `${mark}${part}` : replacer(name, part)));

@@ -1,6 +1,6 @@
 // The versions of an application's commands and events. Pages and the server both run this file.
 
-import { exactJson, parseExact } from "./exact-json.js";
+import { dataJson, parseExact } from "./exact-json.js";
 
 /** Functions by the version of the command whose data they convert to the next one, such as `Spend.v1`. */
 // biome-ignore lint/suspicious/noExplicitAny: the schema of the old data is gone
@@ -32,7 +32,7 @@ export function plainType(type: string): string {
 export function converted(type: string, version: number, data: unknown, conversions: Conversions = {}): unknown {
   const name = `${type}.v${version}`;
   if (!Object.hasOwn(conversions, name)) return data;
-  const next = exactJson(conversions[name](data));
+  const next = dataJson(conversions[name](data));
   if (next === undefined) throw new TypeError(`expected data from the conversion \`${name}\`, found undefined`);
   return converted(type, version + 1, parseExact(next), conversions);
 }

@@ -1,17 +1,19 @@
 // Lets the handlers and deciders of every engine get large integers exactly.
 //
-// `projector.js` and `decider.js` can import nothing, so they ask a definition for its `~parse`.
+// `projector.js` and `decider.js` can import nothing, so they ask a definition for its `~json`.
 
-import { parseExact } from "../app/exact-json.js";
+import { dataJson, exactJson, parseExact } from "../app/exact-json.js";
 import { guard } from "../border.js";
 import { Engine } from "../exports.js";
+
+const JSON_FUNCTIONS = { parseExact, exactJson, dataJson };
 
 let isInstalled = false;
 
 /** A copy would miss the methods of a class. The engine says what is wrong with a definition that is no object. */
-function withParse(definition: unknown): unknown {
+function withJson(definition: unknown): unknown {
   if (typeof definition !== "object" || !definition) return definition;
-  return new Proxy(definition, { get: (own, name) => (name === "~parse" ? parseExact : Reflect.get(own, name)) });
+  return new Proxy(definition, { get: (own, name) => (name === "~json" ? JSON_FUNCTIONS : Reflect.get(own, name)) });
 }
 
 /** Call it before an engine gets functions. */
@@ -24,7 +26,7 @@ export function installExactData(): void {
       method,
       (call) =>
         function (...values) {
-          return call.apply(this, values.map(withParse));
+          return call.apply(this, values.map(withJson));
         },
     );
   }

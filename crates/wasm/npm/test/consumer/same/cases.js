@@ -48,7 +48,7 @@ export async function outcomes(db, options) {
     all[stream] = await db.send(type, stream, data, options).then(last, failure);
   }
   db.close();
-  return JSON.parse(JSON.stringify(all));
+  return JSON.parse(JSON.stringify(all, (_, part) => (typeof part === "bigint" ? `${part}n` : part)));
 }
 
 /** Returns the outcomes that an `Everview` without a server predicts. */
