@@ -230,14 +230,15 @@ export class Decider {
     if (!Array.isArray(decided) || !decided.every((event) => typeof event?.type === "string")) {
       throw new TypeError("expected a list of events, each with a `type`, or `{ rejected: reason }`");
     }
-    return this.#json.dataJson(decided.map((event) => this.#draftOf(event, asked)));
+    return `[${decided.map((event) => `[${this.#draftOf(event, asked)}]`)}]`;
   }
 
+  /** Returns the JSON of the type, the data and, if it is another one, the stream. */
   #draftOf(event, command) {
     const unknown = Object.keys(event).find((name) => name !== "type" && name !== "data" && name !== "stream");
     if (unknown !== undefined) throw new TypeError(`expected only type, data and stream in an event, found \`${unknown}\`: move it into \`data\``);
-    const draft = [event.type.toWellFormed(), event.data ?? {}];
-    this.#checkEvent?.(event.type, this.#json.parseExact(this.#json.dataJson(draft[1])));
+    const draft = [JSON.stringify(event.type.toWellFormed()), this.#json.dataJson(event.data ?? {}) ?? "null"];
+    this.#checkEvent?.(event.type, this.#json.parseExact(draft[1]));
     const { stream } = event;
     if (!("stream" in event) || stream === command.stream) return draft;
     if (!Object.hasOwn(this.#writes, command.type)) {
@@ -246,6 +247,6 @@ export class Decider {
     }
     // Otherwise a missing recipient would put the event into the stream of the command.
     if (typeof stream !== "string") throw new TypeError(`expected a text as the \`stream\` of an event, found ${typeof stream}`);
-    return [...draft, stream.toWellFormed()];
+    return [...draft, JSON.stringify(stream.toWellFormed())];
   }
 }

@@ -84,11 +84,19 @@ test("a field that an event or a command would lose fails the command, also with
 });
 
 test("a value that JSON would lose is refused in a decided event, in a command and by `add`", async (context) => {
-  const values = [Number.NaN, 1 / 0, new Date(""), new Set([1]), new Map([[1, 2]])];
+  const values = [
+    Number.NaN,
+    1 / 0,
+    new Date(""),
+    new Set([1]),
+    new Map([[1, 2]]),
+    new Blob(["a"]),
+    new ArrayBuffer(1),
+  ];
   const Put = (_, at) => [{ type: "Named", data: { title: "x", n: values[at] ?? null, id: 1n, more: {} } }];
   const db = await opened(context, { views: NAMES, deciders: [decider({ Put })], local: true });
 
-  const message = /JSON cannot hold .* in `n`/;
+  const message = /JSON cannot hold .* in `(list.0.|(0.)?data.)?n`/;
   const refusal = { code: "argument-invalid", message };
   for (const [at, n] of values.entries()) {
     const named = { type: "Named", data: { title: "x", n } };

@@ -39,19 +39,23 @@ export function exactJson(value: unknown, replacer?: Replacer): string {
 export function dataJson(data: unknown): string {
   const json = exactJson(data);
   // Most data has neither, and needs no search.
-  if (json?.includes("null") || json?.includes("{}")) refuseLost(data, "data");
+  if (json?.includes("null") || json?.includes("{}")) refuseLost(data, []);
   return json;
 }
 
-function refuseLost(value: unknown, name: string): void {
-  const isNumeric = typeof value === "number" || value instanceof Date;
-  const isCollection = value instanceof Map || value instanceof Set;
-  if (isNumeric ? !Number.isFinite(+value) : isCollection && value.size > 0 && !("toJSON" in value)) {
-    const message = `JSON cannot hold ${isNumeric ? value : "a Map or a Set"} in \`${name}\``;
+function refuseLost(value: unknown, path: string[]): void {
+  if (typeof value !== "number" && (typeof value !== "object" || !value)) return;
+  // Unlike `instanceof`, this knows the objects of other frames too.
+  const kind = Object.prototype.toString.call(value).slice(8, -1);
+  const isNumeric = kind === "Number" || kind === "Date";
+  if (isNumeric ? Number.isFinite(+value) : "toJSON" in Object(value)) return;
+  const fields = Object.entries(value);
+  // A Map, a File and their like keep their content where JSON does not look.
+  if (fields.length === 0 && kind !== "Object" && kind !== "Array") {
+    const message = `JSON cannot hold ${isNumeric ? value : `the ${kind}`} in \`${path.join(".") || "data"}\``;
     throw Object.assign(new TypeError(message), { code: "argument-invalid" });
   }
-  if (typeof value !== "object" || !value || "toJSON" in value) return;
-  for (const [field, part] of Object.entries(value)) refuseLost(part, field);
+  for (const [name, part] of fields) refuseLost(part, [...path, name]);
 }
 
 function jsonWithBigints(value: unknown, replacer: Replacer = (_, part) => part): string {

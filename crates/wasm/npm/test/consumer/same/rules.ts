@@ -41,7 +41,7 @@ export default defineApp({
               const date = new Date(text);
               const later = new Date(date);
               later.setUTCMonth(date.getUTCMonth() + 1);
-              return [date, later, `${date.getTime()}`, `${date.getUTCDay()}`, date.toUTCString()];
+              return [date.toJSON(), later.toJSON(), `${date.getTime()}`, `${date.getUTCDay()}`, date.toUTCString()];
             }),
           ),
         Numbers: (_, numbers: number[]) =>
