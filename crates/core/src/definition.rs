@@ -8,6 +8,7 @@ mod problem;
 use alloc::{string::String, vec::Vec};
 use core::time::Duration;
 
+use crate::sql::NumberType;
 pub use problem::{DefineError, DefineProblem, UpcasterProblem};
 
 /// The declared views, in the order of the file.
@@ -162,6 +163,15 @@ pub enum ColumnType {
 }
 
 impl ColumnType {
+    /// Returns the type of its numbers, which decides how they divide.
+    pub(crate) const fn number_type(self) -> NumberType {
+        match self {
+            Self::Boolean | Self::Integer => NumberType::Integer,
+            Self::Decimal => NumberType::Decimal,
+            Self::Text | Self::Time => NumberType::Unknown,
+        }
+    }
+
     /// All types.
     pub const ALL: [Self; 5] =
         [Self::Boolean, Self::Integer, Self::Decimal, Self::Text, Self::Time];

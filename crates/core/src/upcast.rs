@@ -331,7 +331,7 @@ fn compile(place: &str, text: &str) -> Result<Expr<EventLookup>, InvalidPart> {
         })
     };
     let number_type = |name: &QualifiedName| match source(name) {
-        Ok(EventLookup::Event(field)) => NumberType::of_declared(field.column_type()),
+        Ok(EventLookup::Event(field)) => field.column_type().number_type(),
         _ => NumberType::Unknown,
     };
     let bound = parse_expr(text).and_then(|mut expr| {

@@ -8,7 +8,7 @@ use super::aggregate::PercentileChoice;
 use super::expr::{Aggregation, Expr, Leaf, Operator, QualifiedName};
 use super::function::{CastType, Function};
 use super::json::JsonFunction;
-use crate::{ColumnType, Value};
+use crate::Value;
 
 /// The type of the numbers in a column or an expression, as far as it is known without any row.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -24,14 +24,6 @@ pub(crate) enum NumberType {
 type NumberLookup<'a> = &'a dyn Fn(&QualifiedName) -> NumberType;
 
 impl NumberType {
-    pub(crate) const fn of_declared(column_type: ColumnType) -> Self {
-        match column_type {
-            ColumnType::Boolean | ColumnType::Integer => Self::Integer,
-            ColumnType::Decimal => Self::Decimal,
-            ColumnType::Text | ColumnType::Time => Self::Unknown,
-        }
-    }
-
     pub(crate) const fn of_value(value: &Value) -> Self {
         match value {
             Value::Null | Value::Bool(_) | Value::Int(_) => Self::Integer,

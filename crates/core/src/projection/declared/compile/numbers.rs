@@ -38,7 +38,7 @@ impl ViewCompiler<'_> {
             return;
         }
         let declared =
-            |it: &Option<ColumnType>| it.map(NumberType::of_declared).unwrap_or_default();
+            |it: &Option<ColumnType>| it.map(ColumnType::number_type).unwrap_or_default();
         self.numbers = columns.declared.iter().map(declared).collect();
         let of_default = |cell| NumberType::of_value(&self.dictionary.value(cell));
         let defaults = columns.defaults.iter().map(|it| (!it.is_null()).then(|| of_default(*it)));
@@ -88,7 +88,7 @@ impl ViewCompiler<'_> {
     fn number_type_of(&self, name: &QualifiedName, columns: &[String]) -> NumberType {
         match name.steps.as_slice() {
             [PathStep::Field(word)] if let Some(field) = EventField::find(word) => {
-                NumberType::of_declared(field.column_type())
+                field.column_type().number_type()
             }
             [PathStep::Field(word)] if self.is_item_index(word) => NumberType::Integer,
             _ => bind::column_of(name, columns)
