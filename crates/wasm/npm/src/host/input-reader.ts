@@ -73,7 +73,8 @@ export class InputReader {
         `nothing was added: set \`mapping\`, \`timeFormat\` or \`decimalMark\` (${guess})`,
       );
     const record = first ? `line ${first.line} is refused: ${first.reason}: ${first.excerpt}` : "a record is refused";
-    throw coded(first?.code ?? "event-invalid", `nothing was added, since ${record}`);
+    const message = `nothing was added, since ${record}`;
+    throw first?.code === "id-taken" ? coded("id-taken", message) : coded("event-invalid", message);
   }
 
   /** Returns the events that a whole input would add, as lines. The log stays as it is. Throws as `requireWhole` does. */
