@@ -32,7 +32,6 @@ const CODE_PAGES: [CodePage; 2] = [
             ("crates/wasm/npm/src", &["coded(", "code:", "code ??"]),
             ("crates/wasm/src/live.js", &["coded("]),
             ("crates/wasm/src/error.rs", &["=>"]),
-            ("crates/wasm/src/reader.rs", &["=>"]),
             ("crates/sync/src/client", &["ClientError::new("]),
             ("crates/simulator/src", &["error("]),
         ],
