@@ -375,6 +375,10 @@ impl From<ReadError> for Problem {
             ReadError::Failed { .. } => {
                 Self::new(StatusCode::INTERNAL_SERVER_ERROR, "view-failed", error.to_string())
             }
+            ReadError::Stale(_) => {
+                Self::new(StatusCode::CONFLICT, "rows-in-doubt", error.to_string())
+                    .for_limited(Some("the rows may be wrong until an operator repairs the views"))
+            }
             _ => Self::bad_request("query-invalid", error.to_string()),
         }
     }

@@ -150,7 +150,7 @@ struct RowsPage {
         )),
         (status = 304, description = "The rows of a public view are those of `If-None-Match`"),
         (status = 404, description = "There is no such view"),
-        (status = 409, description = "The key has a slice, and the node is one of two regions"),
+        (status = 409, description = "Rows in CSV or NDJSON may be wrong. Or the key has a slice, and the node is one of two regions"),
         (status = 410, description = "A compaction has dropped events of the time in `at`: see `complete_since`"),
         (status = 500, description = "The view has outgrown its budget"),
         (status = 503, description = "The views have stopped before the end of the log, as at a damaged event"),
@@ -210,7 +210,7 @@ pub(super) async fn read(
         check_latest(&node)?;
         let found = offset_cursor::replace(found?, skipped);
         let is_negotiated = query.format.is_none() && form != RowFormat::Json;
-        let rows = write(found, None, &[], form, None);
+        let rows = write(found, None, &[], form, None)?;
         return reader.respond(&queries, rows, &headers, is_negotiated).await;
     }
     let selection = paged(Read { after: query.cursor, ..read }, query.offset, query.count, limited);
@@ -231,7 +231,7 @@ pub(super) async fn read(
         }
         None => Vec::new(),
     };
-    Ok(write(found, at_time.filter(|at| at.left_out > 0), &advice, form, reservation))
+    write(found, at_time.filter(|at| at.left_out > 0), &advice, form, reservation)
 }
 
 /// Returns an error if the views have stopped, since their rows would pass for the latest ones.
@@ -325,7 +325,9 @@ fn write(
     advice: &[&str],
     form: RowFormat,
     reservation: Option<ResponseReservation>,
-) -> Response {
+) -> Result<Response, Problem> {
+    // A saved file has no headers, so nothing in it could say that its rows may be wrong.
+    let found = if form == RowFormat::Json { found } else { found.certain()? };
     let position = found.as_of.position;
     let digest = found.as_of.digest;
     let mut prefix = String::new();
@@ -370,7 +372,7 @@ fn write(
     let stale = (found.stale > 0).then(|| [("everview-stale", found.stale.to_string())]);
     let rows = found.rows.into_iter().enumerate();
     let body = RowsBody { format: form, columns: found.columns, rows, prefix, suffix, reservation };
-    (headers, next, count, left_out, errors, stale, body.into_body()).into_response()
+    Ok((headers, next, count, left_out, errors, stale, body.into_body()).into_response())
 }
 
 /// Appends the number of stale rows as a field of JSON, unless it is 0.

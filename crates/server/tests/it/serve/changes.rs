@@ -132,7 +132,9 @@ fn a_change_of_only_the_number_of_stale_rows_is_sent() {
         assert_eq!(events.next().unwrap().1["stale"], 1, "{path}");
         let (.., first) = node.follow(path).next().unwrap();
         assert!(first.ends_with(r#","stale":1}"#), "{first}");
-        let csv = node.agent.get(node.address("/views/orders?format=csv")).call().unwrap();
+        assert_eq!(node.get("/views/orders?format=csv").1["code"], "rows-in-doubt");
+        let others = node.address("/views/orders?format=csv&where=subject='o-2'");
+        let csv = node.agent.get(others).call().unwrap();
         assert_eq!(csv.headers()["everview-stale"], "1");
 
         assert_eq!(node.put("/definitions", &ORDERS.replace("ItemAdded", "Other")).0, 202);
