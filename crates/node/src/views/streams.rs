@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 
-use everview_core::{Position, StreamReader};
+use everview_core::{NewEvent, Position, StreamReader};
 
 use crate::feed::uniform;
 use crate::log::LogReader;
@@ -14,13 +14,15 @@ const PAGE_EVENTS: usize = 1_024;
 pub(crate) struct LogStreams(pub(crate) RefCell<Box<dyn LogReader>>);
 
 impl StreamReader for LogStreams {
-    fn read(&self, stream: &str, mut after: Position) -> Option<Vec<(Position, String)>> {
+    fn read(&self, stream: &str, mut after: Position) -> Option<Vec<(Position, NewEvent)>> {
         let mut events = Vec::new();
         loop {
             let records = self.0.borrow_mut().stream(stream, after, PAGE_EVENTS).ok()?;
             let Some(last) = records.last() else { return Some(events) };
             after = last.position;
-            events.extend(records.iter().map(|it| (it.position, uniform(&it.json).into_owned())));
+            for record in records {
+                events.push((record.position, NewEvent::from_json(&uniform(&record.json)).ok()?));
+            }
         }
     }
 }

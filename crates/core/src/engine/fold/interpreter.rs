@@ -12,7 +12,7 @@ use crate::engine::{RustCode, Subscriptions, ViewSet, ViewState};
 use crate::projection::{DeclaredProjection, EventScope, QuarantinedEvent, ScratchBuffers};
 use crate::stale::{StaleSearch, WantedRows};
 use crate::table::{ChangeRecorder, Table};
-use crate::{DefineError, Definitions, OverBudget, ProjectError, StaleRow};
+use crate::{Breakage, DefineError, Definitions, OverBudget, ProjectError, StaleRow};
 
 #[derive(Debug)]
 #[expect(clippy::type_complexity, reason = "these are the signatures of the functions below")]
@@ -42,6 +42,9 @@ pub(crate) struct SqlInterpreter {
     pub(crate) follow: fn(&mut Subscriptions, &mut ViewSet),
     pub(crate) attach: fn(&mut Subscriptions, &mut ViewSet),
     pub(crate) detach: fn(&mut Subscriptions, &mut ViewSet, &dyn Fn(&str) -> bool),
+    pub(super) follow_unique: fn(&mut ViewSet),
+    pub(super) has_duplicates: fn(&mut ViewSet) -> bool,
+    pub(super) new_duplicate: fn(&mut ViewSet) -> Option<Breakage>,
 }
 
 pub(crate) static INTERPRETER: SqlInterpreter = SqlInterpreter {
@@ -57,4 +60,7 @@ pub(crate) static INTERPRETER: SqlInterpreter = SqlInterpreter {
     follow: Subscriptions::follow_all,
     attach: Subscriptions::attach_all,
     detach: Subscriptions::detach_all,
+    follow_unique: ViewSet::follow_unique,
+    has_duplicates: ViewSet::has_duplicates,
+    new_duplicate: ViewSet::new_duplicate,
 };

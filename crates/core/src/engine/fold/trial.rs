@@ -106,13 +106,38 @@ impl ViewSet {
     /// Returns true if the events after a position may have caused what a trial refuses.
     fn has_defect(&mut self, after: Position, critical: &[&str]) -> bool {
         let is_critical = self.dependencies_of(critical);
+        let has_error = self.all.iter().zip(is_critical).any(|(view, is_critical)| {
+            Some(&after) < view.quarantine.positions().last()
+                || is_critical && view.fold.query().is_some_and(|it| it.errors().next().is_some())
+        });
+        has_error || self.interpreter.is_some_and(|it| (it.has_duplicates)(self))
+    }
+
+    pub(super) fn has_duplicates(&mut self) -> bool {
         let Self { all, dictionary, .. } = self;
-        all.iter_mut().zip(is_critical).any(|(view, is_critical)| {
-            let ViewState { table, indexes, quarantine, fold, .. } = view;
-            Some(&after) < quarantine.positions().last()
-                || is_critical && fold.query().is_some_and(|it| it.errors().next().is_some())
-                || indexes.iter_mut().any(|index| index.has_duplicates(table, dictionary))
+        all.iter_mut().any(|ViewState { table, indexes, .. }| {
+            indexes.iter_mut().any(|index| index.has_duplicates(table, dictionary))
         })
+    }
+
+    pub(super) fn new_duplicate(&mut self) -> Option<Breakage> {
+        let Self { all, dictionary, .. } = self;
+        all.iter_mut().find_map(|ViewState { name, table, indexes, .. }| {
+            indexes.iter_mut().find_map(|index| {
+                let values = index.new_duplicate(table, dictionary)?;
+                let error = ProjectError::Duplicate { columns: index.name.clone(), values };
+                Some(Breakage { view: name.clone(), event: None, error })
+            })
+        })
+    }
+
+    pub(super) fn follow_unique(&mut self) {
+        let Self { all, dictionary, .. } = self;
+        for ViewState { table, indexes, .. } in all {
+            for index in indexes.iter_mut().filter(|index| index.is_unique()) {
+                index.follow(table, dictionary);
+            }
+        }
     }
 }
 
@@ -146,7 +171,9 @@ impl Trial<'_> {
         views.seek_tables(log.head(), log, timeline);
         self.settle();
         let refused = self.refused_event().or_else(|| self.refused_later(events, user));
-        Ok(refused.or_else(|| self.new_error(&known)).or_else(|| self.new_duplicate()))
+        let error = refused.or_else(|| self.new_error(&known));
+        let views = &mut self.engine.views;
+        Ok(error.or_else(|| (views.interpreter?.new_duplicate)(views)))
     }
 
     /// Returns the rows that the last fold has added to a critical view, each with 1, and removed, with -1.
@@ -176,11 +203,8 @@ impl Trial<'_> {
     fn settle(&mut self) {
         let views = &mut self.engine.views;
         views.settle_among(|view| self.is_settled[view]);
-        let ViewSet { all, dictionary, .. } = views;
-        for ViewState { table, indexes, .. } in all {
-            for index in indexes.iter_mut().filter(|index| index.is_unique()) {
-                index.follow(table, dictionary);
-            }
+        if let Some(interpreter) = views.interpreter {
+            (interpreter.follow_unique)(views);
         }
     }
 
@@ -216,17 +240,6 @@ impl Trial<'_> {
         let view = self.engine.views.all[view].definition().into();
         let error = ProjectError::Evaluate { place: "sql".into(), error: error.clone() };
         Some(Breakage { view, event: None, error })
-    }
-
-    fn new_duplicate(&mut self) -> Option<Breakage> {
-        let ViewSet { all, dictionary, .. } = &mut self.engine.views;
-        all.iter_mut().find_map(|ViewState { name, table, indexes, .. }| {
-            indexes.iter_mut().find_map(|index| {
-                let values = index.new_duplicate(table, dictionary)?;
-                let error = ProjectError::Duplicate { columns: index.name.clone(), values };
-                Some(Breakage { view: name.clone(), event: None, error })
-            })
-        })
     }
 
     fn errors(&self) -> impl Iterator<Item = (usize, &Key, &EvaluateError)> {

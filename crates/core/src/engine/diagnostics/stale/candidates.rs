@@ -5,7 +5,6 @@
 //! Code may take a key from any place in the data, so in its views each value and each field's name counts.
 
 use alloc::rc::Rc;
-use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::{fmt, slice};
@@ -17,13 +16,12 @@ use crate::engine::{Engine, ViewState};
 use crate::stale::StaleSearch;
 use crate::table::CandidateRows;
 use crate::value::cell::Cell;
-use crate::{Format, Limits, Mapping, Position, Reader, Value};
+use crate::{NewEvent, Position, Value};
 
 /// Reads events that an engine has evicted.
 pub trait StreamReader: fmt::Debug {
-    /// Returns the events of a stream after a position, as CloudEvents JSON in one line each. Returns
-    /// none if they cannot be read.
-    fn read(&self, stream: &str, after: Position) -> Option<Vec<(Position, String)>>;
+    /// Returns the events of a stream after a position, or none if they cannot be read.
+    fn read(&self, stream: &str, after: Position) -> Option<Vec<(Position, NewEvent)>>;
 }
 
 impl Engine {
@@ -92,7 +90,7 @@ impl Engine {
                 events.retain(|(position, _)| *position <= self.log.base());
             }
             for event in kept.filter(|it| candidates.until < it.position && it.position <= folded) {
-                events.push((event.position, event.to_json().replace('\n', " ")));
+                events.push((event.position, event.to_new()));
             }
             if !events.is_empty() {
                 self.fold_alone(view, &events, candidates, search)?;
@@ -108,7 +106,7 @@ impl Engine {
     fn fold_alone(
         &self,
         view: &ViewState,
-        events: &[(Position, String)],
+        events: &[(Position, NewEvent)],
         candidates: &mut CandidateRows,
         search: &mut StaleSearch<'_>,
     ) -> Option<()> {
@@ -117,13 +115,9 @@ impl Engine {
         for other in &mut engine.views.all {
             other.is_elsewhere = other.name != view.name;
         }
-        let mapping = Mapping { sequence: None, ..Mapping::cloud_events() };
-        let limits = Limits { input_bytes: u64::MAX, ..self.limits };
-        let mut reader = Reader::new(Format::Ndjson, &mapping, "log", limits).ok()?;
-        for (position, json) in events {
+        for (position, event) in events {
             let slots = engine.views.all[index].table.slots();
-            let next = engine.head().next();
-            engine.receive(&mut reader, [json, "\n"].concat().as_bytes());
+            let next = engine.log.append(self.log.epoch(), event).ok()?;
             engine.seek_tables(next);
             let event = engine.log.get(next)?;
             let converted = engine.upcast_event(&event).ok().flatten();
