@@ -54,7 +54,7 @@ pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
 pub use noticed::{app_notices, quarantine_notices};
 pub use projector::Definition;
-pub use reader::{Reader, end_input, plain_reader, read_part};
+pub use reader::{Reader, end_input, plain_reader, read_part, set_id_prefix};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 /// Runs once when the module is loaded, and makes panics readable on the console and in connections.
