@@ -101,8 +101,11 @@ test("the tabs get through a lost response, an outage with a reload, and a lost 
   const [first] = tabs;
   office.losesResponses = true;
   await click(first, "A1");
-  await expectAll("Live 0", "A1 1;");
+  await expect.poll(() => office.log.length).toBe(1);
+  await expect(first.locator("#status")).toHaveText("Live 0");
+  // The other tab may have got the event before the command, and then needs the backend's word that it is a repeat.
   office.losesResponses = false;
+  await expectAll("Live 0", "A1 1;");
 
   office.isDown = true;
   await click(first, "A2");
