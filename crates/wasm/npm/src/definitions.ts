@@ -42,7 +42,7 @@ export interface TableView extends Indexed {
 /** The type of a column, and the value that it has before an event sets it. */
 export interface Column {
   type?: "boolean" | "integer" | "decimal" | "text" | "time" | undefined;
-  default?: string | undefined;
+  default?: string | number | boolean | undefined;
 }
 
 /** A view that is a `SELECT` over other views. */
