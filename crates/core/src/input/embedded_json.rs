@@ -32,9 +32,9 @@ pub(super) fn with_kafka_fields(before: &str, object: &str) -> Option<String> {
     json.members().next().filter(|_| json.get("timestamp").or(json.get("key")).is_none())?;
     let mut record = alloc::format!("{{\"timestamp\":{time},\"key\":");
     if key == "null" {
-        record.push_str(key)
+        record.push_str(key);
     } else {
-        quote(key, &mut record)
+        quote(key, &mut record);
     }
     Some(record + "," + object.strip_prefix('{')?)
 }

@@ -67,8 +67,8 @@ impl Edit {
         if let Some(old) = enums.and_then(|it| it.member(column)) {
             let start = old.source_offset(text, None);
             let rest = text.get(start..)?;
-            let last = if rest.starts_with('[') { ']' } else { rest.chars().next()? };
-            let ends = rest.match_indices(last).map(|(at, _)| (start + at + 1, list.clone()));
+            let closing = if rest.starts_with('[') { ']' } else { rest.chars().next()? };
+            let ends = rest.match_indices(closing).map(|(at, _)| (start + at + 1, list.clone()));
             return Some(Self { start, candidates: ends.collect() });
         }
         let is_json = text.trim_start().starts_with('{');

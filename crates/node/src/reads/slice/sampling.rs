@@ -44,7 +44,7 @@ pub(crate) async fn sample_slices(views: ViewsHandle, readers: ReaderPool) {
             let slice = Slice { slices: Arc::clone(slices), scope: Arc::clone(&scope) };
             match compare(&views, &readers, slice).await {
                 Some(Comparison::Made(notices)) => {
-                    slices.state().samples.record(&scope, Some(notices))
+                    slices.state().samples.record(&scope, Some(notices));
                 }
                 Some(Comparison::Impossible) => slices.state().samples.record(&scope, None),
                 None => {}
