@@ -6,7 +6,7 @@
 use std::rc::Rc;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use everview_core::command::{FoundRow, LookupError, RowAnswer, RowRange};
 use everview_core::{Definitions, Engine, Key, Stale, Value};
@@ -17,6 +17,9 @@ use crate::views::{AdmissionRequest, RangeScans, ViewsHandle};
 
 /// How long the writer waits for a row. It also renews the lease, so it cannot wait long.
 pub(super) const TIMEOUT: Duration = Duration::from_millis(100);
+
+/// How long the writer polls for a result before it sleeps. Most come sooner, and being woken would take as long again.
+const POLLING_TIME: Duration = Duration::from_micros(300);
 
 /// Why a command cannot be decided now.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -180,6 +183,13 @@ impl WriterViews {
         let queued = Arc::new(());
         self.missed = Arc::downgrade(&queued);
         send(&self.views, TaskReply { queued, result });
+        let start = Instant::now();
+        while start.elapsed() < POLLING_TIME {
+            if let Ok(result) = receiver.try_recv() {
+                return Ok(result);
+            }
+            std::thread::yield_now();
+        }
         let has_begun = || self.missed.strong_count() == 0;
         let later = || has_begun().then(|| receiver.recv_timeout(more).ok())?;
         receiver.recv_timeout(TIMEOUT).ok().or_else(later).ok_or(NotYet::LateViews)

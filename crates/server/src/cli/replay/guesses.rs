@@ -8,7 +8,7 @@ use super::{ReplayError, ReplaySources};
 
 const CHOOSE_ORDER: &str = "pass --by-time to sort the events, or --file-order to keep their order";
 
-/// What a file leaves open. No rows or events were written.
+/// A question that a file leaves open. No rows or events were written.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Guess {
     #[error("{}{}", printable(&.0.to_string()), remedy(&.0.remark))]

@@ -1,4 +1,4 @@
-// What the engine of an `Everview` tells its page.
+// The news that the engine of an `Everview` sends to its page.
 
 import type { Outdated } from "../app/outdated.js";
 import type { Intake, LoadProgress, Refusal } from "../exports.js";
