@@ -204,6 +204,24 @@ fn arrive(observations: &mut Observations, node: &str, at_ms: u64, replayed_ms: 
 }
 
 #[test]
+fn a_zone_is_lost_with_its_last_node_however_soon_that_follows_the_other() {
+    for last_ms in [12_900, 13_000, 13_100] {
+        let mut observations = Observations::default();
+        run(&mut observations, "A", 100..=200, |now_ms| {
+            let facts_of = |(node, last_ms): (&str, u64)| match now_ms.saturating_sub(last_ms) {
+                0 => vec![heard(node), Fact::InZone { node: node.into(), zone: "b".into() }],
+                1..=1_000 => Vec::new(),
+                _ => vec![missed(node, "A")],
+            };
+            let others = [("B", 12_000), ("C", last_ms)].map(facts_of).concat();
+            [writing_in_zones(&["A"]), others].concat()
+        });
+
+        assert_eq!(analysed(&observations, 20_000)[0].lost_zones, ["b"], "{last_ms}");
+    }
+}
+
+#[test]
 fn a_zone_that_carries_on_with_the_old_primary_is_the_lost_one() {
     let mut observations = Observations::default();
     run(&mut observations, "B", 100..=400, |now_ms| match now_ms {

@@ -20,7 +20,9 @@ pub(super) fn lost(observations: &Observations, incident: &Incident, now_ms: u64
     };
     let lost: Vec<_> = incident.absences.iter().filter(is_lost).map(|it| &it.node).collect();
     let mut is_zone_lost = BTreeMap::new();
-    let just_before = TimeInterval::new(incident.at_ms.saturating_sub(MAX_GAP_MS), incident.at_ms);
+    // A node that was last heard a whole gap earlier belongs to an incident of its own.
+    let just_before =
+        TimeInterval::new(incident.at_ms.saturating_sub(MAX_GAP_MS - 1), incident.at_ms);
     for fact in observations.during(just_before) {
         if let Fact::InZone { node, zone } = fact {
             *is_zone_lost.entry(zone).or_insert(true) &= lost.contains(&node);
