@@ -9,6 +9,7 @@ use everview_sync::wire::Merger;
 use crate::log::Record;
 use crate::slices::closing::fold;
 use crate::slices::{Slice, name_of, values_of};
+use crate::views::is_local;
 
 /// The maximum number of rows of a view that are compared, since the thread of the views does that.
 const MAX_ROWS: usize = 5_000;
@@ -93,6 +94,10 @@ fn difference(
             }
             _ => {}
         }
+    }
+    // A page lacks a row of a local view only if its user may not read the row's stream.
+    if is_local(engine, name) {
+        return None;
     }
     let own =
         Selection::new(name).within(column.filter(|_| rows.len() < MAX_ROWS)?, values_of(&groups));

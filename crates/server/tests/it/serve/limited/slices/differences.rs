@@ -13,6 +13,7 @@ sizes.sql = "SELECT items, COUNT(*) AS n FROM orders GROUP BY 1"
 latest.sql = "SELECT subject FROM orders ORDER BY subject DESC LIMIT 1"
 placed = { key = "subject", on.OrderPlaced.set.at = "position" }
 stamped = { key = "subject", on."*".set = { at = "time", who = "caused_by", n = "stream_version" } }
+sent = { key = "subject", on.Sent.set.region = "data.region", group = "region" }
 bad_cell = { key = "data.region", on.Sent.add.n = "1" }
 bad_deleted = { key = "data.region", on.Sent = {}, on.Closed.delete = true }
 bad_missing = { key = "data.region", on.Closed = {}, group = "region" }
