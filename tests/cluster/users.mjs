@@ -14,6 +14,7 @@ issuer = "login"
 audience = "shop"
 algorithm = "HS256"
 keys = "secret"
+roles = { user = "user", viewer = "viewer", writer = "writer", operator = "operator", admin = "admin" }
 claims.groups = "teams"
 `;
 

@@ -115,8 +115,8 @@ fn without_the_projector_it_names_the_views_that_it_lacks_and_builds_the_others(
 fn access_file(folder: &TempDir) -> PathBuf {
     let access = folder.path().join("access.toml");
     std::fs::write(folder.path().join("secret"), SECRET).unwrap();
-    let tokens =
-        "[tokens]\nissuer = 'tests'\naudience = 'seats'\nalgorithm = 'HS256'\nkeys = 'secret'";
+    let tokens = "[tokens]\nissuer = 'tests'\naudience = 'seats'\nalgorithm = 'HS256'\nkeys = 'secret'\n\
+         default_role = 'user'";
     std::fs::write(&access, tokens).unwrap();
     access
 }

@@ -81,8 +81,8 @@ async fn a_scenario_forbids_what_a_node_refuses_and_reads_what_a_follower_gets()
         let team_of = |user| if user == "ann" { "red" } else { "blue" };
         let folder = TempDir::new().unwrap();
         let access = folder.path().join("access.toml");
-        let tokens =
-            "[tokens]\nissuer = 'i'\naudience = 'a'\nalgorithm = 'HS256'\nkeys = 'secret'\n";
+        let tokens = "[tokens]\nissuer = 'i'\naudience = 'a'\nalgorithm = 'HS256'\nkeys = 'secret'\n\
+             default_role = 'user'\n";
         std::fs::write(folder.path().join("secret"), SECRET).unwrap();
         std::fs::write(
             &access,

@@ -44,11 +44,6 @@ impl Permission {
 }
 
 impl Role {
-    pub(super) fn named(name: &str) -> Option<Self> {
-        let roles = [Self::User, Self::Viewer, Self::Writer, Self::Operator, Self::Admin];
-        roles.into_iter().find(|role| role.name() == name)
-    }
-
     pub(super) const fn may(self, permission: Permission) -> bool {
         match permission {
             Permission::Read => true,

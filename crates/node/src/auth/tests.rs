@@ -35,7 +35,7 @@ fn reads(identity: &Identity, stream: &str) -> Result<(), AccessRefusal> {
 #[test]
 fn a_token_must_be_signed_for_this_node_and_not_expired() {
     let rules = "[tokens]\nissuer = \"https://login.example\"\naudience = \"shop\"\n\
-                 algorithm = \"HS256\"\nkeys = \"secret\"\n";
+                 algorithm = \"HS256\"\nkeys = \"secret\"\nroles.writer = \"writer\"\n";
     let (_folder, access) = open(rules);
     let access = access.unwrap();
     let claims = json!({
@@ -74,7 +74,8 @@ fn a_token_must_be_signed_for_this_node_and_not_expired() {
     }
 }
 
-const TOKENS: &str = "[tokens]\nissuer = 'login'\naudience = 'shop'\nalgorithm = 'HS256'\n";
+const TOKENS: &str = "[tokens]\nissuer = 'login'\naudience = 'shop'\nalgorithm = 'HS256'\n\
+                      roles.admin = 'admin'\n";
 
 /// Returns a token with some more claims. `id` names the key that signs it.
 fn token(more: &serde_json::Value, id: &str, secret: &[u8]) -> String {
@@ -138,20 +139,18 @@ fn groups_count_only_if_the_file_names_their_claim() {
 }
 
 #[test]
-fn an_end_user_is_marked_if_the_file_takes_groups_from_tokens() {
-    for (line, role, expected) in [
-        ("claims.groups = 'g'", "user", true),
-        ("claims.groups = 'g'", "writer", false),
-        ("", "user", false),
+fn only_a_mapped_role_counts() {
+    for (lines, role, expected) in [
+        ("default_role = 'user'", json!("viewer"), "user"),
+        ("default_role = 'user'", json!(["admin"]), "user"),
+        ("default_role = 'user'", json!({ "name": "admin" }), "user"),
+        ("default_role = 'user'\nroles.staff = 'writer'", json!(["admin", "staff"]), "writer"),
+        ("roles.staff = 'writer'", json!("writer"), "or set `tokens.default_role`"),
     ] {
-        let key = entry("ann", "everview_1").replace("admin", role);
-        let access =
-            open(&format!("{key}streams = ['a']\n{TOKENS}keys = 'secret'\n{line}")).1.unwrap();
-        let claims = json!({ "role": role, "streams": "a" });
-        for proof in ["everview_1".into(), token(&claims, "", SECRET)] {
-            let scope = access.identify(&proof).unwrap().scope().unwrap();
-            assert_eq!(scope.has_token_groups, expected, "{line} {role}");
-        }
+        let rules = TOKENS.replace("roles.admin = 'admin'", lines) + "keys = 'secret'";
+        let found = open(&rules).1.unwrap().identify(&token(&json!({ "role": role }), "", SECRET));
+        let found = found.map_or_else(|error| error.to_string(), |it| it.role_name().into());
+        assert!(found.ends_with(expected), "{lines} {role}: {found}");
     }
 }
 
@@ -237,6 +236,7 @@ fn an_invalid_access_file_is_refused_with_the_place() {
         ("[tokens]\nrequire.a.b = []", "for `a.b`, found []"),
         ("[tokens]\nrequire = { a.b = 1, 'a.b' = 2 }", "found it twice"),
         ("[tokens]\nalgorithm = 'none'", "found `none`"),
+        (&*TOKENS.replace("roles.admin = 'admin'", ""), "expected `roles` or `default_role`"),
         ("[rates]\nreads = 5", "unknown field `reads`"),
         ("[keys.a]\ndigest = \"\"\nrole = \"god\"", "unknown variant `god`"),
     ] {

@@ -15,7 +15,8 @@ const inPackage = (file) => pathToFileURL(join(process.env.CONSUMER, "node_modul
 const { Everview } = await import(inPackage("everview.js"));
 
 const SECRET = "a secret of the issuer and of the node";
-const RULES = "[tokens]\nissuer = 'login'\naudience = 'shop'\nalgorithm = 'HS256'\nkeys = 'secret'\n";
+const RULES =
+  "[tokens]\nissuer = 'login'\naudience = 'shop'\nalgorithm = 'HS256'\nkeys = 'secret'\nroles.writer = 'writer'\n";
 const ORDER = { customer: "ann", region: "north" };
 const folder = mkdtempSync(join(tmpdir(), "everview-"));
 const server = new Server("--example", "0.01", "--access", join(folder, "access.toml"));

@@ -8,7 +8,13 @@ import { join } from "node:path";
 import { event, Server } from "./server.mjs";
 
 export const SECRET = "a secret of the issuer and of the node";
-export const ACCESS = "[tokens]\nissuer = 'login'\naudience = 'tracker'\nalgorithm = 'HS256'\nkeys = 'secret'\n";
+export const ACCESS = `[tokens]
+issuer = 'login'
+audience = 'tracker'
+algorithm = 'HS256'
+keys = 'secret'
+roles = { user = 'user', viewer = 'viewer', writer = 'writer', operator = 'operator', admin = 'admin' }
+`;
 
 export const VIEWS = `
 [views.members]

@@ -41,7 +41,13 @@ const has = (part: string) => values.parts.split(",").includes(part);
 /** The events of an issue, the issues of a team, the events of a write, and the repetitions of a short measurement. */
 const [ISSUE, TEAM_ISSUES, BATCH, ROUNDS] = [20, 20, 1_000, 15];
 const SECRET = "a secret of the issuer and of the node";
-const ACCESS = '[tokens]\nissuer = "login"\naudience = "tracker"\nalgorithm = "HS256"\nkeys = "secret"\n';
+const ACCESS = `[tokens]
+issuer = "login"
+audience = "tracker"
+algorithm = "HS256"
+keys = "secret"
+roles = { user = "user", viewer = "viewer", admin = "admin" }
+`;
 const VIEWS = `[views.members]
 key = ["data.user", "data.project"]
 on.Joined = {}

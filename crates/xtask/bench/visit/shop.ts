@@ -9,7 +9,13 @@ import { createInterface } from "node:readline";
 import type { Order } from "./pages/page.js";
 
 const SECRET = "a secret of the benchmark and of its node";
-const ACCESS = "[tokens]\nissuer = 'bench'\naudience = 'shop'\nalgorithm = 'HS256'\nkeys = 'secret'\n";
+const ACCESS = `[tokens]
+issuer = 'bench'
+audience = 'shop'
+algorithm = 'HS256'
+keys = 'secret'
+roles = { user = 'user', viewer = 'viewer', writer = 'writer', operator = 'operator', admin = 'admin' }
+`;
 const VIEWS = `
 [views.orders]
 key = "subject"

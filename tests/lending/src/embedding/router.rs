@@ -23,8 +23,8 @@ const SECRET: &str = "a secret of these tests, with enough bytes";
 
 pub(super) fn access_file(folder: &TempDir) -> PathBuf {
     let file = folder.path().join("access.toml");
-    let tokens =
-        "[tokens]\nissuer = 'tests'\naudience = 'seats'\nalgorithm = 'HS256'\nkeys = 'secret'";
+    let tokens = "[tokens]\nissuer = 'tests'\naudience = 'seats'\nalgorithm = 'HS256'\nkeys = 'secret'\n\
+         roles = { user = 'user', viewer = 'viewer', writer = 'writer', operator = 'operator', admin = 'admin' }";
     std::fs::write(folder.path().join("secret"), SECRET).unwrap();
     std::fs::write(&file, tokens).unwrap();
     file

@@ -47,8 +47,13 @@ pub(super) enum ClaimError {
     NotYetValid(UnexpectedClaim),
     #[error("{0}: it has expired")]
     Expired(UnexpectedClaim),
-    #[error("{claim}: `{path}` names the user, so they have to verify it first")]
+    #[error(
+        "{claim}: `{path}` gives access, so the user has to verify it first. If the issuer verifies \
+         no addresses, name another claim in `tokens.claims`, such as `user = \"sub\"`"
+    )]
     Unverified { claim: UnexpectedClaim, path: String },
+    #[error("{0}: add the role to it, or set `tokens.default_role`")]
+    UnmappedRole(UnexpectedClaim),
     #[error("the role `{name}` in the claim `{path}` is refused")]
     RefusedRole { name: String, path: String },
 }
@@ -101,23 +106,29 @@ impl<'a> Claims<'a> {
     /// Returns the name of the user.
     pub(super) fn user(&self) -> Result<String, ClaimError> {
         let path = self.settings.claims.user.as_deref().unwrap_or("sub");
-        if let Some(flag) = self.unverified(path) {
-            let claim = self.unexpected(&flag, "`true`");
-            return Err(ClaimError::Unverified { claim, path: path.into() });
-        }
+        self.check_verified(path)?;
         // Rules know the node's own senders by these names, and users often choose theirs.
         let is_free = |name: &String| !["", "$anonymous", "$reaction"].contains(&name.as_str());
         let name = find(self.all, path).and_then(text).filter(is_free);
         name.ok_or_else(|| self.unexpected(path, "the name of a user").into())
     }
 
-    /// Returns the claim which says that the address at a path is not verified, unless the file has
-    /// its own rule for that claim.
-    fn unverified(&self, path: &str) -> Option<String> {
-        let address = ADDRESSES.into_iter().find(|name| path.ends_with(name))?;
-        let mut flags = [path, address].into_iter().map(|name| format!("{name}_verified"));
-        let flag = flags.find(|flag| !self.items(flag).is_empty())?;
-        (!self.has(&flag, "true") && !self.settings.require.contains_key(&flag)).then_some(flag)
+    /// Returns an error if a path has an address that the issuer does not call verified, unless the
+    /// file has its own rule for the claim that would say so.
+    fn check_verified(&self, path: &str) -> Result<(), ClaimError> {
+        let lowercase = path.to_ascii_lowercase();
+        let address = ADDRESSES.into_iter().find(|name| lowercase.ends_with(name));
+        let Some(address) = address.filter(|_| !self.items(path).is_empty()) else { return Ok(()) };
+        let mut flags = vec![format!("{path}_verified"), format!("{path}Verified")];
+        // The standard flag is about the standard claim, so it vouches for no other address.
+        if self.items(address).is_empty() || self.items(address) == self.items(path) {
+            flags.push(format!("{address}_verified"));
+        }
+        let flag = flags.iter().find(|flag| !self.items(flag).is_empty()).unwrap_or(&flags[0]);
+        if self.has(flag, "true") || self.settings.require.contains_key(flag) {
+            return Ok(());
+        }
+        Err(ClaimError::Unverified { claim: self.unexpected(flag, "`true`"), path: path.into() })
     }
 
     /// Returns the claims for deciders as a JSON object, if the file names any.
@@ -135,7 +146,7 @@ impl<'a> Claims<'a> {
             None if self.all.get(usual).is_none() => Ok(None),
             _ => self.texts(path.unwrap_or(usual)).map(Some),
         };
-        let groups = paths.groups.as_deref().map(|path| self.texts(path)).transpose()?;
+        let groups = paths.groups.as_deref().map(|path| self.groups(path)).transpose()?;
         let is_shared = |group: &String| !group.is_empty() && !crate::slices::is_personal(group);
         Ok(Grant {
             role: self.role()?,
@@ -145,31 +156,31 @@ impl<'a> Claims<'a> {
         })
     }
 
-    /// Returns the highest role that the token names, or else the default.
+    fn groups(&self, path: &str) -> Result<Vec<String>, ClaimError> {
+        self.check_verified(path)?;
+        self.texts(path)
+    }
+
+    /// Returns the highest mapped role that the token names, or else the default. The issuer's own
+    /// `viewer` or `admin` may mean far less than ours.
     fn role(&self) -> Result<Role, ClaimError> {
         let TokenSettings { claims: paths, roles, default_role, .. } = self.settings;
         let path = paths.role.as_deref().unwrap_or("role");
+        let mapped = |name: &str| roles.as_ref()?.get(name).copied();
         let mut highest = None;
         let names = match find(self.all, path) {
+            _ if roles.is_none() => Vec::new(),
             Some(Value::Object(all))
                 if all.values().all(|it| it.is_boolean() || it.is_object()) =>
             {
                 all.iter().filter(|(_, it)| is_granted(it)).map(|(name, _)| name.clone()).collect()
             }
             // The map may name several scopes together.
-            Some(Value::String(whole))
-                if roles.as_ref().is_some_and(|it| it.contains_key(whole)) =>
-            {
-                vec![whole.clone()]
-            }
+            Some(Value::String(whole)) if mapped(whole).is_some() => vec![whole.clone()],
             _ => self.texts(path)?,
         };
         for name in names {
-            let mapped = match roles {
-                Some(roles) => roles.get(&name).copied(),
-                None => Role::named(&name).map(MappedRole::Role),
-            };
-            match mapped {
+            match mapped(&name) {
                 Some(MappedRole::Role(role)) => highest = highest.max(Some(role)),
                 Some(MappedRole::Refused) => {
                     return Err(ClaimError::RefusedRole { name, path: path.into() });
@@ -178,11 +189,7 @@ impl<'a> Claims<'a> {
             }
         }
         highest.or(*default_role).ok_or_else(|| {
-            let expected = match roles {
-                Some(_) => "a role that `tokens.roles` maps",
-                None => "`user`, `viewer`, `writer`, `operator` or `admin`",
-            };
-            self.unexpected(path, expected).into()
+            ClaimError::UnmappedRole(self.unexpected(path, "a role that `tokens.roles` maps"))
         })
     }
 

@@ -40,7 +40,7 @@ pub(in crate::auth) struct TokenSettings {
     pub(super) require: BTreeMap<String, Vec<String>>,
     #[serde(default)]
     pub(super) claims: ClaimPaths,
-    /// Our roles by the issuer's names. Without a map, the issuer uses our names.
+    /// Our roles by the issuer's names. No other name counts.
     pub(super) roles: Option<BTreeMap<String, MappedRole>>,
     pub(super) default_role: Option<Role>,
 }
@@ -134,7 +134,7 @@ impl TokenSettings {
         one == other
     }
 
-    /// Refuses settings that would have no effect.
+    /// Refuses settings that would have no effect, or give no token a role.
     pub(super) fn check(&self) -> Result<(), AccessError> {
         let ClaimPaths { audience, user, role, groups, streams, views, deciders } = &self.claims;
         let paths = [audience, user, role, groups, streams, views].into_iter().flatten();
@@ -150,6 +150,12 @@ impl TokenSettings {
                 "keys",
                 "expected an address for `trust` or `renew`, found a file",
             ));
+        }
+        if self.roles.is_none() && self.default_role.is_none() {
+            let problem = "expected `roles` or `default_role`, found neither. Only mapped roles \
+                           count: write `default_role = \"user\"`, or map the issuer's names, as in \
+                           `roles = { customer = \"user\", staff = \"writer\" }`";
+            return Err(invalid("roles", problem));
         }
         Ok(())
     }

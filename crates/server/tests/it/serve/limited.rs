@@ -25,6 +25,7 @@ use tempfile::TempDir;
 
 const SECRET: &str = "a secret of the issuer and of the node";
 const TOKENS: &str = "[tokens]\nissuer = 'login'\naudience = 'shop'\nalgorithm = 'HS256'\nkeys = 'secret'\n\
+     roles = { user = 'user', viewer = 'viewer', writer = 'writer', operator = 'operator', admin = 'admin' }\n\
      claims.groups = 'teams'\n";
 const PLACE: &str = r#"{"customer":"Ada","region":"north"}"#;
 

@@ -57,6 +57,9 @@ impl Signer {
     }
 }
 
+const ROLES: &str =
+    "roles = { user = 'user', viewer = 'viewer', writer = 'writer', admin = 'admin' }\n";
+
 /// A login service.
 struct Issuer {
     url: String,
@@ -120,9 +123,12 @@ impl Issuer {
         self.serve("/keys", &json!({ "keys": keys }));
     }
 
-    /// Returns the rules for its tokens, with some more lines.
+    /// Returns the rules for its tokens, with some more lines, which may map other roles.
     fn rules(&self, more: &str) -> String {
-        format!("[tokens]\nissuer = '{}'\naudience = 'shop'\nalgorithm = 'ES256'\n{more}", self.url)
+        let has_roles = more.lines().any(|line| line.starts_with("roles"));
+        let roles = if has_roles { "" } else { ROLES };
+        let url = &self.url;
+        format!("[tokens]\nissuer = '{url}'\naudience = 'shop'\nalgorithm = 'ES256'\n{roles}{more}")
     }
 
     /// Returns an admin's token, unless some claims say otherwise.

@@ -9,7 +9,13 @@ import { setTimeout as pause } from "node:timers/promises";
 import { event, Server } from "../server.mjs";
 
 const SECRET = "a secret of the issuer and of the node";
-const RULES = "[tokens]\nissuer = 'login'\naudience = 'shop'\nalgorithm = 'HS256'\nkeys = 'secret'\n";
+const RULES = `[tokens]
+issuer = 'login'
+audience = 'shop'
+algorithm = 'HS256'
+keys = 'secret'
+roles = { user = 'user', viewer = 'viewer', writer = 'writer', operator = 'operator', admin = 'admin' }
+`;
 export const VIEWS = `
 [views.orders]
 key = "subject"

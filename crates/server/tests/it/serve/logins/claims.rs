@@ -4,7 +4,7 @@ use std::io;
 
 use serde_json::{Value, json};
 
-use super::{Issuer, Node, Signer, merged, now};
+use super::{Issuer, Node, ROLES, Signer, merged, now};
 
 const DOCS: &str = include_str!("../../../../../../docs/build/authentication.md");
 
@@ -133,7 +133,8 @@ fn node_with(change: impl FnOnce(String) -> String) -> (Node, impl Fn(Value) -> 
 
 /// Checks the identities of tokens under some more lines.
 fn check_lines(lines: &str, cases: &[(Value, &str)]) {
-    let (node, token) = node_with(|rules| rules + lines);
+    let usual = if lines.contains("roles =") { "" } else { ROLES };
+    let (node, token) = node_with(|rules| rules.replace(ROLES, usual) + lines);
     for (claims, expected) in cases {
         let found = node.identity(&token(merged(json!({ "role": "user" }), claims)));
         assert!(found.contains(expected), "{claims}: {found}");
@@ -160,12 +161,19 @@ fn an_unverified_address_names_no_user_unless_the_file_allows_it() {
     let with = |flag: Value| json!({ "email": "a@b", "x/email": "a@b", "email_verified": flag });
     let cases = [
         (with(json!(true)), "a@b is user"),
-        (with(json!(null)), "a@b is user"),
+        (json!({ "email": "a@b", "x/email": "a@b" }), "email_verified`, found no such claim"),
+        (with(json!(null)), "such as `user = \"sub\"`"),
         (with(json!(false)), "claim `email_verified`"),
         (with(json!("false")), "claim `email_verified`"),
     ];
     check_lines("claims.user = 'email'", &cases);
     check_lines("claims.user = 'x/email'", &cases);
+    let others = [
+        (json!({ "workEmail": "a@b", "workEmailVerified": true }), "ann is user"),
+        (json!({}), "ann is user"),
+        (json!({ "workEmail": "a@b", "email": "c@d", "email_verified": true }), "`workEmail_ver"),
+    ];
+    check_lines("claims.groups = 'workEmail'", &others);
     for lines in ["", "claims.user = 'email'\nrequire.email_verified = [true, false]"] {
         check_lines(lines, &[(with(json!(false)), "is user")]);
     }

@@ -5,8 +5,7 @@ import { pipeline } from "node:stream";
 
 import { foreignSender } from "./loopback.js";
 import type { DevNode } from "./node.js";
-
-const ROLES = ["user", "viewer", "writer", "operator", "admin"];
+import { ROLES } from "./token-issuer.js";
 
 /** The headers of one connection, and those of HTTP/2, which Vite speaks with TLS. */
 const HOP_HEADER = /^(connection$|keep-alive$|transfer-encoding$|:)/;

@@ -7,6 +7,8 @@ import { join } from "node:path";
 const NAME = "everview-dev";
 const TOKEN_SECONDS = 3_600;
 
+export const ROLES = ["user", "viewer", "writer", "operator", "admin"];
+
 export class TokenIssuer {
   readonly #folder: string;
   readonly #secret: string;
@@ -22,9 +24,10 @@ export class TokenIssuer {
   writeAccessFile(settings = ""): string {
     const file = join(this.#folder, "access.toml");
     writeFileSync(join(this.#folder, "secret"), this.#secret, { mode: 0o600 });
+    const roles = ROLES.map((role) => `roles.${role} = "${role}"\n`).join("");
     writeFileSync(
       file,
-      `[tokens]\nissuer = "${NAME}"\naudience = "${NAME}"\nalgorithm = "HS256"\nkeys = "secret"\n${settings}`,
+      `[tokens]\nissuer = "${NAME}"\naudience = "${NAME}"\nalgorithm = "HS256"\nkeys = "secret"\n${roles}${settings}`,
     );
     return file;
   }
