@@ -72,6 +72,9 @@ export function application({ version, receiver }) {
         sql: "SELECT a.subject, a.cents FROM accounts a JOIN listed l ON l.subject = a.subject",
         public: true,
       },
+      // A group reads its ballots. Only their hidden keys have the marks of the votes, which no user may read.
+      votes: { key: ["data.team", "data.mark"], on: { Voted: { set: { choice: "data.choice" } } } },
+      ballots: { sql: "SELECT team, choice FROM votes", group: "team" },
       invoices: unpaid("Invoiced"),
       fees: unpaid("FeeRaised"),
       paid: { key: "subject", on: { Paid: { add: { cents: "data.cents" } } } },
@@ -96,7 +99,7 @@ export function application({ version, receiver }) {
         ({ [at ? `cents${at}` : "cents"]: cents, ...data }) => ({ ...data, [`cents${at + 1}`]: cents }),
       ]),
     ),
-    writes: { Transfer: "any-group" },
+    writes: { Transfer: "any-group", Publish: "any-group" },
     deciders: [
       {
         source: "/bank",
@@ -109,6 +112,10 @@ export function application({ version, receiver }) {
           Withdraw: (balance, data) => (data.cents <= balance ? accept("Withdrawn", data) : { rejected: "overdraft" }),
           Transfer: (balance, data) => (data.cents <= balance ? legs(data) : { rejected: "overdraft" }),
           Claim: (_, data, { row }) => (row("names", data.name) ? { rejected: "taken" } : accept("Claimed", data)),
+          // These rules do not look at the sender, and neither do those of the reactions' commands.
+          Share: (_, data) => accept("Shared", data),
+          List: (_, data) => accept("Listed", data),
+          Publish: (_, data) => accept("Listed", data),
           // The rules would pay any number of rewards, so only the node keeps one from being paid twice.
           Reward: (_, { claim }) => accept("Rewarded", { claim, cents: 5 }),
           Settle: (_, { row, status }) => accept(status === 200 ? "Paid" : "Declined", { cents: row.cents }),

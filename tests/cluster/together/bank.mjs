@@ -8,27 +8,30 @@ import { promisify } from "node:util";
 
 import { RUST_BANK } from "../rust.mjs";
 import { Team } from "../source.mjs";
-import { token, writeAccess } from "../users.mjs";
+import { credentialOf, headersOf, writeLogins } from "./logins.mjs";
 import { eventually, PATIENCE } from "./patience.mjs";
 import { SECRET } from "./receiver.mjs";
 
 export const START_PAGE = "<title>Bank</title>";
 
+const ADMIN = { name: "root" };
+
 export class Bank extends Team {
   /** The options that name the keys of the log. */
   keys = [];
-  #token = token("root", { role: "admin", seconds: 86_400 });
   #turn = 0;
   #files = 0;
 
-  async open({ createStore, isCluster, isEncrypted, mode, hasRust }, receiver) {
+  async open(setup, receiver) {
+    const { createStore, isCluster, isEncrypted, mode, hasRust } = setup;
     if (hasRust) this.program = RUST_BANK;
     if (isEncrypted) {
       this.keys = ["--log-keys", this.newPath("keys")];
       await this.everview("log-key", this.keys[1]);
     }
+    const access = writeLogins(this.folder, setup);
     // The least memory gives the smallest window, 2 MiB.
-    const options = ["--memory", 64, "--access", writeAccess(this.folder), "--allow-webhook", new URL(receiver).host];
+    const options = ["--memory", 64, "--access", access, "--allow-webhook", new URL(receiver).host];
     const secrets = this.newPath("secrets");
     writeFileSync(secrets, `WIRES = { hosts = ["${new URL(receiver).host}"], value = "${SECRET}" }`);
     await this.startDatabase(
@@ -44,7 +47,7 @@ export class Bank extends Team {
       count: isCluster ? 2 : 1,
       rate: 0,
       options: [...options, ...this.keys, ...(isCluster ? ["--mode", mode] : [])],
-      headers: { authorization: `Bearer ${this.#token}` },
+      headers: headersOf(ADMIN),
     });
   }
 
@@ -59,7 +62,7 @@ export class Bank extends Team {
 
   /** Runs the program, while the clients go on. */
   everview(...words) {
-    const options = { env: { ...process.env, EVERVIEW_KEY: this.#token }, timeout: PATIENCE };
+    const options = { env: { ...process.env, EVERVIEW_KEY: credentialOf(ADMIN) }, timeout: PATIENCE };
     return promisify(execFile)(process.env.EVERVIEW, words, options);
   }
 

@@ -5,6 +5,7 @@
 
 import assert from "node:assert/strict";
 
+import * as access from "./invariants/access.mjs";
 import * as clients from "./invariants/clients.mjs";
 import * as deliveries from "./invariants/deliveries.mjs";
 import * as nodes from "./invariants/nodes.mjs";
@@ -64,12 +65,14 @@ async function assertAll(invariants, world, seen) {
 export async function check(world) {
   const seen = await observe(world);
   await assertAll(
-    { ...writes, ...rules, ...reactions, ...nodes, ...clients, ...rust, ...transfers, ...visitors },
+    { ...writes, ...rules, ...reactions, ...nodes, ...clients, ...rust, ...transfers, ...visitors, ...access },
     world,
     seen,
   );
   // Only now is it certain that the clients have got everything.
-  seen.deliveries = [...world.wiretaps].flatMap(([user, wiretap]) => wiretap.drain().map((it) => ({ ...it, user })));
+  const sent = [...world.wiretaps].flatMap(([user, wiretap]) => wiretap.drain().map((it) => ({ ...it, user })));
+  seen.deliveries = sent.filter(({ mark }) => mark);
+  seen.sentRows = sent.filter(({ account }) => account);
   await assertAll(deliveries, world, seen);
   return seen;
 }

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 
 import { eachClientEqualsItsSlice, theTellerEqualsTheModel } from "./invariants/clients.mjs";
-import { nothingIsSentWithoutARight } from "./invariants/deliveries.mjs";
+import { noRowIsSentOutsideItsGroup, nothingIsSentWithoutARight } from "./invariants/deliveries.mjs";
+import { eachOutcomeHasItsCause } from "./invariants/writes.mjs";
 import { Ledger } from "./ledger.mjs";
 import { eventually } from "./patience.mjs";
 import { EVERYBODY } from "./world.mjs";
@@ -27,6 +28,30 @@ export async function checkControls(world, seen) {
   const ledger = Object.assign(new Ledger(), { writes: world.ledger.writes });
   ledger.remember(seen.log.map((event) => (event.type === "Joined" ? { ...event, type: "Left" } : event)));
   assert.throws(() => nothingIsSentWithoutARight({ ledger }, seen), /was sent/);
+  assert.throws(() => noRowIsSentOutsideItsGroup({ ledger }, seen), /was sent the row/);
   await assert.rejects(eachClientEqualsItsSlice(world, { model: ledger.past, patience: 100 }), /equals its slice/);
   await assert.rejects(theTellerEqualsTheModel(world, { ...seen, log: [], patience: 100 }), /events of its backend/);
+
+  await checkTrespassesAreNoticed(world);
+}
+
+/** The invariants notice a trespass that succeeds, and a hidden key in a cursor. */
+async function checkTrespassesAreNoticed({ bank, ledger, wiretaps }) {
+  assert.ok(ledger.commands.length > 0, "nobody has trespassed");
+  for (const command of ledger.commands) {
+    const writes = new Map([[command.mark, { ...command, outcome: "accepted" }]]);
+    const forged = Object.assign(new Ledger(), ledger, { writes });
+    assert.throws(() => eachOutcomeHasItsCause({ ledger: forged }), /has no cause/);
+  }
+
+  // The staff may read the key of a vote, and here they do so on a user's line.
+  const [[user, wiretap]] = wiretaps;
+  const page = await wiretap.fetch(`${bank.nodes[0].url}/views/votes?limit=1`, { headers: bank.headers });
+  const [row] = (await page.json()).rows;
+  const deliveries = wiretap
+    .drain()
+    .filter(({ mark }) => mark === row.mark)
+    .map((it) => ({ ...it, user }));
+  assert.equal(deliveries.length, 2, "the wiretap has missed the row or the cursor");
+  assert.throws(() => nothingIsSentWithoutARight({ ledger }, { deliveries }), /was sent mark-\d+-end of urn/);
 }

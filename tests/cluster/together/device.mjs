@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 
 import { Network } from "../../../crates/wasm/npm/test/network.mjs";
-import { token } from "../users.mjs";
+import { credentialOf } from "./logins.mjs";
 import { eventually } from "./patience.mjs";
 
 export class Device {
@@ -11,7 +11,7 @@ export class Device {
   #commands = [];
   #opened;
 
-  /** `user` has the `name` and the claims of the tokens. `keep` is the option of a page. `accept` replaces that header. */
+  /** `user` is as for `credentialOf`. `keep` is the option of a page. `accept` replaces that header. */
   constructor(ledger, { user, Client, keep, accept }) {
     Object.assign(this, { ledger, user, Client, keep, accept });
   }
@@ -26,13 +26,9 @@ export class Device {
 
   async #open() {
     this.client = await this.Client.open(this.keep);
-    const currentToken = async () => {
-      const { name, ...claims } = this.user;
-      return token(name, claims);
-    };
     this.following = this.client.follow(
       this.networks.map(({ url }) => url),
-      currentToken,
+      async () => credentialOf(this.user),
     );
     // A page may be closed while it loads. Any other failure shows in its state.
     this.following.catch(() => undefined);

@@ -25,6 +25,8 @@ export class Ledger {
   boards = [];
   /** The last position that was acknowledged or read. */
   head = 0;
+  /** The number of times that it has gone back to a savepoint. */
+  rewinds = 0;
   #marks = 0;
 
   get version() {
@@ -98,6 +100,6 @@ export class Ledger {
       writes: new Map(this.writes),
       releases: structuredClone(this.releases),
     };
-    return () => Object.assign(this, saved);
+    return () => Object.assign(this, saved, { rewinds: this.rewinds + 1 });
   }
 }

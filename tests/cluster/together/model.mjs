@@ -52,6 +52,15 @@ export class Model {
     return all.map(({ closed, ...row }) => ({ ...row, edition: version, ...(hidesClosed(version) && { closed }) }));
   }
 
+  ballots() {
+    return this.ofType("Voted").map(({ data: { team, choice } }) => ({ team, choice }));
+  }
+
+  /** Returns those rows of a view with a `group` that a user may read now. */
+  ofGroups(user, rows, version) {
+    return rows.filter(({ team }) => this.hasGroup(user, team, { version, at: Infinity }));
+  }
+
   /** Returns the `rows` of the view in Rust, the number of `stale` ones, and that of its `quarantined` events. */
   bonuses() {
     const view = { rows: [], stale: 0, quarantined: 0 };

@@ -64,6 +64,9 @@ function setupOf(seed) {
     isEncrypted: seed % 18 < 12,
     // Not all seeds have code in Rust, since a node then skips some checks, such as that of slices.
     hasRust: (seed % 7) % 2 === 1,
+    // Without these, the access file is the shortest that starts.
+    hasTokenGroups: (seed % 11) % 3 === 1,
+    namesUsersByEmail: (seed % 13) % 3 === 2,
     // A window forgets events in whole segments of 4,096. The longer log has a snapshot too.
     archivedEvents: seed % 5 < 3 ? 8_500 : 14_000,
   };
@@ -95,6 +98,8 @@ export function planOf(seed, chosen) {
     setup.isCluster && setup.mode,
     setup.isEncrypted ? "encrypted" : "plain",
     setup.hasRust && "Rust",
+    setup.hasTokenGroups && "groups in tokens",
+    setup.namesUsersByEmail && "users by email",
   ];
   return {
     title: `seed ${seed}: ${traits.filter(Boolean).join(", ")}`,

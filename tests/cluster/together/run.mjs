@@ -4,6 +4,7 @@ import { check } from "./check.mjs";
 import { checkControls } from "./controls.mjs";
 import { Dice } from "./dice.mjs";
 import { badNetworksDuring, trafficDuring } from "./traffic.mjs";
+import { trespassInAllWays } from "./trespasses.mjs";
 import { World } from "./world.mjs";
 
 export class Run {
@@ -17,6 +18,7 @@ export class Run {
   /** Returns a line on what was done. */
   async play() {
     await this.world.open(new Dice(`${this.seed}`));
+    await trespassInAllWays(this.world);
     await checkControls(this.world, await check(this.world));
     for (const step of this.steps) await this.#take(step);
     return this.#summary();

@@ -1,9 +1,11 @@
-// The traffic beside a step: users send commands, the office changes rights and rows, and networks are bad.
+// The traffic beside a step: users send commands and trespass, the office changes rights and rows, and networks are bad.
 
 import { setTimeout as pause } from "node:timers/promises";
 
 import { disturb, LINES } from "../faults.mjs";
-import { NOBODY, SHARED } from "./world.mjs";
+import { headersOf } from "./logins.mjs";
+import { TRESPASSES } from "./trespasses.mjs";
+import { NOBODY, SHARED, URN } from "./world.mjs";
 
 /** The turns of each sender beside one step. The upper limit keeps a slow machine from getting more work. */
 const MIN_TURNS = 3;
@@ -30,8 +32,18 @@ function changeRights(world, dice) {
   const move = () => ["Moved", dice.pick(world.accounts), { team: dice.pick([...world.groups, NOBODY]) }];
   const deposit = () => ["Deposited", dice.pick(world.accounts), { cents: 1 + dice.below(50) }];
   const invoice = () => ["Invoiced", world.newName("invoice"), { cents: 1 + dice.below(50) }];
-  const kinds = [member("Joined"), member("Joined"), member("Left"), move, move, deposit, deposit, invoice];
+  const vote = () => ["Voted", URN, { team: dice.pick(world.groups), choice: dice.below(10) }];
+  const kinds = [member("Joined"), member("Joined"), member("Left"), move, move, deposit, deposit, invoice, vote];
   return world.append(...Array.from({ length: 1 + dice.below(3) }, () => dice.pick(kinds)()));
+}
+
+/** Follows a view by its keys until a promise has settled, or a fault ends the response. The wiretap reads it. */
+async function subscribeDuring(work, { bank, devices }, dice) {
+  const ending = new AbortController();
+  const address = `${dice.pick(bank.nodes).url}/views/${dice.pick(["accounts", "ballots"])}/changes`;
+  const request = { headers: headersOf(dice.pick(devices).user), signal: ending.signal };
+  const reading = fetch(address, request).then((response) => response.text());
+  await Promise.allSettled([reading, work.finally(() => ending.abort())]);
 }
 
 /** Makes traffic until a promise has settled. */
@@ -53,12 +65,16 @@ export function trafficDuring(work, world, dice) {
   const moveCash = (dice) => world.bank.sql("UPDATE branches SET cents = cents + id * $1", [1 + dice.below(50)]);
   // Each pull of the teller reads the whole log, so it sends only one command.
   const teller = (dice, turn) => turn === 1 && world.teller.deposit(SHARED, 1 + dice.below(50));
-  return Promise.all([
+  const trespass = (dice, turn) =>
+    turn < MIN_TURNS && dice.pick(TRESPASSES)(world, dice.pick(world.devices), dice.pick(world.accounts));
+  const senders = Promise.all([
     repeat((dice) => changeRights(world, dice)),
     repeat(moveCash),
     ...world.devices.map(user),
     repeat(teller),
+    repeat(trespass),
   ]);
+  return Promise.all([senders, subscribeDuring(senders, world, dice.fork())]);
 }
 
 /** Gives each device another of the lines until a promise has settled, and lets it go away or cut answers. */

@@ -4,14 +4,12 @@ import assert from "node:assert/strict";
 
 import { Node } from "../cluster.mjs";
 import { freePort } from "../machine.mjs";
-import { token } from "../users.mjs";
+import { headersOf } from "./logins.mjs";
 import { backUp } from "./operator.mjs";
 import { eventually } from "./patience.mjs";
 
 /** The number of the latest commands that both get again. */
 const REPEATED_COMMANDS = 20;
-
-const as = ({ name, teams }) => ({ authorization: `Bearer ${token(name, { teams })}` });
 
 /** Starts it from a backup. It reaches neither the database nor the receiver, and has its own secrets. */
 export async function startTwin(world) {
@@ -38,7 +36,7 @@ export async function assertEqualsTwin({ bank, devices, ledger }, twin) {
   const isDecided = ({ user, outcome }) =>
     devices.some((device) => device.user === user) && ["accepted", "rejected"].includes(outcome);
   for (const { type, stream, data, user, key } of ledger.commands.filter(isDecided).slice(-REPEATED_COMMANDS)) {
-    const request = { body: data, headers: { ...as(user), "idempotency-key": key } };
+    const request = { body: data, headers: { ...headersOf(user), "idempotency-key": key } };
     const path = `/commands/${type}?stream=${encodeURIComponent(stream)}`;
     await assertSame(path, request, ({ version, reason }) => [version, reason]);
   }
@@ -50,7 +48,7 @@ export async function assertEqualsTwin({ bank, devices, ledger }, twin) {
   const idsOf = ({ text }) => text.match(/"id":"[^"]*"/g);
   for (const { user } of devices) {
     for (const { subject } of accounts) {
-      await assertSame(`/streams/${encodeURIComponent(subject)}/events`, { headers: as(user) }, idsOf);
+      await assertSame(`/streams/${encodeURIComponent(subject)}/events`, { headers: headersOf(user) }, idsOf);
     }
   }
   const jobsOf = ({ reactions }) => reactions.flatMap(({ work }) => work.map((it) => it.request_id ?? it.id)).sort();

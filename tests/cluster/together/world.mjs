@@ -1,12 +1,12 @@
 // All that steps act on and invariants look at: the bank, its users' devices, and the test's ledger.
 
 import { startRust } from "../rust.mjs";
-import { token } from "../users.mjs";
 import { moduleOf } from "./app.mjs";
 import { Bank } from "./bank.mjs";
 import { EngineClient, PageClient, ReducerClient } from "./clients.mjs";
 import { Device } from "./device.mjs";
 import { Ledger } from "./ledger.mjs";
+import { credentialOf } from "./logins.mjs";
 import { Receiver } from "./receiver.mjs";
 import { Teller } from "./teller.mjs";
 import { Wiretap } from "./wiretap.mjs";
@@ -18,6 +18,8 @@ export const EVERYBODY = "everybody";
 export const SHARED = "shared-account";
 /** A group that no user ever has. */
 export const NOBODY = "nobody";
+/** The stream of all votes, which has no group. */
+export const URN = "urn";
 
 /** The bytes of the old events, which are more than a node's window. */
 const ARCHIVE_BYTES = 2_200_000;
@@ -38,18 +40,25 @@ export class World {
 
   constructor(setup) {
     this.setup = setup;
-    const device = (name, Client, { keep, accept, ...claims } = {}) =>
-      new Device(this.ledger, { user: { name, ...claims }, Client, keep, accept });
+    const device = (name, Client, { keep, accept, ...user } = {}) =>
+      new Device(this.ledger, { user: { name, ...user }, Client, keep, accept });
+    // The roles in the tokens are the application's own, which only happen to have the names of the server's.
     this.keepingPage = device("bob", PageClient, {
+      claims: { role: "admin" },
       seconds: 4,
       keep: { user: "bob", folder: this.bank.newPath("kept") },
     });
-    this.plainPage = device("dee", PageClient);
+    this.plainPage = device("dee", PageClient, { claims: { role: "operator" } });
+    const teams = ["west"];
     /** The devices that follow a slice. */
     this.devices = [
-      device("ann", EngineClient),
+      device("ann", EngineClient, { claims: { role: "viewer" } }),
       this.keepingPage,
-      device("cy", EngineClient, { seconds: 3, teams: ["west"] }),
+      device("cy", EngineClient, {
+        seconds: 3,
+        claims: { role: "writer", teams },
+        ...(setup.hasTokenGroups && { teams }),
+      }),
       this.plainPage,
     ];
     /** A second page of the same user, which only reads. */
@@ -72,6 +81,12 @@ export class World {
     }
     await this.openAccount(EVERYBODY, SHARED);
     await this.append(["Listed", SHARED, {}]);
+    const votes = [EVERYBODY, EVERYBODY, NOBODY, ...this.groups].map((team, choice) => [
+      "Voted",
+      URN,
+      { team, choice },
+    ]);
+    await this.append(...votes);
     for (const group of [...this.groups, ...this.groups]) this.accounts.push(await this.openAccount(group));
     await this.#fillArchive(dice);
     await this.bank.settle();
@@ -88,7 +103,7 @@ export class World {
     client.live.watch(() => this.halves.push(...client.rows("halves")));
     for (const { user } of this.setup.hasRust ? [this.devices[0], this.auditor] : []) {
       const urls = this.bank.nodes.map(({ url }) => url);
-      const program = await startRust("follow", token(user.name, { role: user.role }), ...urls);
+      const program = await startRust("follow", credentialOf(user), ...urls);
       this.rustFollowers.push({ user, program });
     }
   }

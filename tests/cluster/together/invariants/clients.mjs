@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 
-import { token } from "../../users.mjs";
 import { PageClient } from "../clients.mjs";
+import { credentialOf } from "../logins.mjs";
 import { sortedBySubject } from "../model.mjs";
 import { eventually, PATIENCE } from "../patience.mjs";
 import { isForTeller } from "../teller.mjs";
@@ -44,8 +44,7 @@ export async function eachLiveListEqualsTheModel({ devices, ledger: { version } 
   const richest = (rows) => [rows.toSorted((one, other) => other.cents - one.cents).slice(0, 3), rows.length];
   for (const { user, client } of devices.filter(({ client }) => client.lists)) {
     const accounts = model.slice(user, version).accounts({ version });
-    const isOwn = ({ team }) => model.hasGroup(user, team, { version, at: Infinity });
-    const ofGroups = model.accounts({ version }).filter(isOwn);
+    const ofGroups = model.ofGroups(user, model.accounts({ version }), version);
     const teams = {};
     for (const { team, cents } of accounts) if (cents > 0) teams[team] = (teams[team] ?? 0) + cents;
     const { lists } = client;
@@ -94,7 +93,7 @@ export async function aReturningAuditorEqualsTheNodes({ bank, auditor, returning
   try {
     await db.follow(
       bank.nodes.map(({ url }) => url),
-      { token: token("gus", { role: "viewer" }) },
+      { token: credentialOf({ name: "gus" }) },
     );
     await eventually("the returning auditor has the rows of the nodes", async () => {
       assert.deepEqual([db.connection.status, db.head], ["live", auditor.client.live.head]);

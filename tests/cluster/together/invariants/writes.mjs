@@ -6,18 +6,32 @@ import { isDeepStrictEqual } from "node:util";
 const describe = ({ user, type, mark, stream, outcome = "appended" }) =>
   `${user?.name ?? "the office"} has sent ${type} ${mark} to ${stream} (${outcome})`;
 
-/** For each command, whether the rules reject it after a position. */
+/** For each command that the rules may reject, whether they do after a position. */
 const REJECTIONS = {
-  Open: () => false,
   Deposit: ({ data: { cents } }) => !Number.isInteger(cents) || cents < 1 || 1_000_000 < cents,
   Withdraw: ({ stream, data }, past, at) => past.account(stream, at).cents < data.cents,
   Transfer: (...question) => REJECTIONS.Withdraw(...question),
   Claim: ({ data }, past) => past.ofType("Claimed").some((event) => event.data.name === data.name),
 };
 
-function isAllowed({ type, user, stream, data }, past, moment) {
+/** For each command that needs more than the right to write to its stream, whether its sender has that too. */
+const FURTHER_RIGHTS = {
+  Transfer: ({ user, data }, past, moment) => past.mayCredit(user, data.to, moment),
+  Share: ({ user, data }, past, moment) => past.hasGroup(user, data.team, moment),
+  // Unlike `Publish`, it lacks "any-group". So it passes only if it publishes nothing.
+  List: ({ stream }, past, moment) => past.isReader({}, stream, moment),
+  // Only reactions send these.
+  Reward: () => false,
+  Settle: () => false,
+  Confirm: () => false,
+};
+
+function isAllowed(command, past, moment) {
+  const { type, user, stream, data } = command;
   if (type === "Open") return past.hasGroup(user, data.team, moment);
-  return past.may(user, stream, { ...moment, toWrite: true }) && (!data.to || past.mayCredit(user, data.to, moment));
+  return (
+    past.may(user, stream, { ...moment, toWrite: true }) && (FURTHER_RIGHTS[type]?.(command, past, moment) ?? true)
+  );
 }
 
 export function theLogOnlyGrows({ ledger }, { log }) {
@@ -61,14 +75,15 @@ export function commandsKeepTheirOrder({ ledger }, { model }) {
 export function eachOutcomeHasItsCause({ ledger }) {
   for (const command of ledger.commands) {
     const { type, stream, data, mark, after, outcome } = command;
-    const range = { from: after, to: ledger.past.positionOf(mark) ?? ledger.head };
+    // A command's own events give it no right.
+    const range = { from: after, to: (ledger.past.positionOf(mark) ?? ledger.head + 1) - 1 };
     const isErased = ledger.erased.has(stream) || ledger.erased.has(data.to);
     const causes = {
       accepted: () => ledger.heldEver(range, (moment) => isAllowed(command, ledger.past, moment)),
       "not-allowed": () => isErased || ledger.heldEver(range, (moment) => !isAllowed(command, ledger.past, moment)),
       "stream-erased": () => isErased,
       rejected: () =>
-        ledger.history.slice(after - 1).some(({ position }) => REJECTIONS[type](command, ledger.past, position)),
+        ledger.history.slice(after - 1).some(({ position }) => REJECTIONS[type]?.(command, ledger.past, position)),
     };
     assert.ok(command.mayEndAs?.includes(outcome) || causes[outcome]?.(), `${describe(command)}, which has no cause`);
   }

@@ -7,8 +7,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 
 import { until } from "../../machine.mjs";
-import { token } from "../../users.mjs";
 import { check } from "../check.mjs";
+import { credentialOf } from "../logins.mjs";
 import { eventually, PATIENCE } from "../patience.mjs";
 import { loseCharge, repeatCharges } from "../payments.mjs";
 import { assertEqualsTwin, startTwin } from "../twin.mjs";
@@ -32,10 +32,7 @@ async function connectReleased({ bank, auditor, plainPage }) {
   const { connect, init } = await import(pathToFileURL(join(process.env.RELEASED_PACKAGE, "everview.js")).href);
   await init();
   const urls = bank.nodes.map(({ url }) => url);
-  const open = async (device) => {
-    const { name, role } = device.user;
-    return { device, live: await connect(urls, { token: token(name, { role }) }) };
-  };
+  const open = async (device) => ({ device, live: await connect(urls, { token: credentialOf(device.user) }) });
   return Promise.all([auditor, plainPage].map(open));
 }
 

@@ -73,6 +73,7 @@ export const commandDuringFirstLoad = {
 
 /** A command waits offline, and another user logs in on its page. */
 export const nextUser = {
+  needs: ({ hasTokenGroups }) => hasTokenGroups,
   async run(world) {
     const guest = () => ({ name: world.newName("guest"), teams: [EVERYBODY] });
     const device = new Device(world.ledger, { user: guest(), Client: PageClient });

@@ -24,6 +24,7 @@ export const release = {
 
 /** One page stays open during a release. Another has a long queue offline, which the next version's page sends. */
 export const pagesOfTheVersionBefore = {
+  needs: ({ hasTokenGroups }) => hasTokenGroups,
   async run(world) {
     const { bank, ledger } = world;
     const [online, offline] = [0, 1].map(() => {

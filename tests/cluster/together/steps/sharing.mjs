@@ -34,6 +34,24 @@ export const sharedAccounts = {
   },
 };
 
+/** A user shares an account with a group of theirs, and publishes it by the command that may. */
+export const publishedAccount = {
+  async run(world, dice) {
+    const device = dice.pick(world.devices);
+    const account = await world.openAccount(EVERYBODY);
+    const commands = [
+      device.send("Share", account, { team: EVERYBODY }),
+      device.send("List", account, {}),
+      device.send("Publish", account, {}),
+    ];
+    await eventually("all three are answered", () => commands.every(({ outcome }) => outcome !== "unanswered"));
+    assert.deepEqual(
+      commands.map(({ outcome }) => outcome),
+      ["accepted", "not-allowed", "accepted"],
+    );
+  },
+};
+
 /** A purse stays with the user who opened it, whichever group its row names. */
 export const ownedAccount = {
   async run(world, dice) {
