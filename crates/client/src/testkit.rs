@@ -24,7 +24,7 @@ use serde::Serialize;
 
 use crate::host::EPOCH;
 use crate::notices;
-use permissions::UserPermissions;
+use permissions::{UserPermissions, reaction_commands};
 
 /// The clock before [`Scenario::at`]: 2026-01-01T00:00:00Z.
 const START: Timestamp = Timestamp::from_millis(1_767_225_600_000);
@@ -38,6 +38,8 @@ pub struct Scenario {
     now: Timestamp,
     metadata: BTreeMap<&'static str, String>,
     checks_permissions: bool,
+    /// The types of the commands that the reactions of its definitions send.
+    reaction_commands: Vec<String>,
 }
 
 /// A command that a [`Scenario`] has dispatched.
@@ -56,6 +58,8 @@ enum CommandError {
     Dispatch(#[from] DispatchError),
     #[error("the user may not write to the stream `{0}`")]
     Forbidden(String),
+    #[error("a reaction sends the command `{0}`, and `ALSO_FROM_USERS` does not list it")]
+    OfReaction(String),
 }
 
 #[track_caller]
@@ -73,7 +77,9 @@ impl Scenario {
     pub fn new(mut domain: Domain) -> Self {
         let bus = or_fail(domain.take_bus())();
         let mut engine = Engine::default();
+        let file = domain.take_definitions();
         or_fail(domain.add_views(&mut engine));
+        or_fail(file.as_ref().map_or(Ok(()), |file| file.define(&mut engine)));
         let mut notices = bus.notices();
         notices.extend(engine.warnings().iter().map(ToString::to_string));
         assert!(notices.is_empty(), "{}", notices.join("\n"));
@@ -84,6 +90,7 @@ impl Scenario {
             now: START,
             metadata: BTreeMap::new(),
             checks_permissions: false,
+            reaction_commands: file.map(|file| reaction_commands(file.text())).unwrap_or_default(),
         }
     }
 
@@ -99,11 +106,11 @@ impl Scenario {
     #[must_use]
     pub fn define_toml(mut self, text: &str) -> Self {
         or_fail(self.engine.define(&or_fail(definitions::parse(text))));
-        self
+        Self { reaction_commands: reaction_commands(text), ..self }
     }
 
-    /// Checks the following commands of [users](Self::user) against the `[slices]` of the definitions, as a node
-    /// does. Deciders then also get the groups of `slices.members`.
+    /// Checks the following commands of [users](Self::user) against the `[slices]` and reactions of the definitions,
+    /// as a node does. Deciders then also get the groups of `slices.members`.
     #[must_use]
     pub fn with_permissions(self) -> Self {
         Self { checks_permissions: true, ..self }
@@ -307,7 +314,7 @@ impl Dispatched {
     #[track_caller]
     pub fn then_forbidden(self) -> Scenario {
         self.expect(
-            matches!(self.outcome, Err(CommandError::Forbidden(_))),
+            matches!(self.outcome, Err(CommandError::Forbidden(_) | CommandError::OfReaction(_))),
             &"the command to be forbidden",
         );
         self.scenario

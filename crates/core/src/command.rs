@@ -50,6 +50,7 @@ use alloc::vec::Vec;
 use crate::collections::vec_map::VecMap;
 use crate::encoding::json::JsonError;
 use crate::unwind::catch_panic;
+use crate::upcast::unversioned;
 use crate::{AppendError, Epoch, Position, Timestamp};
 
 use crate::log::receipt::ReceiptCache;
@@ -331,6 +332,14 @@ impl CommandBus {
     /// Returns true if commands of a type may [cross groups](AnyDecider::crosses_groups).
     pub fn crosses_groups(&self, command_type: &str) -> bool {
         self.deciders.get(command_type).is_some_and(|decider| decider.crosses_groups(command_type))
+    }
+
+    /// Returns true if users may not send commands of a type: it is a version of one that reactions
+    /// send, and is not [also from users](AnyDecider::is_also_from_users).
+    #[doc(hidden)]
+    pub fn is_withheld_from_users(&self, command_type: &str, of_reactions: &[String]) -> bool {
+        of_reactions.iter().any(|sent| unversioned(sent) == unversioned(command_type))
+            && !self.decider(command_type).is_some_and(|it| it.is_also_from_users(command_type))
     }
 
     /// Has all deciders [drop the states](AnyDecider::forget_after) that have folded later events.

@@ -136,6 +136,7 @@ impl Decider for Orders {
     type Rejection = OrderRejection;
 
     const SOURCE: &'static str = "/shop";
+    const ALSO_FROM_USERS: &'static [&'static str] = &["CancelOrder"];
 
     fn evolve(&self, order: &mut Order, event: &OrderEvent) {
         match event {

@@ -58,8 +58,6 @@ pub(crate) struct AccessScope {
     pub(crate) user: Option<String>,
     /// The groups in the token.
     pub(crate) groups: Vec<String>,
-    /// True for an end user if the access file takes groups from tokens, also if this one has none.
-    pub(crate) has_token_groups: bool,
     /// Names, or beginnings of names before a `*`.
     pub(crate) streams: Vec<String>,
     pub(crate) views: Vec<String>,
@@ -169,6 +167,16 @@ impl Slice {
     pub(crate) fn groups(&self) -> BTreeSet<String> {
         let state = self.slices.state();
         state.index.as_ref().map(|index| index.groups_of(&self.scope)).unwrap_or_default()
+    }
+
+    /// Returns the number of rows that make its user a member of a group.
+    pub(crate) fn member_rows(&self, group: &str) -> usize {
+        self.slices.state().index.as_ref().map_or(0, |it| it.member_rows(&self.scope, group))
+    }
+
+    /// Returns true if its user has a group, or may have it after a repair of the views.
+    pub(crate) fn may_have_group(&self, group: &str) -> bool {
+        self.slices.state().index.as_ref().is_none_or(|it| it.may_have_group(&self.scope, group))
     }
 
     /// Returns true if its user may send a command to a stream, with the permissions at `head`. Returns

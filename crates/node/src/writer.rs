@@ -271,6 +271,8 @@ struct WriterThread<L> {
     bus: CommandBus,
     views: WriterViews,
     critical: CriticalViews,
+    /// The types of the commands that reactions send.
+    reaction_commands: Vec<String>,
     rules: Rules,
     /// None unless there are regions.
     clock: Option<RegionClock>,
@@ -300,6 +302,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             self.rules.forget(&self.bus);
         }
         self.critical.define(parsed);
+        self.reaction_commands =
+            parsed.reactions.iter().flat_map(|it| it.commands()).cloned().collect();
         if let Some(tables) = &mut self.tables {
             tables.clone_from(&parsed.tables);
         }
@@ -413,6 +417,7 @@ impl Writer {
                 bus,
                 views,
                 critical,
+                reaction_commands: Vec::new(),
                 rules,
                 clock,
                 metrics,

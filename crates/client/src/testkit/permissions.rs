@@ -12,11 +12,12 @@ use everview_core::Command;
 use everview_core::json::Json;
 use everview_core::typed::message;
 use everview_core::{Engine, Outcome, Value};
+use everview_sync::definitions::reactions::{self, Reaction};
 use everview_sync::definitions::slices::{
     EVERYONE, MEMBERS, OWNED, PERSONAL_GROUP_PREFIX, READERS, STREAMS,
 };
 
-use super::{CommandError, EPOCH, Scenario};
+use super::{CommandError, EPOCH, Scenario, or_fail};
 
 /// The group that reads the streams of `slices.everyone`. No row can name it.
 const ALL_USERS: &str = "";
@@ -94,6 +95,9 @@ impl Scenario {
     /// Dispatches a command, and takes it back if it has written where its user may not.
     #[track_caller]
     pub(super) fn dispatch_as_user(&mut self, command: Command) -> Result<Outcome, CommandError> {
+        if self.bus.is_withheld_from_users(&command.command_type, &self.reaction_commands) {
+            return Err(CommandError::OfReaction(command.command_type));
+        }
         let before = UserPermissions::of(self);
         let head = self.engine.head();
         if !before.may_send(&command.stream, self.engine.log().version(&command.stream) == 0) {
@@ -112,8 +116,7 @@ impl Scenario {
         });
         let mut outside = outside.map(|event| event.subject.to_string());
         drop(firsts);
-        // With groups in their token, users may put streams only into their own groups.
-        if self.metadata.contains_key("groups") && !crosses_groups {
+        if !crosses_groups {
             let after = UserPermissions::of(self);
             let mut placed = after.places().filter(|place| before.places().all(|it| it != *place));
             let foreign = placed.find(|(_, group)| !after.groups.contains(group));
@@ -124,6 +127,13 @@ impl Scenario {
         self.bus.forget_after(head);
         Err(CommandError::Forbidden(stream))
     }
+}
+
+/// Returns the types of the commands that the reactions of a definitions file send.
+#[track_caller]
+pub(super) fn reaction_commands(text: &str) -> Vec<String> {
+    let reactions = or_fail(reactions::parse(text)).unwrap_or_default();
+    reactions.iter().flat_map(Reaction::commands).cloned().collect()
 }
 
 fn relation(engine: &Engine, view: &str) -> Relation {

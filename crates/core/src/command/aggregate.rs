@@ -42,6 +42,10 @@ pub trait Aggregate: Default {
     /// The types of the commands with which a user may write into groups that they lack.
     const CROSSES_GROUPS: &'static [&'static str] = &[];
 
+    /// The types of the commands that users may send although a reaction sends them. A node refuses
+    /// them the other commands of reactions.
+    const ALSO_FROM_USERS: &'static [&'static str] = &[];
+
     /// Folds one event into the state.
     fn evolve(&mut self, event: Self::Event);
 
@@ -133,6 +137,10 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
 
     fn crosses_groups(&self, command_type: &str) -> bool {
         A::CROSSES_GROUPS.contains(&command_type)
+    }
+
+    fn is_also_from_users(&self, command_type: &str) -> bool {
+        A::ALSO_FROM_USERS.contains(&command_type)
     }
 
     fn events(&self) -> Option<DeciderEvents> {

@@ -193,6 +193,10 @@ impl<R: AnyDecider + TypedRules<State = S>, S: Default> AnyDecider for CachedDec
         self.rules.crosses_groups(command_type)
     }
 
+    fn is_also_from_users(&self, command_type: &str) -> bool {
+        self.rules.is_also_from_users(command_type)
+    }
+
     #[cfg(feature = "serde")]
     fn try_command_data(
         &self,

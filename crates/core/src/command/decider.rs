@@ -46,6 +46,10 @@ pub trait Decider {
     /// The types of the commands with which a user may write into groups that they lack.
     const CROSSES_GROUPS: &'static [&'static str] = &[];
 
+    /// The types of the commands that users may send although a reaction sends them. A node refuses
+    /// them the other commands of reactions.
+    const ALSO_FROM_USERS: &'static [&'static str] = &[];
+
     /// Folds one event into the state.
     fn evolve(&self, state: &mut Self::State, event: &Self::Event);
 
@@ -193,6 +197,11 @@ pub trait AnyDecider {
         false
     }
 
+    /// Returns true if users may send commands of a type although a reaction sends them.
+    fn is_also_from_users(&self, _command_type: &str) -> bool {
+        false
+    }
+
     /// Returns the version of a stream whose state the decider keeps. The next
     /// [`Context::events`] may then begin with the event of that version, so that long streams cost
     /// no more than short ones. Whoever lets a log lose or change events must have the decider
@@ -284,6 +293,10 @@ impl<D: Decider> AnyDecider for D {
 
     fn crosses_groups(&self, command_type: &str) -> bool {
         D::CROSSES_GROUPS.contains(&command_type)
+    }
+
+    fn is_also_from_users(&self, command_type: &str) -> bool {
+        D::ALSO_FROM_USERS.contains(&command_type)
     }
 
     fn events(&self) -> Option<DeciderEvents> {

@@ -44,6 +44,16 @@ impl Permission {
 }
 
 impl Role {
+    /// Returns the lowest role that has a permission beyond a slice.
+    pub(super) const fn lowest_with(permission: Permission) -> Self {
+        match permission {
+            Permission::Read => Self::Viewer,
+            Permission::Write => Self::Writer,
+            Permission::Operate => Self::Operator,
+            Permission::Erase => Self::Admin,
+        }
+    }
+
     pub(super) const fn may(self, permission: Permission) -> bool {
         match permission {
             Permission::Read => true,

@@ -97,8 +97,6 @@ pub(crate) struct Identity {
     pub(super) grant: Grant,
     /// The claims of a token that deciders get, as a JSON object.
     pub(crate) claims: Option<Arc<str>>,
-    /// True if the access file takes groups from tokens.
-    pub(super) has_token_groups: bool,
     pub(super) proof: Credential,
 }
 
@@ -110,6 +108,9 @@ pub(super) enum Credential {
     /// The digests of the key that signed a token and of the rules for it, and its end since 1970.
     Token { signer: blake3::Hash, rules: blake3::Hash, expires: Duration },
 }
+
+/// The end of a refusal that another role would avoid.
+const ROLE_SETTINGS: &str = "A key gets its role from `role`, and a token from `tokens.roles`";
 
 /// Why a request is refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -124,13 +125,18 @@ pub(crate) enum AccessRefusal {
     UnknownSigner,
     #[error("the token cannot be checked, since the keys of its issuer cannot be fetched")]
     IssuerAway,
-    #[error("the role `{role}` of `{name}` may not do this")]
-    Role { name: String, role: &'static str },
-    #[error("`{name}` may use only {allowed}")]
+    #[error(
+        "the role `{role}` of `{name}` may not do this, which needs `{needed}`. {ROLE_SETTINGS}"
+    )]
+    Role { name: String, role: &'static str, needed: &'static str },
+    #[error("`{name}` may use only {allowed}, by its lists `streams` and `views`")]
     Elsewhere { name: String, allowed: String },
-    #[error("`{name}` may use no stream and no view: its lists are empty")]
+    #[error("`{name}` may use no stream and no view: its lists `streams` and `views` are empty")]
     EmptyLists { name: String },
-    #[error("`{name}` may read only their own streams: follow them at /slice")]
+    #[error(
+        "`{name}` may read only their own streams: follow them at /slice. To read all needs the role \
+         `viewer`. {ROLE_SETTINGS}"
+    )]
     OnlySlice { name: String },
     #[error("nobody may use this address")]
     Closed,
@@ -253,14 +259,7 @@ impl AccessPolicy {
 
     fn key(&self, digest: String) -> Option<Identity> {
         let (name, grant) = self.keys.get(&digest)?.clone();
-        let has_token_groups = self.tokens.as_ref().is_some_and(TokenRules::has_groups);
-        Some(Identity {
-            name,
-            grant,
-            claims: None,
-            has_token_groups,
-            proof: Credential::Key(digest),
-        })
+        Some(Identity { name, grant, claims: None, proof: Credential::Key(digest) })
     }
 
     pub(super) fn knows(&self, identity: &Identity) -> bool {
@@ -316,9 +315,8 @@ impl Identity {
         let [streams, views] = self.grant.limits()?.map(<[String]>::to_vec);
         let user = (self.grant.role == Role::User).then(|| self.name.clone());
         let groups = user.as_ref().map(|_| self.grant.groups.clone()).unwrap_or_default();
-        let has_token_groups = user.is_some() && self.has_token_groups;
         let has_slice = user.is_some() || !streams.is_empty();
-        has_slice.then_some(AccessScope { user, groups, has_token_groups, streams, views })
+        has_slice.then_some(AccessScope { user, groups, streams, views })
     }
 
     /// Returns true if it has the role of an operator, or a higher one.
@@ -339,7 +337,8 @@ impl Identity {
         let is_command = matches!(target, RequestTarget::Command(_));
         // Events of their own would let users go around the rules.
         if !role.may(permission) || is_user && permission == Permission::Write && !is_command {
-            return Err(AccessRefusal::Role { name, role: role.name() });
+            let needed = Role::lowest_with(permission).name();
+            return Err(AccessRefusal::Role { name, role: role.name(), needed });
         }
         let Some([streams, views]) = self.grant.limits() else { return Ok(None) };
         match target {

@@ -84,11 +84,6 @@ impl TokenRules {
         }
     }
 
-    /// Returns true if tokens give their users groups.
-    pub(super) const fn has_groups(&self) -> bool {
-        self.settings.claims.groups.is_some()
-    }
-
     fn keys(&self) -> Arc<[SigningKey]> {
         match &self.keys {
             SigningKeys::File(keys) => Arc::clone(keys),
@@ -112,7 +107,6 @@ impl TokenRules {
                 name: claims.user()?,
                 grant: claims.grant()?,
                 claims: claims.for_deciders(),
-                has_token_groups: self.has_groups(),
                 proof,
             })
         };

@@ -252,14 +252,17 @@ impl From<WriteError> for Problem {
                     .with("leader", address)
             }
             WriteError::OutsideSlice(_)
+            | WriteError::ForeignStream(_)
             | WriteError::StreamWithoutGroup(_)
             | WriteError::ReadOnlyStream(_)
+            | WriteError::CommandOfReaction(_)
             | WriteError::RefusedBefore => Self::new(StatusCode::FORBIDDEN, "not-allowed", detail),
             // The group may come from a row of another tenant.
             WriteError::ForeignGroup { .. } => {
                 Self::new(StatusCode::FORBIDDEN, "not-allowed", detail).for_limited(Some(
                     "the command would put a stream into a group that this user lacks, or share it beyond \
-                     their groups",
+                     their groups. To allow that, give it \"any-group\" in `writes` (in Rust: \
+                     `CROSSES_GROUPS`)",
                 ))
             }
             WriteError::ErasedStream { stream, event } => Self::of_erased(stream, event, detail),

@@ -311,6 +311,11 @@ impl AnyDecider for AppDecider {
             .any(|it| it.crosses_groups && it.name == command_type)
     }
 
+    fn is_also_from_users(&self, command_type: &str) -> bool {
+        let loaded = self.loaded.borrow();
+        loaded.description.commands().any(|it| it.is_also_from_users && it.name == command_type)
+    }
+
     fn folded(&self, stream: &str) -> u64 {
         let loaded = self.loaded.borrow();
         if loaded.keeps_states { loaded.kept.get(&key_of(self.index, stream)).version } else { 0 }

@@ -54,6 +54,7 @@ pub(super) struct CommandDescription {
     /// A JSON Schema of its data.
     pub(super) schema: Value,
     pub(super) crosses_groups: bool,
+    pub(super) is_also_from_users: bool,
 }
 
 impl AppDescription {

@@ -200,8 +200,7 @@ impl Reactions {
             return Some(ReactionProblem::Invalid(invalid));
         }
         if let Some(known) = &*self.declared().commands.borrow()
-            && let Some(name) =
-                action::commands_of(reaction).into_iter().find(|it| !known.contains(it))
+            && let Some(name) = reaction.commands().into_iter().find(|it| !known.contains(it))
             && (name != ACCEPT_COMMAND || self.settings.regions.is_none())
         {
             return Some(ReactionProblem::UnknownCommand(name.clone()));

@@ -390,6 +390,11 @@ impl SliceIndex {
         open.chain(scope.groups.iter().cloned()).chain(self.personal_group(user)).collect()
     }
 
+    pub(super) fn member_rows(&self, scope: &AccessScope, group: &str) -> usize {
+        let mut rows = scope.user.iter().filter_map(|user| self.members.get(user)).flatten();
+        rows.find(|(name, _)| **name == *group).map_or(0, |(_, count)| *count)
+    }
+
     fn personal_group(&self, user: &str) -> Option<String> {
         self.has_owners.then(|| [PERSONAL_GROUP_PREFIX, user].concat())
     }

@@ -78,7 +78,9 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     ) -> Result<Outcome, CommandHalt> {
         let DispatchRequest { command, precondition, slice, row, .. } = dispatch;
         let crosses_groups = slice.is_some() && self.bus.crosses_groups(&command.command_type);
-        let permission = WritePermission { dispatch, crosses_groups };
+        let is_withheld = slice.is_some()
+            && self.bus.is_withheld_from_users(&command.command_type, &self.reaction_commands);
+        let permission = WritePermission { dispatch, crosses_groups, is_withheld };
         permission.check_own(group, self.log.as_mut())?;
         if let Some(row) = row
             && !self.views.has(group, row).map_err(CommandHalt::NotYet)?
@@ -132,7 +134,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     ) -> Option<Outcome> {
         let command = &dispatch.command;
         let key = command.idempotency_key.as_deref()?;
-        let permission = WritePermission { dispatch, crosses_groups: false };
+        let permission = WritePermission { dispatch, crosses_groups: false, is_withheld: false };
         let receipt = self.bus_and_store(group, permission).1.receipt(key)?;
         receipt.is_of(command).then_some(receipt.outcome)
     }

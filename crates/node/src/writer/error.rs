@@ -51,8 +51,17 @@ pub enum WriteError {
     #[error("the events of the table `{0}` come from the database: change the row there")]
     SourceTable(String),
     /// The stream is not among those of an end user.
-    #[error("the stream `{0}` is not in this user's slice")]
+    #[error(
+        "the stream `{0}` is not in this user's slice, which `slices` and the `streams` of their key \
+         or token grant"
+    )]
     OutsideSlice(String),
+    /// The command of an end user also writes to this stream, which is not among theirs.
+    #[error(
+        "the stream `{0}` is not in this user's slice. To let the command write to other groups, \
+         give it \"any-group\" in `writes` (in Rust: `CROSSES_GROUPS`)"
+    )]
+    ForeignStream(String),
     /// An end user has written to a stream that has no group now. Only requests over HTTP get it.
     #[doc(hidden)]
     #[error(
@@ -70,9 +79,16 @@ pub enum WriteError {
         "this command was not allowed when it was first sent: use a new idempotency key to try again"
     )]
     RefusedBefore,
+    /// An end user has sent a command of this type, which a reaction sends.
+    #[error(
+        "a reaction sends the command `{0}`, so users may not. To allow that, list it in \
+         `alsoFromUsers` of its decider (in Rust: `ALSO_FROM_USERS`)"
+    )]
+    CommandOfReaction(String),
     /// A command would put a stream into a group that its sender lacks.
     #[error(
-        "the command would put the stream `{stream}` into the group `{group}`, which this user lacks"
+        "the command would put the stream `{stream}` into the group `{group}`, which this user lacks. \
+         To allow that, give it \"any-group\" in `writes` (in Rust: `CROSSES_GROUPS`)"
     )]
     #[non_exhaustive]
     ForeignGroup {

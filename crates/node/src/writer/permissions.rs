@@ -30,7 +30,10 @@ pub(super) fn with_cause(
     dispatch: &DispatchRequest,
     reader: &mut dyn LogReader,
 ) -> WriteError {
-    let (WriteError::OutsideSlice(stream) | WriteError::ReadOnlyStream(stream)) = &error else {
+    let (WriteError::OutsideSlice(stream)
+    | WriteError::ForeignStream(stream)
+    | WriteError::ReadOnlyStream(stream)) = &error
+    else {
         return error;
     };
     let slice = dispatch.slice.as_ref().filter(|slice| slice.lacks_group(stream));
@@ -49,10 +52,12 @@ pub(super) struct WritePermission<'a> {
     pub(super) dispatch: &'a DispatchRequest,
     /// True if its rules let it write to other streams of any group.
     pub(super) crosses_groups: bool,
+    /// True if an end user sends a command that is only for reactions.
+    pub(super) is_withheld: bool,
 }
 
 impl WritePermission<'_> {
-    /// Checks the stream of the command. A repeated command gets its original outcome in any case, since
+    /// Checks the type and the stream of the command. A repeated command gets its original outcome in any case, since
     /// it may have ended the permission itself.
     pub(super) fn check_own(
         self,
@@ -73,6 +78,10 @@ impl WritePermission<'_> {
             if has(refusal_key(command).as_deref())? {
                 return Err(WriteError::RefusedBefore.into());
             }
+        }
+        if self.is_withheld {
+            let error = WriteError::CommandOfReaction(command.command_type.clone());
+            return Err(CommandHalt::Forbidden(error));
         }
         Self { crosses_groups: false, ..self }.check(&command.stream, group, log)
     }
@@ -104,6 +113,9 @@ impl WritePermission<'_> {
             Some(false) if 0 < group.len() => Err(CommandHalt::NotYet(NotYet::OpenGroup)),
             Some(false) if slice.is_read_only(stream) => {
                 Err(CommandHalt::Forbidden(WriteError::ReadOnlyStream(stream.into())))
+            }
+            Some(false) if !self.crosses_groups && stream != self.dispatch.command.stream => {
+                Err(CommandHalt::Forbidden(WriteError::ForeignStream(stream.into())))
             }
             Some(false) => Err(CommandHalt::Forbidden(outside())),
             None => Err(CommandHalt::NotYet(NotYet::LateViews)),

@@ -193,8 +193,6 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         &self,
         DispatchRequest { command, slice, .. }: &DispatchRequest,
     ) -> Option<TenantSlice> {
-        let slice = slice.as_ref().filter(|slice| slice.scope.has_token_groups)?;
-        let is_bound = !self.bus.crosses_groups(&command.command_type);
-        is_bound.then(|| TenantSlice(slice.clone()))
+        slice.clone().filter(|_| !self.bus.crosses_groups(&command.command_type)).map(TenantSlice)
     }
 }

@@ -56,6 +56,18 @@ pub struct Reaction {
     pub webhook: WebhookOptions,
 }
 
+impl Reaction {
+    /// Returns the types of the commands that it may send.
+    pub fn commands(&self) -> Vec<&String> {
+        match &self.action {
+            ReactionAction::Command { command_type, .. } => alloc::vec![command_type],
+            ReactionAction::Post(_) => {
+                self.webhook.on_response.iter().chain(&self.webhook.on_failure).collect()
+            }
+        }
+    }
+}
+
 /// The request of a [`Reaction`], and the use of its response. Texts may have placeholders.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]

@@ -104,7 +104,7 @@ export interface App {
   conversions?: Conversions | undefined;
   /** A schema for the data of each event. They type deciders and rows, and no decider can write any other event. */
   events?: Readonly<Record<string, Schema>> | undefined;
-  deciders?: readonly ContextDecider[] | undefined;
+  deciders?: readonly (ContextDecider & { alsoFromUsers?: readonly string[] | undefined })[] | undefined;
   reactions?: Readonly<Record<string, Reaction>> | undefined;
   /** The commands whose events may name other streams: those of the sender's groups, or of any group. */
   writes?: Readonly<Record<string, "own-groups" | "any-group">> | undefined;
@@ -206,6 +206,8 @@ interface DeciderOf<First, Given, Commands, Events> {
   evolve: (state: Fixed<State<First>>, event: RecordedOf<Events>) => Fixed<State<First>>;
   /** For each type of command, a function that returns its events, or why it is rejected. */
   decide: { [Name in NamesOf<Commands> & string]?: Decide<First, DataFor<Commands, Name>, Given, Events> };
+  /** The commands that users may send although a reaction sends them. A server refuses them the others. */
+  alsoFromUsers?: readonly (NamesOf<Commands> & string)[] | undefined;
 }
 
 type NamesOf<Commands> = [Commands] extends [object] ? keyof Commands : string;

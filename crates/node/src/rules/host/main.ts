@@ -23,6 +23,7 @@ interface Functions {
   initial(): unknown;
   evolve(state: unknown, event: { time?: string }): unknown;
   decide: Record<string, object>;
+  alsoFromUsers?: readonly string[];
 }
 
 interface App {
@@ -142,7 +143,7 @@ export function start(natives: Natives) {
           decider: new Decider({ ...rules, initial, "~json": { parseExact: parse, exactJson, dataJson } }),
         };
       });
-      const described = given.map(({ source, evolve, decide }) => ({
+      const described = given.map(({ source, evolve, decide, alsoFromUsers = [] }) => ({
         source,
         evolve: placeOf(evolve),
         commands: Object.entries(decide).flatMap(([type, code]) =>
@@ -151,6 +152,7 @@ export function start(natives: Natives) {
             place: placeOf(code),
             schema: at === all.length - 1 ? describe(app.commands?.[type]) : { deprecated: true },
             crosses_groups: app.writes?.[type] === "any-group",
+            is_also_from_users: alsoFromUsers.includes(type),
           })),
         ),
       }));

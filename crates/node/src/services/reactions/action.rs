@@ -117,16 +117,6 @@ pub(super) fn failed(reason: &dyn ToString, may_pass: bool) -> AttemptResult {
     }
 }
 
-/// Returns the types of the commands that a reaction may send.
-pub(super) fn commands_of(reaction: &Reaction) -> Vec<&String> {
-    match &reaction.action {
-        ReactionAction::Command { command_type, .. } => vec![command_type],
-        ReactionAction::Post(_) => {
-            reaction.webhook.on_response.iter().chain(&reaction.webhook.on_failure).collect()
-        }
-    }
-}
-
 impl DueJob {
     pub(super) async fn run(&mut self, sender: &JobSender) -> AttemptResult {
         let mut result = self.attempt(sender).await;
@@ -161,7 +151,7 @@ impl DueJob {
         let services = &sender.services;
         // A node may have failed between the command and its record in the journal.
         if self.reply.is_none()
-            && !commands_of(&self.reaction).is_empty()
+            && !self.reaction.commands().is_empty()
             && let Some(outcome) =
                 services.node.writer.stored_outcome(self.work.chain.key(self.id)).await?
         {
@@ -281,7 +271,7 @@ impl DueJob {
             Err(error) => return self.after_failure(failed(&error, false), row, None),
         };
         let client = sender.client.as_ref().map_err(|error| failed(error, true))?;
-        let needs_body = !commands_of(&reaction).is_empty();
+        let needs_body = !reaction.commands().is_empty();
         let response = match client.send(request).await {
             Ok(response) => WebhookResponse::read(response, secrets, needs_body).await,
             Err(error) => {

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use everview_core::{Digest, Engine, Timestamp, Value, View, ViewDefinition};
 use everview_sync::definitions::reactions::{Reaction, ReactionAction};
 
-use super::action::commands_of;
 use super::id::HashedId;
 use super::ledger::ReactionJob;
 use super::receiver_backoff::receiver_of;
@@ -67,7 +66,7 @@ impl ReactionColumns {
         for (field, column) in webhook.iter().flat_map(Webhook::columns) {
             find(field, column)?;
         }
-        let sends_commands = !commands_of(reaction).is_empty();
+        let sends_commands = !reaction.commands().is_empty();
         let chosen = match &reaction.action {
             ReactionAction::Command { stream, .. } => Some(&**stream),
             ReactionAction::Post(_) => reaction.webhook.stream.as_deref(),

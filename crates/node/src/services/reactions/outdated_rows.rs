@@ -12,7 +12,7 @@ use everview_protocol::release::Mistake;
 use everview_sync::definitions::reactions::Reaction;
 use everview_sync::definitions::{DefinitionsError, ParsedDefinitions};
 
-use super::action::{AttemptResult, DueJob, commands_of, failed};
+use super::action::{AttemptResult, DueJob, failed};
 use super::id::HashedId;
 use super::job_data::JobData;
 use super::request::{StoredRequest, request_record};
@@ -54,7 +54,7 @@ impl DueJob {
 impl Services {
     /// Returns true if code reads the stored rows. A webhook alone has its templates stored with them.
     fn passes_rows_on(&self, reaction: &Reaction) -> bool {
-        !commands_of(reaction).is_empty()
+        !reaction.commands().is_empty()
             || matches!(self.reactions.settings.function(reaction), Ok(Some(_)))
     }
 

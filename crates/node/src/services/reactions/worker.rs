@@ -17,7 +17,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use super::DeclaredReactions;
-use super::action::{AttemptResult, DueJob, JobSender, commands_of};
+use super::action::{AttemptResult, DueJob, JobSender};
 use super::chain::ChainCounts;
 use super::id::{HashedId, SALT_OF_REGIONS};
 use super::journal::ReactionJournal;
@@ -298,7 +298,7 @@ impl ReactionWorker {
 
     /// Learns which commands the rules take. A module may be loaded, or a decider registered, at any time.
     async fn ask_rules(&mut self) -> Result<(), WriteError> {
-        let is_needed = self.declared.reactions.iter().any(|it| !commands_of(it).is_empty());
+        let is_needed = self.declared.reactions.iter().any(|it| !it.commands().is_empty());
         if is_needed && self.rules_asked.is_none_or(|asked| TICK <= asked.elapsed()) {
             self.declared.commands.send_replace(self.services.node.writer.command_types().await?);
             self.rules_asked = Some(Instant::now());

@@ -23,18 +23,23 @@ impl SliceIndex {
         rows.chain(scope.groups.iter().map(String::as_str)).collect()
     }
 
+    /// Returns true if a user has a group, or may have it after a repair of the views.
+    pub(in crate::slices) fn may_have_group(&self, scope: &AccessScope, group: &str) -> bool {
+        let Some(user) = scope.user.as_ref().filter(|_| group != ALL_USERS) else { return false };
+        self.all_groups(user, scope).contains(group)
+            || self.personal_group(user).is_some_and(|it| it == group)
+            || self.closed.missing(MEMBERS, user).any(|it| it.is_none_or(|it| it == group))
+    }
+
     /// Returns true if a repair of the views may let a user write a stream.
     pub(in crate::slices) fn may_open(&self, scope: &AccessScope, name: &str) -> bool {
-        let Some(user) = &scope.user else { return false };
+        if scope.user.is_none() {
+            return false;
+        }
         let rows = self.stream(name).map_or(&[][..], |stream| &stream.rows);
         // With two groups that are certain, it is in no slice.
         let certain = rows.iter().filter(|(group, _)| !self.closed.has(STREAMS, name, group));
-        let own = self.all_groups(user, scope);
-        let is_own = |group: &str| {
-            own.contains(group)
-                || self.personal_group(user).is_some_and(|it| it == group)
-                || self.closed.missing(MEMBERS, user).any(|it| it.is_none_or(|it| it == group))
-        };
+        let is_own = |group: &str| self.may_have_group(scope, group);
         self.closed.is_all
             || certain.count() < 2
                 && (rows.iter().any(|(group, _)| is_own(group))

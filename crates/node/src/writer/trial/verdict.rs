@@ -147,15 +147,25 @@ impl TenantSlice {
         let mut memberships = net_changes(trial, MEMBERS);
         memberships
             .retain(|(user, group), _| Some(user) == scope.user.as_ref() && !is_personal(group));
+        let mut left = BTreeSet::new();
         for ((_, group), count) in memberships {
+            let rows = i64::try_from(self.0.member_rows(&group)).unwrap_or(i64::MAX);
             if 0 < count {
                 groups.insert(group);
-            } else if count < 0 && !scope.groups.contains(&group) {
+            } else if count < 0 && rows <= -count && !scope.groups.contains(&group) {
                 groups.remove(&group);
+                left.insert(group);
             }
         }
-        let foreign = placed.into_iter().find(|(_, group)| !groups.contains(group));
-        foreign.map_or(Ok(()), |(stream, group)| Err(WriteError::ForeignGroup { stream, group }))
+        // A refusal is for good, so a membership that is only closed makes the command wait instead.
+        let mut closed = None;
+        for (stream, group) in placed.into_iter().filter(|(_, group)| !groups.contains(group)) {
+            if left.contains(&group) || !self.0.may_have_group(&group) {
+                return Err(WriteError::ForeignGroup { stream, group });
+            }
+            closed = Some(WriteError::SliceClosed(stream));
+        }
+        closed.map_or(Ok(()), Err)
     }
 }
 

@@ -139,7 +139,11 @@ fn a_key_for_some_streams_and_views_opens_nothing_else() {
         let (status, problem) = node.send("GET", path, &key);
         assert_eq!(status, 403, "{path}");
         let detail = problem["detail"].as_str().unwrap();
-        assert_eq!(detail, "`ann` may use only /streams/o-*/events, /views/streams");
+        let allowed = "/streams/o-*/events, /views/streams";
+        assert_eq!(
+            detail,
+            format!("`ann` may use only {allowed}, by its lists `streams` and `views`")
+        );
     }
 }
 

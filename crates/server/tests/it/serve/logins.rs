@@ -183,7 +183,7 @@ impl Node {
             read(request.header("authorization", format!("Bearer {token}")).call().unwrap());
         let detail = problem["detail"].as_str().unwrap_or_default();
         match (status, &detail.split('`').collect::<Vec<_>>()[..]) {
-            (403, [_, role, _, name, _]) => format!("{name} is {role}"),
+            (403, ["the role ", role, _, name, ..]) => format!("{name} is {role}"),
             (401 | 403 | 503, _) => format!("{status}: {detail}"),
             _ => "admin".into(),
         }

@@ -27,8 +27,8 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
   return deciders.map((decider) => {
     // The engine says what is wrong with a decider.
     if (Object(decider) !== decider) return decider;
-    const { source, initial, evolve, decide } = decider;
-    return { ...({ source, initial, evolve, decide } as Decider), ...shared };
+    const { source, initial, evolve, decide, alsoFromUsers } = decider as Decider & { alsoFromUsers?: unknown };
+    return { ...({ source, initial, evolve, decide } as Decider), alsoFromUsers, ...shared };
   });
 }
 

@@ -20,7 +20,7 @@ export const APP_PARTS = [
 
 interface Declarations {
   views?: unknown;
-  deciders?: readonly { decide: object }[] | undefined;
+  deciders?: readonly { decide: object; alsoFromUsers?: readonly string[] | undefined }[] | undefined;
   events?: object | undefined;
   conversions?: Conversions | undefined;
   writes?: object | undefined;
@@ -48,6 +48,13 @@ export function checkDeclarations(app: Declarations, refuse: (expected: string, 
   for (const [type, reach] of Object.entries(writes)) {
     if (!isDecided(type)) refuse("a command with a decider in `writes`", type);
     if (reach !== "own-groups" && reach !== "any-group") refuse('"own-groups" or "any-group" in `writes`', reach);
+  }
+  for (const decider of deciders) {
+    const { alsoFromUsers = [], decide } = decider ?? {};
+    if (!Array.isArray(alsoFromUsers)) refuse("a list of commands as `alsoFromUsers`", alsoFromUsers);
+    for (const type of alsoFromUsers) {
+      if (!Object.hasOwn(decide ?? {}, type)) refuse("a command of the same decider in `alsoFromUsers`", type);
+    }
   }
   if (!Array.isArray(critical)) refuse("a list of views as `critical`", critical);
   for (const name of critical) if (!Object.hasOwn(views ?? {}, name)) refuse("one of its views in `critical`", name);
