@@ -39,6 +39,18 @@ impl Dataflow {
         }
         ViewLineage { uses: walk.tracer.uses, ..walk.view }
     }
+
+    /// Returns true if `WHERE`, `HAVING` or an inner join may leave a row out.
+    pub(crate) fn has_conditions(&self) -> bool {
+        self.branches.iter().any(|branch| {
+            let is_filtered = match &branch.plan {
+                ResultPlan::Each(filter) => filter.is_some(),
+                ResultPlan::Group(group) => group.filter.is_some() || group.having.is_some(),
+                ResultPlan::Unnest(_) => false,
+            };
+            is_filtered || branch.joins.iter().any(|join| !join.keeps_unmatched().contains(&true))
+        })
+    }
 }
 
 struct QueryWalk<'a> {

@@ -141,12 +141,32 @@ impl<'a> View<'a> {
     /// Returns the errors of a derived view, with the keys of the rows that are left out because of
     /// them. They include the errors of its nested SELECTs.
     pub fn errors(self) -> impl Iterator<Item = (&'a Key, &'a EvaluateError)> {
+        self.queries().flat_map(Dataflow::errors)
+    }
+
+    /// Returns true for a derived view in which `WHERE`, `HAVING` or an inner join may leave a row out.
+    #[doc(hidden)]
+    pub fn has_conditions(self) -> bool {
+        self.queries().any(Dataflow::has_conditions)
+    }
+
+    /// Returns true if the row with this key is missing only because of `LIMIT`, `OFFSET` or `QUALIFY`.
+    #[doc(hidden)]
+    pub fn is_beyond_limit(self, key: &[Value]) -> bool {
+        let ViewState { fold: FoldStrategy::Query { query, .. }, table, .. } = self.state else {
+            return false;
+        };
+        let slot = table.find_values(key, self.dictionary);
+        slot.is_some_and(|slot| table.row(slot).is_none() && query.sorted_cells(slot).is_some())
+    }
+
+    /// Returns the query of a derived view, and those of its nested SELECTs.
+    fn queries(self) -> impl Iterator<Item = &'a Dataflow> {
         let own = self.all.iter().filter(move |view| view.definition() == self.state.name);
-        let queries = own.filter_map(|view| match &view.fold {
+        own.filter_map(|view| match &view.fold {
             FoldStrategy::Query { query, .. } => Some(&**query),
             _ => None,
-        });
-        queries.flat_map(Dataflow::errors)
+        })
     }
 }
 
