@@ -191,7 +191,9 @@ for (const [name, store, { count, options }] of [setups[0], setups.at(-1)]) {
     await post("/events", [event("Placed", "test-1"), event("Paid", "payment")]);
 
     if (other !== worker) await worker.kill();
-    assert.equal((await post("/erasures", { streams: ["payment"] })).status, 200);
+    const erase = (...words) => everview("erase", "payment", "--node", other.url, ...words);
+    assert.throws(erase, /nothing was erased.*`--may-change unpaid`/);
+    erase("--may-change", "unpaid");
     await worker.kill();
     await cluster.mend();
 

@@ -81,7 +81,9 @@ use dry_run::DryRunRequest;
 pub(crate) use dry_run::{DryRunDraft, DryRunError, ReactionForecast};
 use erasure::ErasureStep;
 pub(crate) use erasure::effects::ErasureEffect;
-pub(crate) use erasure::{ErasureObjection, ErasurePlan, ErasurePreparation};
+pub(crate) use erasure::{
+    AllowedViews, ErasureObjection, ErasurePlan, ErasurePreparation, ViewNames,
+};
 pub use error::FoldError;
 pub(crate) use far_past::{PastEngine, PastError};
 use far_past::{PastQuestion, PastViews};

@@ -26,9 +26,15 @@ export async function assertErased({ bank, ledger }, streams, nodes) {
 export async function erase(world, ...streams) {
   const { bank, ledger } = world;
   for (const stream of streams) ledger.erased.set(stream, Infinity);
-  const { unreached } = await (streams.length === 1
-    ? bank.demand(`/streams/${streams[0]}`, { method: "DELETE" })
-    : bank.post("/erasures", { streams }));
+  let answer = await (streams.length === 1
+    ? bank.ask(`/streams/${streams[0]}`, { method: "DELETE" })
+    : bank.ask("/erasures", { body: { streams }, headers: { "content-type": "application/json" } }));
+  if (answer.status !== 200) {
+    // A transfer with an erased leg no longer sums to zero. No other view of the bank may gain a row.
+    assert.deepEqual([answer.code, answer.may_change], ["erasure-widens", ["halves"]], answer.text);
+    answer = await bank.post("/erasures", { streams, may_change: answer.may_change });
+  }
+  const { unreached } = answer;
   if (unreached.length === 0) for (const stream of streams) ledger.erased.set(stream, performance.now());
   await assertErased(
     world,

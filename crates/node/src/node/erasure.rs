@@ -1,4 +1,4 @@
-//! Erases streams while all other work goes on, unless that would widen a permission.
+//! Erases streams while all other work goes on, unless that would bring back a permission or a row.
 //!
 //! Every node first computes its views as they will be afterwards. That takes about as long for one
 //! stream as for many, so the requests that come meanwhile are erased together.
@@ -14,7 +14,9 @@ use tokio::sync::oneshot;
 use super::{AuditAction, Node};
 use crate::log::Erasure;
 use crate::slices::GainedPermission;
-use crate::views::{ErasureEffect, ErasureObjection, ErasurePlan, ErasurePreparation};
+use crate::views::{
+    AllowedViews, ErasureEffect, ErasureObjection, ErasurePlan, ErasurePreparation, ViewNames,
+};
 use crate::writer::{ClusterJob, WriteError, check_unreserved};
 use coordination::ErasureTurn;
 
@@ -37,12 +39,45 @@ pub(crate) enum ErasureError {
          the event that is set aside"
     )]
     Widens(GainedPermission),
-    #[error("the permissions after the erasure cannot be computed: {0}")]
-    Unchecked(String),
+    #[error(
+        "rows that are deleted or hidden would come back in {0}. To erase at once and accept these rows, {}. \
+         To keep them away, first record their removal in a stream that stays, or let the view's condition \
+         match erased data too, as with `OR data.status IS NULL`",
+        .0.remedy()
+    )]
+    Revives(ViewNames),
+    #[error(
+        "it is unknown whether deleted or hidden rows would come back in {views}, since {reason}. To erase at \
+         once without that check, {}",
+        .views.remedy()
+    )]
+    Uncompared { views: ViewNames, reason: String },
     #[error("the views after the erasure cannot be computed: {0}")]
-    NoPreview(String),
+    Unchecked(String),
     #[error(transparent)]
     Write(#[from] WriteError),
+}
+
+/// The reason for which an erasure is tried again.
+enum Retry {
+    Late,
+    Outdated,
+}
+
+impl Retry {
+    /// Returns an error for an objection that a further attempt would meet again.
+    fn after(objection: ErasureObjection) -> Result<Self, ErasureError> {
+        match objection {
+            ErasureObjection::Late => Ok(Self::Late),
+            ErasureObjection::Outdated => Ok(Self::Outdated),
+            ErasureObjection::Widens(permission) => Err(ErasureError::Widens(permission)),
+            ErasureObjection::Revives(views) => Err(ErasureError::Revives(views)),
+            ErasureObjection::Uncompared { views, reason } => {
+                Err(ErasureError::Uncompared { views, reason })
+            }
+            ErasureObjection::Unchecked(reason) => Err(ErasureError::Unchecked(reason)),
+        }
+    }
 }
 
 /// An erasure that is done.
@@ -66,6 +101,7 @@ pub(super) struct ErasureQueue {
 
 struct ErasureRequest {
     streams: Vec<String>,
+    may_change: AllowedViews,
     by: Option<String>,
     reply: oneshot::Sender<Result<ErasureReport, ErasureError>>,
 }
@@ -83,13 +119,14 @@ impl ErasureQueue {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes the first requests, as many as can be erased together.
+    /// Takes the first requests, as many as can be erased together. What one allows must not count for another.
     fn take(&self) -> Vec<ErasureRequest> {
         let mut waiting = self.waiting();
         let mut streams = 0;
+        let allowed = waiting.front().map(|first| &first.may_change);
         let fits = |request: &&ErasureRequest| {
             streams += request.streams.len();
-            streams <= MAX_ERASED_STREAMS
+            streams <= MAX_ERASED_STREAMS && allowed == Some(&request.may_change)
         };
         let count = waiting.iter().take_while(fits).count();
         waiting.drain(..count).collect()
@@ -102,13 +139,14 @@ impl Node {
     pub(crate) async fn erase(
         &self,
         streams: Vec<String>,
+        may_change: AllowedViews,
         by: Option<String>,
     ) -> Result<ErasureReport, ErasureError> {
         streams.iter().try_for_each(|stream| check_unreserved(stream))?;
         // A misspelt name is refused at once.
-        self.plan_erasure(&streams).await?;
+        self.plan_erasure(&streams, &may_change).await?;
         let (reply, mut receiver) = oneshot::channel();
-        self.erasures.waiting().push_back(ErasureRequest { streams, by, reply });
+        self.erasures.waiting().push_back(ErasureRequest { streams, may_change, by, reply });
         loop {
             tokio::select! {
                 biased;
@@ -122,13 +160,14 @@ impl Node {
     pub(crate) async fn preview_erasure(
         &self,
         streams: &[String],
+        may_change: &AllowedViews,
     ) -> Result<Vec<ErasureEffect>, ErasureError> {
         streams.iter().try_for_each(|stream| check_unreserved(stream))?;
         let _running = self.erasures.running.lock().await;
         loop {
             // The views prepare one erasure at a time, and a real one comes first.
             coordination::until(|| !self.is_erasing_elsewhere()).await;
-            let plan = self.plan_erasure(streams).await?;
+            let plan = self.plan_erasure(streams, may_change).await?;
             if plan.slots.is_empty() {
                 return Ok(Vec::new());
             }
@@ -136,14 +175,10 @@ impl Node {
             while preparation.ready().await {
                 match preparation.preview().await {
                     Ok(effects) => return Ok(effects),
-                    Err(ErasureObjection::Late) => {}
-                    Err(ErasureObjection::Outdated) => break,
-                    Err(ErasureObjection::Widens(permission)) => {
-                        return Err(ErasureError::Widens(permission));
-                    }
-                    Err(ErasureObjection::Unchecked(why)) => {
-                        return Err(ErasureError::NoPreview(why));
-                    }
+                    Err(objection) => match Retry::after(objection)? {
+                        Retry::Late => {}
+                        Retry::Outdated => break,
+                    },
                 }
             }
             self.views.run_on_latest(|_| ()).await.map_err(|_| WriteError::Stopped)?;
@@ -159,13 +194,17 @@ impl Node {
         self.cluster.iter().any(|it| it.members().first_ticket(Instant::now()).is_some())
     }
 
-    async fn plan_erasure(&self, streams: &[String]) -> Result<Arc<ErasurePlan>, ErasureError> {
+    async fn plan_erasure(
+        &self,
+        streams: &[String],
+        may_change: &AllowedViews,
+    ) -> Result<Arc<ErasurePlan>, ErasureError> {
         self.writer.in_cluster(ClusterJob::CatchUp).await?;
         let found = self.writer.find_streams(streams).await?;
         if let Some(stream) = found.unknown.into_iter().next() {
             return Err(ErasureError::Unknown(stream));
         }
-        Ok(found.plan.into())
+        Ok(ErasurePlan { may_change: may_change.clone(), ..found.plan }.into())
     }
 
     /// Answers the first requests of the queue.
@@ -173,7 +212,8 @@ impl Node {
         let mut batches = vec![self.erasures.take()];
         while let Some(mut batch) = batches.pop() {
             let streams: Vec<_> = batch.iter().flat_map(|it| it.streams.clone()).collect();
-            match self.commit_erasure(&streams).await {
+            let Some(may_change) = batch.first().map(|it| it.may_change.clone()) else { continue };
+            match self.commit_erasure(&streams, &may_change).await {
                 Ok(committed) => self.report_erasure(committed, batch).await,
                 // One request must not get the others refused.
                 Err(error) if 1 < batch.len() && !matches!(error, ErasureError::Write(_)) => {
@@ -189,10 +229,14 @@ impl Node {
         }
     }
 
-    async fn commit_erasure(&self, streams: &[String]) -> Result<CommittedErasure, ErasureError> {
+    async fn commit_erasure(
+        &self,
+        streams: &[String],
+        may_change: &AllowedViews,
+    ) -> Result<CommittedErasure, ErasureError> {
         let mut turn = ErasureTurn::default();
         'plan: loop {
-            let plan = self.plan_erasure(streams).await?;
+            let plan = self.plan_erasure(streams, may_change).await?;
             if plan.slots.is_empty() {
                 return Ok(CommittedErasure::default());
             }
@@ -222,14 +266,10 @@ impl Node {
                             _turn: turn,
                         });
                     }
-                    Err(ErasureObjection::Late) => timeout = MAX_TIMEOUT.min(2 * timeout),
-                    Err(ErasureObjection::Outdated) => continue 'plan,
-                    Err(ErasureObjection::Widens(permission)) => {
-                        return Err(ErasureError::Widens(permission));
-                    }
-                    Err(ErasureObjection::Unchecked(reason)) => {
-                        return Err(ErasureError::Unchecked(reason));
-                    }
+                    Err(objection) => match Retry::after(objection)? {
+                        Retry::Late => timeout = MAX_TIMEOUT.min(2 * timeout),
+                        Retry::Outdated => continue 'plan,
+                    },
                 }
             }
         }
@@ -243,7 +283,7 @@ impl Node {
         };
         let mut actions = Vec::new();
         let mut replies = Vec::new();
-        for ErasureRequest { streams, by, reply } in batch {
+        for ErasureRequest { streams, by, reply, .. } in batch {
             let streams: Vec<_> = streams.iter().map(|it| committed.streams.remove(it)).collect();
             for Erasure { events, stream } in streams.iter().flatten().cloned() {
                 let views = views.clone();

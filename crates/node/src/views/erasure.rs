@@ -1,14 +1,16 @@
 //! Prepares the views for an erasure, so that nobody waits when it is committed.
 //!
 //! A second engine gets the views as they will be afterwards, beside the serving engine. It copies the
-//! rows as far as it can ([`row_copy`]), and folds the log otherwise. It shows which permissions would
-//! change, and takes the other one's place at the commit.
+//! rows as far as it can ([`row_copy`]), and folds the log otherwise. It shows which permissions and
+//! rows would come back, and takes the other one's place at the commit.
 
 pub(super) mod effects;
 pub(super) mod erased_views;
+pub(super) mod revival;
 mod row_copy;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
@@ -25,6 +27,48 @@ use effects::ErasureEffect;
 pub(crate) struct ErasurePlan {
     /// The slot of each stream's secret, which is the number in its later name.
     pub(crate) slots: BTreeMap<String, u32>,
+    pub(crate) may_change: AllowedViews,
+}
+
+/// The views in which an erasure may bring rows back.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum AllowedViews {
+    Named(BTreeSet<String>),
+    /// For an erasure that only completes one that was accepted before.
+    All,
+}
+
+impl Default for AllowedViews {
+    fn default() -> Self {
+        Self::Named(BTreeSet::new())
+    }
+}
+
+impl AllowedViews {
+    fn has(&self, view: &str) -> bool {
+        match self {
+            Self::Named(views) => views.contains(view),
+            Self::All => true,
+        }
+    }
+}
+
+/// The views for which an erasure is refused.
+#[derive(Debug, Clone)]
+pub(crate) struct ViewNames(pub(crate) Vec<String>);
+
+impl ViewNames {
+    /// Returns the words that let the erasure go ahead.
+    pub(crate) fn remedy(&self) -> String {
+        let options = self.0.join(" --may-change ");
+        format!("add `--may-change {options}`, or `may_change` in POST /erasures")
+    }
+}
+
+impl fmt::Display for ViewNames {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "`{}`", self.0.join("`, `"))
+    }
 }
 
 /// Why an erasure cannot be committed now.
@@ -35,7 +79,14 @@ pub(crate) enum ErasureObjection {
     /// Another erasure or new definitions came first, so it has to be prepared again.
     Outdated,
     Widens(GainedPermission),
-    /// The rights afterwards cannot be computed, for this reason.
+    /// Rows that are deleted or hidden would come back.
+    Revives(ViewNames),
+    /// It is unknown whether rows would come back.
+    Uncompared {
+        views: ViewNames,
+        reason: String,
+    },
+    /// The views afterwards cannot be computed, for this reason.
     Unchecked(String),
 }
 
@@ -105,8 +156,8 @@ impl ViewsHandle {
         ErasurePreparation { views: self.clone(), plan: Arc::clone(plan), is_ready, effects }
     }
 
-    /// Checks that an erasure is prepared, and widens no permission in a log that ends at `head`. This
-    /// blocks the writer, so that no event comes between the check and the commit.
+    /// Checks that an erasure is prepared, and brings back no permission or row in a log that ends at `head`.
+    /// This blocks the writer, so that no event comes between the check and the commit.
     pub(crate) fn check_erasure(
         &self,
         plan: &Arc<ErasurePlan>,

@@ -23,6 +23,10 @@ pub(crate) struct EraseOptions {
     #[arg(long)]
     dry_run: bool,
 
+    /// Accept that deleted or hidden rows come back in this view; may be repeated
+    #[arg(long, value_name = "VIEW")]
+    may_change: Vec<String>,
+
     /// The address of the running node
     #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:4300")]
     node: String,
@@ -66,16 +70,22 @@ impl EraseOptions {
         let tls = http_client::tls(self.trust.as_deref(), self.tls.as_deref())?;
         let builder = http_client::builder(tls, ProxyPolicy::to(node));
         let client = http_client::blocking(builder, None).map_err(unreachable)?;
+        let is_plain = !self.dry_run && self.may_change.is_empty();
+        let mut body = json!({ "streams": self.subject });
+        // A node that has yet to be upgraded refuses the field.
+        if !self.may_change.is_empty() {
+            body["may_change"] = json!(self.may_change);
+        }
         let request = match &self.subject[..] {
             // Limited keys may use only the route of one stream. A URL cannot name `..`.
-            [subject] if !self.dry_run && !matches!(&**subject, "" | "." | "..") => {
+            [subject] if is_plain && !matches!(&**subject, "" | "." | "..") => {
                 let subject = utf8_percent_encode(subject, NON_ALPHANUMERIC);
                 client.delete(format!("{node}/streams/{subject}"))
             }
-            subjects => client
+            _ => client
                 .post(format!("{node}/erasures{}", if self.dry_run { "/dry-run" } else { "" }))
                 .header("content-type", "application/json")
-                .body(json!({ "streams": subjects }).to_string()),
+                .body(body.to_string()),
         };
         let response = request.headers(http_client::key()).send().map_err(unreachable)?;
         let status = response.status().as_u16();
@@ -143,14 +153,7 @@ impl EraseOptions {
                 Some(format!("{count} {rows} {}", if self.dry_run { planned } else { done }))
             });
             let name = printable(view["view"].as_str().unwrap_or_default());
-            let reliants = view["relied_on_by"].as_array().into_iter().flatten();
-            let reliants = reliants
-                .filter_map(Value::as_str)
-                .map(|it| format!("which concerns {}", printable(it)));
-            format!(
-                "in the view `{name}`, {}",
-                parts.chain(reliants).collect::<Vec<_>>().join(", ")
-            )
+            format!("in the view `{name}`, {}", parts.collect::<Vec<_>>().join(", "))
         };
         views.iter().map(line).collect()
     }

@@ -149,7 +149,9 @@ export const rehearsedErasure = {
     const listen = `127.0.0.1:${await freePort()}`;
     const node = new Node([process.env.EVERVIEW, "serve", "--listen", listen, ...options], /everview: http:/);
     await Object.assign(node, { url: `http://${listen}` }).start();
-    const { status, code, text } = await bank.ask(`/streams/${SHARED}`, { node, method: "DELETE" });
+    const body = { streams: [SHARED], may_change: ["halves"] };
+    const headers = { "content-type": "application/json" };
+    const { status, code, text } = await bank.ask("/erasures", { node, body, headers });
     assert.ok(status === 200 || code === "log-is-copy", text);
     await node.kill();
     // A running node has the secrets in memory.

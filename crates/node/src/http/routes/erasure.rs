@@ -1,5 +1,6 @@
 //! The routes for erasing subjects.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Json;
@@ -13,7 +14,7 @@ use crate::http::{Problem, to_its_end};
 use crate::log::{Erasure, LogError};
 use crate::node::{ErasureError, ErasureReport, MAX_ERASED_STREAMS, Node};
 use crate::services::Services;
-use crate::views::ErasureEffect;
+use crate::views::{AllowedViews, ErasureEffect};
 
 /// A stream that is erased.
 #[derive(Serialize, ToSchema)]
@@ -39,7 +40,7 @@ pub(crate) struct ErasedStream {
         (status = 200, description = "The key is destroyed, and only the nodes in `unreached` may still answer with the data", body = ErasedStream,
             example = json!({ "events": 3, "stream": "$erased-17", "unreached": [], "views": [] })),
         (status = 404, description = "There is no such stream"),
-        (status = 409, description = "The log is not encrypted, or the erasure would widen a right"),
+        (status = 409, description = "The log is not encrypted, or the erasure would bring back a right or a row"),
         (status = 410, description = "The stream is erased already"),
         (status = 507, description = "The disk is full"),
     )
@@ -54,7 +55,8 @@ pub(crate) async fn erase(
     refuse_dry_run(query.as_deref())?;
     // An operator may erase in both regions, and must not fail because the other one was faster.
     let by_other = services.node.region.map(|_| Erasure { events: 0, stream: "$erased".into() });
-    let erased = to_its_end(async move { services.erase(vec![stream], by).await });
+    let erased =
+        to_its_end(async move { services.erase(vec![stream], AllowedViews::default(), by).await });
     let ErasureReport { mut streams, unreached, views } = erased.await??;
     let Some(Erasure { events, stream }) = streams.pop().flatten().or(by_other) else {
         return Err(Problem::from(LogError::Erased).with("unreached", unreached));
@@ -77,13 +79,16 @@ fn refuse_dry_run(query: Option<&str>) -> Result<(), Problem> {
 #[serde(deny_unknown_fields)]
 pub(super) struct ErasureBody {
     streams: Vec<String>,
+    /// The views in which deleted or hidden rows may come back.
+    #[serde(default)]
+    may_change: BTreeSet<String>,
 }
 
 impl ErasureBody {
-    fn checked_streams(self) -> Result<Vec<String>, Problem> {
+    fn check(&self) -> Result<(), Problem> {
         let found = self.streams.len();
         if (1..=MAX_ERASED_STREAMS).contains(&found) {
-            return Ok(self.streams);
+            return Ok(());
         }
         let detail =
             format!("expected 1 to {MAX_ERASED_STREAMS} streams in a request, found {found}");
@@ -114,7 +119,7 @@ pub(super) struct ErasedBatch {
         (status = 200, description = "The keys are destroyed, and only the nodes in `unreached` may still answer with the data. `streams` has the new names in order, and null for a stream that was erased before", body = ErasedBatch,
             example = json!({ "events": 3, "streams": ["$erased-17"], "unreached": [], "views": [] })),
         (status = 404, description = "One of the streams does not exist"),
-        (status = 409, description = "The log is not encrypted, the erasure would widen a right, or a node has to be updated"),
+        (status = 409, description = "The log is not encrypted, the erasure would bring back a right or a row, or a node has to be updated"),
         (status = 413, description = "The body is too large"),
         (status = 422, description = "The body is not a list of `streams`"),
         (status = 507, description = "The disk is full"),
@@ -127,8 +132,9 @@ pub(crate) async fn erase_all(
     Json(body): Json<ErasureBody>,
 ) -> Result<Json<ErasedBatch>, Problem> {
     refuse_dry_run(query.as_deref())?;
-    let streams = body.checked_streams()?;
-    let erased = to_its_end(async move { services.erase(streams, by).await });
+    body.check()?;
+    let may_change = AllowedViews::Named(body.may_change);
+    let erased = to_its_end(async move { services.erase(body.streams, may_change, by).await });
     let ErasureReport { streams, unreached, views } = erased.await??;
     let events: u64 = streams.iter().flatten().map(|it| it.events).sum();
     let names: Vec<_> = streams.into_iter().map(|it| Some(it?.stream)).collect();
@@ -151,7 +157,7 @@ pub(super) struct ErasurePreview {
         (status = 200, description = "The erasure would be accepted", body = ErasurePreview,
             example = json!({ "views": [{ "view": "subscribers", "appeared": 1, "changed": 0, "removed": 0 }] })),
         (status = 404, description = "One of the streams does not exist"),
-        (status = 409, description = "The log is not encrypted, the erasure would widen a right, or a node has to be updated"),
+        (status = 409, description = "The log is not encrypted, the erasure would bring back a right or a row, or a node has to be updated"),
         (status = 413, description = "The body is too large"),
         (status = 422, description = "The body is not a list of `streams`"),
     )
@@ -160,7 +166,9 @@ pub(crate) async fn dry_run_erasure(
     State(node): State<Arc<Node>>,
     Json(body): Json<ErasureBody>,
 ) -> Result<Json<ErasurePreview>, Problem> {
-    Ok(Json(ErasurePreview { views: node.preview_erasure(&body.checked_streams()?).await? }))
+    body.check()?;
+    let may_change = AllowedViews::Named(body.may_change);
+    Ok(Json(ErasurePreview { views: node.preview_erasure(&body.streams, &may_change).await? }))
 }
 
 impl From<ErasureError> for Problem {
@@ -169,8 +177,13 @@ impl From<ErasureError> for Problem {
         match error {
             ErasureError::Widens(_) => Self::new(StatusCode::CONFLICT, "erasure-widens", detail)
                 .for_limited(Some("the erasure would bring back a right: record its removal in another stream first")),
+            ErasureError::Revives(views) => Self::new(StatusCode::CONFLICT, "erasure-widens", detail)
+                .with("may_change", views.0)
+                .for_limited(Some("the erasure would bring back deleted or hidden rows: an admin whose key is not limited can accept them with `everview erase --may-change`")),
+            ErasureError::Uncompared { views, .. } => Self::new(StatusCode::INTERNAL_SERVER_ERROR, "erasure-unchecked", detail)
+                .with("may_change", views.0),
             ErasureError::Unknown(_) => Self::not_found(detail),
-            ErasureError::Unchecked(_) | ErasureError::NoPreview(_) => Self::new(StatusCode::INTERNAL_SERVER_ERROR, "erasure-unchecked", detail),
+            ErasureError::Unchecked(_) => Self::new(StatusCode::INTERNAL_SERVER_ERROR, "erasure-unchecked", detail),
             ErasureError::Write(error) => error.into(),
         }
     }

@@ -18,6 +18,7 @@ use super::stamps::StampId;
 use crate::log::{LogError, OWN_SOURCE, is_reserved};
 use crate::node::{AuditAction, ErasureError, ErasureReport, MAX_ERASED_STREAMS, PeerEvent};
 use crate::services::Services;
+use crate::views::AllowedViews;
 use crate::writer::WriteError;
 
 /// How long the response to an erasure waits for the other region.
@@ -47,13 +48,14 @@ impl Services {
     pub(crate) async fn erase(
         &self,
         streams: Vec<String>,
+        may_change: AllowedViews,
         by: Option<String>,
     ) -> Result<ErasureReport, ErasureError> {
         if self.node.region.is_none() {
-            return self.node.erase(streams, by).await;
+            return self.node.erase(streams, may_change, by).await;
         }
         streams.iter().try_for_each(|stream| check_not_of_conflict(stream))?;
-        let mut report = self.node.erase(streams, by).await?;
+        let mut report = self.node.erase(streams, may_change, by).await?;
         let rewrites = self.node.feed.rewrites();
         let mut clean = self.region.peer_clean_since.subscribe();
         // They count until the exchange has read the other log again.
@@ -146,10 +148,11 @@ impl Services {
     }
 
     /// Erases those of some streams that the log still has: its store may have lost some meanwhile.
+    /// This completes an erasure that was accepted, so no view can refuse it.
     async fn erase_each(&self, streams: &[String], by: Option<String>) -> Result<(), ErasureError> {
         for some in streams.chunks(MAX_ERASED_STREAMS) {
             let known = self.node.writer.existing_streams(some.into()).await?;
-            self.node.erase(known.into_iter().collect(), by.clone()).await?;
+            self.node.erase(known.into_iter().collect(), AllowedViews::All, by.clone()).await?;
         }
         Ok(())
     }
@@ -163,7 +166,7 @@ impl Services {
                 .collect()
         });
         let void: Vec<_> =
-            void.await.map_err(|error| ErasureError::NoPreview(error.to_string()))?;
+            void.await.map_err(|error| ErasureError::Unchecked(error.to_string()))?;
         if void.is_empty() {
             return Ok(());
         }

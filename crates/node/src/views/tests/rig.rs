@@ -343,7 +343,7 @@ impl Rig {
 
     /// Lets the views prepare an erasure.
     pub(super) fn prepare_erasure(&self, stream: &str) -> ErasurePreparation {
-        let plan = ErasurePlan { slots: [(stream.into(), 0)].into() };
+        let plan = ErasurePlan { slots: [(stream.into(), 0)].into(), ..ErasurePlan::default() };
         self.views.prepare_erasure(&plan.into(), Box::new(self.log.clone()))
     }
 

@@ -14,8 +14,8 @@ use crate::platform::logging;
 use crate::slices::closing::{RELATIONS, has_permissions};
 use crate::views::archive::remove_folder;
 use crate::views::engine_memory::SecondEngine;
-use crate::views::erasure::effects::name_reliants;
 use crate::views::erasure::erased_views::{ErasedLog, ErasedViews, PrepareError, STEP_EVENTS};
+use crate::views::erasure::revival::RevivalGuard;
 use crate::views::erasure::{ErasureObjection, ErasurePlan, ErasureStep};
 use crate::views::{ErasureEffect, MAX_WAITING_EVENTS, ViewsMessage};
 
@@ -134,7 +134,7 @@ impl ViewsThread {
         if !*erasing.files.is_ready.borrow() {
             return Err(ErasureObjection::Late);
         }
-        Ok(name_reliants(views.effects(self.current.engine(), plan), &self.archive.source.in_use))
+        Ok(views.effects(self.current.engine(), plan))
     }
 
     fn check_erasure(
@@ -146,14 +146,21 @@ impl ViewsThread {
         let erasing = self.erasing.as_ref().filter(|it| Arc::ptr_eq(&it.plan, plan));
         let erasing = erasing.ok_or(ErasureObjection::Outdated)?;
         let engine = self.current.engine();
-        if !has_permissions(engine) {
+        let guard = RevivalGuard::new(engine, &self.archive.source.in_use, plan);
+        if !has_permissions(engine) && guard.is_empty() {
             return Ok(());
         }
+        let unchecked = |reason: String| {
+            if has_permissions(engine) {
+                ErasureObjection::Unchecked(reason)
+            } else {
+                guard.uncompared(reason)
+            }
+        };
         if let Some(failure) = &self.state.borrow().failure {
-            return Err(ErasureObjection::Unchecked(failure.clone()));
+            return Err(unchecked(failure.clone()));
         }
-        let views =
-            erasing.views.as_ref().map_err(|it| ErasureObjection::Unchecked(it.to_string()))?;
+        let views = erasing.views.as_ref().map_err(|it| unchecked(it.to_string()))?;
         if !*erasing.files.is_ready.borrow() || engine.position() != head {
             return Err(ErasureObjection::Late);
         }
@@ -164,8 +171,10 @@ impl ViewsThread {
                 "the view `{view}` or a source of it has outgrown its budget"
             )));
         }
-        let gained = self.relations.gained_permission(plan, &views.swap_diff, &views.closed);
-        gained.map_or(Ok(()), |permission| Err(ErasureObjection::Widens(permission)))
+        match self.relations.gained_permission(plan, &views.swap_diff, &views.closed) {
+            Some(permission) => Err(ErasureObjection::Widens(permission)),
+            None => guard.check(&views.swap_diff),
+        }
     }
 
     /// Goes on without the streams that have these names now. Returns false if that was not prepared.
@@ -187,9 +196,7 @@ impl ViewsThread {
             return false;
         }
         // Nobody waits for the effects if another node has erased.
-        drop(
-            effects.send(name_reliants(views.effects(engine, &plan), &self.archive.source.in_use)),
-        );
+        drop(effects.send(views.effects(engine, &plan)));
         self.build = None;
         self.whole = None;
         let questions = self.past.clear();
