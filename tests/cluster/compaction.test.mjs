@@ -460,7 +460,7 @@ test("a schedule keeps the streams whose rows a release has removed, until an op
   assert.deepEqual([await subjectsOf(node), await isHeld()], [[], false]);
 });
 
-test("a move names the views that change, and gives a job to the log that has its row", async (context) => {
+test("a move changes a row only if its view is named, and gives a job to the log that has its row", async (context) => {
   const set = { team: "data.team", due: "data.due" };
   const node = await desk(context, {
     views: {
@@ -487,13 +487,16 @@ test("a move names the views that change, and gives a job to the log that has it
   await hasJobs("ticket-a", "ticket-b");
   await node.kill("SIGTERM");
 
-  for (const target of [["--dry-run"], ["--data", `${node.data}.acme`]]) {
-    const { status, stderr } = run("compact", node.data, ...target, "--only-group", "acme");
-    assert.equal(status, 0, stderr);
-    assert.match(stderr, /`opened`: of 2 rows, 1 go and 1 change; 0 are new\n.*acme.* changes, n 2 → 1/);
-    assert.match(stderr, /warning: the public view `small` gains rows/);
+  const only = ["--data", `${node.data}.acme`, "--only-group", "acme"];
+  const without = ["--data", `${node.data}.rest`, "--without-group", "acme"];
+  for (const move of [[...only, "--dry-run"], only, without]) {
+    const { status, stderr } = run("compact", node.data, ...move);
+    assert.equal(status, 3, stderr);
+    assert.match(stderr, /the rows of `opened`, `small` would change.*\n.*\n.*acme.* changes, n 2 → 1/);
+    assert.ok(!existsSync(join(move[1], "log")));
   }
-  everview("compact", node.data, "--data", `${node.data}.rest`, "--without-group", "acme");
+  const allowed = ["--may-change", "opened", "--may-change", "small"];
+  for (const move of [only, without]) everview("compact", node.data, ...move, ...allowed);
 
   await serve(node, `${node.data}.acme`);
   await hasJobs("ticket-a");

@@ -15,8 +15,8 @@ pub enum CompactionError {
     #[error("the query of `keep`: {0}")]
     Keep(#[from] ReadError),
     #[error(
-        "the log stays as it is, since the rows of `{}` would change. Keep the streams that they need, or allow \
-         each view to change (`may-change`)",
+        "the log stays as it is, since the rows of `{}` would change. Keep the streams that they need (`keep`), or \
+         allow each view to change (`may-change`)",
         names(.0)
     )]
     ViewsWouldChange(Vec<ViewChange>),

@@ -3,13 +3,15 @@
 //! An operator may let a view change. But a view of permissions may then only lose rows, since a new one would bring
 //! back a right. So may the view of a reaction, whose jobs would otherwise find other rows under their keys.
 //! A public view may not gain rows, unless they move up under a `LIMIT` that has cut some off.
+//!
+//! A move of tenants is meant to take rows away, so there a view needs no permission for that alone.
 
 use std::collections::BTreeSet;
 
 use everview_core::{Digest, Engine, Key, Position, Value, View};
 use everview_protocol::release::{ChangedRow, Comparison, ViewChange};
-use everview_sync::definitions::ParsedDefinitions;
 use everview_sync::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS, groups_of};
+use everview_sync::definitions::{ParsedDefinitions, ViewRole};
 
 use super::{CompactionError, CompactionRules, GroupFilter};
 use crate::reads::group_column;
@@ -47,7 +49,7 @@ impl ViewGuard<'_> {
         let those = |is_refused: &dyn Fn(&ViewChange) -> bool| -> Vec<_> {
             views.iter().filter(|view| is_refused(view)).cloned().collect()
         };
-        let changed = those(&|view| !self.may_change(old, new, &view.name));
+        let changed = those(&|view| !self.may_change(old, new, view));
         if !changed.is_empty() {
             return Err(CompactionError::ViewsWouldChange(changed));
         }
@@ -81,20 +83,25 @@ impl ViewGuard<'_> {
         earlier: AcceptedChanges,
     ) -> Result<AcceptedChanges, CompactionError> {
         let was_changed = |name: &str| earlier.views.iter().any(|view| view.name == name);
-        let mut is_settled =
-            old.views().map(View::name).all(|it| differs(old, new, it) == was_changed(it));
+        // In a move, any event may change a row of a view that has only lost rows so far.
+        let mut is_settled = self.rules.groups.is_none()
+            && old.views().map(View::name).all(|it| differs(old, new, it) == was_changed(it));
         for (_, view) in relied_views(self.definitions).filter(|(_, view)| was_changed(view)) {
             is_settled = is_settled && keeps_changed_rows(old, new, view, earlier.at) == Some(true);
         }
         if is_settled { Ok(earlier) } else { self.compare(old, new) }
     }
 
-    /// With groups, only what the users of the remaining ones can read has to stay.
-    fn may_change(&self, old: &Engine, new: &Engine, name: &str) -> bool {
+    /// With groups, a view may lose the rows that the users of the remaining ones cannot read.
+    fn may_change(&self, old: &Engine, new: &Engine, change: &ViewChange) -> bool {
+        let name = &*change.name;
+        // Permissions count only for the remaining groups.
+        let keeps_values =
+            change.added + change.changed == 0 || ViewRole::of(name) != ViewRole::Declared;
         self.rules.may_change.iter().any(|it| it == name || groups_of(it) == name)
             || self.rules.groups.as_ref().is_some_and(|groups| {
                 let digest = |engine: &Engine| digest_of_groups(engine, engine.view(name)?, groups);
-                digest(old) == digest(new)
+                keeps_values && digest(old) == digest(new)
             })
     }
 
