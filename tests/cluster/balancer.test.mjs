@@ -161,26 +161,53 @@ test("a standby forwards a write that names another host, and redirects one that
   assert.equal((await fetch(`${standby.url.replace("127.0.0.1", "localhost")}/events`, request)).status, 201);
 });
 
-test("a rollback on empty disks is noticed, until the command of the notice is run", async (context) => {
+const FAULTY = VIEWS.replace("data.n", "data.n * 100");
+const moduleOf = (n) =>
+  `export default { views: { counts: { key: "subject", on: { Counted: { add: { n: "${n}" } } } } } };`;
+
+for (const [option, good, bad] of [
+  ["--views", VIEWS, FAULTY],
+  ["--app", moduleOf("data.n"), moduleOf("data.n * 100")],
+]) {
+  test(`a rollback of ${option} on empty disks takes effect once all running nodes have that file`, async (context) => {
+    const cluster = await emptyCluster(context);
+    const release = (name, text) => {
+      writeFileSync(join(cluster.folder, name), text);
+      return cluster.add("--ephemeral", "--mode", "active-passive", option, join(cluster.folder, name));
+    };
+    const inUse = async (node) => (await node.ask("/definitions/versions")).in_use;
+    const isFaulty = async (node) => (await node.ask("/definitions")).text.includes("* 100");
+    const first = await release("good", good);
+    await until("the first release is shared", async () => (await inUse(first)) === 1);
+    const faulty = await release("bad", bad);
+    await until("the second is in force", () => isFaulty(first));
+    const back = await release("good", good);
+    assert.ok(await isFaulty(back));
+
+    await faulty.kill();
+
+    await until("the first is in force again", async () => !(await isFaulty(first)) && !(await isFaulty(back)));
+    await until("it has a version", async () => (await back.ask("/definitions/versions")).versions[0].by);
+    const [{ version, reason }] = (await back.ask("/definitions/versions")).versions;
+    assert.deepEqual([version, reason], [3, "Read from good, which all running nodes have"]);
+  });
+}
+
+test("definitions that were published by a request stay, and a node with an empty disk says so", async (context) => {
   const cluster = await emptyCluster(context);
-  const release = (name, text) => {
-    writeFileSync(join(cluster.folder, name), text);
-    return cluster.add("--ephemeral", "--views", join(cluster.folder, name));
-  };
+  const file = join(cluster.folder, "good.toml");
+  writeFileSync(file, VIEWS);
   const noticeOf = async (node) => (await node.ask("/views")).notices.find((it) => it.startsWith("no running node"));
-  const first = await release("good.toml", VIEWS);
-  await until("the first release is shared", async () => (await first.ask("/definitions/versions")).in_use === 1);
-  const faulty = await release("bad.toml", VIEWS.replace("data.n", "data.n * 100"));
-  await until("the second is in force", async () => (await first.ask("/definitions")).text.includes("100"));
-  const back = await release("good.toml", VIEWS);
-  assert.deepEqual([await noticeOf(first), await noticeOf(back)], [undefined, undefined]);
+  const first = await cluster.add("--ephemeral", "--views", file);
+  await until("the file is shared", async () => (await first.ask("/definitions/versions")).in_use === 1);
+  await first.ask("/definitions", { method: "PUT", body: FAULTY });
+  const back = await cluster.add("--ephemeral", "--views", file);
 
-  await faulty.kill("SIGTERM");
-
-  await until("the old node notices it", () => noticeOf(first));
   const notice = await until("the new node notices it", () => noticeOf(back));
+
+  assert.deepEqual([await noticeOf(first), (await back.ask("/definitions")).text], [undefined, FAULTY]);
   assert.equal((await back.ask("/status")).definitions_notice, notice);
   const [, url] = notice.match(/`curl -T good.toml (\S+)`/);
   assert.equal((await fetch(url, { method: "PUT", body: VIEWS })).ok, true);
-  await until("the notices end", async () => !(await noticeOf(first)) && !(await noticeOf(back)));
+  await until("the notice ends", async () => !(await noticeOf(back)));
 });

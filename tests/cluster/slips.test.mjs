@@ -110,6 +110,8 @@ test("a definitions file replaces those of the cluster only when it has changed"
     await restart(a);
     await shows(b, "/definitions", new RegExp(name));
     await says(a, /views.toml has replaced the definitions/);
+    // Otherwise the other nodes would go back to the file that they share while A is away.
+    b.signal("SIGHUP");
   }
   await shows(b, "/streams/$audit/events", /("by":"--views of A".*){2}/s);
 });

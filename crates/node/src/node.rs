@@ -78,7 +78,7 @@ pub(crate) use health::NodeFailure;
 pub(crate) use hooks::NodeHooks;
 use log_switch::LogSwitch;
 pub(crate) use memory_pool::{MemoryPool, MemoryReservation};
-pub(crate) use own_definitions::OwnDefinitions;
+pub(crate) use own_definitions::{FileContent, OwnDefinitions};
 use paging::ResponseMemory;
 pub(crate) use paging::{PAGE_BYTES, Pager, ResponseReservation};
 pub(crate) use phase::NodePhase;

@@ -28,6 +28,7 @@ mod error;
 mod keys;
 mod running;
 mod runtime;
+mod shared_file;
 mod startup;
 mod views_file;
 

@@ -28,20 +28,17 @@ async function regionsDisagree(context) {
   return { node, examples: { "POST /conflicts/resolve": { conflict: [id] } } };
 }
 
-/** The node that has brought the definitions in force is gone. */
+/** A node starts with a file that a request has replaced. */
 async function releaseIsRolledBack(context) {
   const cluster = new Cluster();
   context.after(() => cluster.end());
   await cluster.start(new Postgres(), { count: 0, rate: 0 });
-  const release = async (name, text, version) => {
-    writeFileSync(join(cluster.folder, name), text);
-    const node = await cluster.add("--ephemeral", "--views", join(cluster.folder, name));
-    await until(`${name} is in force`, async () => (await node.ask("/definitions/versions")).in_use === version);
-    return node;
-  };
-  const node = await release("good.toml", VIEWS, 1);
-  const faulty = await release("bad.toml", VIEWS.replace("data.n", "data.n * 100"), 2);
-  await faulty.kill("SIGTERM");
+  const file = join(cluster.folder, "good.toml");
+  writeFileSync(file, VIEWS);
+  const first = await cluster.add("--ephemeral", "--views", file);
+  await until("the file is in force", async () => (await first.ask("/definitions/versions")).in_use === 1);
+  await first.ask("/definitions", { method: "PUT", body: VIEWS.replace("data.n", "data.n * 100") });
+  const node = await cluster.add("--ephemeral", "--views", file);
   await untilStatusHas(node, "definitions_notice");
   return { node };
 }

@@ -27,6 +27,6 @@ pub(crate) struct StatusGossip {
     pub(crate) uptime: UptimeRecord,
     /// The source, if it is the node that reads one.
     pub(crate) source: Option<SourceStatus>,
-    /// The digest of the definitions in its own file, or an empty text if it has none.
+    /// The digest of its own file of definitions, or an empty text if it has none.
     pub(crate) own_definitions: Option<String>,
 }

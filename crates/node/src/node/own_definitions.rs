@@ -1,56 +1,69 @@
-//! Notices that the definitions in force are those of no running node.
-//!
-//! A node with an empty disk cannot tell a rollback from an old container that is started again, so a file that
-//! the cluster has used before replaces nothing. Only an operator can decide that, and has to be told.
+//! The file of definitions that a node has brought, which it tells the other nodes.
 
-use std::path::PathBuf;
-use std::time::Instant;
+use std::path::{Path, PathBuf};
 
-use everview_sync::wire::Liveness;
+use everview_sync::definitions::enums;
 
 use super::Node;
-use crate::cluster::PeerState;
+use crate::log::metadata::module_of;
 
-/// The file of `--views` or `--app`.
+/// The file of `--views` or `--app`, as the node has last read it.
 #[derive(Debug, Clone)]
 pub(crate) struct OwnDefinitions {
     pub(crate) path: PathBuf,
-    pub(crate) is_module: bool,
-    /// The digest of its definitions.
-    pub(crate) digest: String,
+    pub(crate) content: FileContent,
     /// True if the node started with other definitions, since the cluster had replaced these.
     pub(crate) was_passed_over: bool,
+    /// A sentence with the remedy, while all nodes have this file and it cannot take effect.
+    pub(crate) notice: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum FileContent {
+    /// Definitions as they are written.
+    Views(String),
+    /// The hash of a module. Its definitions depend on the release that derives them.
+    Module(String),
+}
+
+impl FileContent {
+    /// Returns a digest that is equal for equal files.
+    pub(crate) fn digest(&self) -> String {
+        match self {
+            Self::Views(text) => blake3::hash(text.as_bytes()).to_string(),
+            Self::Module(hash) => hash.clone(),
+        }
+    }
+
+    /// Returns true if some definitions are those of this file.
+    pub(crate) fn is_in(&self, definitions: &str) -> bool {
+        match self {
+            Self::Views(text) => {
+                text == definitions || enums::carry_over(text, definitions) == definitions
+            }
+            Self::Module(hash) => module_of(definitions).as_ref() == Some(hash),
+        }
+    }
+}
+
+impl OwnDefinitions {
+    pub(crate) fn new(path: &Path, content: FileContent) -> Self {
+        Self { path: path.into(), content, was_passed_over: false, notice: None }
+    }
 }
 
 impl Node {
-    /// Returns a sentence with the remedy, if no running node has the definitions in force in its file.
-    pub(crate) async fn definitions_notice(&self) -> Option<String> {
-        let cluster = self.cluster.as_ref()?;
-        let own = self.own_definitions.borrow().clone()?;
-        let in_force = blake3::hash(self.definitions().await.as_bytes()).to_string();
-        let may_have_them = |peer: &PeerState| {
-            let digest = peer.gossip.as_ref().and_then(|(it, _)| it.own_definitions.as_ref());
-            peer.state != Liveness::Down
-                && digest.map_or(peer.state == Liveness::Running, |digest| *digest == in_force)
-        };
-        if own.digest == in_force
-            || cluster.members().peer_states(Instant::now()).iter().any(may_have_them)
-        {
-            return None;
-        }
-        // Whoever publishes by a request expects the files of the running nodes to be outdated.
-        if !own.was_passed_over {
-            let latest =
-                self.definitions_versions(u64::MAX).await.ok()?.versions.into_iter().next();
-            latest.filter(|it| it.hash == in_force && matches!(&*it.via, "file" | "module"))?;
-        }
-        let (what, route) =
-            if own.is_module { ("application", "app") } else { ("definitions", "definitions") };
-        let file = own.path.file_name().unwrap_or_default().display();
-        let url = cluster.members().own.address.clone().unwrap_or_default();
-        Some(format!(
-            "no running node brought the {what} in force, and {file} is not used. To go back to that \
-             file, run `curl -T {file} {url}/{route}`, with an operator's key if the nodes have --access"
-        ))
+    /// Notes the present content of the file. The other nodes have to learn it before it takes effect, or they
+    /// would go back to their own.
+    pub(crate) fn note_own_file(&self, content: FileContent) {
+        self.own_definitions.send_modify(|own| {
+            if let Some(own) = own.as_mut().filter(|own| own.content != content) {
+                *own = OwnDefinitions::new(&own.path, content);
+            }
+        });
+    }
+
+    pub(crate) fn definitions_notice(&self) -> Option<String> {
+        self.own_definitions.borrow().as_ref()?.notice.clone()
     }
 }

@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use super::{ServeError, views_file};
 use crate::log::LogError;
-use crate::node::{Node, ReplaceError};
+use crate::node::{FileContent, Node, ReplaceError};
 use crate::platform::logging;
 use crate::platform::logging::printable;
 use crate::rules::{AbandonedThreads, AppDescription, AppModule, RulesError};
@@ -26,7 +26,7 @@ pub(super) struct AppFile {
     pub(super) description: AppDescription,
 }
 
-fn read(path: &Path) -> io::Result<AppModule> {
+pub(super) fn read(path: &Path) -> io::Result<AppModule> {
     if MAX_MODULE_BYTES < fs::metadata(path)?.len() {
         return Err(io::Error::other(format!("expected at most {} MiB", MAX_MODULE_BYTES >> 20)));
     }
@@ -103,12 +103,13 @@ async fn replace(
     path: &Path,
     folder: &Path,
 ) -> Result<(), ReplaceError> {
+    node.note_own_file(FileContent::Module(module.hash.clone()));
     let text = node.prepare_app(module).await?;
     // Another node may have had the same file first.
     if node.definitions().await != text {
         let publication = views_file::publication(path, true, node);
         node.define(&text, publication).await.map_err(|error| error.in_module(&text))?;
     }
-    views_file::remember_change(node, folder, &text).await;
+    views_file::remember(folder, &text);
     Ok(())
 }

@@ -7,6 +7,7 @@ use super::app_file::AppFile;
 use super::embedded::EmbeddedNode;
 use super::engine::{add_views, checking_reactions, expecting, new_engine};
 use super::running::{ListenerSetup, ServiceScope, SiteLayer};
+use super::shared_file;
 use super::views_file::{self, ViewsFile};
 use super::{NodeSettings, RunningNode, ServeError, keys};
 use crate::auth::AccessControl;
@@ -116,6 +117,9 @@ impl NodeSettings {
         }
         if let Some(app) = app {
             running.spawn("module file", app.watch(Arc::clone(&node), self.folder));
+        }
+        if let Some(cluster) = node.cluster.clone() {
+            running.spawn("shared file", shared_file::keep_in_force(Arc::clone(&node), cluster));
         }
         running.spawn("compaction", Arc::clone(running.embedded.services()).compact_regularly());
         exchange.map(|it| join_regions(it, &running)).transpose()?;

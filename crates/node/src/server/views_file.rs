@@ -17,7 +17,7 @@ use super::ServeError;
 use super::app_file::{self, AppFile};
 use crate::log::metadata::{head_metadata, metadata_key, module_of, text_metadata};
 use crate::log::{CHOSEN, EventLog, LAST_READ, LogError, LogKeys};
-use crate::node::{AuditAction, DefinitionsText, Node, OwnDefinitions, Publication};
+use crate::node::{AuditAction, DefinitionsText, FileContent, Node, OwnDefinitions, Publication};
 use crate::platform::logging;
 use crate::platform::logging::printable;
 use crate::platform::os::replace_for_owner;
@@ -69,12 +69,11 @@ impl ViewsFile {
         let text = enums::carry_over(&written, last.as_deref().unwrap_or_default());
         let is_in_use = last.as_ref() == Some(&text);
         let replaced = last.filter(|last| *last != text);
-        let mut own = OwnDefinitions {
-            path: path.clone(),
-            is_module: module.is_some(),
-            digest: digest(&text),
-            was_passed_over: false,
+        let content = match &module {
+            Some(module) => FileContent::Module(module.hash.clone()),
+            None => FileContent::Views(written.clone()),
         };
+        let mut own = OwnDefinitions::new(&path, content);
         let file = Self { path, text, written, module, replaced, folder: folder.into() };
         let file = Self::unless_outdated(file, log)?;
         if let Some(app) = app.filter(|_| file.is_some() && !is_in_use) {
@@ -118,7 +117,7 @@ impl ViewsFile {
         }
         logging::warn!(
             "{} is not used, since its definitions have been replaced. To go back to \
-             them, change the file or send it to PUT {}",
+             them at once, change the file or send it to PUT {}",
             file.path.display(),
             if file.module.is_some() { "/app" } else { "/definitions" }
         );
@@ -218,25 +217,13 @@ pub(super) fn publication(path: &Path, is_module: bool, node: &Node) -> Publicat
 }
 
 /// Notes in the data folder that the node has read a file with these definitions.
-fn remember(folder: &Path, definitions: &str) {
+pub(super) fn remember(folder: &Path, definitions: &str) {
     let last_read = folder.join(LAST_READ);
     let written = replace_for_owner(&last_read, digest(definitions).as_bytes());
     // A full disk must not keep the node from starting.
     if let Err(error) = written {
         logging::warn!("{}: {error}", last_read.display());
     }
-}
-
-/// Does the same for a file that has changed while the node runs.
-pub(super) async fn remember_change(node: &Node, folder: &Path, written: &str) {
-    remember(folder, written);
-    let definitions = &enums::carry_over(written, &node.definitions().await);
-    node.own_definitions.send_modify(|own| {
-        if let Some(own) = own.as_mut().filter(|own| own.digest != digest(definitions)) {
-            own.digest = digest(definitions);
-            own.was_passed_over = false;
-        }
-    });
 }
 
 /// Replaces the definitions at each reload, if their file has changed since the node last read it.
@@ -251,7 +238,7 @@ pub(super) async fn read_again(path: PathBuf, node: Arc<Node>, mut reloads: watc
 }
 
 /// Names what a file removes, since its author may not know the alerts that were added on the dashboard.
-fn log_replacement(path: &Path, before: &str, after: &str) {
+pub(super) fn log_replacement(path: &Path, before: &str, after: &str) {
     logging::info!("{} has replaced the definitions", path.display());
     let removed = everview_protocol::release::removed_parts(before, after);
     if !removed.is_empty() {
@@ -265,6 +252,7 @@ async fn replace(
     folder: &Path,
 ) -> Result<(), Box<dyn Error + Send + Sync>> {
     let text = DefinitionsText::of_file(path, node.keys.as_deref())?;
+    node.note_own_file(FileContent::Views(text.clone()));
     let is_known = fs::read_to_string(folder.join(LAST_READ)).is_ok_and(|it| it == digest(&text));
     let replaced = node.definitions().await;
     if !is_known && replaced != text {
@@ -272,7 +260,7 @@ async fn replace(
         node.define(&text, publication).await?;
         log_replacement(path, &replaced, &text);
     }
-    remember_change(node, folder, &text).await;
+    remember(folder, &text);
     Ok(())
 }
 

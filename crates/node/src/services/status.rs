@@ -70,7 +70,6 @@ pub(crate) struct StatusState {
     has_urgent_news: AtomicBool,
     /// True if the store has a new timeline, whose records of observations may be others than those read so far.
     has_new_timeline: AtomicBool,
-    definitions_notice: Mutex<Option<String>>,
     awake: Mutex<observer::AwakeTime>,
     /// The reason why writes have not been answered for long.
     stall: Mutex<Option<String>>,

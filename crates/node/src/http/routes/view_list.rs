@@ -84,7 +84,7 @@ pub(super) async fn list(
     let of_source =
         source.problem.into_iter().chain(source.notices).chain(services.compaction_advice());
     let of_source =
-        of_source.chain(services.compaction.notices()).chain(services.definitions_notice());
+        of_source.chain(services.compaction.notices()).chain(services.node.definitions_notice());
     let slices = Arc::clone(&services.node.views.slices);
     // Asking for a slice makes the node keep an index, which a key for views alone does not need.
     let with_streams = scope.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());

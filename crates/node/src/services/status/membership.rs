@@ -3,11 +3,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::{lock, log_failure, now_ms};
+use super::{log_failure, now_ms};
 use crate::cluster::{Cluster, Mode, Roster};
 use crate::log::LogError;
 use crate::log::metadata::MEMBERS;
-use crate::platform::logging::{self, printable};
 use crate::services::Services;
 use crate::writer::WriteError;
 
@@ -80,24 +79,6 @@ impl Services {
             cluster.wake();
             self.write_own_entry().await;
         }
-    }
-
-    /// Keeps the notice current that no member has brought the definitions in force. Finding out may wait for a
-    /// release or for the writer, which a request for the status must not.
-    pub(super) async fn keep_definitions_notice(self: Arc<Self>) {
-        while self.node.cluster.is_some() {
-            let notice = self.node.definitions_notice().await;
-            let before =
-                std::mem::replace(&mut *lock(&self.status.definitions_notice), notice.clone());
-            if let (None, Some(notice)) = (before, notice) {
-                logging::warn!("{}", printable(&notice));
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
-    }
-
-    pub(crate) fn definitions_notice(&self) -> Option<String> {
-        lock(&self.status.definitions_notice).clone()
     }
 
     /// Follows the list. The node that saves the uptime also keeps it current.

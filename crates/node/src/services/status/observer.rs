@@ -110,9 +110,6 @@ impl Services {
         tokio::spawn(supervisor.watch("uptime", Arc::clone(&self).sync_observations(started_ms)));
         tokio::spawn(supervisor.watch("uptime file", Arc::clone(&self).keep_uptime_file()));
         tokio::spawn(supervisor.watch("roster", Arc::clone(&self).keep_roster()));
-        tokio::spawn(
-            supervisor.watch("own definitions", Arc::clone(&self).keep_definitions_notice()),
-        );
         tokio::spawn(supervisor.watch("log growth", Arc::clone(&self).measure_log()));
         loop {
             observer.sample(Instant::now(), now_ms());
@@ -294,7 +291,7 @@ impl StatusObserver {
             |it: &ObservedPeer| (it.status.node.clone(), status.followers.come_after(it.heard));
         let views = self.services.node.views.state();
         let own_definitions =
-            self.services.node.own_definitions.borrow().as_ref().map(|own| own.digest.clone());
+            self.services.node.own_definitions.borrow().as_ref().map(|own| own.content.digest());
         let mut gossip = StatusGossip {
             node: own.node.clone(),
             position: own.position,

@@ -317,7 +317,7 @@ impl Services {
         // A node of an earlier release may have reported the same loss.
         report.lost = report.lost.max(recent.fold(0, |sum, loss| loss.events.saturating_add(sum)));
         report.unreported = self.unreported_nodes(now_ms);
-        report.definitions_notice = self.definitions_notice();
+        report.definitions_notice = self.node.definitions_notice();
         report.now_ms = now_ms;
         (report.written, report.counted_ms) = lock(&self.status.hour).last_minute();
         report.source = self.source_status();
