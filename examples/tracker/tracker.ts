@@ -83,9 +83,8 @@ export default defineApp({
           if (data.user === user.id) return { rejected: "only another member can remove you" };
           return row("members", [stream, data.user]) ? [{ type: "MemberRemoved", data }] : [];
         },
-        Create: ({ isUsed }, data, { user, row }) => {
+        Create: ({ isUsed }, data) => {
           if (isUsed) return { rejected: "the name is taken" };
-          if (!row("members", [data.project, user.id])) return { rejected: "it is not your project" };
           return [{ type: "IssueCreated", data }];
         },
         Move: ({ project }, data, { user, row }) => {
@@ -102,7 +101,7 @@ export default defineApp({
           const at = seconds === null ? null : new Date(Date.parse(time) + seconds * 1000).toISOString();
           return [{ type: "ReminderSet", data: { at } }];
         },
-        Ring: (_, __, { reaction }) => (reaction ? [{ type: "ReminderRang" }] : { rejected: "only the node rings" }),
+        Ring: () => [{ type: "ReminderRang" }],
       },
     },
   ],

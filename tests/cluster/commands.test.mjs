@@ -37,6 +37,7 @@ function application() {
     deciders: [
       {
         source: "/app",
+        alsoFromUsers: ["Tell"],
         initial: () => ({ n: 0, events: 0 }),
         evolve: (state, { data }) => ({ n: state.n + (data.n ?? 0), events: state.events + 1 }),
         decide: {

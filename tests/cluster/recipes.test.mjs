@@ -47,7 +47,7 @@ test("an invitation is used once, also if its user is deleted", async (context) 
   const { shop, send, mayRead, column } = await start(context, "An invitation");
   const code = "invitation-f3a9";
   await shop.write(["1", "Joined", "person-1", { user: "ann", team: "red" }]);
-  assert.equal(await send("kim", "Invite", code, { team: "red" }), "rejected");
+  assert.equal(await send("kim", "Invite", code, { team: "red" }), "not-allowed");
   assert.equal(await send("ann", "Invite", code, { team: "red" }), "accepted");
   assert.equal(await send("kim", "Accept", "person-7", { code }), "accepted");
   assert.ok(await mayRead("kim", "person-1"));
@@ -77,6 +77,6 @@ test("a shared catalogue", async (context) => {
 
   assert.deepEqual(await column("orders", "cents"), [900]);
   assert.deepEqual([await mayRead("bob", "lamp"), await mayRead("bob", "order-1")], [true, false]);
-  assert.equal(await send("ann", "List", "chair", { cents: 1 }), "rejected");
+  assert.equal(await send("ann", "List", "chair", { cents: 1 }), "not-allowed");
   assert.equal(await send("ann", "Order", "lamp", { product: "lamp" }), "not-allowed");
 });

@@ -131,7 +131,7 @@ test("three users of two companies work through going offline, a removal and a k
     await expect(lead.getByRole("button", { name: "2 members" })).toBeVisible();
     await expect(status(lead)).toHaveText("Saved");
     await setOffline(false);
-    await expect(developer.getByRole("alert")).toContainText("it is not your project");
+    await expect(developer.getByRole("alert")).toContainText("a group that this user lacks");
     await expect(projects(developer)).toHaveText(["Warehouse app"]);
     await expect(status(developer)).toHaveText("Saved");
 

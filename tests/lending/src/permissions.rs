@@ -14,6 +14,9 @@ const SECRET: &str = "a secret of these tests, with enough bytes";
 const DEFINITIONS: &str = r#"
 views.notes = { key = "subject", on.Moved.set.team = "data.team", on.Shared.set.reader = "data.team" }
 views.members = { key = ["data.user", "data.team"], on.Joined = {} }
+views.late = { key = "subject", on.Delayed = {} }
+reactions.expire = { view = "late", command = "Expired" }
+reactions.cancel = { view = "late", command = "Cancelled" }
 [slices]
 owned = ["diary-*"]
 streams = "SELECT subject, team FROM notes"
@@ -29,6 +32,8 @@ enum Change {
     Joined { user: String, team: String },
     Linked { to: String },
     Sent { to: String },
+    Expired,
+    Cancelled,
 }
 
 #[derive(Default)]
@@ -38,6 +43,7 @@ impl Aggregate for Note {
     type Command = Change;
     type Event = Change;
     const CROSSES_GROUPS: &[&str] = &["Sent"];
+    const ALSO_FROM_USERS: &[&str] = &["Cancelled"];
 
     fn evolve(&mut self, _: Change) {}
 
@@ -63,14 +69,25 @@ fn random_command(rng: &mut Rng) -> (&'static str, Command) {
         |all: &[&'static str]| all[usize::try_from(rng.below(all.len() as u64)).unwrap()];
     let streams = ["a", "b", "c", "d", "e", "f", "diary-1", "diary-2"];
     let (team, to) = (pick(&["red", "blue", "all"]).into(), pick(&streams).into());
-    let change = match pick(&["move", "move", "share", "join", "link", "send"]) {
+    let change = match pick(&["move", "move", "share", "join", "link", "send", "expire", "cancel"])
+    {
         "move" => Change::Moved { team },
         "share" => Change::Shared { team },
         "join" => Change::Joined { user: pick(&["ann", "bob"]).into(), team },
         "link" => Change::Linked { to },
+        "expire" => Change::Expired,
+        "cancel" => Change::Cancelled,
         _ => Change::Sent { to },
     };
     (pick(&["ann", "bob"]), Command::new(pick(&streams), &change))
+}
+
+#[test]
+fn a_user_needs_a_grant_for_the_command_of_a_reaction_and_for_another_group() {
+    let ann = Scenario::new(domain()).with_permissions().user("ann").stream("a");
+    let ann = ann.when(Change::Expired).then_forbidden();
+    let ann = ann.when(Change::Moved { team: "blue".into() }).then_forbidden();
+    ann.when(Change::Cancelled).then_accepted();
 }
 
 #[tokio::test]
@@ -114,7 +131,7 @@ async fn a_scenario_forbids_what_a_node_refuses_and_reads_what_a_follower_gets()
         let mut scenario = Scenario::new(domain()).with_permissions();
         let mut rng = Rng::new(seed);
 
-        for _ in 0..30 {
+        for _ in 0..40 {
             let (user, command) = random_command(&mut rng);
             println!("seed {seed}: {user} sends {command:?}");
             let result = followers[usize::from(user == "bob")].dispatch(command.clone()).await;

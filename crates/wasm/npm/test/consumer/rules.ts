@@ -68,6 +68,10 @@ defineApp({ views, commands, reactions: { a: { view: "members", command: "End", 
 defineApp({ views, commands, reactions: { a: { view: "members", command: "Edn" } } });
 // @ts-expect-error: one of the two
 defineApp({ views, commands, reactions: { a: { view: "members", command: "End", post: "" } } });
+const ends = { source: "/", initial: () => 0, evolve: () => 0, decide: { End: () => [] } };
+defineApp({ commands, deciders: [{ ...ends, alsoFromUsers: ["End"] }] });
+// @ts-expect-error: a command
+defineApp({ commands, deciders: [{ ...ends, alsoFromUsers: ["Edn"] }] });
 // @ts-expect-error: another state
 defineApp({ deciders: [{ source: "/", initial: () => 0, evolve: () => "", decide: {} }] });
 

@@ -17,8 +17,8 @@ await init();
 const stalled = () => ({ postMessage() {}, terminate() {} });
 
 /** Resolves to the status of a new order, or to the code of its error. */
-const send = (db, stream, options) =>
-  db.send(...order(stream).slice(0, 3), { key: stream, ...options }).then(
+const send = (db, stream, options, region) =>
+  db.send(...order(stream, region).slice(0, 3), { key: stream, ...options }).then(
     ({ status }) => status,
     ({ code }) => code,
   );
@@ -227,7 +227,7 @@ describe("a command", { concurrency: 3, timeout: 300_000 }, () => {
       own.network.isAway = true;
       const sent = ["ann", "bob"].map((user) => {
         own.user = user;
-        return send(db, `new-${user}`);
+        return send(db, `new-${user}`, {}, { ann: "north", bob: "south" }[user]);
       });
       own.user = last;
       own.network.isAway = false;

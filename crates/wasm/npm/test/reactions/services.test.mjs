@@ -122,7 +122,7 @@ test("a test of the application answers for the service, without secrets", async
   assert.deepEqual([await app.rows("released"), app.posts[0].row.cents], [[{ subject: "o-1" }], 5]);
   await assert.rejects(
     app.as("ann").send("Settle", "o-1", { body: { status: "succeeded" } }),
-    /only the payment service/,
+    /a reaction sends the command `Settle`/,
   );
 });
 
@@ -130,7 +130,7 @@ async function openTest(context, recipe) {
   const project = new Project(context);
   project.write("app.ts", recipe);
   const { TestApp } = await import(pathToFileURL(join(project.folder, "node_modules/everview/testing.js")));
-  const app = await TestApp.open(join(project.folder, "app.ts"));
+  const app = await TestApp.open(join(project.folder, "app.ts"), { users: { ann: { role: "user" } } });
   context.after(() => app.close());
   return app;
 }

@@ -18,6 +18,7 @@ const APP: &str = "export default {
   },
   slices: { streams: 'SELECT subject, company FROM accounts', members: 'SELECT subject, company FROM staff' },
   deciders: [{ source: '/app', initial: () => 0, evolve: () => 0, decide: {
+    Open: () => [{ type: 'Opened', data: { company: 7 } }],
     Note: () => [{ type: 'Noted' }],
     Count: (_, __, { rows, stream }) => rows('accounts', { eq: { subject: stream } }) && [],
     Withdraw: (_, data, { row, stream }) =>
@@ -110,8 +111,11 @@ fn commands_wait_while_a_change_of_their_right_waits_behind_a_quarantined_event(
     assert_eq!(users.map(|name| is_told(&shop, name)), [true, false, true, false]);
     let note = |name| send(&shop, name, "Note?stream=8");
     assert_eq!(users.map(note), ["slice-closed", "accepted", "slice-closed", "not-allowed"]);
+    let open = |name| send(&shop, name, &format!("Open?stream=of-{name}"));
+    assert_eq!(users.map(open), ["slice-closed", "accepted", "slice-closed", "not-allowed"]);
 
     repair(&shop);
+    assert_eq!(users.map(open), ["not-allowed", "accepted", "accepted", "not-allowed"]);
     assert_eq!(users.map(note), ["not-allowed", "accepted", "accepted", "not-allowed"]);
     assert_eq!(users.map(|name| is_told(&shop, name)), [false; 4]);
 }
