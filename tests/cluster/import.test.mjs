@@ -177,17 +177,31 @@ describe("an import", { concurrency: true }, () => {
     assert.ok((await (await cluster.add()).ask("/streams/notes/events")).text === events);
   });
 
-  test("into a running node warns if that has owned streams", async (context) => {
+  test("into a running node stores nothing if a stream would lose its owner", async (context) => {
     const single = await empty(context, new Disk());
     const node = await single.add();
-    const file = join(single.folder, "notes.ndjson");
-    writeFileSync(file, line("1", "a note"));
-    assert.doesNotMatch(await run(0, "import", file, "--node", node.url), /owner/);
+    const [file, other] = ["notes.ndjson", "other"].map((name) => join(single.folder, name));
+    const define = async (rest) =>
+      assert.equal((await node.ask("/definitions", { method: "PUT", body: VIEWS + rest })).status, 202);
+    const ofAnn = line("of-ann", "").replace('"notes"', '"diary","everviewuser":"ann"');
+    // The first lines fill a batch.
+    writeFileSync(file, line("1", "x".repeat(400_000)) + line("2", "x".repeat(400_000)) + line("3", "") + ofAnn);
+    await run(0, "import", file, "--data", other);
 
-    const body = `${VIEWS}[slices]\nowned = ["notes*"]`;
-    assert.equal((await node.ask("/definitions", { method: "PUT", body })).status, 202);
+    for (const permissions of [
+      '[slices]\nowned = ["diary*"]',
+      `[views.authors]\nkey = "subject"\non.Noted.set.who = "caused_by"
+      [slices]\nstreams = "SELECT subject, who FROM authors"`,
+    ]) {
+      await define(permissions);
+      for (const source of [[file], [other, "--append"]]) {
+        assert.match(await run(2, "import", ...source, "--node", node.url), /\["diary","ann"\].*--data.*--log/);
+      }
+    }
+    assert.equal((await node.ask("/events")).text, "");
 
-    assert.match(await run(0, "import", file, "--node", node.url), /^everview: warning: .*owner.*--data or --log/);
+    await define('[slices]\nowned = ["purse-*"]');
+    assert.match(await run(0, "import", file, "--node", node.url), /^everview: imported 4 events/);
   });
 });
 

@@ -11,15 +11,16 @@ mod archives;
 mod files;
 mod log;
 mod node;
+mod senders;
 mod tally;
 mod target;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use everview_core::{DefineError, NewEvent};
 use everview_node::log::transaction::may_end_batch;
 use everview_node::log::{ImportOutcome, LogError, LogKeys, MovedEvent, SourceLog};
-use everview_node::platform::logging::eprint_line;
 use everview_node::platform::logging::printable;
 use everview_node::platform::tls::CertificateError;
 use everview_node::services::reactions::{ImportReceipt, ImportStep};
@@ -116,6 +117,14 @@ pub(crate) enum ImportError {
     Certificate(#[from] CertificateError),
     #[error("the definitions of the target cannot be read: {0}")]
     Definitions(#[from] DefinitionsError),
+    #[error("the permissions of the target cannot be computed: {0}")]
+    Permissions(#[from] DefineError),
+    #[error(
+        "nothing was imported, since a running node replaces the sender of each event, and so would take \
+         streams from their owners: `{view}` would lack the row {row}. To keep the senders, stop the node and \
+         import with --data, or import into the store of a cluster with --log"
+    )]
+    LosesOwners { view: &'static str, row: String },
     #[error("{0}")]
     Arguments(String),
     #[error("the node in {0} is running: stop it, or send events to its address with --node")]
@@ -139,7 +148,7 @@ impl ImportError {
     pub(crate) const fn exit_code(&self) -> u8 {
         match self {
             Self::Read(error) => error.exit_code(),
-            Self::Arguments(_) => 2,
+            Self::Arguments(_) | Self::LosesOwners { .. } => 2,
             _ => 1,
         }
     }
@@ -158,6 +167,16 @@ trait EventTarget {
 
     /// Notifies its reactions of a step, if it has any.
     fn announce(&mut self, step: &ImportStep) -> Result<ImportReceipt, ImportError>;
+
+    /// Returns true if it has to [check](EventTarget::check) all events before it takes the first.
+    fn needs_check(&self) -> bool {
+        false
+    }
+
+    /// Returns an error if the events would give other permissions here than where they were written.
+    fn check(&self, _events: &mut dyn Iterator<Item = NewEvent>) -> Result<(), ImportError> {
+        Ok(())
+    }
 }
 
 impl ImportOptions {
@@ -253,15 +272,7 @@ impl ImportOptions {
     }
 
     fn open_node(&self, address: &str) -> Result<RunningNode, ImportError> {
-        let node = RunningNode::open(address, self.trust.as_deref(), self.store.tls.as_deref())?;
-        if node.has_owned_streams()? {
-            eprint_line(
-                "everview: warning: this node has owned streams, and takes this import for the sender of all events. \
-                 New streams get that sender as their owner, so their users lose them. To keep the owners, stop \
-                 the node and import with --data or --log",
-            );
-        }
-        Ok(node)
+        RunningNode::open(address, self.trust.as_deref(), self.store.tls.as_deref())
     }
 
     fn open_target(&self) -> Result<LogTarget, ImportError> {

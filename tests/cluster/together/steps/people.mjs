@@ -100,5 +100,9 @@ export const importedFile = {
       writeFileSync(file, gzipSync(lines.slice(0, count).join("\n")));
       await bank.everview("import", file, "--node", dice.pick(bank.nodes).url);
     }
+    // The node would give this purse to the importer. The model notices if it stores the event.
+    const purse = { id: "1", source: "/elsewhere", type: "Opened", subject: "purse-of-ann", everviewuser: "ann" };
+    writeFileSync(file, gzipSync(JSON.stringify(purse)));
+    await assert.rejects(bank.everview("import", file, "--node", dice.pick(bank.nodes).url), /from their owners/);
   },
 };

@@ -39,14 +39,14 @@ pub(super) fn import(
 ) -> Result<(), ImportError> {
     let mut engine = Engine::new(Limits { record_bytes: options.max_record, ..Limits::default() });
     let mut report = ReplayReport::new(true);
+    // An import cannot be undone, and only the end of a file shows whether a mapping fits it.
+    let reads_all_first = options.by_time || options.is_mapped() || target.needs_check();
     let mut batch = EventBatch::new(target);
     let size = |file: &PathBuf| Some(file.metadata().ok().filter(Metadata::is_file)?.len());
     tally.bar.begin("bytes", files.iter().map(size).sum());
     let mut taken = Position::START;
     let mut problems = 0;
     let mut earlier = None;
-    // An import cannot be undone, and only the end of a file shows whether a mapping fits it.
-    let reads_all_first = options.by_time || options.is_mapped();
     for file in files {
         let input = InputFile::open_with(file, |bytes| tally.bar.counting(bytes));
         let mut input = input.map_err(ReplayError::Read)?;
@@ -88,6 +88,8 @@ pub(super) fn import(
         tally.say(&format!("{found}: the events keep the order of the file"));
     }
     if reads_all_first {
+        let events = (1..=engine.head().get()).filter_map(|at| engine.log().get(Position::new(at)));
+        batch.target.check(&mut events.map(|event| event.to_new()))?;
         tally.bar.begin("events", Some(engine.head().get()));
         for position in 1..=engine.head().get() {
             batch.add_logged(&engine, Position::new(position), tally)?;

@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use everview_core::Position;
+use everview_core::{NewEvent, Position};
 use everview_node::log::metadata::{RestoreRecord, SEED};
 use everview_node::log::transaction::MAX_BATCH_BYTES;
 use everview_node::log::{
@@ -128,6 +128,14 @@ pub(super) fn append_events(
     target: &mut dyn EventTarget,
     tally: &mut ImportTally,
 ) -> Result<(), ImportError> {
+    let mut read = 0;
+    // The import ends at a damaged event too, and reports it.
+    let pages = std::iter::from_fn(|| {
+        let page = source.events(Position::new(read)).ok().filter(|page| !page.is_empty())?;
+        read += page.len() as u64;
+        Some(page)
+    });
+    target.check(&mut pages.flatten().filter_map(|moved| NewEvent::from_json(&moved.json).ok()))?;
     let mut batch = EventBatch::new(target);
     tally.bar.begin("events", Some(source.head.get()));
     for_each_page(source, Position::START, tally, |page, tally| {

@@ -4,19 +4,22 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use everview_core::Position;
+use everview_core::{NewEvent, Position};
 use everview_node::log::transaction::halves;
 use everview_node::log::{ImportOutcome, MovedEvent};
 use everview_node::platform::http_client::{self, ProxyPolicy};
 use everview_node::platform::logging::printable;
 use everview_node::services::reactions::{ImportReceipt, ImportStep};
-use everview_sync::definitions::slices::OWNED;
-use reqwest::blocking::{Client, Response};
+use everview_sync::definitions;
+use everview_sync::wire::USER_HEADER;
+use percent_encoding::percent_decode_str;
+use reqwest::blocking::Client;
 use reqwest::header::HeaderMap;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio_rustls::rustls::ClientConfig;
 
+use super::senders::{LostPermission, SenderCheck};
 use super::{EventTarget, ImportError};
 
 /// How long a request may take, and for how long one that fails is repeated.
@@ -34,6 +37,7 @@ pub(super) struct RunningNode {
     leader: String,
     /// The last event before the import.
     head: u64,
+    senders: Option<SenderCheck>,
 }
 
 impl RunningNode {
@@ -45,7 +49,7 @@ impl RunningNode {
         let name = address.trim_end_matches('/').to_owned();
         let tls = http_client::tls(trust, own)?;
         let client = client_for(&name, &tls)?;
-        let mut node = Self { tls, client, leader: name.clone(), name, head: 0 };
+        let mut node = Self { tls, client, leader: name.clone(), name, head: 0, senders: None };
         let response =
             node.client.head(format!("{}/events", node.name)).headers(http_client::key()).send();
         let response = response.map_err(|error| unreachable(&node.name, &error))?;
@@ -53,6 +57,9 @@ impl RunningNode {
             header(response.headers(), "everview-cursor").and_then(|it| it.split_once('.'));
         let head = cursor.and_then(|(_, position)| position.parse().ok());
         node.head = head.ok_or_else(|| node.refused(response.status().as_u16(), &Value::Null))?;
+        let importer = header(response.headers(), USER_HEADER)
+            .map(|name| percent_decode_str(name).decode_utf8_lossy().into_owned());
+        node.senders = SenderCheck::new(definitions::parse(&node.get("/definitions")?)?, importer);
         Ok(node)
     }
 
@@ -67,14 +74,13 @@ impl RunningNode {
     fn get(&self, route: &str) -> Result<String, ImportError> {
         let client = client_for(&self.name, &self.tls)?;
         let request = client.get(format!("{}{route}", self.name)).headers(http_client::key());
-        let body =
-            request.send().and_then(Response::bytes).map_err(|it| unreachable(&self.name, &it))?;
+        let response = request.send().and_then(|it| Ok((it.status(), it.bytes()?)));
+        let (status, body) = response.map_err(|it| unreachable(&self.name, &it))?;
+        if !status.is_success() {
+            let problem = serde_json::from_slice(&body).unwrap_or_default();
+            return Err(self.refused(status.as_u16(), &problem));
+        }
         Ok(String::from_utf8_lossy(&body).into())
-    }
-
-    pub(super) fn has_owned_streams(&self) -> Result<bool, ImportError> {
-        let list: Value = serde_json::from_str(&self.get("/views")?).unwrap_or_default();
-        Ok(list["views"].as_array().into_iter().flatten().any(|view| view["name"] == OWNED))
     }
 
     fn failed(&self, problem: String) -> ImportError {
@@ -135,6 +141,21 @@ impl RunningNode {
 }
 
 impl EventTarget for RunningNode {
+    fn needs_check(&self) -> bool {
+        self.senders.is_some()
+    }
+
+    fn check(&self, events: &mut dyn Iterator<Item = NewEvent>) -> Result<(), ImportError> {
+        let Some(senders) = &self.senders else { return Ok(()) };
+        let rows_of = |view: &str| self.get(&format!("/views/{view}?format=ndjson"));
+        match senders.lost_permission(events, rows_of)? {
+            Some(LostPermission { view, row }) => {
+                Err(ImportError::LosesOwners { view, row: printable(&row) })
+            }
+            None => Ok(()),
+        }
+    }
+
     fn announce(&mut self, step: &ImportStep) -> Result<ImportReceipt, ImportError> {
         let (status, response) = self.post("/imports", &json!(step).to_string())?;
         match status {

@@ -1,0 +1,103 @@
+//! Finds the permissions that an import into a running node would take away.
+//!
+//! A node records the key of the import as the sender of all events. So if its permissions read the sender, as
+//! those of owned streams do, they are computed twice: from the events as written, and as the node would store them.
+
+use std::collections::BTreeSet;
+
+use everview_core::{Definitions, Engine, Epoch, NewEvent, Row, USER_ATTRIBUTE, View};
+use everview_node::writer::check_unreserved;
+use everview_sync::definitions::slices::{EVERYONE, MEMBERS, OWNED, READERS, STREAMS};
+use everview_sync::definitions::to_toml;
+use serde_json::Value;
+
+use super::ImportError;
+
+const RELATIONS: [&str; 5] = [OWNED, STREAMS, MEMBERS, READERS, EVERYONE];
+
+/// The permissions of a node, which depend on the senders of events.
+pub(super) struct SenderCheck {
+    permissions: Definitions,
+    /// The name of the import's key. A node without an access file knows none.
+    importer: Option<String>,
+}
+
+/// A row of the permissions that the node would lack.
+pub(super) struct LostPermission {
+    pub(super) view: &'static str,
+    /// The row as JSON.
+    pub(super) row: String,
+}
+
+impl SenderCheck {
+    /// Returns none if no permission depends on a sender.
+    pub(super) fn new(mut definitions: Definitions, importer: Option<String>) -> Option<Self> {
+        definitions.view(STREAMS)?;
+        definitions.indexes.clear();
+        let mut engine = Engine::default();
+        // Only the node's program has the views that read one in Rust.
+        while let Err(error) = engine.define(&definitions) {
+            let at = definitions.views.iter().position(|(name, _)| *name == error.view)?;
+            definitions.views.remove(at);
+        }
+        let basis = engine.basis(&RELATIONS);
+        definitions.views.retain(|(name, _)| basis.names().any(|it| it == name));
+        let text = to_toml(&definitions).to_ascii_lowercase();
+        let reads_sender = text.contains("caused_by") || text.contains(USER_ATTRIBUTE);
+        reads_sender.then_some(Self { permissions: definitions, importer })
+    }
+
+    /// Returns a permission that some events give only with their own senders. `rows_of` returns the
+    /// present rows of one of the node's views as NDJSON.
+    pub(super) fn lost_permission(
+        &self,
+        events: impl Iterator<Item = NewEvent>,
+        rows_of: impl Fn(&str) -> Result<String, ImportError>,
+    ) -> Result<Option<LostPermission>, ImportError> {
+        let mut written = Engine::default();
+        written.define(&self.permissions)?;
+        let mut stored = written.blank()?;
+        for mut event in events.filter(|event| check_unreserved(&event.subject).is_ok()) {
+            // The import skips or reports a repeated event.
+            if written.append(Epoch::new(1), &event).is_ok() {
+                event.attributes.retain(|(name, _)| name != USER_ATTRIBUTE);
+                let event = self.importer.iter().fold(event, |event, name| event.by(name));
+                drop(stored.append(Epoch::new(1), &event));
+            }
+        }
+        for name in RELATIONS {
+            let Some((view, other)) = written.view(name).zip(stored.view(name)) else { continue };
+            let kept: BTreeSet<_> = other.rows().collect();
+            let mut lost = view.rows().filter(|row| !kept.contains(row)).peekable();
+            if lost.peek().is_none() {
+                continue;
+            }
+            // Later events change nothing about the owner of a stream that the node has.
+            let width = if matches!(name, OWNED | STREAMS) { 1 } else { usize::MAX };
+            let known = known_rows(&rows_of(name)?, view, width);
+            if let Some(row) = lost.find(|row| !known.contains(&json_of(row, width))) {
+                return Ok(Some(LostPermission { view: name, row: json_of(&row, usize::MAX) }));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Returns the first cells of each line, like [`json_of`].
+fn known_rows(lines: &str, view: View<'_>, width: usize) -> BTreeSet<String> {
+    let rows = lines.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let cells = |row: Value| -> Value {
+        view.columns().iter().take(width).map(|column| row[column].clone()).collect()
+    };
+    rows.map(|row| cells(row).to_string()).collect()
+}
+
+/// Returns the first cells of a row as a list in JSON.
+fn json_of(row: &Row, width: usize) -> String {
+    let cell = |cell: &everview_core::Value| {
+        let mut text = String::new();
+        cell.write_json(false, &mut text);
+        serde_json::from_str::<Value>(&text).unwrap_or_default()
+    };
+    row.iter().take(width).map(cell).collect::<Value>().to_string()
+}
