@@ -340,7 +340,9 @@ test("an erasure reaches a region that was away, restored or rebuilt", async (co
   const forgets = (node) => until("the subject is gone", async () => !(await has(node, "secret")));
   regions.unplug(true);
   for (const node of [one, two]) await command(node, "Deposit", "secret", { cents: 1, by: node.url }, "k");
-  await command(one, "Deposit", "other", { cents: 1 });
+  await command(one, "Book", "other", { seat: 1 });
+  // The other region has to erase this too, although nobody tells it that the booking may come back.
+  await command(one, "Free", "secret", { seat: 1 });
   regions.unplug(false);
   await converged(regions);
   const { folder } = regions.both[1];
@@ -350,7 +352,9 @@ test("an erasure reaches a region that was away, restored or rebuilt", async (co
 
   regions.unplug(true);
   await command(two, "Deposit", "secret", { cents: 2 });
-  assert.deepEqual((await one.ask("/streams/secret", { method: "DELETE" })).unreached, ["the other region"]);
+  const { may_change } = await one.ask("/streams/secret", { method: "DELETE" });
+  const erasure = { body: { streams: ["secret"], may_change }, headers: { "content-type": "application/json" } };
+  assert.deepEqual([may_change, (await one.ask("/erasures", erasure)).unreached], [["seats"], ["the other region"]]);
   assert.equal(await metric(one, "region_unerased_streams"), 1);
   regions.unplug(false);
   await forgets(two);
