@@ -87,6 +87,17 @@ test("PostgreSQL: races begin no terms where transactions are serializable", asy
   assert.equal(await epoch(nodes[0]), before);
 });
 
+test("PostgreSQL: a role that may not list the replicas writes, and learns the grant", async (context) => {
+  const site = new Site(context);
+  const views = "pg_stat_replication, pg_replication_slots, pg_stat_wal_receiver";
+  const log = await site.postgres(`${OWN_SCHEMA} REVOKE SELECT ON ${views} FROM PUBLIC`);
+
+  const [node] = await site.works(log);
+
+  const caveats = async () => (await node.ask("/cluster")).caveats.join();
+  await until("the grant is named", async () => /GRANT SELECT ON pg_stat_replication/.test(await caveats()));
+});
+
 test("PostgreSQL: commits are synchronous, also where the database's are not", async (context) => {
   const site = new Site(context);
   const log = await site.postgres(`${BEFOREHAND}; ALTER ROLE shop SET synchronous_commit = off`);

@@ -3,6 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import pg from "pg";
+
 import { failoverDelay, RecordingClient, Zones } from "./balancer.mjs";
 import { Cluster } from "./cluster.mjs";
 import { until } from "./machine.mjs";
@@ -66,12 +68,17 @@ test("the servers of the store stay listed through a dead replica and a promotio
   await incidentOf(node, /was promoted$/, ({ promotions }) => promotions[0].unreported.length === 0);
 });
 
-test("with one host in the address, a replica that has gone stays listed", async (context) => {
+test("with one host in the address, a replica that has gone stays listed, and a tool for change capture is none", async (context) => {
   const [cluster, store] = [new Cluster(), new Postgres()];
   context.after(() => cluster.end());
   await cluster.start(store, { count: 0, rate: 0 });
   await store.addReplica();
   store.ports.pop();
+  const tool = new pg.Client({ connectionString: store.url(store.ports), replication: "database" });
+  await tool.on("error", () => {}).connect();
+  // With its first command for replication, a connection is listed among the replicas.
+  await tool.query("IDENTIFY_SYSTEM");
+  assert.equal(store.sql(0, "SELECT count(*) FROM pg_stat_replication"), "2");
   const node = await cluster.add();
   const servers = (replica) => ({ [`127.0.0.1:${store.ports[0]}`]: "leads", replica });
   await reports(node, { servers: servers("current"), timeline: 1, hasSecondCopy: false });
