@@ -233,14 +233,19 @@ test("among 1,000 articles, one costs its own bytes, and heavy queries let a use
   await flood;
 });
 
-test("visitors get stale posts, but none whose deletion waits behind a quarantined event", async (context) => {
+test("visitors get stale posts, but none whose deletion waits behind a quarantined event, nor its count", async (context) => {
   const on = { Published: {}, Rated: { add: { stars: "data.stars" } }, Deleted: { delete: true } };
-  const views = { posts: { key: "subject", on, public: true } };
+  const views = {
+    posts: { key: "subject", on, public: true },
+    counts: { sql: "SELECT subject < 'a-2' AS is_old, COUNT(*) AS n FROM posts GROUP BY 1", public: true },
+  };
   const blog = await Blog.start(context, { app: `export default ${JSON.stringify({ views })}` });
   const live = blog.live(context, { view: "posts" });
+  const counts = blog.live(context, { view: "counts" });
   await shows(live, "subject", ["a-0", "a-1", "a-2"]);
 
   await blog.append(["Rated", "a-0", { stars: "5" }], ["Rated", "a-1", { stars: "5" }]);
+  await shows(counts, "n", [1, 2]);
   await blog.append(["Deleted", "a-0", {}]);
 
   await until("a post has left", () => live.rows.length === 2);
@@ -248,4 +253,6 @@ test("visitors get stale posts, but none whose deletion waits behind a quarantin
   assert.match(live.doubt, /stale/);
   assert.deepEqual((await blog.visit("/views/posts")).text.match(/a-\d/g), ["a-1", "a-2"]);
   assert.equal((await blog.node.ask("/views/posts")).rows.length, 3);
+  await until("its count has left", () => counts.rows.length === 1 && !counts.isCurrent);
+  assert.deepEqual(JSON.parse((await blog.visit("/views/counts")).text).rows, [{ is_old: false, n: 1 }]);
 });

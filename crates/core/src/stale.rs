@@ -104,9 +104,15 @@ pub struct StaleRow {
     pub is_missing: bool,
     /// The reason.
     pub cause: Arc<Stale>,
+    /// True if one of its values counts or lists something that would leave. Only a search for such rows sets it.
+    pub(crate) has_leaving_part: bool,
 }
 
 impl StaleRow {
+    pub(crate) const fn missing(key: ValuePattern, cells: ValuePattern, cause: Arc<Stale>) -> Self {
+        Self { key, cells, is_missing: true, cause, has_leaving_part: false }
+    }
+
     /// Returns its key, if all of that is known.
     pub fn whole_key(&self) -> Option<Vec<Value>> {
         known(&self.key)
@@ -114,16 +120,16 @@ impl StaleRow {
 
     /// Returns another row that is stale in the same way.
     pub(crate) fn with(&self, key: ValuePattern, cells: ValuePattern) -> Self {
-        Self { key, cells, is_missing: self.is_missing, cause: Arc::clone(&self.cause) }
+        Self { key, cells, cause: Arc::clone(&self.cause), ..*self }
     }
 
     pub(crate) fn opposite(&self) -> Self {
-        Self { is_missing: !self.is_missing, ..self.clone() }
+        Self { is_missing: !self.is_missing, has_leaving_part: false, ..self.clone() }
     }
 
     /// Returns the two rows which say that nothing is certain.
     pub(crate) fn everything(cause: Arc<Stale>, key_width: usize, width: usize) -> Vec<Self> {
-        let row = Self { key: unknown(key_width), cells: unknown(width), is_missing: true, cause };
+        let row = Self::missing(unknown(key_width), unknown(width), cause);
         vec![row.opposite(), row]
     }
 }
@@ -165,12 +171,21 @@ pub(crate) struct StaleSearch<'a> {
     /// True if it is about the rows that would leave. A missing row then has the whole key of a present one
     /// only if it is sure to take that one's place. Limits, errors and views that are behind do not count.
     pub(crate) is_for_leaving: bool,
+    /// True if such a search reads the values of aggregates and counters, to find those with a leaving part.
+    pub(crate) is_for_totals: bool,
 }
 
 impl<'a> StaleSearch<'a> {
     pub(crate) fn new(dictionary: &'a Dictionary) -> Self {
         let scratch = Dictionary::default();
-        Self { dictionary, scratch, work: 0, table_rows: None, is_for_leaving: false }
+        Self {
+            dictionary,
+            scratch,
+            work: 0,
+            table_rows: None,
+            is_for_leaving: false,
+            is_for_totals: false,
+        }
     }
 
     pub(crate) const fn is_exhausted(&self) -> bool {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::collections::sort;
 use crate::log::ERASED_STREAM;
-use crate::sql::{Expr, Function, Operator};
+use crate::sql::{Expr, Function, Operator, WindowFunction};
 use crate::stale::{StaleSearch, ValuePattern, WantedRows, exactly, known, unknown};
 use crate::table::Table;
 use crate::{Stale, StaleRow, Value};
@@ -87,9 +87,14 @@ impl Dataflow {
             }
             for row in rows {
                 let Some(mut row) = branch.result_of(row, table, search) else { continue };
-                if self.result.widen(&branch.items, &mut row.cells) && !search.is_for_leaving {
-                    row.key.fill(None);
-                    all.push(row.opposite());
+                if self.result.widen(&branch.items, &mut row.cells) {
+                    if !search.is_for_leaving {
+                        row.key.fill(None);
+                        all.push(row.opposite());
+                    } else if self.leaves_partition(&row, search) {
+                        row.key.fill(None);
+                        row.has_leaving_part = true;
+                    }
                 }
                 all.push(row);
             }
@@ -102,6 +107,17 @@ impl Dataflow {
             cells.map(|cells| row.cells = search.pattern(cells)).is_some()
         });
         all
+    }
+
+    /// Returns true if a row may leave, and a window function gives its values to other rows.
+    fn leaves_partition(&self, row: &StaleRow, search: &StaleSearch<'_>) -> bool {
+        use WindowFunction::{DenseRank, Rank, RowNumber};
+
+        let mut calls = self.result.window_fns().into_iter().flat_map(|it| it.functions());
+        // A search for totals also finds the rows in which a value that is only shown changes.
+        !row.is_missing
+            && (row.has_leaving_part || !search.is_for_totals)
+            && calls.any(|call| !matches!(call.function, DenseRank | Rank | RowNumber))
     }
 
     /// Returns the request for a branch's rows before limits and window functions, which read other
@@ -139,7 +155,7 @@ impl Dataflow {
                     error,
                     is_of_later_release: false,
                 });
-                rows.push(StaleRow { key, cells, is_missing: true, cause });
+                rows.push(StaleRow::missing(key, cells, cause));
             }
         }
         rows
@@ -264,7 +280,10 @@ impl GroupOperator {
                 let mut key = search.pattern(&self.prefix);
                 key.extend(search.compute(&self.keys, &row.cells));
                 key.resize(self.key_width, Some(Value::Null));
-                members.push(row.with(key, row.key.clone()));
+                let mut member = row.with(key, row.key.clone());
+                member.has_leaving_part |=
+                    search.is_for_totals && has_measures && self.includes(row, search);
+                members.push(member);
             }
         }
         let by_group =
@@ -285,10 +304,19 @@ impl GroupOperator {
                 groups.push(group.opposite());
             }
             if has_measures || !stays {
-                groups.push(group.clone());
+                let has_leaving_part = same.iter().any(|member| member.has_leaving_part);
+                groups.push(StaleRow { has_leaving_part, ..group.clone() });
             }
         }
         groups
+    }
+
+    /// Returns true if a row may be part of a measure now. The NULL of an outer join or a `FILTER` is not.
+    fn includes(&self, row: &StaleRow, search: &mut StaleSearch<'_>) -> bool {
+        let mut is_null =
+            |argument: &Expr<Operand>| search.evaluate(argument, &row.cells) == Some(Value::Null);
+        let mut arguments = (0..self.aggregates.count()).map(|it| self.aggregates.argument(it));
+        !row.is_missing && !arguments.all(|argument| argument.is_some_and(&mut is_null))
     }
 }
 

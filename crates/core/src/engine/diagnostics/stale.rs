@@ -194,9 +194,12 @@ impl QuarantinedRows<'_, '_> {
         let mut after = before.map_or_else(|| self.view.new_row(key), <[Cell]>::to_vec);
         self.effect.apply(&mut after);
         let mut differs = before.is_none() && self.effect.may_write;
+        let mut counts_down = false;
         for (column, old) in before.unwrap_or_default().iter().enumerate() {
             if after[column] != *old {
                 differs |= self.wanted.is_read[column];
+                counts_down |=
+                    self.search.is_for_totals && self.counts_down(column, *old, after[column]);
                 // A later event may have written it again.
                 if self.quarantined.tag() != FROZEN {
                     after[column] = Cell::UNREADABLE;
@@ -204,7 +207,11 @@ impl QuarantinedRows<'_, '_> {
             }
         }
         if let Some(before) = before.filter(|_| differs || self.effect.may_delete) {
+            let count = self.rows.len();
             self.push(key, before, false);
+            if let Some(row) = self.rows.get_mut(count) {
+                row.has_leaving_part = counts_down;
+            }
         }
         if differs {
             let count = self.rows.len();
@@ -216,6 +223,14 @@ impl QuarantinedRows<'_, '_> {
                 row.key.fill(None);
             }
         }
+    }
+
+    /// Returns true if a wanted column is a counter, and a change may take something off it.
+    fn counts_down(&self, column: usize, old: Cell, new: Cell) -> bool {
+        let dictionary = self.search.dictionary;
+        self.wanted.is_read[column]
+            && (new == Cell::UNREADABLE || dictionary.compare(new, old).is_lt())
+            && matches!(&self.view.fold, FoldStrategy::Declared(it) if it.decrements(column, dictionary))
     }
 
     /// Adds the row of a key whose values the dictionary may lack.
@@ -243,6 +258,7 @@ impl QuarantinedRows<'_, '_> {
                 cells: search.pattern(cells),
                 is_missing,
                 cause: self.view.cause(Some(self.quarantined.first())),
+                has_leaving_part: false,
             });
         }
     }

@@ -87,7 +87,8 @@ impl Engine {
     }
 
     /// Returns the rows of a view that quarantined events, or those that wait behind one, would delete or
-    /// hide. A row counts if a condition cannot be computed for it then. The rows are sorted.
+    /// hide. A row counts if a condition cannot be computed for it then, and if it has a count, a sum or a list
+    /// that may lose a part. The rows are sorted.
     #[doc(hidden)]
     pub fn leaving_rows(&self, view: &str) -> Arc<[Row]> {
         let Some(view) = self.views.index(view).filter(|_| self.has_stale_tables()) else {
@@ -100,17 +101,20 @@ impl Engine {
         let table = &self.views.all[view].table;
         let mut search =
             StaleSearch { is_for_leaving: true, ..StaleSearch::new(&self.views.dictionary) };
-        let wanted = WantedRows::new(table.key_width(), table.columns.len(), false);
-        let (successors, present): (Vec<_>, Vec<_>) =
-            self.stale_in(view, &wanted, &mut search).into_iter().partition(|row| row.is_missing);
-        let (mut present, patterns): (Vec<_>, Vec<_>) =
-            present.into_iter().partition(|row| row.whole_key().is_some());
+        let wanted = |is_read| WantedRows::new(table.key_width(), table.columns.len(), is_read);
+        let mut rows = self.stale_in(view, &wanted(false), &mut search);
         // Several events may concern a row, and each has to leave a successor.
         let mut balance = BTreeMap::<_, isize>::new();
-        for row in present.iter().chain(&successors) {
+        for row in &rows {
             *balance.entry(row.key.clone()).or_default() += if row.is_missing { 1 } else { -1 };
         }
-        present.retain(|row| balance[&row.key] < 0);
+        rows.retain(|row| row.has_leaving_part || row.key.contains(&None) || balance[&row.key] < 0);
+        search.is_for_totals = true;
+        let totals = self.stale_in(view, &wanted(true), &mut search);
+        rows.extend(totals.into_iter().filter(|row| row.has_leaving_part || search.is_exhausted()));
+        rows.retain(|row| !row.is_missing);
+        let (patterns, mut present): (Vec<_>, Vec<_>) =
+            rows.into_iter().partition(|row| row.key.contains(&None));
         present.extend(matching_rows(&patterns, table, &mut search));
         let values = |row: StaleRow| row.cells.iter().flatten().map(Value::canonical).collect();
         let rows: BTreeSet<Row> = present.into_iter().map(values).collect();

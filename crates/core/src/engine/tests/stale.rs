@@ -191,6 +191,60 @@ fn an_event_without_a_key_reaches_the_rows_of_its_stream_and_those_that_it_names
 }
 
 #[test]
+fn a_total_leaves_with_a_part_whose_deletion_waits() {
+    for (sql, expected) in [
+        ("SELECT subject, v FROM t", "a"),
+        ("SELECT 'all' AS name, COUNT(*) AS n FROM t", "all"),
+        ("SELECT g, COUNT(*) AS n FROM t GROUP BY g", "x"),
+        ("SELECT g, json_agg(subject) AS list FROM t GROUP BY g ORDER BY g LIMIT 5", "x"),
+        ("SELECT g, COUNT(*) FILTER (WHERE subject <> 'a') AS n FROM t GROUP BY g", ""),
+        ("SELECT g FROM (SELECT g, COUNT(*) AS n FROM t GROUP BY g) c", ""),
+        ("SELECT DISTINCT g FROM t", ""),
+        ("SELECT subject, (SELECT COUNT(*) FROM t b WHERE b.g = a.g) AS n FROM t a", "ab"),
+        ("SELECT a.subject, COUNT(b.g) FROM t a LEFT JOIN t b ON a.g = b.g GROUP BY 1", "ab"),
+        ("SELECT subject, v, COUNT(*) OVER (PARTITION BY g) AS n FROM t", "ab"),
+        ("SELECT subject, RANK() OVER (ORDER BY g) AS n FROM t", "a"),
+    ] {
+        let mut engine = engine("subject", sql, false);
+        for (subject, group) in [("a", "x"), ("b", "x"), ("c", "y")] {
+            append(&mut engine, "Set", subject, &format!(r#""g":"{group}","v":1"#));
+        }
+        append(&mut engine, "Set", "a", r#""g":"x","v":"bad""#);
+        append(&mut engine, "Set", "c", r#""g":"y","v":"bad""#);
+        assert_eq!(leaving(&engine, "q"), "", "{sql}");
+
+        append(&mut engine, "Gone", "a", "");
+
+        assert_eq!(leaving(&engine, "q"), expected, "{sql}");
+    }
+}
+
+#[test]
+fn a_counter_leaves_while_a_decrement_waits() {
+    for decrement in ["add n = -1", "set n = n - 1"] {
+        let clauses: [(&str, &[&str]); 3] =
+            [("Up", &["add n = 1"]), ("Down", &[decrement]), ("Rated", &["add v = data.v"])];
+        let unread = ViewDefinition::Query("SELECT subject, v FROM t".into());
+        let mut engine = Engine::default();
+        engine.define(&definitions(&[("t", table("subject", &clauses)), ("q", unread)])).unwrap();
+
+        for (subject, last) in [("a", "Down"), ("b", "Up")] {
+            for event_type in ["Up", "Rated", last] {
+                append(&mut engine, event_type, subject, r#""v":"bad""#);
+            }
+        }
+
+        assert_eq!([leaving(&engine, "t"), leaving(&engine, "q")], ["a", ""], "{decrement}");
+    }
+}
+
+/// Returns the texts in the first column of the rows that would leave a view.
+fn leaving(engine: &Engine, view: &str) -> String {
+    let rows = engine.leaving_rows(view);
+    rows.iter().map(|row| if let Value::Text(text) = &row[0] { &**text } else { "?" }).collect()
+}
+
+#[test]
 fn one_bad_element_makes_the_rows_of_all_elements_stale() {
     let ViewDefinition::Table(mut stock) = table("item.k", &[("Sold", &["add n = item.n"])]) else {
         return;

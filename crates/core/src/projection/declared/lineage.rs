@@ -4,9 +4,10 @@ use alloc::vec;
 
 use super::DeclaredProjection;
 use super::plan::{ClauseCondition, ClauseOperand, ColumnAction, CompiledExpr};
+use crate::Value;
 use crate::lineage::{Flow, Origins, Tracer, UseKind, ViewLineage};
 use crate::projection::PathTree;
-use crate::sql::PathStep;
+use crate::sql::{Expr, Operator, PathStep};
 use crate::value::cell::Dictionary;
 
 impl DeclaredProjection {
@@ -27,6 +28,25 @@ impl DeclaredProjection {
             }
             columns = view.columns;
         }
+    }
+
+    /// Returns true if a clause subtracts a constant from a column, as that for a deletion does from a count.
+    pub(crate) fn decrements(&self, column: usize, dictionary: &Dictionary) -> bool {
+        use ClauseOperand::Constant;
+
+        let steps = self.changes.iter().flat_map(|clause| &clause.steps);
+        steps.filter(|step| step.column == column).any(|step| match (step.action, &step.value) {
+            (ColumnAction::Add, CompiledExpr::Leaf(Constant(cell))) => {
+                matches!(dictionary.value(*cell), Value::Int(..0))
+            }
+            (ColumnAction::Add, CompiledExpr::Tree(Expr::Negate(amount))) => {
+                matches!(**amount, Expr::Leaf(Constant(_)))
+            }
+            (ColumnAction::Set, CompiledExpr::Binary(Operator::Subtract, from, Constant(_))) => {
+                matches!(from, ClauseOperand::Column(_) | ClauseOperand::Previous(_))
+            }
+            _ => false,
+        })
     }
 }
 
