@@ -111,7 +111,7 @@ test("the proposal can be pasted, and publishes no secret", async (context) => {
     .stdout.match(/^ {8}.*/gm)
     .join("\n");
   assert.match(proposal, /like secrets: \["encrypted_password", "pinHash"\]\s+# its row security/);
-  assert.equal(proposal.match(/^ +max_lag = "5 minutes"$/gm).length, proposal.match(/^ +\[tables\./gm).length);
+  assert.doesNotMatch(proposal, /max_lag/);
   await team.serve(proposal);
   await team.equals("auth_users_", "SELECT id, shipping FROM auth.users");
   await team.equals("订单", 'TABLE "订单"');

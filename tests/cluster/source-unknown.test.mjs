@@ -81,6 +81,24 @@ test("permissions close while the database is unreachable for longer than `max_l
   await office.shows(READABLE);
 });
 
+test("without `max_lag`, only the tables that permissions read are stale after an outage of unknown length", async (context) => {
+  const office = await Office.start(context);
+  const [node] = office.nodes;
+  const isStale = async (table) => (await node.ask(`/views/${table}`)).stale > 0;
+  office.link.cut(true);
+  await office.sql("DELETE FROM members WHERE name = 'ann'");
+
+  await node.kill();
+  await node.start();
+
+  assert.deepEqual(await office.readable(), ["visitor: plan in views"]);
+  assert.deepEqual(await Promise.all(TABLES.map(isStale)), [true, true, false]);
+  await office.says(/tables.members: .*`max_lag`/);
+  await office.sql("INSERT INTO members VALUES (1, 'ann', 2020, NULL)");
+  office.link.cut(false);
+  await office.shows(READABLE);
+});
+
 for (const [name, removal] of [
   ["dropped", "ADD saved date; UPDATE @ SET saved = mark; ALTER TABLE @ DROP mark"],
   ["renamed", "RENAME mark TO saved"],

@@ -197,6 +197,8 @@ pub(crate) struct ViewsHandle {
     scan_turns: Arc<ScanTurns>,
     /// What the log lacks of its source, as the next task finds it.
     pub(crate) source_gaps: watch::Sender<LogGaps>,
+    /// The places of the tables that are stale by their `max_lag`.
+    pub(crate) overdue_tables: watch::Receiver<Vec<String>>,
     /// The lineage of the views with which the node has started.
     pub(crate) first_lineage: Arc<Lineage>,
     /// The views and upcasters in Rust. Whoever adds some updates this.
@@ -217,6 +219,7 @@ impl ViewsHandle {
         let slices = Arc::<Slices>::default();
         let shared = Arc::clone(&slices);
         let source_gaps = watch::Sender::new(archive.source.log.clone());
+        let overdue_tables = archive.source.overdue.subscribe();
         let run = move || {
             let engine = match make() {
                 Ok(engine) => engine,
@@ -244,6 +247,7 @@ impl ViewsHandle {
             slices,
             scan_turns: Arc::default(),
             source_gaps,
+            overdue_tables,
             first_lineage: lineage.into(),
             rust_code: watch::Sender::new(rust_code),
         };

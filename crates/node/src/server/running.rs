@@ -160,6 +160,7 @@ impl ListenerSetup {
             drop(runtime.block_on(recording));
         }
         spawn_regular_tasks(&runtime, services);
+        runtime.block_on(services.wait_for_overdue_tables());
         let guard = AccessGuard {
             access: access.clone(),
             is_encrypted: tls.is_some(),

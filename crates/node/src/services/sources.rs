@@ -50,6 +50,9 @@ pub use settings::Source;
 /// How long a request waits for the latest changes. Clients give up after five seconds.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(4);
 
+/// How long the start of a node waits for the tables with a `max_lag`.
+const START_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// How often a request checks whether another node has reported its progress.
 const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -76,8 +79,6 @@ pub(crate) struct SourceWatch {
     tables: watch::Sender<Arc<[SourceTable]>>,
     definitions: watch::Sender<Arc<ParsedDefinitions>>,
     staged: watch::Sender<Option<Arc<ParsedDefinitions>>>,
-    /// The time for which the log may have lacked changes, as the views know it.
-    lag: watch::Sender<Duration>,
     /// The status, while this node is the one that reads.
     own: watch::Sender<Option<SourceStatus>>,
     /// The notices that the log does not store, by their topics.
@@ -115,7 +116,6 @@ impl SourceWatch {
             tables: watch::Sender::default(),
             definitions: watch::Sender::default(),
             staged: watch::Sender::default(),
-            lag: watch::Sender::new(Duration::MAX),
             own: watch::Sender::default(),
             warnings: watch::Sender::default(),
             wal: watch::Sender::default(),
@@ -164,14 +164,6 @@ impl SourceWatch {
         !self.tables.borrow().is_empty()
     }
 
-    /// Returns the places of the tables that are stale by their `max_lag`, each with a reason.
-    fn overdue_tables(&self) -> Vec<(String, String)> {
-        let (tables, lag) = (Arc::clone(&self.tables.borrow()), *self.lag.borrow());
-        let overdue = tables.iter().filter(|table| table.max_lag.is_some_and(|max| max < lag));
-        let reason = "its rows are stale, since the database was not read within its `max_lag`";
-        overdue.map(|table| (table.place(), reason.into())).collect()
-    }
-
     fn is_wanted(&self) -> bool {
         self.settings.is_some() || self.has_tables()
     }
@@ -217,8 +209,11 @@ impl Services {
         let known = || self.source.own_status().or_else(|| self.source_of_others());
         let mut status = self.source.is_wanted().then(|| known().unwrap_or_else(unread))?;
         let stale = self.node.views.source_gaps.borrow().stale.clone();
-        let overdue = self.source.overdue_tables().into_iter();
-        status.notices.extend(overdue.map(|(place, reason)| format!("{place}: {reason}")));
+        status.notices.extend(self.node.views.overdue_tables.borrow().iter().map(|place| {
+            format!(
+                "{place}: its rows are stale, since the database was not read within its `max_lag`"
+            )
+        }));
         for (place, reason) in stale {
             let sentence = format!("{place}: {reason}");
             if *status.problem.get_or_insert_with(|| sentence.clone()) != sentence {
@@ -240,7 +235,22 @@ impl Services {
 
     pub(super) fn has_stale_tables(&self) -> bool {
         !self.node.views.source_gaps.borrow().stale.is_empty()
-            || !self.source.overdue_tables().is_empty()
+            || !self.node.views.overdue_tables.borrow().is_empty()
+    }
+
+    /// Waits a moment until no table is stale by its `max_lag`, so that an ordinary restart denies nobody.
+    pub(crate) async fn wait_for_overdue_tables(&self) {
+        let mut overdue = self.node.views.overdue_tables.clone();
+        if self.source.settings.is_none() || overdue.borrow().is_empty() {
+            return;
+        }
+        let current = async {
+            overdue.wait_for(Vec::is_empty).await.ok()?;
+            // The permissions follow the marks, before the next task.
+            self.node.views.run_on_latest(|_| ()).await.ok()
+        };
+        // Afterwards, the status says that they are stale.
+        let _ = timeout(START_TIMEOUT, current).await;
     }
 
     /// Returns a sentence if writes wait for the rest of a transaction that is not coming now.

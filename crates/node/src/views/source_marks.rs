@@ -11,9 +11,14 @@ use everview_core::{Engine, Lineage, SourceGaps, UnknownCells, View};
 use everview_sync::definitions::ParsedDefinitions;
 use everview_sync::definitions::slices::OWNED;
 use everview_sync::definitions::sources::{SourceTable, is_table_view};
+use tokio::sync::watch;
 
 use super::reliance::{Reliant, event_types_of, relying_on};
 use crate::feed::{LogGaps, WHOLE_ROW};
+use crate::slices::closing::RELATIONS;
+
+/// The `max_lag` of a table that permissions read. It outlasts an ordinary failover of `PostgreSQL`.
+const DEFAULT_MAX_LAG: Duration = Duration::from_mins(1);
 
 type GapsOfViews = BTreeMap<String, SourceGaps>;
 
@@ -26,6 +31,8 @@ pub(crate) struct SourceMarks {
     pub(super) log: LogGaps,
     /// The time for which the log may have lacked changes. It is endless until the source has said otherwise.
     pub(super) lag: Duration,
+    /// The places of the tables that are stale by their `max_lag`.
+    pub(super) overdue: watch::Sender<Vec<String>>,
     /// False if appends fill the tables, as in development.
     has_source: bool,
     /// The gaps of the views, unless one of the other fields has changed.
@@ -35,6 +42,11 @@ pub(crate) struct SourceMarks {
 impl SourceMarks {
     pub(crate) fn new(in_use: Arc<ParsedDefinitions>, log: LogGaps, has_source: bool) -> Self {
         Self { in_use, log, lag: Duration::MAX, has_source, ..Self::default() }
+    }
+
+    /// Returns the same marks for a log that lacks no changes because of time.
+    pub(crate) fn without_lag(self) -> Self {
+        Self { lag: Duration::ZERO, ..self }
     }
 
     /// Notes that no views are being built, so that those which were coming are in use or have failed.
@@ -47,22 +59,35 @@ impl SourceMarks {
 
     /// Returns true if the views have other gaps than before.
     pub(super) fn mark(&mut self, engine: &mut Engine) -> bool {
-        let gaps = self.cached.take().unwrap_or_else(|| self.gaps(engine).into_iter().collect());
+        let gaps = self.cached.take().unwrap_or_else(|| {
+            self.overdue.send_replace(self.overdue_tables(engine));
+            self.gaps(engine).into_iter().collect()
+        });
         engine.set_source_gaps(self.cached.insert(gaps))
+    }
+
+    fn overdue_tables(&self, engine: &Engine) -> Vec<String> {
+        let grants = |table: &SourceTable| {
+            let permissions = engine.basis(&RELATIONS);
+            readers_of(engine, &table.place()).any(|view| permissions.names().any(|it| it == view))
+        };
+        let is_overdue = |table: &&SourceTable| match table.max_lag {
+            Some(max_lag) => max_lag < self.lag,
+            None => DEFAULT_MAX_LAG < self.lag && grants(table),
+        };
+        let tables = self.in_use.tables.iter().filter(|_| self.has_source);
+        tables.filter(is_overdue).map(SourceTable::place).collect()
     }
 
     fn gaps(&self, engine: &Engine) -> GapsOfViews {
         let mut all = GapsOfViews::new();
         let mut behind: Vec<_> = self.log.stale.keys().cloned().collect();
+        behind.extend_from_slice(&self.overdue.borrow());
         let mut lineage = None;
         for table in self.in_use.tables.iter().filter(|_| self.has_source) {
             let lacks_rows = self.log.shown.lacks_rows(table) || self.log.coming.lacks_rows(table);
-            if table.layout.is_some() && lacks_rows
-                || table.max_lag.is_some_and(|max| max < self.lag)
-            {
-                behind.push(table.place());
-            }
             if table.layout.is_some() {
+                behind.extend(lacks_rows.then(|| table.place()));
                 continue;
             }
             let copies = [&self.log.shown, &self.log.coming];

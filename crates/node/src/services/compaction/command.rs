@@ -224,10 +224,10 @@ impl CheckedRun {
         );
         archive.ahead = vec![old.reader(head)?, old.reader(head)?];
         let state = StaleTablesRecord::read(SOURCE_STATES.last(&mut |name| old.metadata(name)));
-        let mut gaps_of = ParsedDefinitions::clone(&compactor.definitions);
+        let gaps_of = Arc::clone(&compactor.definitions);
         // No source runs here, and its lag says nothing about the log.
-        gaps_of.tables.iter_mut().for_each(|table| table.max_lag = None);
-        archive.source = SourceMarks::new(gaps_of.into(), state.unwrap_or_default().gaps(), true);
+        archive.source =
+            SourceMarks::new(gaps_of, state.unwrap_or_default().gaps(), true).without_lag();
         let parsed = compactor.definitions.views.clone();
         let (views, thread) = ViewsHandle::start(archive, move || make_engine(parsed, program))?;
         let write = || {

@@ -20,7 +20,10 @@ export interface SourceTable {
   stream?: string | undefined;
   /** A condition in SQL on the listed columns. Other rows do not reach the log. */
   where?: string | undefined;
-  /** A span such as "5 minutes". While the server lags behind the database for longer, its rows are stale. */
+  /**
+   * A span such as "5 minutes". While the server lags behind the database for longer, its rows are stale. The default
+   * is a minute if permissions read the table, and otherwise no limit.
+   */
   max_lag?: string | undefined;
   indexes?: readonly Names[] | undefined;
   /** The column with the group that may read a row. */
@@ -31,7 +34,7 @@ export interface SourceTable {
 
 /** A table whose rows are events. */
 export interface EventTable {
-  /** A span such as "5 minutes". While the server lags behind the database for longer, its views are stale. */
+  /** As for a plain table. Its views are then stale. */
   max_lag?: string | undefined;
   layout?: "emmett" | "marten" | "message-db" | "outbox" | undefined;
   /** The column for each part of an event, or a path into one. */

@@ -55,6 +55,7 @@ pub(super) async fn run(services: &Services, source: &Source) -> Infallible {
 pub(super) async fn report_lag(services: &Services) -> Infallible {
     let mut statuses = services.source.own.subscribe();
     let mut current_at = None;
+    let mut reported = Duration::MAX;
     loop {
         let status = services.source_status().filter(|it| it.phase == SourcePhase::Following);
         let known =
@@ -63,9 +64,8 @@ pub(super) async fn report_lag(services: &Services) -> Infallible {
         // Whole seconds keep a source that is current from waking the views.
         let lag =
             current_at.map_or(Duration::MAX, |time| Duration::from_secs(time.elapsed().as_secs()));
-        if lag != *services.source.lag.borrow() {
+        if lag != std::mem::replace(&mut reported, lag) {
             services.node.views.set_source_lag(lag);
-            services.source.lag.send_replace(lag);
         }
         sleep(MIN_SAMPLE_INTERVAL).await;
         let _ = timeout(LAG_INTERVAL, statuses.changed()).await;

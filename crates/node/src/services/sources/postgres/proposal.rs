@@ -34,9 +34,6 @@ const TABLES: &str = "
     WHERE relkind IN ('r', 'p') AND NOT relispartition
         AND nspname !~ '^pg_' AND nspname <> 'information_schema'";
 
-/// The line without which permissions would stay open for as long as the database is unreachable.
-const MAX_LAG: &str = "\nmax_lag = \"5 minutes\"";
-
 /// Parts of names that suggest a secret, and words that do so only as a whole.
 const SECRET_PARTS: &str = "password passwd passphrase passcode secret token credential encrypted apikey \
     privatekey accesskey signingkey sessionkey sessiondata authcode recoverycode backupcode cardnumber";
@@ -160,7 +157,6 @@ impl ProposedTable {
                     .push(format!("left out, since they are generated: {}", list(&self.generated)));
             }
         }
-        text += MAX_LAG;
         if self.has_row_security {
             notes.push(
                 "its row security does not apply to followers: write [slices] for them".into(),
