@@ -1,11 +1,13 @@
 // Views over the columns of a source, against what PostgreSQL answers to the same SQL.
 
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 
+import { everview } from "./cluster.mjs";
 import { until } from "./machine.mjs";
 import { large, Team } from "./source.mjs";
 import { Dice } from "./together/dice.mjs";
@@ -29,8 +31,6 @@ const OTHERS = {
   rating: ["PG-13", "G", "NC-17", "R"],
   float4: ["0.1", "2"],
   'text COLLATE "und-x-icu"': ["a", "B", "é", "z"],
-  citext: ["a", "A", "B"],
-  "char(3)": ["a", "a ", "b"],
   uuid: ["A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11", "00eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"],
   interval: ["1 day", "24 hours", "10 days", "2 days"],
   time: ["9:00", "10:00:00.5"],
@@ -58,10 +58,7 @@ const queries = (table, constant) => [
 
 test("a view has the rows that PostgreSQL has, or a notice", async (context) => {
   const dice = new Dice("types");
-  const team = await new Team().open(
-    context,
-    "CREATE EXTENSION citext; CREATE TYPE rating AS ENUM ('G', 'PG-13', 'R', 'NC-17')",
-  );
+  const team = await new Team().open(context, "CREATE TYPE rating AS ENUM ('G', 'PG-13', 'R', 'NC-17')");
   const definitions = { tables: {}, views: {} };
   const cases = [];
   for (const [index, [type, values]] of Object.entries({ ...PLAIN, ...OTHERS }).entries()) {
@@ -88,6 +85,85 @@ test("a view has the rows that PostgreSQL has, or a notice", async (context) => 
       faults.push(`${type}: ${sql}`);
   }
   assert.deepEqual(faults, []);
+});
+
+/** For each table with texts that differ and are equal: the advice, and the expressions that are refused or agree. */
+const LOOSE = {
+  names: { advice: /write lower\(v\)/, refused: ["v", "coalesce(v, '')"], agreeing: ["lower(v)", "CAST(v AS TEXT)"] },
+  codes: {
+    advice: /write rtrim\(v\)/,
+    refused: ["v", "v::text", "lower(v)"],
+    agreeing: ["rtrim(v)", "lower(trim(v))"],
+  },
+};
+
+test("a view that compares `citext` or `char(n)` is refused with the expression that agrees", async (context) => {
+  const rows = "VALUES (1, 'a'), (2, 'A'), (3, 'a '), (4, 'B'), (5, 'ab'), (6, 'b')";
+  const team = await new Team().open(
+    context,
+    `CREATE SCHEMA extensions; CREATE EXTENSION citext SCHEMA extensions; CREATE DOMAIN email AS extensions.citext;
+    CREATE TYPE level AS ENUM ('low'); CREATE TABLE later (id int PRIMARY KEY, v text, w level);
+    CREATE TABLE names (id int PRIMARY KEY, v email); INSERT INTO names ${rows};
+    CREATE TABLE codes (id int PRIMARY KEY, v char(3)); INSERT INTO codes ${rows}`,
+  );
+  const columns = { key: "id", columns: ["v"] };
+  const tables = { names: columns, codes: columns, later: { key: "id", columns: ["v", "w"] } };
+  const through = (table, value) => `(SELECT id, ${value} AS v FROM ${table})`;
+  const comparisons = (from) => queries("t", "'a'").map((sql) => `WITH t AS ${from} ${sql}`);
+  const accepted = Object.entries(LOOSE).flatMap(([table, { agreeing }]) => [
+    queries(table, "'a'").at(-1),
+    ...agreeing.flatMap((value) => comparisons(through(table, value))),
+  ]);
+  const views = Object.fromEntries(accepted.map((sql, at) => [`q${at}`, { sql }]));
+  views.old = { sql: "SELECT id FROM later WHERE v = 'a'" };
+  const slices = { members: "SELECT lower(n.v) AS name, rtrim(c.v) AS team FROM names n JOIN codes c USING (id)" };
+  const definitions = JSON.stringify({ tables, views, slices });
+  const node = await team.serve(definitions);
+  await team.synced();
+  const ids = (found) => found.map(({ id }) => Number(id));
+  for (const [at, sql] of accepted.entries())
+    assert.deepEqual(ids(await team.rows(`q${at}`)), ids(await team.sql(sql)), sql);
+  assert.deepEqual((await team.source()).notices, []);
+
+  const deploy = async (parts) =>
+    (await node.ask("/definitions", { method: "PUT", body: JSON.stringify({ tables, ...parts }) })).text;
+  for (const [table, { advice, refused }] of Object.entries(LOOSE)) {
+    const all = refused.flatMap((value) => comparisons(through(table, value)).slice(0, -1));
+    const text = await deploy({ views: Object.fromEntries(all.map((sql, at) => [`q${at}`, { sql }])) });
+    for (const [at, sql] of all.entries()) assert.ok(text.includes(`\`q${at}\``), `${sql}: ${text}`);
+    for (const parts of [
+      { views: { q: { key: "data.v", on: { [`${table}.inserted`]: {} } } } },
+      { tables: { ...tables, [table]: { ...columns, group: "v" } } },
+      { tables: { ...tables, [table]: { ...columns, where: "v = 'a'" } } },
+      { slices: { members: `SELECT v, id FROM ${table}` } },
+      { slices: { streams: `SELECT id, 'team-' || v AS team FROM ${table}` } },
+    ])
+      assert.match(await deploy(parts), advice, JSON.stringify(parts));
+  }
+  assert.match(await deploy({ views: { q: { sql: "SELECT id FROM codes WHERE length(v) = 1" } } }), /rtrim/);
+
+  // The definitions in use outlast a migration and a restart, and still get the order of enums.
+  await node.kill();
+  await team.sql("ALTER TABLE later ALTER v TYPE char(2); ALTER TYPE level ADD VALUE 'high'");
+  await node.start();
+  await team.says(/the view `old` compares `v` .* write rtrim/);
+  await until("the label is known", async () => /'high'/.test((await node.ask("/definitions")).text));
+  const stored = everview(
+    "serve",
+    "--check",
+    "--listen",
+    "127.0.0.1:0",
+    "--data",
+    join(team.folder, "A"),
+    "--source",
+    team.url,
+  );
+  assert.match(stored, /the next deployment must mend tables.later: the view `old`/);
+  assert.match(team.check(definitions).stdout, /failed.*the view `old`/);
+  await node.kill();
+  writeFileSync(team.file, JSON.stringify({ tables, views }));
+  await assert.rejects(node.start());
+  assert.match(node.said, /views.toml: tables.later: the view `old`/);
 });
 
 const ENUM_QUERIES = [

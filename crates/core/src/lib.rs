@@ -59,7 +59,7 @@ pub use input::{
 };
 pub use limits::{DUPLICATE_WINDOW, Limits};
 #[doc(hidden)]
-pub use lineage::{FieldUse, Lineage, UseKind};
+pub use lineage::{FieldUse, Lineage, TextConversion, UseKind};
 pub use log::event::{Event, NewEvent, USER_ATTRIBUTE};
 pub use log::{
     AppendError, AtTime, Disorder, Gap, LineMatcher, Log, OutOfOrder, StoredBlock, StoredError,

@@ -65,6 +65,19 @@ pub(crate) struct Origin {
     pub(crate) flow: Flow,
     /// True if `enum` has given it an order.
     pub(crate) is_enum: bool,
+    pub(crate) conversion: Option<TextConversion>,
+}
+
+/// A function that was applied to a field before any other could change it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum TextConversion {
+    /// A cast to a text.
+    Cast,
+    /// `lower` or `upper`.
+    Case,
+    /// `rtrim` or `trim` of spaces.
+    Trim,
 }
 
 /// How much of a field is in a value.
@@ -88,6 +101,8 @@ pub struct FieldUse {
     pub is_enum: bool,
     /// True if it works on something that is computed from the values, or matches them with a pattern.
     pub is_computed: bool,
+    /// The function through which the values have passed first.
+    pub conversion: Option<TextConversion>,
 }
 
 /// The kinds of a [`FieldUse`].
@@ -102,6 +117,8 @@ pub enum UseKind {
     Grouped,
     /// A sum, an average or arithmetic.
     Aggregated,
+    /// `length`.
+    Measured,
 }
 
 impl Lineage {
@@ -134,10 +151,23 @@ impl Lineage {
         field: &'a str,
     ) -> impl Iterator<Item = &'a FieldUse> + use<'a> {
         let uses = self.views.get(view).into_iter().flat_map(|view| &view.uses);
-        uses.filter(move |(origin, _)| {
-            origin.field.as_deref() == Some(field) && self.may_be(origin, event_type, field)
-        })
-        .map(|(_, operation)| operation)
+        uses.filter(move |(origin, _)| self.is_field(origin, event_type, field))
+            .map(|(_, operation)| operation)
+    }
+
+    /// Returns the conversion of a field on each way by which its values reach a view's column with an index.
+    pub fn conversions<'a>(
+        &'a self,
+        view: &str,
+        column: usize,
+        event_type: &'a str,
+        field: &'a str,
+    ) -> impl Iterator<Item = Option<TextConversion>> + use<'a> {
+        let origins = self.views.get(view).and_then(|view| view.columns.get(column));
+        let origins = origins.into_iter().flat_map(|it| &it.fields);
+        origins
+            .filter(move |it| it.flow != Flow::Decides && self.is_field(it, event_type, field))
+            .map(|origin| origin.conversion)
     }
 
     /// Returns true if the rows of a view get other keys when a row of an outer join comes or goes.
@@ -156,6 +186,10 @@ impl Lineage {
         views.flat_map(|view| view.columns.iter().chain([&view.rows])).flat_map(|it| &it.fields)
     }
 
+    fn is_field(&self, origin: &Origin, event_type: &str, field: &str) -> bool {
+        origin.field.as_deref() == Some(field) && self.may_be(origin, event_type, field)
+    }
+
     fn may_be(&self, origin: &Origin, event_type: &str, field: &str) -> bool {
         let is_read = |name: &str| name == "*" || ["*", name].contains(&&*origin.event_type);
         let upcast = self.upcast_types.iter().filter(|(from, _)| ["*", from].contains(&event_type));
@@ -171,6 +205,7 @@ impl Origins {
             field: field.map(Into::into),
             flow,
             is_enum: false,
+            conversion: None,
         };
         Self { fields: [origin].into(), constants: Vec::new() }
     }
@@ -183,6 +218,15 @@ impl Origins {
     pub(crate) fn in_enum_order(self) -> Self {
         let fields = self.fields.into_iter().map(|it| Origin { is_enum: true, ..it }).collect();
         Self { fields, constants: self.constants }
+    }
+
+    /// Returns the same origins after a function, which is noted for the fields that were unchanged.
+    pub(crate) fn converted(self, conversion: TextConversion) -> Self {
+        let converted = |origin: Origin| match origin.flow {
+            Flow::Unchanged => Origin { conversion: Some(conversion), ..origin },
+            _ => origin,
+        };
+        Self { fields: self.fields.into_iter().map(converted).collect(), constants: self.constants }
     }
 
     /// Adds the fields behind another value, of which this one has at most so much.

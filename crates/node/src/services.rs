@@ -102,6 +102,8 @@ impl NodeHooks for Services {
         &self,
         definitions: &Arc<ParsedDefinitions>,
     ) -> Result<(), ReplaceError> {
+        #[cfg(feature = "postgres")]
+        sources::postgres::check_comparisons(self, definitions).await?;
         Ok(self.check_reactions(definitions).await??)
     }
 

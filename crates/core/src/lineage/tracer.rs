@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{FieldUse, Flow, Origin, Origins, UseKind};
+use super::{FieldUse, Flow, Origin, Origins, TextConversion, UseKind};
 use crate::Value;
 use crate::sql::{Aggregation, CastType, Expr, Function, JsonFunction, Operator};
 
@@ -25,7 +25,8 @@ impl Tracer {
                 |it: &&Value| origin.flow == Flow::Unchanged && !value.constants.contains(it);
             let constants = constants.iter().filter(is_meant).cloned().collect();
             let is_computed = origin.flow == Flow::Computed;
-            let operation = FieldUse { kind, constants, is_enum: origin.is_enum, is_computed };
+            let Origin { is_enum, conversion, .. } = *origin;
+            let operation = FieldUse { kind, constants, is_enum, is_computed, conversion };
             self.uses.push((origin.clone(), operation));
         }
     }
@@ -90,8 +91,18 @@ impl Tracer {
         let first = || Origins::of_all(arguments.first(), Flow::Unchanged);
         match function {
             Function::EnumKey => first().in_enum_order(),
-            Function::Cast(CastType::Text)
-            | Function::Common
+            Function::Cast(CastType::Text) => first().converted(TextConversion::Cast),
+            Function::Lower | Function::Upper => {
+                Origins::of_all([&first().converted(TextConversion::Case)], Flow::Computed)
+            }
+            Function::Trim | Function::TrimEnd if arguments.len() == 1 => {
+                Origins::of_all([&first().converted(TextConversion::Trim)], Flow::Computed)
+            }
+            Function::Length => {
+                self.note(UseKind::Measured, &first());
+                Origins::of_all(arguments, Flow::Decides)
+            }
+            Function::Common
             | Function::Enum
             | Function::EnumLabel
             | Function::OrderClass
@@ -128,8 +139,7 @@ impl Tracer {
                 JsonFunction::Each | JsonFunction::Length | JsonFunction::RowNumber,
                 _,
             )
-            | Function::Identity
-            | Function::Length => Origins::of_all(arguments, Flow::Decides),
+            | Function::Identity => Origins::of_all(arguments, Flow::Decides),
             _ => Origins::of_all(arguments, Flow::Computed),
         }
     }

@@ -54,6 +54,25 @@ impl CheckReport {
         }
     }
 
+    /// Names the views that a deployment refuses for the type of a column. A log may have them already.
+    #[cfg(feature = "postgres")]
+    fn check_comparisons(
+        &mut self,
+        source: Option<&Source>,
+        parsed: &ParsedDefinitions,
+        engine: &Engine,
+        has_events: bool,
+    ) {
+        let Some(source) = source else { return };
+        for error in postgres::comparison_errors(source, &parsed.tables, &engine.lineage()) {
+            if has_events {
+                self.note(format!("the next deployment must mend {error}"));
+            } else {
+                self.0.push(CheckResult::Failed(error.to_string()));
+            }
+        }
+    }
+
     /// Records an error, or returns the value.
     fn unless_failed<T>(&mut self, result: Result<T, impl std::fmt::Display>) -> Option<T> {
         result.map_err(|error| self.0.push(CheckResult::Failed(error.to_string()))).ok()
@@ -207,6 +226,8 @@ impl NodeSettings {
         let reactions = self.reactions.clone().checked()?;
         let has_audit = self.access.is_some();
         let has_events = SqliteLog::is_in(&self.folder) || self.shared_log.is_some();
+        #[cfg(feature = "postgres")]
+        let source = self.checked_source().ok().flatten();
         let (path, text) = match (self.open_app()?, self.definitions.clone()) {
             (Some(app), _) => {
                 if let Err(error) = app.description.check_deployment(&app.module) {
@@ -218,19 +239,25 @@ impl NodeSettings {
             (None, None) => {
                 // A wrong key or a damaged file has its own line in the report.
                 let stored = DefinitionsText::read(&self.folder, None, None, keys).ok();
-                let make_engine = stored
-                    .filter(|_| has_events)
-                    .map(|(_, it)| new_engine(self.register_views, it, true, None));
-                if let Some(Ok(engine)) = make_engine.map(|make_engine| make_engine()) {
+                if let Some(stored) = stored.filter(|_| has_events)
+                    && let Ok(engine) = new_engine(self.register_views, stored.1, true, None)()
+                {
                     report.note_upgrade(&engine, has_audit);
+                    #[cfg(feature = "postgres")]
+                    report.check_comparisons(
+                        source.as_ref(),
+                        &stored.0.parsed,
+                        &engine,
+                        has_events,
+                    );
                 }
                 return Ok(None);
             }
         };
         #[cfg(feature = "postgres")]
-        let text = match self.checked_source() {
-            Ok(Some(source)) => postgres::with_enums_for_check(&source, text),
-            _ => text,
+        let text = match &source {
+            Some(source) => postgres::with_enums_for_check(source, text),
+            None => text,
         };
         let file = path.display().to_string();
         let (text, parsed) = DefinitionsText::read(&self.folder, Some((&path, &text)), None, None)?;
@@ -243,6 +270,8 @@ impl NodeSettings {
         if has_events {
             report.note_upgrade(&engine, has_audit);
         }
+        #[cfg(feature = "postgres")]
+        report.check_comparisons(source.as_ref(), &text.parsed, &engine, has_events);
         Ok(Some(CheckedDefinitions { file, parsed: text.parsed, lineage: engine.lineage() }))
     }
 }

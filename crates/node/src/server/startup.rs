@@ -51,17 +51,9 @@ impl NodeSettings {
             let given = self.definitions.as_deref();
             let mut log = open_log(&self.folder, keys.clone(), given)?;
             let program = recorded_program(&mut log)?;
-            if first.is_none() && program.first_definitions.is_some() {
-                first.clone_from(&program.first_definitions);
-                if self.has_rust_views
-                    && self.definitions.is_none()
-                    && !self.folder.join(CHOSEN).exists()
-                {
-                    logging::warn!(
-                        "the program has no definitions, so the last ones stay: `[views]` removes them"
-                    );
-                }
-            }
+            let has_others = given.is_some() || self.folder.join(CHOSEN).exists();
+            first =
+                first.or_else(|| last_definitions(&program, self.has_rust_views && !has_others));
             if !self.has_rust_views {
                 self.register_views = expecting(program, self.register_views);
             }
@@ -104,6 +96,8 @@ impl NodeSettings {
         let settings = ServiceSettings { reactions, source, compaction: self.compaction };
         let embedded = EmbeddedNode::start(Some(self.folder.clone()), log, setup, settings)?;
         app.iter().try_for_each(|app| app.check(embedded.node()))?;
+        #[cfg(feature = "postgres")]
+        file.iter().try_for_each(|file| check_comparisons(file, &embedded))?;
         embedded.node().own_definitions.send_replace(own_definitions);
         let running = listener_setup.open(embedded)?;
         let node = Arc::clone(running.embedded.node());
@@ -259,6 +253,26 @@ impl NodeSettings {
     fn open_site(&self, _: &Path) -> std::io::Result<SiteLayer> {
         Err(std::io::Error::other(crate::platform::missing_feature("static-files")))
     }
+}
+
+/// Refuses a new file whose views compare a column otherwise than the source does.
+#[cfg(feature = "postgres")]
+fn check_comparisons(file: &ViewsFile, embedded: &EmbeddedNode) -> Result<(), ServeError> {
+    if file.is_in_use {
+        return Ok(());
+    }
+    crate::services::sources::postgres::check_first_comparisons(embedded.services())
+        .map_err(|error| ServeError::Definitions { file: file.path.display().to_string(), error })
+}
+
+/// Returns the definitions that a node on its own begins with if its program has none.
+fn last_definitions(program: &RustProgram, warns: bool) -> Option<String> {
+    if program.first_definitions.is_some() && warns {
+        logging::warn!(
+            "the program has no definitions, so the last ones stay: `[views]` removes them"
+        );
+    }
+    program.first_definitions.clone()
 }
 
 fn join_regions(exchange: RegionExchange, running: &RunningNode) -> Result<(), ServeError> {

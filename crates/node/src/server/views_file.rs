@@ -38,6 +38,9 @@ pub(super) struct ViewsFile {
     /// Its definitions as they are written, by which a change of the file is noticed.
     written: String,
     pub(super) module: Option<Arc<AppModule>>,
+    /// True if its definitions are the last ones, so that using them is no deployment.
+    #[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "only that feature uses it"))]
+    pub(super) is_in_use: bool,
     /// The other definitions that the node had before, if any.
     replaced: Option<String>,
     folder: PathBuf,
@@ -74,7 +77,7 @@ impl ViewsFile {
             None => FileContent::Views(written.clone()),
         };
         let mut own = OwnDefinitions::new(&path, content);
-        let file = Self { path, text, written, module, replaced, folder: folder.into() };
+        let file = Self { path, text, written, module, is_in_use, replaced, folder: folder.into() };
         let file = Self::unless_outdated(file, log)?;
         if let Some(app) = app.filter(|_| file.is_some() && !is_in_use) {
             app.description.check_deployment(&app.module).map_err(app_file::refused)?;

@@ -10,6 +10,7 @@ use serde_json::json;
 use super::bindings::ColumnBindings;
 use super::database::{ServerFacts, SourceDatabase};
 use super::error::SourceError;
+use super::progress::SourceState;
 use super::row_filter::RowFilter;
 use super::shape::{PartShape, TableShape};
 use super::table::{FollowedTable, FormChange};
@@ -86,6 +87,26 @@ impl SourceDatabase {
         let columns = json!(columns).to_string();
         let publication = self.publication_of(definition);
         self.ask(include_str!("catalog.sql"), &[schema, name, &columns, &publication]).await
+    }
+
+    /// Returns the listed columns of the plain tables that exist, under their names in the definitions.
+    pub(super) async fn columns<'a>(
+        &self,
+        tables: &'a [SourceTable],
+        state: &SourceState,
+    ) -> Result<Vec<(&'a SourceTable, CatalogColumn)>, SourceError> {
+        let mut all = Vec::new();
+        for table in tables.iter().filter(|it| it.layout.is_none()) {
+            let bindings = state.bindings_of(table);
+            let names = || table.key.iter().chain(&table.columns);
+            let present: Vec<_> = names().map(|name| bindings.name_of(name)).collect();
+            let Some(entry) = self.entry(table, &present).await? else { continue };
+            for (name, present) in names().zip(&present) {
+                let found = entry.columns.iter().find(|it| it.name == *present);
+                all.extend(found.map(|column| (table, column.named(name))));
+            }
+        }
+        Ok(all)
     }
 
     /// Returns a table as it is now, if it can be followed.

@@ -3,7 +3,6 @@
 //! A release gets them before its views are built. The node that reads the source also publishes a version
 //! of its own if a session finds other labels: at the first start, and after a migration.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use everview_sync::definitions::sources::{self, SourceTable};
@@ -33,20 +32,9 @@ impl SourceDatabase {
         tables: &[SourceTable],
         state: &SourceState,
     ) -> Result<CatalogLabels, SourceError> {
-        let mut all = BTreeMap::new();
-        for table in tables.iter().filter(|it| it.layout.is_none()) {
-            let bindings = state.bindings_of(table);
-            let names = || table.key.iter().chain(&table.columns);
-            let present: Vec<_> = names().map(|name| bindings.name_of(name)).collect();
-            let Some(entry) = self.entry(table, &present).await? else { continue };
-            for (name, present) in names().zip(&present) {
-                let found = entry.columns.iter().find(|it| it.name == *present && it.is_enum());
-                all.extend(
-                    found.map(|it| ((table.table.clone(), name.clone()), it.labels.clone())),
-                );
-            }
-        }
-        Ok(all)
+        let columns = self.columns(tables, state).await?;
+        let enums = columns.into_iter().filter(|(_, column)| column.is_enum());
+        Ok(enums.map(|(table, it)| ((table.table.clone(), it.name), it.labels)).collect())
     }
 }
 

@@ -14,6 +14,7 @@ use super::progress::TableState;
 use super::row_filter::{FormerFilter, RowFilter};
 use super::session::SourceSession;
 use super::table::FollowedTable;
+use super::text_types;
 use super::values::CatalogColumn;
 use crate::views::relying_on;
 use crate::writer::WriteError;
@@ -211,7 +212,16 @@ impl SourceSession {
     }
 
     fn report_meanings(&self) {
-        self.batch.services.source.warn("meanings", meaning::notices(&self.in_use.1, &self.tables));
+        let lineage = &self.in_use.1;
+        let mut notices = meaning::notices(lineage, &self.tables);
+        // Stored definitions may have what a deployment refuses, also after a migration.
+        for table in self.tables.iter().filter(|table| !table.has_events()) {
+            let FollowedTable { definition, columns, .. } = table;
+            let problems =
+                columns.iter().flat_map(|it| text_types::problems(lineage, definition, it));
+            notices.extend(problems.map(|problem| format!("{}: {problem}", definition.place())));
+        }
+        self.batch.services.source.warn("meanings", notices);
     }
 
     fn adopt(&mut self, mut table: FollowedTable) {

@@ -8,6 +8,7 @@ use everview_core::{FieldUse, Lineage, UseKind, Value};
 use everview_sync::definitions::sources::SourceTable;
 
 use super::table::FollowedTable;
+use super::text_types::LooseText;
 use super::values::{CatalogColumn, TextCollation};
 use crate::views::event_types_of;
 
@@ -33,6 +34,8 @@ impl TypeDifference {
             _ if !column.labels.is_empty() => {
                 (!column.labels.iter().is_sorted_by_key(|it| (rank(it), it))).then_some(Self::Order)
             }
+            // Deployments are refused until they compare these as texts.
+            _ if LooseText::of(column).is_some() => column.collation.map(|_| Self::Order),
             "text" | "character varying" | "name" => column.collation.map(|_| Self::Order),
             "boolean"
             | "smallint"
@@ -54,7 +57,7 @@ impl TypeDifference {
         match self {
             Self::Spelling => texts(operation).any(is_odd_uuid),
             Self::Order => operation.kind == UseKind::Ordered,
-            Self::Equality => true,
+            Self::Equality => operation.kind != UseKind::Measured,
         }
     }
 
@@ -99,7 +102,12 @@ fn is_odd_uuid(text: &str) -> bool {
 }
 
 /// Returns the operations of a view on a column of a table.
-fn uses_in(lineage: &Lineage, view: &str, table: &SourceTable, column: &str) -> Vec<FieldUse> {
+pub(super) fn uses_in(
+    lineage: &Lineage,
+    view: &str,
+    table: &SourceTable,
+    column: &str,
+) -> Vec<FieldUse> {
     let types = event_types_of(table);
     types.iter().flat_map(|event_type| lineage.uses(view, event_type, column)).cloned().collect()
 }
@@ -146,6 +154,13 @@ pub(super) fn difference_in(
 ) -> Option<String> {
     if let Some(label) = unknown_labels(uses, column).next() {
         return Some(describe_label(label, column));
+    }
+    // A stored `where` must stay valid, also with `length`.
+    let mut comparisons = uses.iter().filter(|it| it.kind != UseKind::Measured);
+    if let Some(loose) = LooseText::of(column)
+        && comparisons.any(|it| loose.differs_in(it))
+    {
+        return Some(loose.describe(column));
     }
     let difference = TypeDifference::of(column, declared_labels(table, column))?;
     uses.iter().any(|it| difference.matters_in(it)).then(|| difference.describe(column))
