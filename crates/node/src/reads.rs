@@ -8,6 +8,7 @@
 //!   time slices, so other work goes on.
 //! - `SharedLists` follows ordered rows, with one live list for all equal selections and groups.
 //! - `KeyedFollower` follows rows by their keys, without an order.
+//! - `hidden_keys` has what both need for a view that does not select its key.
 //! - `paced` reads and follows public views and subqueries, within a share of the views thread's time.
 //! - `slice` folds the events of one slice, instead of filtering the node's rows.
 //!
@@ -16,7 +17,9 @@
 //! - **The permissions at the head apply, also to the past.** So a former member cannot read a group's rows
 //!   by asking for an earlier position.
 //! - **`find` conceals the digest from a caller with a slice**, since it depends on the rows of other groups.
+//! - **A limited caller learns nothing about a key that the view does not select.** See `hidden_keys`.
 
+pub(crate) mod hidden_keys;
 mod keyed;
 pub(crate) mod paced;
 mod permissions;
@@ -39,6 +42,8 @@ pub(crate) enum RowsError {
         "users may read only views that name their column of groups, are granted, or are public"
     )]
     Closed,
+    #[error("the system has no random numbers: {0}")]
+    Random(getrandom::Error),
     #[error(transparent)]
     Read(#[from] ReadError),
     #[error(transparent)]
@@ -80,6 +85,9 @@ pub(crate) async fn find(
     let mut found = found.ok_or(RowsError::Closed)??;
     if has_slice {
         found.conceal_digest();
+    }
+    if found.hides_key {
+        hidden_keys::withhold_error(&mut found.left_out);
     }
     Ok((found, at_time))
 }

@@ -256,6 +256,7 @@ impl Engine {
                 doubt: None,
                 errors,
                 explain: found.explain,
+                hides_key: false,
             })
         })?;
         Ok(self.with_doubt(found, &mut source, selection))

@@ -36,6 +36,9 @@ pub struct Found {
     pub doubt: Option<Stale>,
     /// The way in which the rows were found.
     pub explain: Explain,
+    /// True if the reader must get neither `keys` nor `next`: see [`Selection::without_sources`](super::Selection::without_sources).
+    #[doc(hidden)]
+    pub hides_key: bool,
 }
 
 /// The rows that are missing because they could not be computed.

@@ -61,6 +61,7 @@ pub(crate) struct CompiledQuery {
     pub(super) sort_terms: Vec<TopKSortKey>,
     /// True if the query keeps the view's own order.
     is_natural: bool,
+    hides_key: bool,
     /// The indexes of the wanted rows among those that match.
     pub(super) range: Range<usize>,
     is_counted: bool,
@@ -102,7 +103,8 @@ impl CompiledQuery {
         let columns = &source.table.columns;
         let place = |place| move |problem| ReadError::Sql { place, problem };
         let filter = QueryFilter::new(selection, source, dictionary).map_err(place("where"))?;
-        let order = match (&read.order, source.query.filter(|query| query.ordered().is_some())) {
+        let mut order = match (&read.order, source.query.filter(|query| query.ordered().is_some()))
+        {
             (Some(text), _) => ReadOrder::Terms(terms(text, source).map_err(place("order by"))?),
             (None, Some(query)) => {
                 query.terms().map_or(ReadOrder::View, |terms| ReadOrder::Terms(terms.to_vec()))
@@ -120,18 +122,28 @@ impl CompiledQuery {
         for labels in source.enums.iter().flatten() {
             identity.extend_from_slice(labels.as_bytes());
         }
-        let sort_terms = match &order {
-            ReadOrder::Terms(terms) => terms.clone(),
+        // The keys of computed rows begin with their columns already.
+        let hides_key = selection.hides_key_of(source.query) && !selection.is_computed();
+        let mut is_natural = read.order.is_none();
+        let sort_terms = match &mut order {
+            ReadOrder::Terms(terms) => {
+                for term in terms.iter().filter(|_| !is_natural) {
+                    source.table.sorted_columns.add(term.column);
+                }
+                if hides_key {
+                    terms.extend((0..columns.len()).map(|it| TopKSortKey::new(it, false, None)));
+                    is_natural = false;
+                }
+                terms.clone()
+            }
             ReadOrder::View => source.query.map(Dataflow::all_terms).unwrap_or_default().to_vec(),
         };
-        for term in sort_terms.iter().filter(|_| read.order.is_some()) {
-            source.table.sorted_columns.add(term.column);
-        }
         Ok(Self {
             filter,
             order,
             sort_terms,
-            is_natural: read.order.is_none(),
+            is_natural,
+            hides_key,
             range: selection.range(),
             is_counted: selection.is_counted,
             fingerprint: checksum(&identity),
@@ -144,7 +156,10 @@ impl CompiledQuery {
         selection: &Selection,
     ) -> Result<Option<PageCursor<LastRow>>, CursorError> {
         match selection.read.after.as_deref().map(PageCursor::decode).transpose()? {
-            Some(cursor) if cursor.query != self.fingerprint => Err(CursorError::OtherQuery),
+            // With cursors of their own, a reader could search for hidden keys.
+            Some(cursor) if cursor.query != self.fingerprint || self.hides_key => {
+                Err(CursorError::OtherQuery)
+            }
             cursor => Ok(cursor),
         }
     }

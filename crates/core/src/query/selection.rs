@@ -9,6 +9,7 @@ use core::ops::Range;
 use super::cursor::{LastRow, PageCursor, RowReference, RowValues};
 use super::subquery::enclose_if_subquery;
 use super::{Read, ReadError};
+use crate::dataflow::Dataflow;
 use crate::sql::{bind_parameter, sql_enclosed, sql_literal, sql_name};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Position, Row, Value};
@@ -129,6 +130,9 @@ impl Selection {
     /// Is for a reader who may read this view, but not the views behind it. The
     /// [number of stale rows](crate::Engine::count_stale) is then that of the view's own rows, and a subquery
     /// reads no other view.
+    ///
+    /// If the view does not select its key, the order says nothing about that: rows that are equal in it are
+    /// sorted by all their columns. Such a selection takes no cursor, so read its pages with [`Selection::skip`].
     pub fn without_sources(self) -> Self {
         Self { hides_sources: true, ..self }
     }
@@ -149,6 +153,11 @@ impl Selection {
 
     pub(crate) const fn is_limited(&self) -> bool {
         self.within.is_some() || self.hides_sources
+    }
+
+    /// Returns true if its reader must not learn the keys of a view with this query.
+    pub(crate) fn hides_key_of(&self, query: Option<&Dataflow>) -> bool {
+        self.hides_sources && query.is_some_and(|it| it.identity == 0 && 0 < it.key_width())
     }
 
     /// Returns itself and the selections that its subqueries may read.

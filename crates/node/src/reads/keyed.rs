@@ -5,6 +5,7 @@ use std::sync::Arc;
 use everview_core::{Batch, Columns, Digest, Engine, Selection};
 use tokio::sync::watch;
 
+use super::hidden_keys::KeyHasher;
 use super::{RowsError, narrow};
 use crate::slices::Slice;
 use crate::views::{NodeStopped, ViewsHandle, ViewsState};
@@ -35,6 +36,8 @@ struct KeyedSubscription {
     /// The rows of `asked` that the slice has opened, and the columns that the client has received.
     opened: Selection,
     columns: Columns,
+    /// Present if the client must not learn the keys.
+    hasher: Option<KeyHasher>,
 }
 
 impl KeyedFollower {
@@ -48,16 +51,21 @@ impl KeyedFollower {
         let states = views.states();
         let opened = views.run_on_latest(move |engine| {
             let opened = narrow(engine, &asked, slice.as_ref().map(Slice::groups).as_ref())?;
+            let hasher = engine.hides_key(&opened).then(KeyHasher::new);
+            let hasher = hasher.transpose().map_err(RowsError::Random)?;
             let number = engine.subscribe_to(&opened)?;
             let columns = columns(engine, &asked);
             let stale = engine.count_stale(&opened);
-            let subscribed = Arc::new(KeyedSubscription { number, asked, slice, opened, columns });
+            let subscribed =
+                Arc::new(KeyedSubscription { number, asked, slice, opened, columns, hasher });
             // Created here, so that it also ends if the client has hung up meanwhile.
             let follower = Self { views: own, states, subscribed, stale };
             let rows = KeyedChanges { is_reset: true, ..follower.subscribed.poll(engine)? };
-            Ok((follower, rows))
+            Ok::<_, RowsError>((follower, rows))
         });
-        opened.await?
+        let (follower, rows) = opened.await??;
+        let rows = follower.for_client(rows);
+        Ok((follower, rows))
     }
 
     /// Waits until the rows may have changed. Nothing is lost if this is cancelled.
@@ -78,14 +86,21 @@ impl KeyedFollower {
         });
         if let Some(news) = polled.await?? {
             self.stale = news.as_ref().map_or(sent_stale, |news| news.stale);
-            return Ok(
-                news.filter(|news| !news.batch.deltas.is_empty() || news.stale != sent_stale)
-            );
+            let news = news.filter(|it| !it.batch.deltas.is_empty() || it.stale != sent_stale);
+            return Ok(news.map(|news| self.for_client(news)));
         }
         let KeyedSubscription { asked, slice, .. } = &*self.subscribed;
         let (follower, rows) = Self::open(&self.views, asked.clone(), slice.clone()).await?;
         *self = follower;
         Ok(Some(rows))
+    }
+
+    /// Hashes hidden keys, which would hold up the views thread.
+    fn for_client(&self, mut changes: KeyedChanges) -> KeyedChanges {
+        if let Some(hasher) = &self.subscribed.hasher {
+            hasher.replace_keys(&mut changes.batch.deltas);
+        }
+        changes
     }
 }
 
@@ -99,10 +114,12 @@ impl KeyedSubscription {
         Ok(KeyedChanges { batch, columns: self.columns.clone(), is_reset: false, stale })
     }
 
-    /// Returns true if the groups and the columns are still those that it began with.
+    /// Returns true if the groups, the columns and the kind of keys are still those that it began with.
     fn is_current(&self, engine: &Engine) -> Result<bool, RowsError> {
         let opened = narrow(engine, &self.asked, self.slice.as_ref().map(Slice::groups).as_ref())?;
-        Ok(opened == self.opened && columns(engine, &opened) == self.columns)
+        Ok(opened == self.opened
+            && columns(engine, &opened) == self.columns
+            && engine.hides_key(&opened) == self.hasher.is_some())
     }
 }
 

@@ -12,6 +12,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{broadcast, watch};
 use tokio::task::AbortHandle;
 
+use super::hidden_keys::{ListDigests, withhold_error};
 use super::{RowsError, narrow};
 use crate::slices::Slice;
 use crate::views::ViewsHandle;
@@ -49,12 +50,21 @@ struct SharedList {
 #[derive(Debug)]
 struct ListFeed {
     key: ListKey,
-    /// The engine's list, and the selection that the groups have opened for it.
-    open: Mutex<Option<(Selection, LiveList)>>,
+    open: Mutex<Option<OpenList>>,
     /// None tells the followers to join again.
     changes: broadcast::Sender<Option<Arc<ListChange>>>,
     /// Marked after each poll, when the permissions are those of the same position.
     polled: watch::Sender<()>,
+}
+
+/// A list of the engine.
+#[derive(Debug)]
+struct OpenList {
+    /// The rows that the groups have opened for it.
+    selection: Selection,
+    list: LiveList,
+    /// Present if its followers must not learn the keys.
+    digests: Option<ListDigests>,
 }
 
 /// A connection that follows a list.
@@ -139,12 +149,20 @@ impl ListFeed {
         let known = open.take();
         // New definitions may name another column of groups.
         let selection = narrow(engine, &self.key.selection, self.key.groups.as_ref())?;
-        let list = match known {
-            Some((opened, list)) if opened == selection => list,
-            _ => engine.open_list(&selection)?,
+        let hides_key = engine.hides_key(&selection);
+        let mut current = match known {
+            Some(it) if it.selection == selection && it.digests.is_some() == hides_key => it,
+            _ => OpenList {
+                list: engine.open_list(&selection)?,
+                digests: hides_key.then(ListDigests::default),
+                selection,
+            },
         };
-        let update = engine.poll_list(&list)?;
-        *open = Some((selection, list));
+        let mut update = engine.poll_list(&current.list)?;
+        if let (Some(digests), Some(update)) = (&mut current.digests, &mut update) {
+            digests.restate(update);
+        }
+        *open = Some(current);
         Ok(update)
     }
 
@@ -153,8 +171,12 @@ impl ListFeed {
             return Ok(change);
         }
         let open = lock(&self.open);
-        let (_, list) = open.as_ref().ok_or(RowsError::Closed)?;
-        Ok(shared(engine.read_list(list, 0..usize::MAX)?.into()))
+        let OpenList { list, .. } = open.as_ref().ok_or(RowsError::Closed)?;
+        let mut rows = engine.read_list(list, 0..usize::MAX)?;
+        if rows.hides_key {
+            withhold_error(&mut rows.left_out);
+        }
+        Ok(shared(rows.into()))
     }
 }
 

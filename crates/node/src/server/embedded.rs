@@ -297,7 +297,9 @@ impl ViewsReader<'_> {
             Ok((found, _)) => Ok(Ok(found)),
             Err(RowsError::Read(error)) => Ok(Err(error)),
             Err(RowsError::Past(error)) => Err(error.into()),
-            Err(error @ RowsError::Closed) => Err(ViewsUnavailable(error.to_string())),
+            Err(error @ (RowsError::Closed | RowsError::Random(_))) => {
+                Err(ViewsUnavailable(error.to_string()))
+            }
         }
     }
 

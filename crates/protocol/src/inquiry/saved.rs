@@ -17,12 +17,16 @@ mod tests;
 /// Returns all rows that a query matches, or nothing if there is no such view.
 pub fn file(engine: &mut Engine, query: &RowsQuery) -> Option<String> {
     let columns = Columns::from(engine.view(&query.rows.view)?);
-    let rows = all_rows(engine, &query.rows)?;
-    Some(match query.format {
-        RowsFormat::Csv => table(columns.names(), &rows, write_csv),
-        RowsFormat::Tabs => table(columns.names(), &rows, write_tabs),
-        RowsFormat::Json => json(columns.names(), columns.nested(), &rows),
-    })
+    Some(file_of(&columns, &all_rows(engine, &query.rows)?, query.format))
+}
+
+/// Returns some rows in a format.
+pub fn file_of(columns: &Columns, rows: &[Row], format: RowsFormat) -> String {
+    match format {
+        RowsFormat::Csv => table(columns.names(), rows, write_csv),
+        RowsFormat::Tabs => table(columns.names(), rows, write_tabs),
+        RowsFormat::Json => json(columns.names(), columns.nested(), rows),
+    }
 }
 
 /// Returns a row that no spreadsheet takes for formulas: anybody's events may be in a download.

@@ -188,6 +188,7 @@ impl Engine {
                     is_sorted: false,
                     examined: state.examined,
                 },
+                hides_key: selection.hides_key_of(source.query),
             })))
         })
     }

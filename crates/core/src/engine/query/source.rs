@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::select::PrivateSelect;
 use crate::engine::{FoldStrategy, ViewSet};
 use crate::query::{CompiledQuery, FoundRows};
-use crate::{AsOf, Found, LeftOut, Log, ReadError, Selection};
+use crate::{AsOf, Engine, Found, LeftOut, Log, ReadError, Selection};
 
 #[derive(Debug, Clone)]
 pub(super) enum RowSource {
@@ -45,6 +45,15 @@ impl RowSource {
                 (&mut select.views, result)
             }
         }
+    }
+}
+
+impl Engine {
+    /// Returns [`Found::hides_key`] for a selection of a view.
+    #[doc(hidden)]
+    pub fn hides_key(&self, selection: &Selection) -> bool {
+        let view = self.views.index(selection.view());
+        selection.hides_key_of(view.and_then(|view| self.views.all[view].fold.query()))
     }
 }
 
@@ -106,6 +115,7 @@ impl ViewSet {
             doubt: None,
             errors: rows.errors,
             explain: rows.explain,
+            hides_key: selection.hides_key_of(self.all[view].fold.query()),
         }
     }
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
-use everview_core::{Engine, Position};
+use everview_core::{Engine, Position, Selection};
 use everview_protocol::inquiry::chart::chart;
 use everview_protocol::inquiry::find::set_aside;
 use everview_protocol::inquiry::playhead::{playhead, types};
@@ -70,7 +70,9 @@ pub(crate) async fn inquire(
         Problem::bad_request("question-invalid", detail)
     })?;
     let at = at.map(|at| PointInTime::Position(Position::new(at)));
-    let asked = InquiryTarget { node, at, past_engine: PastEngine::for_caller(scope.is_some()) };
+    let is_limited = scope.is_some();
+    let asked =
+        InquiryTarget { node, at, is_limited, past_engine: PastEngine::for_caller(is_limited) };
     Ok(Json(match scope {
         Some(scope) => asked.answer_within(question, &scope.views).await?,
         None => asked.answer(question).await?,
@@ -81,6 +83,7 @@ pub(crate) async fn inquire(
 struct InquiryTarget {
     node: Arc<Node>,
     at: Option<PointInTime>,
+    is_limited: bool,
     past_engine: PastEngine,
 }
 
@@ -138,13 +141,20 @@ impl InquiryTarget {
                 let mut page = self.page(query).await?;
                 if let Some(page) = &mut page {
                     (page.definition, page.quarantined) = Default::default();
-                    let hide = |row: &mut MissingRow| row.error = "it cannot be computed".into();
-                    page.missing.iter_mut().for_each(hide);
+                    // Their keys are those of the rows that the view reads.
+                    for (row, number) in page.missing.iter_mut().zip(1_u64..) {
+                        let error = "it cannot be computed".into();
+                        *row = MissingRow { key: number.to_string(), error };
+                    }
                 }
                 Finding::View(page)
             }
             Question::Chart(query) if matches(open, &query.view) => {
-                self.answer(Question::Chart(query)).await?
+                // A chart names its bars by their keys.
+                let whole = Selection::new(&query.view).without_sources();
+                let draw =
+                    move |it: &mut Engine| chart(it, &query).filter(|_| !it.hides_key(&whole));
+                Finding::Chart(self.run(draw).await?)
             }
             Question::Rows(query) if matches(open, &query.rows.view) => {
                 Finding::Rows(self.file(query).await?)

@@ -177,13 +177,15 @@ pub(super) async fn read(
     if let Some(position) = query.after {
         wait_for_position(&node, Position::new(position)).await?;
     }
+    let counted = query.cursor.as_deref().and_then(offset_cursor::read);
+    let skipped = counted.unwrap_or(0).saturating_add(query.offset.unwrap_or(0));
     let read = Read {
         view,
         filter: query.filter,
         order: query.order,
         // Only JSON can say in its body that more rows follow.
         limit: query.limit.or((form == RowFormat::Json).then_some(DEFAULT_ROWS)),
-        after: None,
+        after: query.cursor.filter(|_| counted.is_none()),
     };
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
     let at = at.map_err(|error| Problem::bad_request("moment-invalid", error.to_string()))?;
@@ -192,9 +194,10 @@ pub(super) async fn read(
     }
     let past_engine = PastEngine::for_caller(limited.0);
     // The advice comes from all rows of the view.
-    let advised =
-        (read.filter.is_some() && form == RowFormat::Json && !limited.0).then(|| read.clone());
-    let selection = paged(read.clone(), query.offset, query.count, limited);
+    let advised = (read.filter.is_some() && form == RowFormat::Json && !limited.0)
+        .then(|| Read { after: None, ..read.clone() });
+    let has_engine_cursor = read.after.is_some();
+    let selection = paged(read, Some(skipped), query.count, limited);
     if limited.0
         && let Some(PacedRead { queries, permissions }) = reader.paced(&node, &selection)?
     {
@@ -204,16 +207,18 @@ pub(super) async fn read(
                 "expected `at` or a subquery, found both",
             ));
         }
-        let skipped =
-            offset_cursor::read(query.cursor.as_deref())?.saturating_add(query.offset.unwrap_or(0));
-        let found = queries.find(selection.skip(skipped), permissions).await;
+        if has_engine_cursor {
+            let detail =
+                "expected the `next` of the previous page as the cursor, found something else";
+            return Err(Problem::bad_request("query-invalid", detail));
+        }
+        let found = queries.find(selection, permissions).await;
         check_latest(&node)?;
         let found = offset_cursor::replace(found?, skipped);
         let is_negotiated = query.format.is_none() && form != RowFormat::Json;
         let rows = write(found, None, &[], form, None)?;
         return reader.respond(&queries, rows, &headers, is_negotiated).await;
     }
-    let selection = paged(Read { after: query.cursor, ..read }, query.offset, query.count, limited);
     // The previous page may have come from a node that is ahead of this one.
     if let Some(position) = selection.cursor_position() {
         wait_for_position(&node, position).await?;
@@ -224,6 +229,7 @@ pub(super) async fn read(
         check_latest(&node)?;
     }
     let ((found, at_time), reservation) = found?;
+    let found = if found.hides_key { offset_cursor::replace(found, skipped) } else { found };
     // Looking at the columns takes longer than most reads, so only an empty result is explained.
     let advice = match advised.filter(|_| found.rows.is_empty()) {
         Some(read) => {
@@ -256,6 +262,9 @@ impl From<RowsError> for Problem {
     fn from(error: RowsError) -> Self {
         match error {
             RowsError::Closed => Self::new(StatusCode::FORBIDDEN, "not-allowed", error.to_string()),
+            RowsError::Random(_) => {
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", error.to_string())
+            }
             RowsError::Read(error) => error.into(),
             RowsError::Past(error) => error.into(),
         }
@@ -392,8 +401,7 @@ pub(super) fn write_summary(count: Option<usize>, left_out: Option<&LeftOut>, ou
     }
     if let Some(LeftOut { rows, error, is_of_view, .. }) = left_out {
         // The error of a view may quote rows of others, which are closed to this caller.
-        let error =
-            if *is_of_view { "the view cannot compute them".into() } else { error.to_string() };
+        let error = if *is_of_view { "they cannot be computed".into() } else { error.to_string() };
         let _ = write!(out, ",\"errors\":{rows},\"error\":{}", quoted(&error));
     }
 }

@@ -11,6 +11,7 @@ use tokio::time::sleep;
 
 use super::search::SourceVersion;
 use super::{PacedError, PacedQueries, ReadPermissions, ResultMemory};
+use crate::reads::hidden_keys::encode;
 use crate::views::ViewsState;
 
 /// The shortest time between two runs of a query.
@@ -123,13 +124,8 @@ impl PolledQuery {
     }
 
     fn encode(&self, mut found: Found) -> PollResult {
-        let encode = |row: everview_core::Row| {
-            let mut json = String::new();
-            found.columns.write_exact(&row, &mut json);
-            let digest = Digest::of(json.as_bytes());
-            (json, digest)
-        };
-        let rows: Vec<_> = std::mem::take(&mut found.rows).into_iter().map(encode).collect();
+        let rows = std::mem::take(&mut found.rows).into_iter();
+        let rows: Vec<_> = rows.map(|row| encode(&found.columns, &row)).collect();
         let memory =
             self.queries.reserve(rows.iter().map(|row| size_of_val(row) + row.0.len()).sum())?;
         Ok(Arc::new(PolledRows { summary: found.into(), rows, _memory: memory }))

@@ -7,6 +7,7 @@ use everview_core::{Digest, Engine, Found, ReadError, Scan, ScanStep, Selection,
 use super::pacer::PacerTurn;
 use super::{MAX_ROWS, MAX_SOURCES, PacedError, ReadPermissions};
 use crate::reads::RowsError;
+use crate::reads::hidden_keys::withhold_error;
 
 /// The time after which a step looks at no further rows.
 const STEP_TIME: Duration = Duration::from_millis(1);
@@ -127,6 +128,9 @@ impl RowSearch {
         if self.permissions.is_limited() {
             found.conceal_digest();
         }
+        if found.hides_key {
+            withhold_error(&mut found.left_out);
+        }
         Ok(SearchOutcome::Found(found, version.into()))
     }
 
@@ -135,7 +139,8 @@ impl RowSearch {
         let mut stale = engine.count_stale(&narrowed);
         // The engine refuses the views that are not added here.
         for name in self.other_views.iter().filter(|_| self.permissions.is_limited()) {
-            if let Ok(readable) = self.permissions.narrow(engine, Selection::new(name)) {
+            let whole = Selection::new(name).without_sources();
+            if let Ok(readable) = self.permissions.narrow(engine, whole) {
                 stale += engine.count_stale(&readable);
                 narrowed = narrowed.reading(readable);
             }

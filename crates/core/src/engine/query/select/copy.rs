@@ -46,6 +46,9 @@ pub(super) struct CopiedSource {
     pub(super) within: Option<(usize, Vec<Value>)>,
     /// The rows that are not copied.
     excluded: Arc<[Row]>,
+    /// True if each key begins with the copied columns, so that `LIMIT` and the like do not reveal the order
+    /// of the view's own keys.
+    hides_key: bool,
     cursor: SourceCursor,
 }
 
@@ -78,6 +81,7 @@ impl CopiedSource {
         };
         let mut key_width = shape.key_width;
         let mut key_columns = 0;
+        let hides_key = readable.is_some_and(|it| it.hides_key_of(original.fold.query()));
         let cursor = if changed.is_some() {
             if original.is_derived() {
                 let construct = "changes() of a derived view; name the table view that it reads";
@@ -98,6 +102,7 @@ impl CopiedSource {
             copied.order = shape.order.map(<[TopKSortKey]>::to_vec);
             copied.identity = shape.identity;
             key_columns = original.key_columns;
+            key_width += if hides_key { columns.len() } else { 0 };
             SourceCursor::Rows(RowCursor::new(&original.table))
         };
         // No row has a value in a missing column.
@@ -118,6 +123,7 @@ impl CopiedSource {
             keeps_rows: false,
             within,
             excluded,
+            hides_key,
             cursor,
         })
     }
@@ -133,8 +139,11 @@ impl CopiedSource {
     }
 
     /// Returns the stale rows of the copy, from those of its view.
-    pub(super) fn stale_copies(&self, rows: Vec<StaleRow>, engine: &ViewSet) -> Vec<StaleRow> {
+    pub(super) fn stale_copies(&self, mut rows: Vec<StaleRow>, engine: &ViewSet) -> Vec<StaleRow> {
         if !self.reads_history() {
+            for row in rows.iter_mut().filter(|_| self.hides_key) {
+                row.key = [unknown(row.cells.len()), row.key.clone()].concat();
+            }
             return rows;
         }
         // Any change of a stale row may be wrong or missing, so only its key columns are known.
@@ -185,7 +194,13 @@ impl CopiedSource {
             SourceCursor::Rows(cursor) => {
                 return Ok(cursor.advance(original, max_rows, &mut |(slot, before, after)| {
                     let [before, after] = [before, after].map(|row| row.filter(is_within));
-                    if before.or(after).is_some() {
+                    if self.hides_key {
+                        for (before, after) in [(before, None), (None, after)] {
+                            let Some(row) = before.or(after) else { continue };
+                            writer.set_key_after_row(row, original, slot);
+                            writer.change(before, after);
+                        }
+                    } else if before.or(after).is_some() {
                         writer.set_key(&[], original, slot);
                         writer.change(before, after);
                     }
@@ -247,6 +262,12 @@ impl CopyWriter<'_> {
                 Cell::of_count(slot as usize)
             });
         }
+    }
+
+    fn set_key_after_row(&mut self, cells: &[Cell], table: &Table, slot: Slot) {
+        self.set_row(cells);
+        let prefix: Vec<Cell> = self.row.iter().map(|it| self.dictionary.canonical(*it)).collect();
+        self.set_key(&prefix, table, slot);
     }
 
     fn set_row(&mut self, cells: &[Cell]) {

@@ -1,6 +1,6 @@
 //! Rows for the dashboard.
 
-use everview_core::Position;
+use everview_core::{Engine, Position, Selection, Value};
 use everview_protocol::inquiry::changes::{EventChanges, changes};
 use everview_protocol::inquiry::diff::diff_page;
 use everview_protocol::inquiry::grid::{self, Grid, found_page};
@@ -17,23 +17,37 @@ use crate::views::PointInTime;
 /// The maximum number of events between the two positions of a difference.
 const MAX_DIFF_EVENTS: u64 = 100_000;
 
+/// Returns the rows of a query for a limited key, if that must not learn their keys.
+fn with_hidden_keys(engine: &Engine, query: &ViewQuery) -> Option<Selection> {
+    let view = engine.view(&query.view).filter(|it| it.failure().is_none())?;
+    let rows =
+        grid::selection(view, query).unwrap_or_else(|| Selection::new(view.name()).counted());
+    Some(rows.without_sources()).filter(|rows| engine.hides_key(rows))
+}
+
 impl InquiryTarget {
     pub(super) async fn page(&self, mut query: ViewQuery) -> Result<Option<ViewPage>, Problem> {
         query.count = query.count.min(MOST_ASKED.try_into().unwrap_or(u32::MAX));
         let asked = query.clone();
         let rows = grid::rows(&query);
+        let is_limited = self.is_limited;
         let selection = self.run(move |engine| {
-            grid::selection(engine.view(&asked.view).filter(|it| it.failure().is_none())?, &asked)
+            let view = engine.view(&asked.view).filter(|it| it.failure().is_none())?;
+            let hidden = is_limited.then(|| with_hidden_keys(engine, &asked)).flatten();
+            hidden.or_else(|| grid::selection(view, &asked))
         });
         let found = match selection.await? {
             // Unlike the list of a grid, this takes turns with other work.
             Some(all) => {
                 let selection = all.skip(rows.start).limit(rows.len());
-                Some(
-                    reads::find(&self.node.views, selection, self.at, None, self.past_engine)
-                        .await?
-                        .0,
-                )
+                let views = &self.node.views;
+                let (mut found, _) =
+                    reads::find(views, selection, self.at, None, self.past_engine).await?;
+                if found.hides_key {
+                    let number = |row: usize| [Value::text(&(row + 1).to_string())].into();
+                    found.keys = rows.take(found.rows.len()).map(number).collect();
+                }
+                Some(found)
             }
             None => None,
         };
@@ -48,13 +62,20 @@ impl InquiryTarget {
     }
 
     pub(super) async fn file(&self, query: RowsQuery) -> Result<Option<String>, Problem> {
+        let is_limited = self.is_limited;
         let file = self.run(move |engine| match engine.view(&query.rows.view) {
             Some(view) if SHORT_VIEW < view.len() as u64 => Err(unanswerable(format!(
                 "expected at most {SHORT_VIEW} rows, found {}: download them from /views/{}",
                 view.len(),
                 view.name()
             ))),
-            _ => Ok(saved::file(engine, &query)),
+            _ => Ok(match with_hidden_keys(engine, &query.rows).filter(|_| is_limited) {
+                Some(rows) => {
+                    let found = engine.find(&rows, None).ok();
+                    found.map(|it| saved::file_of(&it.columns, &it.rows, query.format))
+                }
+                None => saved::file(engine, &query),
+            }),
         });
         file.await?
     }

@@ -1,4 +1,6 @@
-//! Cursors and numbers of stale rows tell limited users nothing about what is closed to them.
+//! Keys, cursors, orders and numbers of stale rows tell limited users nothing about what is closed to them.
+
+use std::io::{BufRead as _, BufReader};
 
 use serde_json::{Value, json};
 
@@ -84,4 +86,109 @@ fn a_limited_user_is_told_only_of_their_own_stale_rows() {
     assert_eq!([of_all(&north), of_all(&admin())], [[Some(1); 2], [Some(3); 2]]);
     assert_eq!([stale(&granted, "north"), stale(&north, "staff?at=6")], [Some(1), None]);
     shop.stop();
+}
+
+/// The keys of the three derived views name the voters.
+const BALLOTS: &str = r#"
+[views.votes]
+key = "subject"
+on.Voted.set = { team = "data.team", choice = "data.choice" }
+[views.ballots]
+sql = "SELECT team, choice FROM votes"
+group = "team"
+[views.sorted]
+sql = "SELECT team, choice FROM votes ORDER BY team"
+public = true
+[views.granted]
+sql = "SELECT v.team, w.choice FROM votes v JOIN votes w ON w.subject = v.subject"
+"#;
+
+fn vote(shop: &Shop, voter: &str, choice: &str) {
+    append(shop, "Voted", voter, &json!({ "team": "crew", "choice": choice }));
+}
+
+/// Starts two nodes with the same ballots, which other voters have cast.
+fn elections() -> [Shop; 2] {
+    [["no", "yes", "yes"], ["yes", "yes", "no"]].map(|choices| {
+        let shop = Shop::start("", BALLOTS);
+        for (voter, choice) in ["voter-b", "voter-d", "voter-f"].into_iter().zip(choices) {
+            vote(&shop, voter, choice);
+        }
+        get(&shop, &admin(), "votes?after=3");
+        shop
+    })
+}
+
+fn crew() -> String {
+    token(json!({ "sub": "ann", "role": "user", "teams": ["crew"], "views": ["granted"] }))
+}
+
+fn messages(shop: &Shop, path: &str) -> impl Iterator<Item = Value> + use<> {
+    let lines = BufReader::new(shop.begin(&crew(), &format!("GET /views/{path}"), "", "")).lines();
+    lines.filter_map(|line| serde_json::from_str(line.unwrap().strip_prefix("data: ")?).ok())
+}
+
+#[test]
+fn pages_errors_and_subqueries_are_the_same_whichever_keys_a_view_leaves_out() {
+    let shops = elections();
+    let viewer = token(json!({ "role": "viewer", "views": ["granted"] }));
+
+    for view in ["ballots", "sorted", "granted"] {
+        let first = format!("where=choice=(SELECT%20choice%20FROM%20{view})");
+        let queries = ["limit=2", "order=team&limit=1", "where=choice*2=4", &first, "cursor=row-2"];
+        let [page, _, failed, _, last] = queries.map(|query| {
+            let [one, other] =
+                shops.each_ref().map(|it| get(it, &crew(), &format!("{view}?{query}")));
+            assert_eq!(one, other, "{view}?{query}");
+            assert!(one["rows"].is_array(), "{one}");
+            one
+        });
+        assert_eq!((&page["next"], &failed["errors"]), (&json!("row-2"), &json!(3)));
+        assert_eq!(last["rows"], json!([{ "team": "crew", "choice": "yes" }]));
+
+        let of_admin = get(&shops[0], &admin(), &format!("{view}?limit=1"));
+        let probe = format!("{view}?cursor={}", of_admin["next"].as_str().unwrap());
+        assert_eq!(get(&shops[0], &crew(), &probe)["code"], "query-invalid");
+    }
+    let question = json!({ "view": { "view": "granted", "first": 0, "count": 9, "filter": "" } });
+    let question = question.to_string().replace('"', "%22").replace('{', "%7B").replace('}', "%7D");
+    let [one, other] = shops
+        .each_ref()
+        .map(|shop| shop.json(&viewer, &format!("GET /inquiry?question={question}"), "", "").1);
+    assert_eq!(one, other);
+    assert_eq!(one["view"]["keys"], json!(["1", "2", "3"]), "{one}");
+    for shop in shops {
+        shop.stop();
+    }
+}
+
+#[test]
+fn changes_name_no_key_that_a_view_leaves_out() {
+    let shops = elections();
+    let mut lists = shops.each_ref().map(|shop| messages(shop, "ballots/changes?list=true"));
+    let mut keyed = shops.each_ref().map(|shop| messages(shop, "ballots/changes"));
+    let mut next_lists = || lists.each_mut().map(|list| list.next().unwrap());
+    let [one, other] = next_lists();
+    assert_eq!(one, other);
+    let [all, of_other] = keyed.each_mut().map(|changes| changes.next().unwrap());
+
+    // Among the equal ballots, the new one is the first on one node and the last on the other.
+    shops.iter().zip(["voter-a", "voter-z"]).for_each(|(shop, voter)| vote(shop, voter, "yes"));
+    let [one, other] = next_lists();
+    assert_eq!(one, other);
+    assert_eq!(one["rows"], json!([{ "from": 0, "to": 3 }, ["crew", "yes"]]));
+    let added = keyed[0].next().unwrap();
+    vote(&shops[0], "voter-a", "no");
+    let changed = keyed[0].next().unwrap();
+
+    assert_eq!(changed["changes"][0]["key"], added["changes"][0]["key"]);
+    let keys = |message: &Value| -> Vec<String> {
+        message["changes"].as_array().unwrap().iter().map(|it| it["key"].to_string()).collect()
+    };
+    assert!(keys(&all).is_sorted() && keys(&all).len() == 3, "{all}");
+    assert!(keys(&all).iter().all(|key| !keys(&of_other).contains(key)));
+    assert!(!json!([all, added, changed]).to_string().contains("voter"));
+    for shop in shops {
+        shop.stop();
+    }
 }
