@@ -104,6 +104,49 @@ test("a prediction is replaced once, whatever the API makes of it", async (conte
   assert.deepEqual(seen, ["3 5", "20 5", "21 5", "30 5", "21 5", "21 5 40", "21 5 41", "50 5 41", "5 41"]);
 });
 
+test("a key that is used again shows nothing of its earlier row", async (context) => {
+  const { team, node } = await tracker(context);
+  const headers = { authorization: `Bearer ${ANN}`, "content-type": "application/json" };
+  const replace = (id, points) =>
+    team.sql(`DELETE FROM issues WHERE id = ${id}; INSERT INTO issues VALUES (${id}, 'site', 'new', ${points})`);
+  const options = { keep: { user: "ann", folder: join(team.folder, "kept") } };
+  const first = await pageOf(context, node, options);
+  await replace(3, 9);
+  await first.shows("3 5 9");
+  await replace(1, 4);
+  await first.shows("4 5 9");
+  await first.page.close();
+  await replace(2, 6);
+  await team.synced();
+
+  const { page, shows } = await pageOf(context, node, options);
+
+  await shows("4 6 9");
+  // Her membership, and one insert for each issue.
+  assert.equal(page.head, 4);
+  const read = async (path, request) => (await fetch(node.url + path, { headers, ...request })).text();
+  const events = (await read("/streams/issues%2F3/events")).trim().split("\n");
+  assert.deepEqual(
+    events.map((line) => JSON.parse(line).data.title),
+    ["new"],
+  );
+  assert.equal((await fetch(`${node.url}/slice/snapshot`, { headers })).status, 200);
+
+  // A page with the whole stream counts as many events as the new row has by then.
+  const cursor = (await fetch(`${node.url}/streams/issues%2F3/events`, { headers })).headers.get("everview-cursor");
+  await team.sql("UPDATE issues SET points = 10 WHERE id = 3; UPDATE issues SET points = 11 WHERE id = 3");
+  await team.synced();
+  const body = JSON.stringify({ "issues/1": 1, "issues/3": 3 });
+  let text = "";
+  const response = await fetch(`${node.url}/slice?after=${cursor}`, { method: "POST", headers, body });
+  for await (const chunk of response.body.pipeThrough(new TextDecoderStream())) {
+    text += chunk;
+    if (text.includes('"points":11')) break;
+  }
+  assert.match(text, /event: left\ndata: \["issues\/3"\]/);
+  assert.doesNotMatch(text, /Work offline|Add a dark theme|issues\.deleted/);
+});
+
 const { RELEASED_PACKAGE } = process.env;
 const skip = !RELEASED_PACKAGE && "RELEASED_PACKAGE is not set";
 test("the released client follows a slice of tables", { skip }, async (context) => {
@@ -124,6 +167,8 @@ test("the released client follows a slice of tables", { skip }, async (context) 
   await team.database.mend();
   await team.sql("TRUNCATE members; INSERT INTO members VALUES ('ann', 'app')");
   await shows("8");
+  await team.sql("DELETE FROM issues WHERE id = 3; INSERT INTO issues VALUES (3, 'app', 'new', 9)");
+  await shows("9");
 });
 
 test("an erased row stays away, and the others keep their past", async (context) => {

@@ -26,6 +26,7 @@ mod borrowing_reader;
 mod erasable;
 mod error;
 mod folder_permissions;
+mod last_insert;
 mod memory;
 #[doc(hidden)]
 pub mod metadata;
@@ -50,6 +51,7 @@ use error::UNDECRYPTABLE;
 #[doc(hidden)]
 pub use everview_cluster::{History, Term};
 pub(crate) use folder_permissions::close_to_others;
+pub(crate) use last_insert::{is_insert, last_insert, table_of};
 pub use memory::MemoryLog;
 pub use metadata::TimeBeforeCut;
 pub(crate) use readers::{BlockingReader, ReaderPool};

@@ -16,6 +16,8 @@
 //!   itself change a permission.
 //! - **Permissions fail closed.** Without an index, a slice has no streams. A permission whose row is stale
 //!   is *closed*, which means suspended, since the quarantined event may be its removal (`closing`).
+//! - **A slice has the stream of a source's row only from its last insert on**, since the earlier events are
+//!   those of a deleted row, maybe of another tenant.
 //! - **A returning follower says which events it has** (`ClaimedEvents`). The node could not derive that
 //!   from the past of the relations: the token, the definitions or the history may have changed meanwhile,
 //!   and each query of the past moves the whole engine.
@@ -148,6 +150,12 @@ impl Slice {
             it.may_write(&self.scope, stream) || it.is_reader(&self.scope, stream)
         };
         self.slices.state().index.as_ref().is_some_and(has)
+    }
+
+    /// Returns the position of the permissions, if a stream is that of a source's row.
+    pub(crate) fn position_for_row(&self, stream: &str) -> Option<Position> {
+        let state = self.slices.state();
+        state.index.as_ref().filter(|index| index.is_row(stream)).map(|index| index.position)
     }
 
     /// Returns true if a stream is in the slice, but takes no commands of its user.

@@ -9,7 +9,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 
 use super::borrowing_reader::{BorrowingReader, ReaderLender};
-use super::{LogError, LogReader, Record};
+use super::{LogError, LogReader, Record, last_insert};
 
 /// How many events are read from the log at a time.
 const PAGE_EVENTS: usize = 2_000;
@@ -142,6 +142,16 @@ impl ReaderPool {
     ) -> Result<Option<Position>, LogError> {
         let records = self.lend(move |reader| reader.stream(&stream, Position::START, 1)).await?;
         Ok(records.first().map(|record| record.position))
+    }
+
+    /// Returns the position of the [`last_insert()`] of a stream in a range.
+    pub(crate) async fn last_insert(
+        &self,
+        stream: String,
+        range: (Position, Position),
+    ) -> Result<Option<Position>, LogError> {
+        let record = self.lend(move |reader| last_insert(reader, &stream, range)).await?;
+        Ok(record.map(|record| record.position))
     }
 
     /// Returns the number of events that a stream has up to a position.

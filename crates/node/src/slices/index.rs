@@ -4,15 +4,18 @@
 //! of it. Permissions are checked only when a follower takes its change. So a slow follower costs no more
 //! than its slice, and never gets a stream that it was permitted to read only in between.
 //!
-//! The index has only the streams that are in some slice: see [`retention`].
+//! The index has only the streams that are in some slice: see [`retention`]. Of the stream of a table's row, it
+//! counts only the events from the last insert on: see [`rows`].
 
 mod catalogue;
 mod closed;
 mod erasure;
+mod followers;
 mod patterns;
 mod readers;
 mod reasons;
 mod retention;
+mod rows;
 mod table;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -71,6 +74,8 @@ pub(crate) struct MissingEvents {
     pub(crate) had: u64,
     /// The positions of the others, if they are known.
     pub(crate) positions: Option<Vec<Position>>,
+    /// The number of the stream's events in the slice, if the log also has those of an earlier row.
+    pub(crate) since_insert: Option<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -80,6 +85,8 @@ pub(crate) struct SliceIndex {
     pub(crate) has_groups: bool,
     /// True if the definitions have owned streams, so that each user has a personal group.
     has_owners: bool,
+    /// The plain tables of the source.
+    pub(crate) tables: BTreeSet<String>,
     streams: StreamTable,
     /// The place of each stream in that table, in the order in which patterns find them.
     numbers: BTreeMap<Arc<str>, usize>,
@@ -120,7 +127,9 @@ pub(crate) struct SliceIndex {
 #[derive(Debug, Default)]
 struct IndexedStream {
     name: Arc<str>,
+    /// The number of its events that slices have, and that of the earlier ones.
     version: u64,
+    hidden: u64,
     /// True until `version` counts all of its events. No follower has the stream meanwhile.
     lacks_version: bool,
     /// True if a relation had a row for it when it was last settled.
@@ -155,6 +164,8 @@ struct SliceFollower {
 struct PendingChanges {
     /// The number of the stream's events that the follower has.
     had: u64,
+    /// The number of the stream's events before these.
+    hidden: u64,
     /// The stream's changes in the catalogue below this number are older than the note.
     journaled: u64,
     /// The positions of later events, in any order.
@@ -188,7 +199,12 @@ impl SliceFollower {
     fn note(&mut self, stream: &IndexedStream) -> &mut PendingChanges {
         let had = if self.has(stream) { stream.version } else { 0 };
         self.signal.news.notify_one();
-        let new = PendingChanges { had, journaled: stream.journaled, positions: Vec::new() };
+        let new = PendingChanges {
+            had,
+            hidden: stream.hidden,
+            journaled: stream.journaled,
+            positions: Vec::new(),
+        };
         self.noted.entry(Arc::clone(&stream.name)).or_insert(new)
     }
 
@@ -469,109 +485,6 @@ impl SliceIndex {
             .map(|text| (text.clone(), text.clone()))
             .chain(ambiguous)
             .collect()
-    }
-}
-
-/// Followers.
-impl SliceIndex {
-    /// Adds a follower whose patterns are loaded, and returns its first change.
-    pub(super) fn follow(
-        &mut self,
-        number: usize,
-        scope: Arc<AccessScope>,
-        signal: Arc<FollowerSignal>,
-        held: &ClaimedEvents,
-    ) -> SliceChange {
-        let groups = self.groups_of(&scope);
-        let cursor = if let ClaimedEvents::UpTo(cursor) = held { *cursor } else { Position::START };
-        let mut slice: Vec<usize> = self.streams_of(&scope, &groups, cursor).collect();
-        scope.streams.iter().for_each(|pattern| self.by_start.add(start_of(pattern), number));
-        slice.sort_unstable();
-        slice.dedup();
-        for group in &groups {
-            self.by_group.add(group, number);
-        }
-        scope.user.iter().for_each(|user| self.by_user.add(user, number));
-        let sum = if scope.user.is_some() { self.catalogue.sum } else { SliceSum::default() };
-        let journaled = self.catalogue.changes;
-        let mut follower =
-            SliceFollower { scope, groups, noted: BTreeMap::new(), journaled, sum, signal };
-        let mut change = SliceChange { position: self.position, ..SliceChange::default() };
-        for stream in slice.into_iter().map(|it| &self.streams[it]) {
-            let IndexedStream { name, version, last, .. } = stream;
-            if !follower.has_by_catalogue(stream) {
-                follower.sum.add(name, *version);
-            }
-            let had = match held {
-                ClaimedEvents::UpTo(cursor) => Some(version).filter(|_| last <= cursor),
-                ClaimedEvents::Listed(counts) => counts.get(&**name).filter(|had| *had <= version),
-            };
-            let had = had.copied().unwrap_or_default();
-            if had < *version {
-                change.missing.push(MissingEvents {
-                    stream: Arc::clone(name),
-                    had,
-                    positions: None,
-                });
-            }
-        }
-        if let ClaimedEvents::Listed(counts) = held {
-            let stays = |name, had| {
-                self.stream(name)
-                    .is_some_and(|stream| follower.has(stream) && had <= stream.version)
-            };
-            let left = counts.iter().filter(|(name, had)| !stays(name.as_str(), **had));
-            change.left.extend(left.map(|(name, _)| Arc::from(name.as_str())));
-        }
-        change.sum = follower.sum;
-        self.followers.insert(number, follower);
-        change
-    }
-
-    /// Returns the change of a follower's slice since its last one, or none if it is too far behind.
-    pub(super) fn take_change(&mut self, number: usize) -> Option<SliceChange> {
-        let follower = self.followers.get_mut(&number)?;
-        if follower.is_user() && !self.catalogue.catch_up(follower) {
-            return None;
-        }
-        follower.signal.has_lost.store(false, Ordering::Release);
-        let mut change = SliceChange { position: self.position, ..SliceChange::default() };
-        for (name, PendingChanges { had, positions, .. }) in take(&mut follower.noted) {
-            let stream = self.numbers.get(&name).map(|number| &self.streams[*number]);
-            // Only an erased stream loses events.
-            let Some(stream) = stream.filter(|it| follower.has(it) && had <= it.version) else {
-                follower.sum.remove(&name, had);
-                change.left.extend((had > 0).then_some(name));
-                continue;
-            };
-            if had < stream.version {
-                follower.sum.add(&name, stream.version - had);
-                let are_all = had + positions.len() as u64 == stream.version;
-                let positions = are_all.then_some(positions);
-                change.missing.push(MissingEvents { stream: name, had, positions });
-            }
-        }
-        change.sum = follower.sum;
-        Some(change)
-    }
-
-    /// Removes a follower, and wakes it so that its connection ends.
-    fn end_follower(&mut self, number: usize) {
-        if let Some(follower) = self.followers.get(&number) {
-            follower.end();
-        }
-        self.unfollow(number);
-    }
-
-    pub(super) fn unfollow(&mut self, number: usize) {
-        let Some(SliceFollower { scope, groups, .. }) = self.followers.remove(&number) else {
-            return;
-        };
-        for group in &groups {
-            self.by_group.remove(group, number);
-        }
-        scope.user.iter().for_each(|user| self.by_user.remove(user, number));
-        scope.streams.iter().for_each(|pattern| self.by_start.remove(start_of(pattern), number));
     }
 }
 

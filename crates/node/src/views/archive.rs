@@ -13,7 +13,7 @@ use super::SourceMarks;
 use super::cache::CacheFolder;
 use super::event_index::{self, EventIndex, StreamBlock};
 use super::{FoldError, MemoryBudget, PastError, PointInTime, ReactionMemory, SpillSettings};
-use crate::log::{LogError, LogKeys, LogReader};
+use crate::log::{LogError, LogKeys, LogReader, is_insert, last_insert};
 
 /// The folders in the data folder, and the one snapshot of earlier releases.
 const SNAPSHOTS: &str = "views.snapshots";
@@ -219,6 +219,59 @@ impl ViewArchive {
             }
         }
         Ok(versions)
+    }
+
+    /// Returns for streams of rows the numbers of their events before the last insert up to the head of a
+    /// window. Each comes with the number of its events, roughly. A stream may be left out if the result is 0.
+    pub(crate) fn events_before_inserts(
+        &mut self,
+        window: &Log,
+        streams: Vec<(Arc<str>, u64)>,
+    ) -> Result<HashMap<Arc<str>, u64>, FoldError> {
+        let head = window.head();
+        let mut found = HashMap::new();
+        let mut forgotten = Vec::new();
+        let mut forgotten_events = 0;
+        for (name, version) in streams.into_iter().filter(|(_, version)| 1 < *version) {
+            let first = window
+                .stream_positions(&name)
+                .filter_map(|position| window.get(position))
+                .find(|event| event.version == 1 || is_insert(&name, event.event_type));
+            if let Some(first) = first {
+                found.extend((1 < first.version).then(|| (name, first.version - 1)));
+            } else {
+                forgotten.push(name);
+                forgotten_events += version;
+            }
+        }
+        if self.keeps_all || forgotten_events * LOOKUP_COST <= head.get() {
+            for name in std::mem::take(&mut forgotten) {
+                match last_insert(&mut *self.log, &name, (Position::START, head)) {
+                    Ok(last) => found.extend(last.map(|it| (name, it.version.saturating_sub(1)))),
+                    Err(error) if self.keeps_all => return Err(FoldError::Log(error)),
+                    // The event index can still tell the insert of a stream with a damaged event.
+                    Err(_) => forgotten.push(name),
+                }
+            }
+        }
+        if forgotten.is_empty() {
+            return Ok(found);
+        }
+        let mut counts: HashMap<Arc<str>, u64> = forgotten.into_iter().map(|it| (it, 0)).collect();
+        for number in 0.. {
+            let StreamBlock { streams, last } = self.stream_block(window, number)?;
+            let inserts = self.event_index.inserts(number, &mut *self.log)?;
+            for (place, (name, events)) in streams.into_iter().enumerate() {
+                let Some(count) = counts.get_mut(name.as_str()) else { continue };
+                let before = inserts.get(&place).map(|in_block| *count + in_block);
+                found.extend(before.filter(|it| 0 < *it).map(|it| (name.into(), it)));
+                *count += events;
+            }
+            if head <= last {
+                break;
+            }
+        }
+        Ok(found)
     }
 
     /// Returns a snapshot for clients, or no bytes if a table view has failed.

@@ -1,4 +1,4 @@
-//! The times and the streams of all events, on disk in blocks.
+//! The times and the streams of all events, and the inserts of rows, on disk in blocks.
 //!
 //! An engine that has evicted events cannot tell which position a time has, or which streams there
 //! are. The event index can, from a few bytes for each event. A block that is missing is made from the log.
@@ -6,7 +6,7 @@
 
 mod copy;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use everview_core::{AtTime, Engine, Log, Position, Timestamp};
 use serde::de::DeserializeOwned;
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cache::CacheFolder;
 use super::{FoldError, LogEngine};
-use crate::log::LogReader;
+use crate::log::{LogReader, is_insert, table_of};
 pub(super) use copy::IndexCopy;
 
 /// The number of events in a block.
@@ -46,7 +46,11 @@ struct EventIndexBlock {
     /// The streams with their numbers of events, in the order of their first appearance.
     streams: Vec<(String, u64)>,
     places: HashMap<String, usize>,
+    inserts: BlockInserts,
 }
+
+/// For each stream with an insert, by its place in a block: the number of its events there before the last one.
+pub(super) type BlockInserts = BTreeMap<usize, u64>;
 
 /// The streams of some consecutive events, each with its number of events among these.
 #[derive(Debug)]
@@ -63,6 +67,8 @@ enum BlockPart {
     /// Each time as the difference to the one before.
     Times,
     Streams,
+    /// The files of earlier releases lack it, and are made again.
+    Inserts,
 }
 
 impl EventIndexBlock {
@@ -71,12 +77,16 @@ impl EventIndexBlock {
         for position in (after + 1..=last).map(Position::new) {
             self.times.push(log.time(position).map(Timestamp::micros));
             let stream = log.stream_at(position).unwrap_or_default();
-            if let Some(place) = self.places.get(stream) {
-                self.streams[*place].1 += 1;
-            } else {
+            let place = self.places.get(stream).copied().unwrap_or_else(|| {
                 self.places.insert(stream.into(), self.streams.len());
-                self.streams.push((stream.into(), 1));
+                self.streams.push((stream.into(), 0));
+                self.streams.len() - 1
+            });
+            let event = table_of(stream).and_then(|_| log.get(position));
+            if event.is_some_and(|event| is_insert(stream, event.event_type)) {
+                self.inserts.insert(place, self.streams[place].1);
             }
+            self.streams[place].1 += 1;
         }
     }
 
@@ -100,14 +110,15 @@ impl EventIndexBlock {
         TimeSpan { low, high, dated: times().count() as u64 }
     }
 
-    fn frames(&self) -> [Vec<u8>; 3] {
+    fn frames(&self) -> [Vec<u8>; 4] {
         let mut before = 0;
         let step = |time: i64| time.wrapping_sub(std::mem::replace(&mut before, time));
         let times = self.times.iter();
         let mut step = step;
         let steps: Vec<_> = times.map(|time| time.map(&mut step)).collect();
         let span = postcard::to_allocvec(&self.span());
-        [span, postcard::to_allocvec(&steps), postcard::to_allocvec(&self.streams)]
+        let streams = postcard::to_allocvec(&self.streams);
+        [span, postcard::to_allocvec(&steps), streams, postcard::to_allocvec(&self.inserts)]
             .map(Result::unwrap_or_default)
     }
 }
@@ -149,11 +160,12 @@ impl EventIndex {
     /// Returns the block that ends at a position, unless its file is missing or damaged.
     fn read_block(&self, end: Position) -> Option<EventIndexBlock> {
         let mut file = self.folder.open(LABEL, end).ok()?;
-        let [_span, steps, streams] = [(); 3].map(|()| file.read().ok().flatten());
+        let [_span, steps, streams, inserts] = [(); 4].map(|()| file.read().ok().flatten());
         let times = times_of(postcard::from_bytes(&steps?).ok()?);
         let streams: Vec<(String, u64)> = postcard::from_bytes(&streams?).ok()?;
         let places = streams.iter().map(|(name, _)| name.clone()).zip(0..).collect();
-        Some(EventIndexBlock { times, streams, places })
+        let inserts = postcard::from_bytes(&inserts?).ok()?;
+        Some(EventIndexBlock { times, streams, places, inserts })
     }
 
     /// Takes in the events up to the head of an engine's log.
@@ -180,7 +192,7 @@ impl EventIndex {
         }
     }
 
-    fn write(&self, end: Position, frames: [Vec<u8>; 3]) {
+    fn write(&self, end: Position, frames: [Vec<u8>; 4]) {
         let write = || {
             let mut file = self.folder.create(LABEL, end)?;
             frames.into_iter().try_for_each(|frame| file.write(frame))?;
@@ -264,6 +276,18 @@ impl EventIndex {
             return Ok(StreamBlock { streams, last: end_of(block) });
         }
         Ok(StreamBlock { streams: self.open.streams.clone(), last: self.end() })
+    }
+
+    /// Returns the inserts of the streams of [`EventIndex::stream_block`].
+    pub(super) fn inserts(
+        &self,
+        block: usize,
+        log: &mut dyn LogReader,
+    ) -> Result<BlockInserts, FoldError> {
+        if block < self.spans.len() {
+            return self.part(block, BlockPart::Inserts, log);
+        }
+        Ok(self.open.inserts.clone())
     }
 
     /// Returns the position of the last event that it has.

@@ -1,13 +1,16 @@
 //! Copies the changes of an engine's log and of its relations into the index.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use everview_core::{Definitions, Delta, Engine, Log, Position, Read, Row, SwapDiff};
+use everview_core::{Definitions, Delta, Engine, Log, Position, Read, Row, SwapDiff, View};
 use everview_sync::definitions::slices::{EVERYONE, MEMBERS, OWNED, READERS, STREAMS};
+use everview_sync::definitions::sources::is_table_view;
 
 use super::FoldError;
+use crate::log::is_insert;
 use crate::platform::logging;
 use crate::slices::closing::{
     ClosedPermissions, ClosingCause, RELATIONS, has_permissions, pair_of,
@@ -110,6 +113,13 @@ impl SliceRelations {
         if self.seen.as_ref().is_some_and(|(position, _)| *position < engine.log().base()) {
             self.forget(engine);
         }
+        let is_redefined = self.seen.as_ref().is_none_or(|(_, it)| it != engine.definitions());
+        if is_redefined
+            && self.has_index()
+            && self.with_index(|it| it.depends_on_tables(&tables(engine)))
+        {
+            self.forget(engine);
+        }
         let head = engine.head();
         let has_groups = engine.view(STREAMS).is_some();
         let is_wanted = self.seen.is_some() || self.slices.is_wanted.load(Ordering::Acquire);
@@ -120,7 +130,7 @@ impl SliceRelations {
         self.is_stale |= std::mem::replace(&mut self.failed_views, failed_views) != failed_views;
         let after = self.seen.as_ref().map(|(position, _)| *position);
         match &mut self.seen {
-            Some((position, definitions)) if definitions == engine.definitions() => {
+            Some((position, _)) if !is_redefined => {
                 if std::mem::replace(position, head) == head && !self.is_stale {
                     return Ok(());
                 }
@@ -142,6 +152,9 @@ impl SliceRelations {
         let mut state = self.slices.state();
         let SlicesState { index, effects, .. } = &mut *state;
         let index = index.get_or_insert_default();
+        if is_redefined {
+            index.tables = tables(engine);
+        }
         match streams {
             Some(deltas) => count(index, &deltas, SliceIndex::count_stream),
             None => index.clear_streams(),
@@ -163,7 +176,11 @@ impl SliceRelations {
         index.settle(closed);
         if let Some(after) = after {
             for event in engine.log().after(after) {
-                index.add_event(event.subject, event.position);
+                if is_insert(event.subject, event.event_type) && index.is_row(event.subject) {
+                    index.add_insert(event.subject, event.position);
+                } else {
+                    index.add_event(event.subject, event.position);
+                }
                 if !effects.contains_key(event.event_type) {
                     let reads = |view| engine.basis(&[view]).reads(event.event_type);
                     let effect =
@@ -218,20 +235,29 @@ impl SliceRelations {
     fn load_step(&self, window: &Log, archive: &mut ViewArchive) -> Result<(), FoldError> {
         let names = self.with_index(|index| index.waiting_names());
         let versions = archive.versions(window, &names)?;
+        let rows = self.with_index(|index| {
+            let rows = names.iter().zip(&versions).filter(|(name, _)| index.is_row(name));
+            rows.map(|(name, (version, _))| (Arc::clone(name), *version)).collect()
+        });
+        let hidden = archive.events_before_inserts(window, rows)?;
         let next_block = self.with_index(|index| {
             for (name, (version, last)) in names.iter().zip(versions) {
                 index.load_name(name, version, last);
             }
+            index.hide(hidden);
             index.next_block()
         });
         let Some(number) = next_block else { return Ok(()) };
         let block = archive.stream_block(window, number)?;
-        self.with_index(|index| {
-            index.scan_block(&block.streams, block.last);
-            if window.head() <= block.last {
+        self.with_index(|index| index.scan_block(&block.streams, block.last));
+        if window.head() <= block.last {
+            let rows = self.with_index(|index| index.scanned_rows());
+            let hidden = archive.events_before_inserts(window, rows)?;
+            self.with_index(|index| {
+                index.hide(hidden);
                 index.finish_scan();
-            }
-        });
+            });
+        }
         Ok(())
     }
 
@@ -259,17 +285,30 @@ fn give_versions(
     after: Position,
     archive: &mut ViewArchive,
 ) -> Result<(), FoldError> {
+    let mut rows = Vec::new();
     if index.wants_versions() {
         for event in window.after(after) {
-            index.set_version(event.subject, event.version.saturating_sub(1), after);
+            let version = event.version.saturating_sub(1);
+            if index.set_version(event.subject, version, after) && 1 < version {
+                rows.push((event.subject.into(), version));
+            }
         }
     }
     // The other streams have had no event since.
     let names = index.take_entering();
     for (name, (version, last)) in names.iter().zip(archive.versions(window, &names)?) {
-        index.set_version(name, version, last);
+        if index.set_version(name, version, last) && 1 < version {
+            rows.push((Arc::clone(name), version));
+        }
     }
+    index.hide(archive.events_before_inserts(window, rows)?);
     Ok(())
+}
+
+/// Returns the names of the plain tables of the source.
+fn tables(engine: &Engine) -> BTreeSet<String> {
+    let names = engine.views().map(View::name);
+    names.filter(|name| is_table_view(engine, name)).map(Into::into).collect()
 }
 
 /// Returns the changes of a relation, or none if it is gone or has failed since the last call.

@@ -115,9 +115,11 @@ async fn respond(
         types: query.types.iter().flat_map(|types| types.split(',')).map(str::to_owned).collect(),
     };
     let (history, head, shared) = place_of(&node, &resume, FollowerKind::Log).await?;
-    if let (Some(slice), Some(stream)) = (&slice, &wanted.stream) {
-        slice::check(&node, slice, stream).await?;
-    }
+    let hidden_until = match (&slice, &wanted.stream) {
+        (Some(slice), Some(stream)) => slice::check(&node, slice, stream, shared).await?,
+        _ => None,
+    };
+    let position = hidden_until.unwrap_or(shared);
     let follows = event_stream::is_accepted(headers);
     let mut tag = None;
     if let Some((stream, expected)) =
@@ -147,7 +149,7 @@ async fn respond(
                 Problem::new(StatusCode::GONE, "cursor-gone", detail).with("shared", shared.get())
             );
         }
-        return Ok((tag, listing(node, &history, shared, head, wanted)).into_response());
+        return Ok((tag, listing(node, &history, position, head, wanted)).into_response());
     }
     let epoch = history.epoch();
     // By this header, clients know a node before its first message.
@@ -155,7 +157,7 @@ async fn respond(
     let first_frame = if shared < resume.position() {
         Frame::Rewind { epoch, history: history.clone(), position: shared }
     } else {
-        let event_id = id_at(&node, shared, &wanted).await?;
+        let event_id = id_at(&node, shared, &wanted).await?.filter(|_| hidden_until.is_none());
         Frame::Continue { epoch, history: history.clone(), event_id }
     };
     let mut fields = event_stream::retry(1);
@@ -165,7 +167,7 @@ async fn respond(
     }
     let heartbeat_period = heartbeat_interval(query.heartbeat);
     first_frame.write(&mut fields);
-    let start = FollowStart { history, position: shared, wanted };
+    let start = FollowStart { history, position, wanted };
     let mut events =
         FollowerStream::new(node, start, fields, heartbeat_period, new_follower, limited, slice);
     events.format = event_stream::EventFormat::of(headers);

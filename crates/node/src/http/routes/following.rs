@@ -51,6 +51,8 @@ pub(super) struct FollowerStream {
     limited: IsLimited,
     /// The slice of an end user. The stream that is followed may leave it at any time.
     slice: Option<Slice>,
+    /// The position up to which the log has no insert of that stream's row that this follower has to skip to.
+    searched: Position,
     position: Position,
     /// True if the follower may wait for the end of a transaction that its filter leaves out.
     lacks_end: bool,
@@ -102,6 +104,7 @@ impl FollowerStream {
             format: EventFormat::Single,
             limited,
             slice,
+            searched: position,
             position,
             lacks_end: Position::START < position,
             first_event,
@@ -121,17 +124,37 @@ impl FollowerStream {
         let history = self.history.clone();
         let limited = self.limited;
         let chunks = stream::unfold(self, |mut following| async {
-            let mut bytes = following.next().await?;
+            let bytes = following.next_in_slice().await?;
             following.connected.record_position(following.position);
-            if let (Some(slice), Some(stream)) = (&following.slice, &following.wanted.stream)
-                && let Err(problem) = slice::check(&following.node, slice, stream).await
-            {
-                bytes = event_stream::problem(problem, following.limited).into();
-                following.has_failed = true;
-            }
             Some((bytes, following))
         });
         until_next_history(node, FollowerKind::Log, &history, limited, chunks)
+    }
+
+    /// Like [`FollowerStream::next`], but only with events that the follower's slice has now.
+    async fn next_in_slice(&mut self) -> Option<Bytes> {
+        loop {
+            let after = self.position;
+            let bytes = self.next().await?;
+            let (Some(slice), Some(stream)) = (&self.slice, &self.wanted.stream) else {
+                return Some(bytes);
+            };
+            let unsearched = after.max(self.searched);
+            self.searched = slice.position_for_row(stream).unwrap_or(unsearched);
+            match slice::check(&self.node, slice, stream, unsearched).await {
+                Ok(Some(hidden)) if after < hidden && !self.has_failed => {
+                    // Otherwise the bytes may have events of an earlier row.
+                    if std::mem::replace(&mut self.position, hidden) == after {
+                        return Some(bytes);
+                    }
+                }
+                Ok(_) => return Some(bytes),
+                Err(problem) => {
+                    self.has_failed = true;
+                    return Some(event_stream::problem(problem, self.limited).into());
+                }
+            }
+        }
     }
 
     /// Returns the next bytes to send, or None to end the connection.

@@ -11,6 +11,7 @@ use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
+use everview_core::Position;
 use everview_sync::wire::{COMPARE, Frame, SliceSum};
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -154,11 +155,22 @@ pub(super) async fn wait_for_permissions(node: &Node) -> Result<(), Problem> {
     node.views.state().failure.map_or(Ok(()), |failure| Err(not_ready(&failure)))
 }
 
-/// Returns an error unless a stream is in a slice, after all events that the node has now.
-pub(crate) async fn check(node: &Node, slice: &Slice, stream: &str) -> Result<(), Problem> {
+/// Returns an error unless a stream is in a slice, after all events that the node has now. If its row is inserted
+/// after a position, this returns the position before the last insert. The slice has none of its events up to there.
+pub(crate) async fn check(
+    node: &Node,
+    slice: &Slice,
+    stream: &str,
+    after: Position,
+) -> Result<Option<Position>, Problem> {
     wait_for_permissions(node).await?;
-    let outside = || crate::writer::WriteError::OutsideSlice(stream.into()).into();
-    slice.has(stream).then_some(()).ok_or_else(outside)
+    if !slice.has(stream) {
+        return Err(crate::writer::WriteError::OutsideSlice(stream.into()).into());
+    }
+    // Asked second, so that it is not before the insert that has brought the stream into the slice.
+    let Some(until) = slice.position_for_row(stream) else { return Ok(None) };
+    let insert = node.readers.last_insert(stream.into(), (after, until)).await?;
+    Ok(insert.map(Position::previous))
 }
 
 impl From<PatternError> for Problem {

@@ -87,7 +87,10 @@ pub(super) async fn events_of(
     readers: &ReaderPool,
 ) -> Result<Vec<(Position, Arc<str>)>, LogError> {
     let streams: Vec<_> = whole.missing.iter().map(|it| Arc::clone(&it.stream)).collect();
-    let found = readers.positions(streams.clone(), (Position::START, whole.position)).await?;
+    let mut found = readers.positions(streams.clone(), (Position::START, whole.position)).await?;
+    for (missing, positions) in whole.missing.iter().zip(&mut found) {
+        missing.retain_in_slice(positions);
+    }
     // With millions of events, this would hold up other requests on this thread.
     let sort = move || {
         let mut events = Vec::with_capacity(found.iter().map(Vec::len).sum());

@@ -35,6 +35,7 @@ struct CatalogueChange {
     stream: Arc<str>,
     /// The number of its events that all users had before.
     had: u64,
+    hidden: u64,
     /// The position of a new event; none if the stream has entered or left.
     event: Option<Position>,
 }
@@ -48,7 +49,7 @@ impl PublicStreams {
         edit: impl FnOnce(&mut IndexedStream),
     ) {
         let shared = |it: &IndexedStream| if it.is_for_everyone() { it.version } else { 0 };
-        let version = stream.version;
+        let IndexedStream { version, hidden, .. } = *stream;
         let had = shared(stream);
         if had > 0 {
             self.streams.remove(&(stream.last, number));
@@ -67,7 +68,12 @@ impl PublicStreams {
             self.journal.pop_front();
         }
         let event = (version < stream.version).then_some(stream.last);
-        self.journal.push_back(CatalogueChange { stream: Arc::clone(&stream.name), had, event });
+        self.journal.push_back(CatalogueChange {
+            stream: Arc::clone(&stream.name),
+            had,
+            hidden,
+            event,
+        });
         self.has_lost |= has < had;
         self.changes += 1;
         stream.journaled = self.changes;
@@ -97,11 +103,17 @@ impl PublicStreams {
         let unread = usize::try_from(self.changes - follower.journaled).unwrap_or(usize::MAX);
         let Some(first) = self.journal.len().checked_sub(unread) else { return false };
         for (journaled, change) in (follower.journaled..).zip(self.journal.range(first..)) {
-            let new = PendingChanges { had: change.had, journaled, positions: Vec::new() };
+            let new = PendingChanges {
+                had: change.had,
+                hidden: change.hidden,
+                journaled,
+                positions: Vec::new(),
+            };
             let noted = follower.noted.entry(Arc::clone(&change.stream)).or_insert(new);
             // Only the earliest note says what the follower has.
             if journaled < noted.journaled {
                 noted.had = change.had;
+                noted.hidden = change.hidden;
                 noted.journaled = journaled;
             }
             if let Some(position) = change.event {

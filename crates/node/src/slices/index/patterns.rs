@@ -184,6 +184,13 @@ impl SliceIndex {
         self.patterns.next_block += 1;
     }
 
+    /// Returns the streams of rows that the scan has counted, with their versions.
+    pub(crate) fn scanned_rows(&self) -> Vec<(Arc<str>, u64)> {
+        let streams = self.scanned_streams().into_iter().map(|number| &self.streams[number]);
+        let rows = streams.filter(|stream| self.is_row(&stream.name));
+        rows.map(|stream| (Arc::clone(&stream.name), stream.version)).collect()
+    }
+
     /// Ends the scan after its last block.
     pub(crate) fn finish_scan(&mut self) {
         for number in self.scanned_streams() {

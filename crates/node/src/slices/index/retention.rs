@@ -66,12 +66,13 @@ impl SliceIndex {
     }
 
     /// Gives a stream its version at the position of the index, if it needs one and has none yet.
-    /// `last` is the position of its last event, or a later one.
-    pub(crate) fn set_version(&mut self, name: &str, version: u64, last: Position) {
-        let Some(stream) = self.stream_without_version(name) else { return };
+    /// `last` is the position of its last event, or a later one. Returns true if [`SliceIndex::hide`] must follow.
+    pub(crate) fn set_version(&mut self, name: &str, version: u64, last: Position) -> bool {
+        let Some(stream) = self.stream_without_version(name) else { return false };
         stream.version = version;
         stream.last = last;
         stream.lacks_version = false;
+        self.is_row(name)
     }
 
     /// Returns a stream if its version is not known. One that matches a pattern enters first.

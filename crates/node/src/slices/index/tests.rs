@@ -89,7 +89,7 @@ impl Model {
         for stream in change.left {
             assert!(held.remove(&*stream).is_some());
         }
-        for MissingEvents { stream, had, positions } in change.missing {
+        for MissingEvents { stream, had, positions, .. } in change.missing {
             let own = held.entry(stream.to_string()).or_default();
             assert_eq!(had, own.len() as u64);
             own.extend(positions.unwrap_or_else(|| self.events[&*stream][own.len()..].to_vec()));

@@ -22,7 +22,7 @@ use crate::log::LogError;
 use crate::node::{Node, PAGE_BYTES, Pager};
 use crate::platform::metrics::FollowerGuard;
 use crate::services::status::FollowerRegistration;
-use crate::slices::{MissingEvents, SliceChange, SliceSubscription};
+use crate::slices::{SliceChange, SliceSubscription};
 
 /// The maximum number of events in a chunk. It also ends after [`PAGE_BYTES`].
 const CHUNK_EVENTS: usize = 2_000;
@@ -148,10 +148,9 @@ impl SliceStream {
                 self.is_ended = true;
                 return Ok(());
             };
-            write_left(change.left.iter().map(|stream| &**stream), text);
             let may_enter =
                 Position::START < self.position && change.missing.iter().any(|it| it.had == 0);
-            if !self.begin(change, claim).await? {
+            if !self.begin(change, claim, text).await? {
                 self.compare(text);
                 return Ok(());
             }
@@ -212,31 +211,45 @@ impl SliceStream {
         Some((self.following.next()?, None))
     }
 
-    /// Finds the events of a change. Returns false if the follower has not the sum that it claims.
+    /// Finds the events of a change, and writes the streams that have left. Returns false if the follower has not
+    /// the sum that it claims.
     async fn begin(
         &mut self,
         change: SliceChange,
         claim: Option<SliceSum>,
+        text: &mut String,
     ) -> Result<bool, LogError> {
-        let SliceChange { position, left, missing, sum } = change;
+        let SliceChange { position, mut left, missing, sum } = change;
         let mut unknown = Vec::new();
         let mut before = sum;
-        for MissingEvents { stream, had, positions } in missing {
-            match positions {
+        for events in missing {
+            match &events.positions {
                 Some(all) => {
-                    self.unsent.extend(all.into_iter().map(|it| (it, Arc::clone(&stream))));
+                    self.unsent.extend(all.iter().map(|it| (*it, Arc::clone(&events.stream))));
                 }
-                None => unknown.push((stream, had)),
+                None => unknown.push(events),
             }
         }
         let after = if claim.is_some() { self.position } else { Position::START };
-        let streams = unknown.iter().map(|(stream, _)| Arc::clone(stream)).collect();
+        let streams = unknown.iter().map(|it| Arc::clone(&it.stream)).collect();
         let found = self.node.readers.positions(streams, (after, position)).await?;
-        for ((stream, had), positions) in unknown.iter().zip(found) {
+        for (events, mut positions) in unknown.iter().zip(found) {
+            let stream = &events.stream;
+            events.retain_in_slice(&mut positions);
             before.remove(stream, positions.len() as u64);
-            let lacking = positions.into_iter().skip(usize::try_from(*had).unwrap_or_default());
+            let mut had = usize::try_from(events.had).unwrap_or_default();
+            // With another number than the row had at its cursor, it may have events of an earlier row.
+            if events.since_insert.is_some()
+                && 0 < had
+                && had != positions.partition_point(|it| *it <= self.position)
+            {
+                left.push(Arc::clone(stream));
+                had = 0;
+            }
+            let lacking = positions.into_iter().skip(had);
             self.unsent.extend(lacking.map(|position| (position, Arc::clone(stream))));
         }
+        write_left(left.iter().map(|stream| &**stream), text);
         self.unsent.sort_unstable_by_key(|(position, _)| std::cmp::Reverse(*position));
         // The follower takes in the past of entering streams only with the next sum.
         if !left.is_empty() || self.unsent.last().is_some_and(|(first, _)| *first <= self.position)

@@ -9,14 +9,16 @@ use std::time::{Duration, Instant};
 
 use everview_core::{Engine, NewEvent, Position, Rng, TableDumpReader};
 use everview_sync::definitions;
+use everview_sync::wire::SliceSum;
 use tempfile::TempDir;
 
 use super::whole::WholeIndex;
-use super::{GROUPS, USERS, pick, scope};
+use super::{Events, GROUPS, USERS, pick, scope};
 use crate::log::{Draft, EventLog as _, LogReader as _, MemoryLog};
 use crate::slices::closing::ClosedPermissions;
 use crate::slices::{
     ALL_USERS, AccessScope, ClaimedEvents, PatternLease, SliceChange, SliceSubscription, Slices,
+    matches,
 };
 use crate::views::slice_relations::SliceRelations;
 use crate::views::{LogEngine, MemoryBudget, ViewArchive};
@@ -78,12 +80,12 @@ fn random_stream(rng: &mut Rng) -> String {
 }
 
 impl Node {
-    fn new() -> Self {
+    fn new(views: &str) -> Self {
         let mut log = MemoryLog::default();
         log.lead().unwrap();
         let folder = tempfile::tempdir().unwrap();
         let mut engine = Engine::default();
-        engine.define(&definitions::parse(VIEWS).unwrap()).unwrap();
+        engine.define(&definitions::parse(views).unwrap()).unwrap();
         let slices = Arc::<Slices>::default();
         Self {
             archive: archive(&log, &folder),
@@ -247,7 +249,7 @@ impl Node {
 /// Returns the number of changes that were compared.
 fn run_seed(seed: u64) -> usize {
     let mut rng = Rng::new(seed);
-    let mut node = Node::new();
+    let mut node = Node::new(VIEWS);
     let mut clients = [
         scope(Some("ann"), "-"),
         scope(Some("bob"), "s-7"),
@@ -299,5 +301,124 @@ fn an_index_that_drops_streams_gives_the_changes_of_one_that_has_all() {
     for seed in 0..if std::env::var_os("EVERVIEW_FULL").is_some() { 500 } else { 12 } {
         println!("seed {seed}");
         assert!(30 < run_seed(seed));
+    }
+}
+
+/// A page is in the slices of the north, of everyone or of nobody. A pattern may open it too.
+const PAGES: &str = r#"
+tables.pages = { key = "id", columns = ["team"], stream = "stream" }
+[slices]
+streams = "SELECT stream, team FROM pages WHERE team = 'north'"
+everyone = "SELECT stream FROM pages WHERE team = 'all'"
+"#;
+
+/// The team of each page that exists, and the positions of each stream from its last insert on.
+#[derive(Default)]
+struct Pages {
+    teams: BTreeMap<String, &'static str>,
+    events: Events,
+}
+
+impl Pages {
+    fn change(&mut self, node: &mut Node, rng: &mut Rng) {
+        // The pages with high numbers seldom change, so their events get old.
+        let count = pick(rng, &[3, 3, 12]);
+        let id = rng.below(count);
+        let stream = format!("pages/{id}");
+        let team = pick(rng, &["north", "north", "all", "south"]);
+        let action = match self.teams.insert(stream.clone(), team) {
+            None => "inserted",
+            Some(_) => pick(rng, &["updated", "deleted"]),
+        };
+        let data = format!(r#"{{"id":{id},"team":"{team}"}}"#);
+        node.append(stream.clone(), &format!("pages.{action}"), data);
+        match action {
+            "inserted" => drop(self.events.remove(&stream)),
+            "deleted" => drop(self.teams.remove(&stream)),
+            _ => {}
+        }
+        self.events.entry(stream).or_default().push(node.log.head());
+    }
+
+    fn slice(&self, scope: &AccessScope) -> Events {
+        let mut events = self.events.clone();
+        events.retain(|stream, _| {
+            matches(&scope.streams, stream)
+                || scope.user.is_some() && self.teams.get(stream).is_some_and(|it| *it != "south")
+        });
+        events
+    }
+}
+
+/// Applies a change to the events of a follower, as its connection does.
+fn apply(change: SliceChange, log: &mut MemoryLog, held: &mut Events) {
+    for stream in &change.left {
+        held.remove(&**stream);
+    }
+    for missing in change.missing {
+        let mut all = log.positions(&missing.stream, (Position::START, change.position)).unwrap();
+        missing.retain_in_slice(&mut all);
+        let lacking = all.split_off(missing.had.try_into().unwrap());
+        let own = held.entry(missing.stream.to_string()).or_default();
+        own.extend(missing.positions.unwrap_or(lacking));
+        own.sort();
+    }
+    let mut sum = SliceSum::default();
+    for (stream, events) in held {
+        sum.add(stream, events.len() as u64);
+    }
+    assert_eq!(change.sum, sum);
+}
+
+#[test]
+fn a_slice_has_the_stream_of_a_row_from_its_last_insert_on() {
+    let user = |pattern| AccessScope {
+        groups: vec!["north".into()],
+        ..(*scope(Some("ann"), pattern)).clone()
+    };
+    let scopes = [user("-").into(), user("pages/1*").into(), scope(None, "pages/2")];
+    for seed in 0..6 {
+        let mut rng = Rng::new(seed);
+        let mut node = Node::new(PAGES);
+        let mut pages = Pages::default();
+        let mut clients =
+            scopes.clone().map(|scope| (Client { scope, ..Client::default() }, Events::new()));
+        for step in 0..300 {
+            for _ in 0..=rng.below(4) {
+                pages.change(&mut node, &mut rng);
+            }
+            // The event index then has several blocks, and a short stream is looked up in the log.
+            for _ in 0..if step % 100 == 50 { 1_100 } else { 0 } {
+                node.append("other".into(), "Noted", "{}".into());
+            }
+            while node.views.read(&mut node.log, usize::MAX).unwrap() {}
+            node.update();
+            match rng.below(20) {
+                0 => {
+                    for (client, _) in &mut clients {
+                        client.following = None;
+                    }
+                    node.restart();
+                }
+                1..4 => node.forget_events(),
+                _ => node.relations.load_patterns(node.views.engine.log(), &mut node.archive),
+            }
+
+            let (client, held) = &mut clients[pick(&mut rng, &[0, 0, 1, 2])];
+            let change = if let Some(following) = &client.following {
+                following.next().unwrap()
+            } else {
+                let patterns = &client.scope.streams;
+                client.lease = node.slices.state().index.as_mut().map(|it| it.lease(patterns));
+                let slice = node.slices.of((*client.scope).clone());
+                let followed = slice.follow(&ClaimedEvents::UpTo(Position::START));
+                let Some((following, change)) = followed else { continue };
+                client.following = Some(following);
+                held.clear();
+                change
+            };
+            apply(change, &mut node.log, held);
+            assert_eq!(*held, pages.slice(&client.scope), "seed {seed}, step {step}");
+        }
     }
 }

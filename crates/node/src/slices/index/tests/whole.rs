@@ -92,7 +92,8 @@ impl WholeFollower {
     fn note(&mut self, number: usize, stream: &WholeStream) -> &mut PendingChanges {
         let had = if self.has(stream) { stream.version } else { 0 };
         self.signal.news.notify_one();
-        let new = PendingChanges { had, journaled: stream.journaled, positions: Vec::new() };
+        let new =
+            PendingChanges { had, hidden: 0, journaled: stream.journaled, positions: Vec::new() };
         self.noted.entry(number).or_insert(new)
     }
 
@@ -307,6 +308,7 @@ impl WholeIndex {
                     stream: Arc::clone(name),
                     had,
                     positions: None,
+                    since_insert: None,
                 });
             }
         }
@@ -342,7 +344,12 @@ impl WholeIndex {
                 follower.sum.add(&name, stream.version - had);
                 let are_all = had + positions.len() as u64 == stream.version;
                 let positions = are_all.then_some(positions);
-                change.missing.push(MissingEvents { stream: name, had, positions });
+                change.missing.push(MissingEvents {
+                    stream: name,
+                    had,
+                    positions,
+                    since_insert: None,
+                });
             }
         }
         change.sum = follower.sum;
@@ -509,7 +516,8 @@ impl WholeCatalogue {
         let unread = usize::try_from(self.changes - follower.journaled).unwrap_or(usize::MAX);
         let Some(first) = self.journal.len().checked_sub(unread) else { return false };
         for (journaled, change) in (follower.journaled..).zip(self.journal.range(first..)) {
-            let new = PendingChanges { had: change.had, journaled, positions: Vec::new() };
+            let new =
+                PendingChanges { had: change.had, hidden: 0, journaled, positions: Vec::new() };
             let noted = follower.noted.entry(change.stream).or_insert(new);
             // Only the earliest note says what the follower has.
             if journaled < noted.journaled {
