@@ -337,8 +337,9 @@ fn retention_once_old(
     let table = stream.split_once('/').map(|(table, _)| table);
     if let Some(table) = table.filter(|table| tables.iter().any(|known| known.name == *table)) {
         return match event.event_type.strip_prefix(table) {
-            Some(".inserted" | ".updated") => Retention::DropIfReplaced { is_deletion: false },
-            Some(".deleted") => Retention::DropIfReplaced { is_deletion: true },
+            Some(".inserted") => Retention::DropInsert,
+            Some(".updated") => Retention::DropIfReplaced,
+            Some(".deleted") => Retention::DropDeletion,
             _ => Retention::Keep,
         };
     }

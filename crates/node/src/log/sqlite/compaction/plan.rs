@@ -23,11 +23,12 @@ pub(crate) enum Retention {
     Exclude,
     /// It is dropped if all events of its stream may be.
     DropWithStream,
-    /// It is a state of a row, and is dropped if a later state may be dropped too. A deletion is also dropped once it
-    /// has nothing left to delete.
-    DropIfReplaced {
-        is_deletion: bool,
-    },
+    /// It is a state of a row, and is dropped if a later state may be dropped too.
+    DropIfReplaced,
+    /// The same, but it stays after earlier events that do. Slices hide those only by this event.
+    DropInsert,
+    /// The same, but it is also dropped once it has nothing left to delete.
+    DropDeletion,
 }
 
 /// The events that the new log lacks. It keeps all that come after the plan was made.
@@ -99,16 +100,19 @@ impl CopyPlan {
                     self.dropped.insert(position);
                 }
             }
-            Retention::DropIfReplaced { is_deletion } => {
+            Retention::DropIfReplaced | Retention::DropInsert | Retention::DropDeletion => {
                 let row = self.rows.entry(stored.stream).or_default();
                 row.slot = stored.slot();
                 if let Some(replaced) = row.replaceable.replace(position) {
                     self.dropped.insert(replaced);
                     row.dropped += 1;
                 }
-                if is_deletion && row.dropped + 1 == stored.record.version {
+                let is_first = row.dropped + 1 == stored.record.version;
+                if retention == Retention::DropDeletion && is_first {
                     self.dropped.insert(position);
                     row.dropped += 1;
+                    row.replaceable = None;
+                } else if retention == Retention::DropInsert && !is_first {
                     row.replaceable = None;
                 }
             }
@@ -177,4 +181,34 @@ pub(super) fn parse(parser: &mut EventParser, record: &Record) -> Result<NewEven
     let parsed = parser.parse(&record.json);
     parsed
         .map_err(|error| LogError::Damaged { position: record.position, detail: error.to_string() })
+}
+
+#[cfg(test)]
+mod tests {
+    use everview_core::Epoch;
+
+    use super::*;
+    use crate::log::sqlite::event::stream_of;
+
+    /// Returns which events of one row stay.
+    fn kept(events: [Retention; 4]) -> [bool; 4] {
+        let mut plan = CopyPlan::default();
+        let stream = stream_of("pages/1");
+        for (version, retention) in (1..).zip(events) {
+            let position = Position::new(version);
+            let record = Record { position, epoch: Epoch::new(1), version, json: "{}".into() };
+            plan.add(&StoredEvent::new(record, [stream; 2], stream, None), retention);
+        }
+        [1, 2, 3, 4].map(|position| plan.keeps(position))
+    }
+
+    #[test]
+    fn an_insert_stays_as_long_as_an_event_of_an_earlier_row_does() {
+        use Retention::{DropDeletion, DropIfReplaced, DropInsert, Keep};
+
+        let after = |first| kept([first, DropDeletion, DropInsert, DropIfReplaced]);
+
+        assert_eq!(after(Keep), [true, false, true, true]);
+        assert_eq!(after(DropInsert), [false, false, false, true]);
+    }
 }
