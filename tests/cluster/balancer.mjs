@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { Cluster, Node } from "./cluster.mjs";
-import { freePort, Machine, until } from "./machine.mjs";
+import { freePort, until } from "./machine.mjs";
+import { NameServer } from "./name-server.mjs";
 import { Postgres } from "./stores.mjs";
 
 export const VIEWS = 'views.counts = { key = "subject", on.Counted.add.n = "data.n" }';
@@ -16,34 +17,80 @@ const INTERVAL_MS = 60;
 
 let lastEvent = 0;
 
-/** Returns a file of `deploy` with nothing changed but its addresses. */
-function deployed(name, port, nodes) {
-  const text = readFileSync(new URL(`../../deploy/${name}`, import.meta.url), "utf8");
-  const addressOf = (_, letter) => nodes["abc".indexOf(letter)].url.slice("http://".length);
-  return text.replace(/\b([abc]):4300/g, addressOf).replace(/(bind|listen) :?4300/, `$1 127.0.0.1:${port}`);
+const deployed = (name) => readFileSync(new URL(`../../deploy/${name}`, import.meta.url), "utf8");
+
+/** Replaces the ports of the nodes. One that the test lacks gets a port that it has reserved, and left closed. */
+function withPorts(text, { ports, closedPort }, hostOf) {
+  return text.replace(/\b([abc]):4300/g, (_, name) => `${hostOf(name)}:${ports["abc".indexOf(name)] ?? closedPort}`);
 }
 
-const BALANCERS = {
-  HAProxy(folder, port, nodes, hasRetries) {
-    const text = deployed("haproxy.cfg", port, nodes);
-    writeFileSync(join(folder, "haproxy.cfg"), hasRetries ? text : text.replace("retries 3", "retries 0"));
+const COMMANDS = {
+  /** The names stay. Only the ports change, and the two places at which HAProxy would ask the machine for a name. */
+  HAProxy({ folder, port, nameServer, hasRetries = true, addressAtStart, change = (text) => text, ...nodes }) {
+    const shipped = withPorts(deployed("haproxy.cfg"), nodes, (name) => name);
+    const text = change(hasRetries ? shipped : shipped.replace("retries 3", "retries 0"))
+      .replace("bind :4300", `bind 127.0.0.1:${port}`)
+      .replace("parse-resolv-conf", `nameserver test 127.0.0.1:${nameServer.port}`)
+      .replace(",libc", addressAtStart ? `,${addressAtStart}` : "");
+    // Without that section or that option, HAProxy asks the machine by default.
+    assert.match(text, /^ {4}default-server .*init-addr .*^resolvers default$.*nameserver test/ms);
+    assert.doesNotMatch(text, /libc|parse-resolv-conf/);
+    writeFileSync(join(folder, "haproxy.cfg"), text);
     return [process.env.HAPROXY, "-db", "-f", join(folder, "haproxy.cfg")];
   },
-  nginx(folder, port, nodes) {
+  /** It asks only the machine for names, so it gets addresses. */
+  nginx({ folder, port, ...nodes }) {
     const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
+    const text = withPorts(deployed("nginx.conf"), nodes, () => "127.0.0.1");
     writeFileSync(
       join(folder, "nginx.conf"),
       `daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
-      http { access_log off; ${paths.join(" ")}\n${deployed("nginx.conf", port, nodes)} }`,
+      http { access_log off; ${paths.join(" ")}\n${text.replace("listen 4300", `listen 127.0.0.1:${port}`)} }`,
     );
     return [process.env.NGINX, "-p", `${folder}/`, "-c", "nginx.conf", "-e", "stderr"];
   },
 };
 
+/** A balancer with its file of `deploy`. It is asked in the way of a node. */
+export class Balancer extends Node {
+  nameServer = new NameServer({ a: "127.0.0.1", b: "127.0.0.1", c: "127.0.0.1" });
+
+  /**
+   * Starts it in a new folder, before up to three nodes. For HAProxy, `addressAtStart` is what the machine says of
+   * their names, as from its hosts file, and `change` may rewrite the file.
+   */
+  async open(folder, nodes, { program = "HAProxy", ...settings } = {}) {
+    const [port, closedPort] = [await freePort(), await freePort()];
+    const ports = nodes.map(({ url }) => new URL(url).port);
+    const nameServer = await this.nameServer.open();
+    mkdirSync(folder);
+    this.command = COMMANDS[program]({ folder, port, ports, closedPort, nameServer, ...settings });
+    Object.assign(this, { ready: /^/, url: `http://127.0.0.1:${port}`, headers: nodes[0].headers });
+    await this.start();
+    return this;
+  }
+
+  /** Waits until it sends requests to these nodes, and to no others. */
+  untilServing(nodes) {
+    const isServing = async () => {
+      const names = new Set();
+      for (let count = 0; count < 12; count += 1) names.add((await this.ask("/cluster")).nodes[0].node);
+      return names.size === nodes.length && nodes.every(({ name }) => names.has(name));
+    };
+    return until(`the balancer uses ${nodes.map(({ name }) => name)}`, isServing).catch((cause) =>
+      Promise.reject(new Error(this.said, { cause })),
+    );
+  }
+
+  async end() {
+    await this.kill();
+    this.nameServer.close();
+  }
+}
+
 /** The node A shares zone a with the primary, and B shares zone b with the replica. C is in zone c. */
 export class Zones extends Cluster {
-  /** Asks the balancer, in the way of a node. */
-  front = new Node();
+  front = new Balancer();
 
   async open({ balancer = "HAProxy", hasRetries = true, isSynchronous = true, options = [] } = {}) {
     await this.start(new Postgres(), { count: 0, rate: 0, hasLinks: true });
@@ -56,22 +103,13 @@ export class Zones extends Cluster {
     writeFileSync(this.views, VIEWS);
     for (const zone of "abc") await this.add("--zone", zone, "--views", this.views, ...options);
     await this.mend();
-    const [folder, port] = [join(this.folder, "balancer"), await freePort()];
-    mkdirSync(folder);
-    this.balancer = new Machine(BALANCERS[balancer](folder, port, this.nodes, hasRetries), /^/);
-    await this.balancer.start();
-    this.front.url = `http://127.0.0.1:${port}`;
-    await this.untilServing(this.nodes).catch((cause) => Promise.reject(new Error(this.balancer.said, { cause })));
+    await this.front.open(join(this.folder, "balancer"), this.nodes, { program: balancer, hasRetries });
+    await this.untilServing(this.nodes);
     return this;
   }
 
-  /** Waits until the balancer sends requests to these nodes, and to no others. */
   untilServing(nodes) {
-    return until(`the balancer uses ${nodes.map(({ name }) => name)}`, async () => {
-      const names = new Set();
-      for (let count = 0; count < 12; count += 1) names.add((await this.front.ask("/cluster")).nodes[0].node);
-      return names.size === nodes.length && nodes.every(({ name }) => names.has(name));
-    });
+    return this.front.untilServing(nodes);
   }
 
   /** Gives a stopped node another name and an empty disk, as a new container has. */
@@ -92,7 +130,7 @@ export class Zones extends Cluster {
   }
 
   async end() {
-    await this.balancer?.kill();
+    await this.front.end();
     await super.end();
   }
 }
