@@ -39,8 +39,14 @@ spec:
         - name: everview
           # Built from deploy/Containerfile.
           image: registry.example/everview:0.2.0
+          # The image listens on IPv4, since not every kernel has IPv6.
           # A pod has the label of its zone only if the cluster copies it there, and an empty option is refused.
-          command: [sh, -c, 'exec everview serve ${ZONE:+--zone "$ZONE"}']
+          command:
+            - sh
+            - -c
+            - |
+              case "$POD_IP" in *:*) export EVERVIEW_LISTEN='[::]:4300' ;; esac
+              exec everview serve ${ZONE:+--zone "$ZONE"}
           env:
             - name: ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }

@@ -36,6 +36,7 @@
 //! Nodes send each other their status in a message of its own (`StatusGossip`), once a second.
 //! Heartbeats renew the lease and so stay small. With each status message, a node also asks the store for its servers.
 
+mod advertised_url;
 mod entry;
 mod erasures;
 mod members;
@@ -258,6 +259,11 @@ impl SharedLog {
 
     pub(crate) const fn is_advertised(&self) -> bool {
         self.advertise.is_some()
+    }
+
+    /// Returns the advertised URL, if it is none at which a node could be reached.
+    pub(crate) fn invalid_advertised_url(&self) -> Option<&str> {
+        self.advertise.as_deref().filter(|url| advertised_url::parse(url).is_none())
     }
 
     /// Returns an error if the files for TLS to the store cannot be used.

@@ -128,7 +128,7 @@ impl Replica {
         let address = StoreAddress::new(&settings, own, is_unguarded);
         let mut members = ClusterMembers::new(settings.mode, Instant::now());
         members.own.node = settings.name.unwrap_or_default();
-        members.own.address = settings.advertise.map(|url| url.trim_end_matches('/').into());
+        members.own.address = settings.advertise.as_deref().and_then(super::advertised_url::parse);
         members.own.zone = settings.zone.filter(|zone| !zone.is_empty());
         members.own.is_ephemeral = settings.ephemeral;
         members.facts.faults = settings.faults;

@@ -116,6 +116,12 @@ pub enum ServeError {
         /// The address that the node listens on.
         address: SocketAddr,
     },
+    /// The advertised URL is none at which a node could be reached.
+    #[error("expected a URL such as http://a.shop.example:4300 for --advertise, found `{found}`")]
+    AdvertisedUrl {
+        /// The text.
+        found: String,
+    },
     /// The operating system refused a thread, a socket or the like.
     #[error("the node could not be started: {0}")]
     System(io::Error),

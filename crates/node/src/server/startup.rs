@@ -195,6 +195,9 @@ impl NodeSettings {
         let tls =
             certificate.clone().map(|own| ReloadingAcceptor::new(own, clients)).transpose()?;
         self.shared_log.iter().try_for_each(SharedLog::check_certificates)?;
+        if let Some(found) = self.shared_log.as_ref().and_then(SharedLog::invalid_advertised_url) {
+            return Err(ServeError::AdvertisedUrl { found: found.into() });
+        }
         let forwarder = Forwarder::new(certificate.clone(), self.shared_log.as_ref())?;
         let service_scope = if self.is_unguarded {
             ServiceScope::Anywhere
