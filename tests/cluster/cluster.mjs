@@ -65,11 +65,11 @@ export class Cluster {
   /**
    * Starts a store and nodes. With `hasLinks`, nodes can be cut off, and `change` rewrites what they send. With
    * `hasClocks`, their clocks can be set. `rate` is that of the shop on each node, which brings its commands and views;
-   * 0 is none. `headers` go with each request.
+   * 0 is none. `headers` go with each request, and `env` replaces the variables of the nodes.
    */
-  async start(store, { count = 3, options = [], rate = 0.01, hasLinks = false, hasClocks = false, change, headers } = {}) {
+  async start(store, { count = 3, options = [], rate = 0.01, hasLinks = false, hasClocks = false, change, headers, env } = {}) {
     chmodSync(this.folder, 0o711);
-    Object.assign(this, { store, rate, hasLinks, hasClocks, change, headers });
+    Object.assign(this, { store, rate, hasLinks, hasClocks, change, headers, env });
     await store.start(this.folder);
     for (let index = 0; index < count; index += 1) await this.add(...options);
     await this.mend();
@@ -84,7 +84,7 @@ export class Cluster {
     const log = this.store.url(this.hasLinks ? links.map(({ port }) => port) : ports);
     const own = [...(log ? ["--log", log, "--name", name] : []), "--listen", listen, "--data", join(this.folder, name)];
     if (this.rate) own.push("--example", this.rate);
-    const node = new Node([this.program ?? process.env.EVERVIEW, "serve", ...own, ...options], /everview: https?:/);
+    const node = new Node([this.program ?? process.env.EVERVIEW, "serve", ...own, ...options], /everview: https?:/, { env: this.env });
     if (this.hasClocks) node.fakeClock(join(this.folder, `${name}.clock`));
     await Object.assign(node, { name, links, headers: this.headers, url: `http://${listen}` }).start();
     this.nodes.push(node);

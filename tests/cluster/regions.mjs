@@ -18,9 +18,9 @@ export class Regions {
 
   /**
    * Starts `count` nodes in each region, or one with a log of its own if `count` is 0. `app` is the text of a module.
-   * With `isApart`, the regions begin without a link.
+   * With `isApart`, the regions begin without a link. `headers` and `env` are as for a cluster.
    */
-  async start(count, { app, options = [], isEncrypted = false, isApart = false, hasClocks = false } = {}) {
+  async start(count, { app, options = [], isEncrypted = false, isApart = false, hasClocks = false, headers, env } = {}) {
     const ports = [await freePort(), await freePort()];
     this.links = await Promise.all(ports.map((port) => new Link().open(port)));
     this.unplug(isApart);
@@ -33,7 +33,7 @@ export class Regions {
       const own = [app ? "--app" : "--views", file, "--region", index + 1, "--peer", peer];
       const all = [...own, ...(isEncrypted ? ["--log-keys", keys] : []), ...options];
       const store = count ? new JetStream({ servers: 1 }) : new Disk();
-      return cluster.start(store, { count: count || 1, options: all, rate: 0, hasClocks });
+      return cluster.start(store, { count: count || 1, options: all, rate: 0, hasClocks, headers, env });
     });
     await Promise.all(started);
     this.nodes = this.both.flatMap(({ nodes }) => nodes);

@@ -7,12 +7,13 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 
 import { listen } from "../../crates/wasm/npm/test/network.mjs";
-import { everview } from "./cluster.mjs";
+import { Cluster, everview } from "./cluster.mjs";
 import { until } from "./machine.mjs";
 import { BANK, byStamp, command, eventsOf, metric, post } from "./regions/bank.mjs";
 import { RegionsModel } from "./regions/model.mjs";
 import { Regions } from "./regions.mjs";
 import { Dice } from "./together/dice.mjs";
+import { token, writeAccess } from "./users.mjs";
 
 const IS_FULL = Boolean(process.env.EVERVIEW_FULL);
 const manual = readFileSync(join(import.meta.dirname, "../../docs/operate/regions.md"), "utf8");
@@ -201,6 +202,65 @@ test("a command is recognised in the other region, whatever was written there me
     for (const key of ["first", "second"]) assert.equal((await withdraw(node, key, 2)).code, "key-reused");
     assert.deepEqual(await rowsOf(node, "accounts"), [{ subject: "account-1", cents: -4 }]);
   }
+});
+
+test("both regions accept each retry, and refuse a key for another stream unless its sender is limited", async (context) => {
+  const as = (claims) => ({ authorization: `Bearer ${token("ann", claims)}` });
+  const regions = await started(context, 0, {
+    options: ["--access", writeAccess(new Cluster().folder)],
+    headers: as({ role: "admin" }),
+    env: { ...process.env, EVERVIEW_KEY: token("peer", { role: "viewer" }) },
+    isApart: true,
+  });
+  const [one, two] = regions.nodes;
+  const send = async (node, [type, stream, cents, key, sender]) => {
+    const headers = { ...sender, "idempotency-key": key };
+    const { code, status } = await node.ask(`/commands/${type}?stream=${stream}`, { body: { cents }, headers });
+    return code ?? status;
+  };
+  const limited = as({ role: "writer", streams: ["own-*"] });
+  const accepted = [
+    ["Deposit", "a", 50, "alone"],
+    ["Deposit", "a", 1, "other-stream"],
+    ["Deposit", "a", 2, "other-data"],
+    ["Withdraw", "a", 3, "rejected"],
+    ["Deposit", "a", 4, "rejected-elsewhere"],
+    ["Deposit", "own-1", 5, "alone", limited],
+    ["Deposit", "own-1", 6, "limited", limited],
+  ];
+  for (const command of accepted) assert.equal(await send(one, command), 200);
+  assert.equal(await send(two, accepted[3]), "command-rejected");
+  assert.equal(await send(two, ["Withdraw", "b", 4, "rejected-elsewhere"]), "command-rejected");
+  assert.equal(await send(two, ["Deposit", "b", 1, "other-stream"]), 200);
+  assert.equal(await send(two, ["Deposit", "a", 9, "other-data"]), 200);
+  regions.unplug(false);
+  await converged(regions);
+  accepted.push(["Deposit", "own-2", 7, "alone", limited], ["Deposit", "b", 8, "limited"]);
+  for (const command of accepted.slice(-2)) assert.equal(await send(two, command), 200);
+  await converged(regions);
+  const assertKeysHold = async () => {
+    for (const node of regions.nodes) {
+      for (const [type, stream, cents, key, sender] of accepted) {
+        if (!sender) assert.equal(await send(node, ["Deposit", "c", cents, key]), "key-reused", key);
+        assert.equal(await send(node, ["Deposit", stream, cents + 100, key, sender]), "key-reused", key);
+        assert.equal(await send(node, ["Close", stream, cents, key, sender]), "key-reused", key);
+        assert.equal(await send(node, [type, stream, cents, key, sender]), 200, key);
+      }
+      const balances = Object.fromEntries((await rowsOf(node, "accounts")).map(Object.values));
+      assert.deepEqual(balances, { a: 54, b: 8, "own-1": 11, "own-2": 7 });
+    }
+  };
+  await assertKeysHold();
+
+  const body = BANK.replace("Withdraw:", "Spend:").replace(/Deposit: .*/, 'Deposit: () => ({ rejected: "closed" }),');
+  for (const node of regions.nodes) {
+    assert.ok((await node.ask("/app", { method: "PUT", body })).status < 300);
+    await until(
+      "the rules have changed",
+      async () => (await command(node, "Withdraw", "z", { cents: 1 })).status === 404,
+    );
+  }
+  await assertKeysHold();
 });
 
 test("a long list says how many conflicts there are, and a resolution reaches both regions", async (context) => {

@@ -178,6 +178,11 @@ impl Rules {
         }
     }
 
+    /// Returns the hash of the module that the definitions name.
+    pub(crate) fn module_hash(&self) -> Option<&str> {
+        self.hash.as_deref()
+    }
+
     /// Ends the current module, unless it has this hash. [`Rules::advance`] loads the next one.
     pub(crate) fn switch(&mut self, hash: Option<String>, bus: &mut CommandBus) {
         if self.hash == hash && !matches!(self.stage, RulesStage::Due(_)) {

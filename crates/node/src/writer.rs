@@ -27,6 +27,7 @@
 mod admission;
 mod append;
 mod command;
+mod command_mark;
 mod commit_batch;
 mod dispatch;
 mod erasure;

@@ -5,6 +5,8 @@
 //!
 //! Nothing that is written to one stream can block a command on another: the idempotency keys of
 //! limited senders count within their stream, and an event whose id is taken gets a longer one.
+//!
+//! Two regions share no receipts. A key that the other one has accepted is known by its events.
 
 use std::borrow::Cow;
 use std::cell::{OnceCell, RefCell};
@@ -12,19 +14,20 @@ use std::collections::BTreeSet;
 
 use everview_core::command::{
     Command, CommandBus, DispatchError, Draft, EventStore, FoundRow, LookupError, Outcome, Receipt,
-    RowAnswer, RowRange, StoreError,
+    RowAnswer, RowRange, StoreError, is_event_of,
 };
 use everview_core::json::Json;
 use everview_core::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, UpcastError, Value};
 use everview_sync::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
+use super::command_mark;
 use super::commit_batch::CommitBatch;
 use super::permissions::{WritePermission, remember_refusal, with_cause};
 use super::region_clock::RegionClock;
 use super::rows::{NotYet, WriterViews};
 use super::{DispatchRequest, WriteError, WriterThread, as_line, with_user};
-use crate::log::{EventLog, LogError, LogReader, Record};
+use crate::log::{ERASED_STREAM, EventLog, LogError, LogReader, Record};
 use crate::platform::clock;
 use crate::slices::is_personal;
 
@@ -135,8 +138,12 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let command = &dispatch.command;
         let key = command.idempotency_key.as_deref()?;
         let permission = WritePermission { dispatch, crosses_groups: false, is_withheld: false };
-        let receipt = self.bus_and_store(group, permission).1.receipt(key)?;
-        receipt.is_of(command).then_some(receipt.outcome)
+        let (_, store) = self.bus_and_store(group, permission);
+        if let Some(receipt) = store.receipt(key) {
+            return receipt.is_of(command).then_some(receipt.outcome);
+        }
+        let stream = store.region.map(|_| store.stream(&command.stream))?;
+        command_mark::outcome_under_other_rules(&stream, command, store.module)
     }
 
     fn bus_and_store<'a>(
@@ -144,7 +151,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         group: &'a mut CommitBatch,
         permission: WritePermission<'a>,
     ) -> (&'a mut CommandBus, DecisionLog<'a>) {
-        let Self { bus, log, reader, views, clock, .. } = self;
+        let Self { bus, log, reader, views, clock, rules, .. } = self;
         let DispatchRequest { command, patterns, .. } = permission.dispatch;
         let store = DecisionLog {
             log_and_group: LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group }.into(),
@@ -154,6 +161,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             is_limited: patterns.is_some(),
             permission,
             region: clock.as_ref().map(RegionClock::region),
+            module: rules.module_hash(),
             streams: ReadStreams::default(),
             failure: RefCell::default(),
         };
@@ -259,6 +267,8 @@ struct DecisionLog<'a> {
     is_limited: bool,
     permission: WritePermission<'a>,
     region: Option<u8>,
+    /// The hash of the module in force.
+    module: Option<&'a str>,
     streams: ReadStreams,
     /// An error that is not passed to the bus. Nothing that was decided after it may be written.
     failure: RefCell<Option<CommandHalt>>,
@@ -284,6 +294,32 @@ impl DecisionLog<'_> {
             Ok(group.find(source, id).is_some() || log.find(source, id)?.is_some())
         });
         has == Some(true)
+    }
+
+    /// Returns true if a region has written an event with this source and id. An older one may be that of
+    /// a limited sender, and has its receipt in both regions.
+    fn has_stamped(&self, source: &str, id: &str) -> bool {
+        let has = self.read(|LogAndGroup { log, reader, group }| {
+            if let Some((_, draft)) = group.find(source, id) {
+                return Ok(EventStamp::of(&draft.json).is_some());
+            }
+            let Some(position) = log.find(source, id)? else { return Ok(false) };
+            let Some(record) = reader.read(position.previous(), 1)?.pop() else { return Ok(false) };
+            // An erased event has lost its stamp.
+            Ok(EventStamp::of(&record.json).is_some()
+                || record.stored_event()?.subject.starts_with(ERASED_STREAM))
+        });
+        has == Some(true)
+    }
+
+    /// Returns true if the other region has accepted a key for the stream of the command.
+    fn is_accepted_in_other_region(&self, key: &str) -> bool {
+        self.region.is_some_and(|own| {
+            self.stream(&self.command.stream).iter().any(|event| {
+                is_event_of(key, &event.id)
+                    && EventStamp::of(&event.raw).is_some_and(|stamp| stamp.region != own)
+            })
+        })
     }
 
     /// Returns an event with an id that no other one has. Clients still see by its beginning which
@@ -425,7 +461,14 @@ impl EventStore for DecisionLog<'_> {
         let mut positions = Vec::with_capacity(events.len());
         for event in events {
             let version = self.version(&event.subject) + 1;
-            let event = self.with_free_id(event);
+            let mut event = self.with_free_id(event);
+            if let Some(module) = self.module
+                && self.region.is_some()
+                && self.command.idempotency_key.is_some()
+                && positions.is_empty()
+            {
+                command_mark::mark(event.to_mut(), self.command, module);
+            }
             let group = &mut *self.log_and_group.get_mut().group;
             if let Err(error) = Json::parse(&event.data) {
                 group.roll_back(start);
@@ -440,11 +483,19 @@ impl EventStore for DecisionLog<'_> {
         Ok(positions)
     }
 
+    fn has_event(&mut self, source: &str, id: &str) -> bool {
+        self.region.is_some() && !self.is_limited && self.has_stamped(source, id)
+    }
+
     fn receipt(&self, key: &str) -> Option<Receipt> {
-        self.stored_receipt(&self.in_stream(key), key).or_else(|| {
+        let receipt = self.stored_receipt(&self.in_stream(key), key).or_else(|| {
             let shared = self.stored_receipt(key, key)?;
             (!self.is_limited || shared.is_of(self.command)).then_some(shared)
-        })
+        })?;
+        let is_done = receipt.is_of(self.command)
+            && matches!(&receipt.outcome, Outcome::Accepted { positions, .. } if !positions.is_empty());
+        // While the regions were apart, this one may have rejected the key, or given it to another command.
+        (is_done || !self.is_accepted_in_other_region(key)).then_some(receipt)
     }
 
     fn keep_receipt(&mut self, receipt: Receipt) -> Option<Receipt> {

@@ -82,7 +82,11 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         Some(decided.or_else(|error| match error {
             WriteError::Rules(_)
             | WriteError::Command(
-                DispatchError::Undecided { .. } | DispatchError::UnreadableEvent { .. },
+                DispatchError::Undecided { .. }
+                | DispatchError::UnreadableEvent { .. }
+                | DispatchError::NoDecider { .. }
+                | DispatchError::InvalidCommand { .. }
+                | DispatchError::KeyReused { .. },
             ) => self.original_outcome(group, &job.dispatch).ok_or(error),
             // The reason of a rejection may have erased data.
             _ if error.is_erased() => {
