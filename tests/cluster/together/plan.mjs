@@ -12,6 +12,7 @@ import { Disk, JetStream, Postgres } from "../stores.mjs";
 import { Dice } from "./dice.mjs";
 import * as alerts from "./steps/alerts.mjs";
 import * as backups from "./steps/backups.mjs";
+import * as balancers from "./steps/balancers.mjs";
 import * as batches from "./steps/batches.mjs";
 import * as compactions from "./steps/compactions.mjs";
 import * as damage from "./steps/damage.mjs";
@@ -24,6 +25,7 @@ import * as payments from "./steps/payments.mjs";
 import * as people from "./steps/people.mjs";
 import * as quarantine from "./steps/quarantine.mjs";
 import * as reactions from "./steps/reactions.mjs";
+import * as regions from "./steps/regions.mjs";
 import * as releases from "./steps/releases.mjs";
 import * as sharing from "./steps/sharing.mjs";
 
@@ -44,6 +46,8 @@ const STEPS = {
   ...payments,
   ...compactions,
   ...migrations,
+  ...balancers,
+  ...regions,
 };
 
 const STORES = [
@@ -59,6 +63,7 @@ export const QUICK_SEEDS = [0, 1, 2];
 function setupOf(seed) {
   return {
     seed,
+    isQuick: QUICK_SEEDS.includes(seed),
     ...STORES[seed % STORES.length],
     mode: seed % 2 === 0 ? "active-passive" : "active-active",
     isEncrypted: seed % 18 < 12,
@@ -92,7 +97,7 @@ export function planOf(seed, chosen) {
   for (const name of chosen ?? [])
     assert.ok(known.includes(name), `expected one of ${known.join(", ")}; found ${name}`);
   const setup = setupOf(seed);
-  const names = chosen ?? new Dice(`${seed}`).shuffled(QUICK_SEEDS.includes(seed) ? shareOf(seed) : known);
+  const names = chosen ?? new Dice(`${seed}`).shuffled(setup.isQuick ? shareOf(seed) : known);
   const traits = [
     setup.store,
     setup.isCluster && setup.mode,

@@ -197,6 +197,7 @@ pub(super) fn together(gate: &mut Gate) -> Result<()> {
     programs::PGREP.require()?;
     let mut test = cluster::script()?;
     test.args(["--test", "--test-reporter=spec", "--test-timeout=2400000", "together.mjs"])
+        .env("HAPROXY", programs::HAPROXY.require()?)
         .env("POSTGRES", programs::postgres()?)
         .env("PACKAGE", gate.package()?)
         .env("EVERVIEW", gate.server()?);

@@ -115,7 +115,7 @@ pub(super) const SLOW: &[Step] = &[
         .needs(&[POSTGRES, NATS, REDIS, PGBOUNCER, NGINX, HAPROXY, PGREP])
         .needs_if_full(&[FAKETIME, OPENSSL]),
     step("together", "one application with all features, under faults", package::together)
-        .needs(&[POSTGRES, NATS, PGREP]),
+        .needs(&[POSTGRES, NATS, HAPROXY, PGREP]),
     step("e2e", "the dashboard, in Chromium", e2e::run)
         .needs(&[CHROMIUM, POSTGRES, NATS, HAPROXY])
         .needs_if_full(&[NGINX]),
