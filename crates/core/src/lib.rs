@@ -34,6 +34,7 @@ mod value;
 
 pub use budget::{OverBudget, VIEW_BUDGET, ViewSize};
 pub use command::{Command, CommandBus, Decider, DispatchError, EventStore, Outcome};
+pub use dataflow::KeyLayout;
 pub use definition::{
     Append, Clause, ColumnDefinition, ColumnType, DefineError, DefineProblem, Definitions,
     IndexDefinition, Retain, Split, TableDefinition, Upcaster, UpcasterProblem, ViewDefinition,

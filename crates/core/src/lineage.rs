@@ -41,8 +41,6 @@ pub(crate) struct ViewLineage {
     pub(crate) basis: BTreeSet<String>,
     /// The uses in its own definition.
     pub(crate) uses: Vec<(Origin, FieldUse)>,
-    /// True if its key has that of a source on the optional side of a join.
-    pub(crate) has_optional_key: bool,
     /// True if it or a source has more rows now than the limit of an order.
     pub(crate) is_cut: bool,
 }
@@ -168,11 +166,6 @@ impl Lineage {
         origins
             .filter(move |it| it.flow != Flow::Decides && self.is_field(it, event_type, field))
             .map(|origin| origin.conversion)
-    }
-
-    /// Returns true if the rows of a view get other keys when a row of an outer join comes or goes.
-    pub fn has_optional_key(&self, view: &str) -> bool {
-        self.views.get(view).is_some_and(|view| view.has_optional_key)
     }
 
     /// Returns true if a view or one of its sources had more rows than its `LIMIT`, `OFFSET` or `QUALIFY`

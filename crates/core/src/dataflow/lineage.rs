@@ -105,7 +105,6 @@ impl QueryWalk<'_> {
             );
             self.view.rows.add(&source.rows, Flow::Decides);
             self.view.is_cut |= source.is_cut;
-            let mut is_optional = source.has_optional_key;
             if let Some(join) = place.checked_sub(1).map(|before| &branch.joins[before]) {
                 for (left, right) in join.equalities() {
                     let sides = [self.expr(left, &row), self.expr(right, &row[start..])];
@@ -113,11 +112,7 @@ impl QueryWalk<'_> {
                     self.view.rows.add(&value, Flow::Decides);
                 }
                 self.condition(join.residual(), &row);
-                is_optional |= join.keeps_unmatched().contains(&true);
             }
-            let is_in_key =
-                input < branch.written_sources && !matches!(branch.plan, ResultPlan::Group(_));
-            self.view.has_optional_key |= is_in_key && is_optional;
         }
         row
     }

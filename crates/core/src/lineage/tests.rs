@@ -94,13 +94,35 @@ fn a_use_has_its_kind_and_its_constants_under_any_name() {
 }
 
 #[test]
-fn an_outer_join_is_in_the_key_through_other_views_but_not_through_a_group() {
-    for (sql, expected) in [
-        ("SELECT id /* it's */ FROM joined WHERE team > 1", true),
-        ("SELECT a.id FROM a LEFT JOIN (SELECT team FROM b GROUP BY team) USING (team)", true),
-        ("SELECT team FROM joined GROUP BY team", false),
-        ("SELECT 'left join', (SELECT max(id) FROM b WHERE b.team = a.team) FROM a", false),
+fn only_the_optional_side_of_a_join_is_cleared_from_a_key() {
+    let full = "SELECT a.id FROM a FULL JOIN b ON b.id = a.team";
+    for (sql, key, expected) in [
+        ("SELECT id /* it's */ FROM joined WHERE team > 1", "12", "1_"),
+        (
+            "SELECT a.id FROM a LEFT JOIN (SELECT team FROM b GROUP BY team) USING (team)",
+            "12",
+            "1_",
+        ),
+        ("SELECT j.id FROM joined j JOIN b ON b.id = j.status", "123", "1_3"),
+        ("SELECT b.id FROM b LEFT JOIN joined j ON j.id = b.team", "123", "1__"),
+        ("SELECT a.id FROM a RIGHT JOIN b ON b.id = a.team", "121", "_21"),
+        (full, "121", "1__"),
+        (full, "_21", "_21"),
+        ("SELECT id FROM joined UNION ALL SELECT a.id FROM a, b", "012", "01_"),
+        ("SELECT id FROM joined UNION ALL SELECT a.id FROM a, b", "112", "112"),
+        ("SELECT id, team FROM joined GROUP BY id, team", "12", "12"),
+        ("SELECT 'left join', (SELECT max(id) FROM b WHERE b.team = a.team) FROM a", "1", "1"),
     ] {
-        assert_eq!(lineage_of(&definitions(sql)).has_optional_key("v"), expected, "{sql}");
+        let values = |text: &str| -> Vec<Value> {
+            let value = |it: char| it.to_digit(10).map_or(Value::Null, |it| Value::Int(it.into()));
+            text.chars().map(value).collect()
+        };
+        let mut engine = Engine::default();
+        engine.define(&definitions(sql)).unwrap();
+        let mut key = values(key);
+
+        engine.key_layout("v").clear_optional_parts(&mut key);
+
+        assert_eq!(key, values(expected), "{sql}");
     }
 }

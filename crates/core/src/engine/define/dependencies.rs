@@ -4,6 +4,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 
+use crate::dataflow::KeyLayout;
 use crate::engine::{Engine, FoldStrategy, Timeline, ViewSet, ViewState};
 use crate::lineage::{Flow, Lineage, Origins, ViewLineage};
 use crate::log::DedupWindow;
@@ -59,6 +60,24 @@ impl Engine {
             lineage.upcast_types.insert(event_type.clone(), ends.map(Into::into).collect());
         }
         lineage
+    }
+
+    /// Returns the layout of the keys of a view.
+    #[doc(hidden)]
+    pub fn key_layout(&self, view: &str) -> KeyLayout {
+        let ViewSet { all, derived, .. } = &self.views;
+        let is_read = self.views.dependencies_of(&[view]);
+        let mut layouts = vec![KeyLayout::default(); all.len()];
+        for &index in derived.iter().filter(|index| is_read[**index]) {
+            if let FoldStrategy::Query { sources, query, .. } = &all[index].fold {
+                let source = |input: usize| {
+                    (all[sources[input]].table.key_width(), layouts[sources[input]].clone())
+                };
+                layouts[index] = query.key_layout(&source);
+            }
+        }
+        let index = all.iter().position(|it| it.name == view);
+        index.map(|index| layouts.swap_remove(index)).unwrap_or_default()
     }
 
     /// Returns an engine with the same views, also those written in Rust, and no events.
