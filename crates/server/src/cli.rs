@@ -5,6 +5,7 @@
 //!
 //! - `serve` makes a `Server` from its options. With `main_with`, a program adds Rust code to it.
 //! - `backup`, `verify`, `import`, `compact` and `erase` maintain a log.
+//! - `jobs` lists the jobs of reactions that wait for an operator, and decides on them.
 //! - `replay` and `capsule` fold files without a node, and `study` simulates clusters.
 //!
 //! # Settings become arguments
@@ -23,12 +24,14 @@ mod drop_source;
 mod erase;
 mod import;
 mod input;
+mod jobs;
 mod mapping;
 mod output;
 mod progress;
 mod replay;
 mod report;
 mod retire;
+mod running_node;
 mod selection;
 mod serve;
 mod settings;
@@ -62,6 +65,7 @@ enum Command {
     Certificate(certificate::NewCertificate),
     LogKey(backup::NewLogKey),
     Erase(erase::EraseOptions),
+    Jobs(jobs::JobsOptions),
     /// Copy the log of a node and its definitions to one file, also while the node runs
     Backup(backup::BackupOptions),
     /// Create a log from a backup
@@ -124,6 +128,7 @@ pub fn main_with(extend: fn(Server) -> Server) -> ExitCode {
         },
         Command::LogKey(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Erase(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Jobs(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Backup(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Restore(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Import(options) => match options.run() {

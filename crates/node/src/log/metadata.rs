@@ -44,7 +44,7 @@ pub const JOURNAL: MetadataSeries = MetadataSeries("reactions");
 pub const IMPORTS: MetadataSeries = MetadataSeries("imports");
 
 /// The restores of a log with reactions.
-pub(crate) const RESTORES: MetadataSeries = MetadataSeries("restores");
+pub const RESTORES: MetadataSeries = MetadataSeries("restores");
 
 /// The beginnings and the ends of transactions that are written in parts.
 pub(crate) const PARTS: MetadataSeries = MetadataSeries("parts");
@@ -99,11 +99,14 @@ pub struct RestoreRecord {
     pub(crate) time: i64,
     /// True after a restore to a point in time.
     pub(crate) pauses: bool,
+    /// True if the open jobs wait for an operator. Earlier releases have not stored it.
+    #[serde(default)]
+    pub(crate) holds: bool,
 }
 
 impl RestoreRecord {
     pub fn new(head: Position, pauses: bool) -> Self {
-        Self { position: head.get(), time: clock::now().millis(), pauses }
+        Self { position: head.get(), time: clock::now().millis(), pauses, holds: true }
     }
 
     /// Returns its name and its text in a log, or none if that has never had reactions.

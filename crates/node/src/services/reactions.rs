@@ -14,7 +14,8 @@
 //!
 //! A `Scheduler` is never stored: it is rebuilt from the ledger and the view. Rows that an import,
 //! an erasure or changed definitions have brought start no jobs, and are counted as `SkippedRows`
-//! for an operator to decide on.
+//! for an operator to decide on. A job that may be done already, or moot, waits for an operator too:
+//! one that was open in a restored backup (`restores`), or whose receiver may have forgotten its id.
 //!
 //! # Invariants
 //!
@@ -37,6 +38,7 @@ mod failure_kind;
 mod forecast;
 mod function;
 mod id;
+mod identities;
 mod imports;
 mod job_data;
 mod journal;
@@ -61,7 +63,7 @@ mod worker;
 use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use everview_core::{Engine, Lineage, Position};
+use everview_core::{Engine, Position};
 use everview_sync::definitions::reactions::Reaction;
 use everview_sync::definitions::{DefinitionsError, ParsedDefinitions, to_toml};
 use tokio::sync::{Notify, watch};
@@ -79,8 +81,7 @@ pub use function::{ReactionCall, ReactionError};
 pub use imports::{ImportReceipt, ImportRecord, ImportStage, ImportStep};
 use journal::ReactionJournal;
 use ledger::LedgerChange;
-pub(crate) use listing::ReactionList;
-pub use restores::RestoredLog;
+pub(crate) use listing::{ListQuery, ReactionList};
 use settings::InvalidReaction;
 pub(crate) use settings::{InvalidSetting, ReactionSettings};
 pub(crate) use skipped_rows::OperatorDecision;
@@ -97,19 +98,13 @@ struct DeclaredReactions {
     digest: [u8; 32],
     /// The head of the log when the node got them. New reactions begin there.
     since: Position,
-    /// The names of those that need `identity` for a join, and lack it.
-    without_identity: Vec<String>,
     /// The commands that the rules of these definitions take, once the worker knows them.
     commands: watch::Sender<Option<Vec<String>>>,
 }
 
 impl DeclaredReactions {
-    fn new(parsed: &Arc<ParsedDefinitions>, lineage: &Lineage, since: Position) -> Self {
-        let lacks_identity =
-            |it: &&Reaction| it.identity.is_empty() && lineage.has_optional_key(&it.view);
-        let without_identity = parsed.reactions.iter().filter(lacks_identity);
+    fn new(parsed: &Arc<ParsedDefinitions>, since: Position) -> Self {
         Self {
-            without_identity: without_identity.map(|it| it.name.clone()).collect(),
             commands: watch::Sender::default(),
             reactions: parsed.reactions.iter().cloned().map(Arc::new).collect(),
             digest: blake3::hash(to_toml(&parsed.views).as_bytes()).into(),
@@ -172,8 +167,7 @@ impl Reactions {
         node: &Node,
         parsed: &Arc<ParsedDefinitions>,
     ) -> Self {
-        let declared =
-            DeclaredReactions::new(parsed, &node.views.first_lineage, node.head_at_start);
+        let declared = DeclaredReactions::new(parsed, node.head_at_start);
         Self {
             settings,
             declared: watch::Sender::new(Arc::new(declared)),
@@ -273,7 +267,7 @@ impl Services {
         &self,
         parsed: &Arc<ParsedDefinitions>,
     ) -> Result<(), WriteError> {
-        let declared = DeclaredReactions::new(parsed, &Lineage::default(), self.node.feed.head());
+        let declared = DeclaredReactions::new(parsed, self.node.feed.head());
         if declared.reactions.is_empty() {
             return Ok(());
         }
@@ -283,14 +277,7 @@ impl Services {
     /// Works with the reactions of definitions that are stored or shared.
     pub(crate) async fn declare_reactions(&self, parsed: &Arc<ParsedDefinitions>) {
         let since = self.node.feed.head();
-        // Only a notice about reactions depends on the lineage.
-        let lineage = if parsed.reactions.is_empty() {
-            None
-        } else {
-            self.node.views.lineage_of(parsed).await
-        };
-        let declared =
-            Arc::new(DeclaredReactions::new(parsed, &lineage.unwrap_or_default(), since));
+        let declared = Arc::new(DeclaredReactions::new(parsed, since));
         let last = self.reactions.declared.send_replace(Arc::clone(&declared));
         if last.reactions.iter().any(|reaction| declared.get(&reaction.name).is_none()) {
             let end = |journal: &mut ReactionJournal| {

@@ -1,17 +1,18 @@
 //! `everview backup` and `everview restore`: copies the log of a node to one file, and back.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use everview_node::cluster::check_not_in_cluster;
+use everview_node::log::metadata::RESTORES;
 use everview_node::log::{
     CHOSEN, LogError, LogKeys, REPLACED, RestorePoint, SourceLog, SqliteLog, StoredDefinitions,
     restore,
 };
 use everview_node::platform::logging::eprint_line;
-use everview_node::services::reactions::RestoredLog;
 use everview_node::views::PointInTime;
 
+use super::jobs::note_of_restore;
 use super::serve::usual_folder;
 use super::source;
 
@@ -152,30 +153,11 @@ impl RestoreOptions {
                 );
             }
         }
-        for line in self.report_reactions(&log, &folder) {
-            eprint_line(&format!("everview: {line}"));
+        // Without the keys, nobody can tell whether the log has reactions.
+        if !log.is_readable() || !matches!(log.metadata_record(&RESTORES.name(1)), Ok(None)) {
+            eprint_line(&format!("everview: {}", note_of_restore(self.until.is_some())));
         }
         Ok(())
-    }
-
-    fn report_reactions(&self, log: &SourceLog, folder: &Path) -> Vec<String> {
-        if !log.is_readable() {
-            let unknown = "note: reactions may have sent requests since the backup. Only a restore with \
-                           --log-keys can list their work; GET /reactions has it too";
-            let paused =
-                self.until.map(|_| "any reactions begin paused: go on with POST /reactions/resume");
-            return [unknown].into_iter().chain(paused).map(Into::into).collect();
-        }
-        // Without definitions, the report names the jobs by their ids.
-        let stored = StoredDefinitions::in_folder(folder).ok().flatten();
-        let definitions = stored.and_then(|it| it.text(log.keys.as_ref()).ok());
-        RestoredLog {
-            head: log.head,
-            definitions: &definitions.unwrap_or_default(),
-            read_metadata: &mut |name| log.metadata_record(name),
-            read_events: &mut |after| log.records(after),
-        }
-        .report()
     }
 }
 

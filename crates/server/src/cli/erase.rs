@@ -1,13 +1,12 @@
 //! `everview erase`: asks a running node to destroy the keys of subjects.
 
-use std::path::PathBuf;
-
-use everview_node::platform::http_client::{self, ProxyPolicy};
 use everview_node::platform::logging::{eprint_line, printable};
-use everview_node::platform::tls::CertificateError;
 use everview_node::services::region::OTHER_REGION;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use reqwest::blocking::Client;
 use serde_json::{Value, json};
+
+use super::running_node::{NodeError, RunningNode};
 
 /// Destroy the keys of subjects, so that nobody can read their events again. This cannot be undone
 #[derive(Debug, clap::Args)]
@@ -27,28 +26,15 @@ pub(crate) struct EraseOptions {
     #[arg(long, value_name = "VIEW")]
     may_change: Vec<String>,
 
-    /// The address of the running node
-    #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:4300")]
-    node: String,
-
-    /// Trust the certificates in this PEM file instead of the system's and the public ones
-    #[arg(long, value_name = "FILE")]
-    trust: Option<PathBuf>,
-
-    /// A certificate and its private key, for a node with --tls-clients
-    #[arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"])]
-    tls: Option<Vec<PathBuf>>,
+    #[command(flatten)]
+    node: RunningNode,
 }
 
 /// Why a subject may not be erased.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EraseError {
     #[error(transparent)]
-    Certificate(#[from] CertificateError),
-    #[error(
-        "{node} did not answer: {error}. Name the running node with --node, and its certificate with --trust"
-    )]
-    Unreachable { node: String, error: String },
+    Node(#[from] NodeError),
     #[error(
         "nothing was erased: the variable EVERVIEW_KEY has no key that the node accepts. Put an admin's there"
     )]
@@ -62,21 +48,13 @@ pub(crate) enum EraseError {
 impl EraseOptions {
     /// Runs `everview erase`.
     pub(crate) fn run(&self) -> Result<(), EraseError> {
-        let node = self.node.trim_end_matches('/');
-        let unreachable = |error: reqwest::Error| EraseError::Unreachable {
-            node: self.node.clone(),
-            error: http_client::reason(&error),
-        };
-        let tls = http_client::tls(self.trust.as_deref(), self.tls.as_deref())?;
-        let builder = http_client::builder(tls, ProxyPolicy::to(node));
-        let client = http_client::blocking(builder, None).map_err(unreachable)?;
         let is_plain = !self.dry_run && self.may_change.is_empty();
         let mut body = json!({ "streams": self.subject });
         // A node that has yet to be upgraded refuses the field.
         if !self.may_change.is_empty() {
             body["may_change"] = json!(self.may_change);
         }
-        let request = match &self.subject[..] {
+        let request = |client: &Client, node: &str| match &self.subject[..] {
             // Limited keys may use only the route of one stream. A URL cannot name `..`.
             [subject] if is_plain && !matches!(&**subject, "" | "." | "..") => {
                 let subject = utf8_percent_encode(subject, NON_ALPHANUMERIC);
@@ -87,10 +65,7 @@ impl EraseOptions {
                 .header("content-type", "application/json")
                 .body(body.to_string()),
         };
-        let response = request.headers(http_client::key()).send().map_err(unreachable)?;
-        let status = response.status().as_u16();
-        let body = response.bytes().map_err(unreachable)?;
-        let response_json: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let (status, response_json) = self.node.send(request)?;
         // A stream that was erased before gets no new name.
         let were_erased = response_json["streams"]
             .as_array()

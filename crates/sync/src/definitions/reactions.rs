@@ -34,6 +34,9 @@ const FIELDS: [&str; 18] = [
 ];
 const WEBHOOK_FIELDS: usize = 8;
 
+/// The time for which common payment and mail services remember an idempotency key.
+const DEFAULT_WINDOW: Duration = Duration::from_hours(24);
+
 /// The rule that each row which appears in a view is a job.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -48,7 +51,8 @@ pub struct Reaction {
     pub action: ReactionAction,
     /// True if the rows that are there when the reaction is first defined are work too.
     pub old: bool,
-    /// The columns by which a row stays the same when it gets another key, as in an outer join.
+    /// The columns by which a row stays the same when it gets another key. Without them, the rows of an
+    /// outer join that differ only in their matches are one.
     pub identity: Vec<String>,
     /// The number of failures after which its work has failed, unless the node's counts.
     pub attempts: Option<u32>,
@@ -90,7 +94,7 @@ pub struct WebhookOptions {
     pub on_response: Option<String>,
     /// The type of the command that gets a final failure.
     pub on_failure: Option<String>,
-    /// How long the receiver recognises the id of a request, unless it does so for good.
+    /// How long the receiver recognises the id of a request. A command has no receiver.
     pub idempotency_window: Option<Duration>,
     /// The least time between two requests to one URL, where rows have URLs of their own.
     pub url_gap: Option<Duration>,
@@ -182,7 +186,9 @@ fn webhook(fields: KnownFields<'_, '_>) -> Result<WebhookOptions, UnplacedError>
         is_unordered: !fields.get("ordered").map_or(Ok(true), TreeNode::truth)?,
         on_response: fields.text("on_response")?,
         on_failure: fields.text("on_failure")?,
-        idempotency_window: fields.get("idempotency_window").map(span).transpose()?,
+        idempotency_window: Some(
+            fields.get("idempotency_window").map_or(Ok(DEFAULT_WINDOW), span)?,
+        ),
         url_gap: fields.get("url_rate").map(gap).transpose()?,
     })
 }

@@ -14,21 +14,9 @@ use crate::http::{Problem, to_its_end};
 use crate::node::AuditAction;
 use crate::services::Services;
 use crate::services::reactions::{
-    ImportReceipt, ImportStage, ImportStep, OperatorDecision, ReactionList, WorkSelection,
+    ImportReceipt, ImportStage, ImportStep, ListQuery, OperatorDecision, ReactionList,
+    WorkSelection,
 };
-
-/// The jobs that are listed for each reaction without `limit`.
-const DEFAULT_WORK: usize = 100;
-
-/// The query of the route that lists reactions.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(super) struct ListQuery {
-    /// The maximum number of jobs to list for each reaction; 100 by default.
-    #[param(example = 10)]
-    limit: Option<usize>,
-}
 
 /// Returns each reaction with the numbers of its work, and the work that has failed or waits.
 #[utoipa::path(
@@ -40,9 +28,9 @@ pub(super) struct ListQuery {
 )]
 pub(crate) async fn list(
     State(services): State<Arc<Services>>,
-    Query(ListQuery { limit }): Query<ListQuery>,
+    Query(query): Query<ListQuery>,
 ) -> Result<Json<ReactionList>, Problem> {
-    Ok(Json(services.reactions_report(limit.unwrap_or(DEFAULT_WORK)).await?))
+    Ok(Json(services.reactions_report(query).await?))
 }
 
 /// The work that is tried again or given up.
@@ -52,7 +40,7 @@ pub(super) struct ResolvedWork {
     work: u64,
 }
 
-/// Tries work that has failed again at once, or makes work of skipped rows.
+/// Tries work again that has failed or that a restore holds, or makes work of skipped rows.
 #[utoipa::path(
     post,
     path = "/reactions/retry",
@@ -97,14 +85,15 @@ async fn resolve(
     by: Option<String>,
     decision: OperatorDecision,
 ) -> Result<Json<ResolvedWork>, Problem> {
-    if selection.skipped && (selection.reaction.is_none() || selection.work.is_some()) {
-        let detail = "expected `skipped` with the name of a `reaction`, and without `work`";
+    if selection.skipped && (selection.reaction.is_none() || selection.is_narrowed()) {
+        let detail =
+            "expected `skipped` with the name of a `reaction`, and without `work` or `kind`";
         return Err(Problem::bad_request("query-invalid", detail));
     }
     let names_jobs =
-        !selection.skipped && (selection.reaction.is_some() || selection.work.is_some());
+        !selection.skipped && (selection.reaction.is_some() || selection.is_narrowed());
     if selection.undelivered && !(names_jobs && decision == OperatorDecision::Retry) {
-        let detail = "expected `undelivered` in a retry with a `reaction` or a `work`, and without `skipped`";
+        let detail = "expected `undelivered` in a retry with a `reaction`, a `work` or a `kind`, and without `skipped`";
         return Err(Problem::bad_request("query-invalid", detail));
     }
     let resolved = services.resolve_jobs(&selection, decision).await?;

@@ -16,10 +16,13 @@ pub(super) fn pending(log: &Connection) -> Result<Vec<RestoreRecord>, LogError> 
     if !log.table_exists(None, "restores")? {
         return Ok(Vec::new());
     }
-    let mut select = log.prepare("SELECT position, time, pauses FROM restores ORDER BY rowid")?;
+    let mut select = log.prepare("SELECT * FROM restores ORDER BY rowid")?;
+    // The table of an earlier release lacks the last column.
+    let has_holds = 3 < select.column_count();
     let records = select.query_map([], |row| {
         let position = row.get(0).map(i64::cast_unsigned)?;
-        Ok(RestoreRecord { position, time: row.get(1)?, pauses: row.get(2)? })
+        let holds = has_holds && row.get(3)?;
+        Ok(RestoreRecord { position, time: row.get(1)?, pauses: row.get(2)?, holds })
     });
     Ok(records?.collect::<Result<_, _>>()?)
 }
@@ -30,11 +33,11 @@ pub(super) fn defer(
     record: RestoreRecord,
     head: Position,
 ) -> Result<(), LogError> {
-    log.execute("CREATE TABLE IF NOT EXISTS restores (position, time, pauses)", [])?;
+    log.execute("CREATE TABLE IF NOT EXISTS restores (position, time, pauses, holds)", [])?;
     let position = record.position.min(head.get()).cast_signed();
     log.execute(
-        "INSERT INTO restores VALUES (?1, ?2, ?3)",
-        params![position, record.time, record.pauses],
+        "INSERT INTO restores VALUES (?1, ?2, ?3, ?4)",
+        params![position, record.time, record.pauses, record.holds],
     )?;
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use everview_core::{Digest, Engine, Timestamp, Value, View, ViewDefinition};
+use everview_core::{Digest, Engine, KeyLayout, Timestamp, Value, View, ViewDefinition};
 use everview_sync::definitions::reactions::{Reaction, ReactionAction};
 
 use super::id::HashedId;
@@ -29,6 +29,8 @@ pub(super) struct ReactionColumns {
     /// The column with the stream of its commands, if it sends any.
     pub(super) stream: Option<usize>,
     identity: Vec<usize>,
+    /// Tells the identity of a row by its key, if the reaction names no columns for that.
+    key_layout: Option<KeyLayout>,
     /// The receiver, if its webhooks are ordered, and the column with the stream that they are about.
     ordered_receiver: Option<HashedId>,
     ordered_by: Option<usize>,
@@ -85,6 +87,9 @@ impl ReactionColumns {
                 .iter()
                 .map(|it| find("identity", it))
                 .collect::<Result<_, _>>()?,
+            key_layout: (reaction.identity.is_empty())
+                .then(|| engine.key_layout(name))
+                .filter(KeyLayout::has_optional_parts),
             ordered_receiver: receiver_of(reaction).filter(|_| !reaction.webhook.is_unordered),
             ordered_by: stream.filter(|_| is_named),
             subject: stream.filter(|_| !is_named),
@@ -100,15 +105,30 @@ impl ReactionColumns {
         self.at.into_iter().chain(self.stream)
     }
 
-    /// Returns the cells that tell a row from others, if the reaction names them.
-    pub(super) fn identity(&self, row: &[Value]) -> Option<Vec<Value>> {
+    /// Returns true if the rows of an outer join that differ only in their matches share one job.
+    pub(super) const fn merges_matches(&self) -> bool {
+        self.key_layout.is_some()
+    }
+
+    /// Returns the values that tell a row from others, unless its whole key does.
+    pub(super) fn identity(&self, key: &[Value], row: &[Value]) -> Option<Vec<Value>> {
+        if let Some(layout) = &self.key_layout {
+            let mut key = key.to_vec();
+            layout.clear_optional_parts(&mut key);
+            return Some(key);
+        }
         (!self.identity.is_empty())
             .then(|| self.identity.iter().map(|at| row[*at].clone()).collect())
     }
 
-    /// Returns a name for these cells, which differs from that of an equal key.
-    pub(super) fn identity_id(&self, salt: &[u8; 32], row: &[Value]) -> Option<HashedId> {
-        self.identity(row).map(|cells| HashedId(!key_id(salt, &cells).0))
+    /// Returns a name for these values, which differs from that of an equal key.
+    pub(super) fn identity_id(
+        &self,
+        salt: &[u8; 32],
+        key: &[Value],
+        row: &[Value],
+    ) -> Option<HashedId> {
+        self.identity(key, row).map(|cells| HashedId(!key_id(salt, &cells).0))
     }
 
     /// Returns the names of a row: that of its key, and that of its identity if it has one.
@@ -118,7 +138,7 @@ impl ReactionColumns {
         key: &[Value],
         row: &[Value],
     ) -> impl Iterator<Item = HashedId> + use<> {
-        [key_id(salt, key)].into_iter().chain(self.identity_id(salt, row))
+        [key_id(salt, key)].into_iter().chain(self.identity_id(salt, key, row))
     }
 
     /// Names the URL of a row. That is the name of its receiver, unless the URL has cells.

@@ -33,6 +33,10 @@ pub(crate) struct WorkSelection {
     pub(crate) reaction: Option<String>,
     /// The `id` of one job.
     pub(crate) work: Option<String>,
+    /// Only the jobs with this kind of failure. A retry then treats each as if `work` named it, except
+    /// that a `restored` job does not go beyond its `idempotency_window`.
+    #[param(inline)]
+    pub(crate) kind: Option<FailureKind>,
     /// True for the skipped rows of `reaction`, in place of its work.
     #[serde(default)]
     #[param(required = false)]
@@ -83,25 +87,22 @@ impl Services {
             }
             OperatorDecision::Discard => WorkState::Failed,
         };
-        let restores = journal.restores.clone();
-        // Without a window, the effect of a restore depends on due times, which only the worker has.
-        let progress_of = |work: &ReactionJob| match declared.get(name) {
-            Some(reaction) if window.is_some() => restores.progress(reaction, work, 0),
-            _ => work.progress(0),
-        };
-        // An operator can vouch for these at once, instead of for each when it has become due and failed.
-        let is_doubted_by_restore = |work: &ReactionJob| {
-            work.progress(0).unconfirmed_since.is_none() && progress_of(work).is_missing
-        };
         let open = journal.ledger(name).open.iter().filter(|(id, work)| {
-            (work.state() <= last_state || selection.undelivered && is_doubted_by_restore(work))
+            work.state() <= last_state
+                && selection.kind.is_none_or(|it| work.failure_kind() == Some(it))
                 && selection.work.as_ref().is_none_or(|it| *it == id.to_string())
         });
         let jobs: Vec<_> = open.map(|(id, work)| (*id, work.clone())).collect();
         let mut count = 0;
         let mut urls = Vec::new();
         for (id, work) in jobs {
-            let progress = progress_of(&work);
+            // Only the worker has the due time by which a restored request counts as sent. An operator
+            // who overrules that doubt has to do so for any due time.
+            let progress = if window.is_some() && selection.overrules(&work) {
+                journal.restores.progress(&work, 0)
+            } else {
+                work.progress(0)
+            };
             let change = match decision {
                 OperatorDecision::Discard => LedgerChange::Finish(id, JobOutcome::Discarded),
                 OperatorDecision::Retry => {
@@ -124,7 +125,7 @@ impl Services {
                 urls.extend(receiver_of(reaction));
                 journal.end_backoffs_of(&urls);
             }
-            (OperatorDecision::Discard, _) if is_removed && selection.work.is_none() => {
+            (OperatorDecision::Discard, _) if is_removed && !selection.is_narrowed() => {
                 journal.change(name, LedgerChange::Census(None));
             }
             _ => {}
@@ -276,6 +277,22 @@ impl Services {
 }
 
 impl WorkSelection {
+    /// Returns true if it has only some jobs of a reaction.
+    pub(crate) const fn is_narrowed(&self) -> bool {
+        self.work.is_some() || self.kind.is_some()
+    }
+
+    /// Returns true if the operator has decided on this very failure. Whoever retries all jobs after an
+    /// outage or a restore has not looked for each at the receiver.
+    fn decides_on(&self, work: &ReactionJob) -> bool {
+        let is_named = matches!(self.kind, Some(FailureKind::Expired | FailureKind::Outdated));
+        (is_named || self.work.is_some()) && work.key.is_some()
+    }
+
+    fn overrules(&self, work: &ReactionJob) -> bool {
+        self.vouches_for(work) || self.decides_on(work)
+    }
+
     /// Returns true if the operator says that a job was not delivered, and no response says otherwise.
     fn vouches_for(&self, work: &ReactionJob) -> bool {
         self.undelivered && work.delivery != Some(DeliveryState::Accepted)
@@ -289,7 +306,7 @@ fn lasting_failure(
     has_expired: bool,
 ) -> Option<JobFailure> {
     let failure = work.trouble.clone().filter(|it| it.state == WorkState::Failed)?;
-    if selection.vouches_for(work) || selection.work.is_some() && work.key.is_some() {
+    if selection.overrules(work) {
         return None;
     }
     let is_unusable = matches!(failure.kind(), FailureKind::Erased | FailureKind::Outdated);
@@ -317,9 +334,8 @@ fn retried(
         progress.unconfirmed_since = None;
         progress.is_missing = false;
         work.delivery = None;
-    } else if selection.work.is_some() {
-        // Whoever retries all jobs after an outage has not looked for this one at the receiver.
-        progress.is_forced |= kind == Some(FailureKind::Expired);
+    } else if selection.decides_on(&work) {
+        progress.is_forced |= matches!(kind, Some(FailureKind::Expired | FailureKind::Restored));
         progress.allows_old_row |= kind == Some(FailureKind::Outdated);
     }
     ReactionJob { request: Some(progress.into()), ..work }

@@ -2,15 +2,17 @@
 //!
 //! The journal stores only a sentence, so its beginning is the format of the kind, and must not change.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::ledger::{JobFailure, WorkState};
+use super::ledger::{JobFailure, ReactionJob, WorkState};
 
 /// The cause of a job's failure.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum FailureKind {
+pub(crate) enum FailureKind {
+    /// It was open in a restored backup, so it may be done already, or moot.
+    Restored,
     /// The outcome of its request is unknown, and the idempotency window has passed.
     Expired,
     /// Its request was made before a release, and lacks columns.
@@ -31,20 +33,30 @@ pub(super) enum FailureKind {
 pub(super) enum JobAction {
     /// A retry that is safe.
     Retry,
-    /// A retry by its id, after which the receiver may have acted twice.
+    /// A retry of a job that may be done already, or moot.
+    Run,
+    /// A retry by its id or its kind, after which the receiver may have acted twice.
     Resend,
-    /// A retry by its id, which gives the rules a row from before a release.
+    /// A retry by its id or its kind, which gives the rules a row from before a release.
     RetryOldRow,
     Discard,
 }
 
-const BEGINNINGS: [(&str, FailureKind); 5] = [
+const BEGINNINGS: [(&str, FailureKind); 6] = [
+    ("it was open in a restored backup", FailureKind::Restored),
     ("the outcome of its request is unknown", FailureKind::Expired),
     ("its request was made before a release", FailureKind::Outdated),
     ("its stored request was erased", FailureKind::Erased),
     ("its request was sent, but", FailureKind::Unrecorded),
     ("its row has left after a request was sent", FailureKind::Unanswered),
 ];
+
+impl ReactionJob {
+    /// Returns the kind of its failure, if it waits for an operator or is retried.
+    pub(super) fn failure_kind(&self) -> Option<FailureKind> {
+        self.trouble.as_ref().filter(|it| it.state <= WorkState::Retrying).map(JobFailure::kind)
+    }
+}
 
 impl JobFailure {
     pub(super) fn kind(&self) -> FailureKind {
@@ -54,6 +66,7 @@ impl JobFailure {
 
     pub(super) fn actions(&self) -> Vec<JobAction> {
         match self.kind() {
+            FailureKind::Restored => vec![JobAction::Run, JobAction::Discard],
             FailureKind::Expired => vec![JobAction::Resend, JobAction::Discard],
             FailureKind::Outdated => vec![JobAction::RetryOldRow, JobAction::Discard],
             FailureKind::Erased | FailureKind::Unrecorded | FailureKind::Unanswered => {
@@ -70,16 +83,24 @@ mod tests {
     use super::super::action::UNRECORDED;
     use super::super::outdated_rows::OUTDATED;
     use super::super::request::{ERASED, EXPIRED};
+    use super::super::restores::RESTORED;
     use super::super::scheduler::locating::NO_RESPONSE;
     use super::*;
 
     #[test]
     fn each_sentence_that_is_stored_has_its_kind() {
-        let kinds =
-            [EXPIRED, OUTDATED, ERASED, UNRECORDED, NO_RESPONSE, "the receiver answers 500"]
-                .map(|reason| JobFailure::new(WorkState::Failed, reason).kind());
+        let kinds = [
+            RESTORED,
+            EXPIRED,
+            OUTDATED,
+            ERASED,
+            UNRECORDED,
+            NO_RESPONSE,
+            "the receiver answers 500",
+        ]
+        .map(|reason| JobFailure::new(WorkState::Failed, reason).kind());
 
-        assert_eq!(kinds[..5], BEGINNINGS.map(|(_, kind)| kind));
-        assert_eq!(kinds[5], FailureKind::Other);
+        assert_eq!(kinds[..6], BEGINNINGS.map(|(_, kind)| kind));
+        assert_eq!(kinds[6], FailureKind::Other);
     }
 }

@@ -231,6 +231,7 @@ impl ReactionJournal {
         if self.restores.starts.len() <= record.restores.len() {
             self.restores.starts.clone_from(&record.restores);
         }
+        self.restores.saved = record.restores.len();
         self.last += 1;
         self.length += record.length();
     }
@@ -335,7 +336,8 @@ impl ReactionJournal {
         changes.chunks(MAX_RECORD_CHANGES).map(|part| record(part).to_string()).collect()
     }
 
-    /// Adds records with changes. Only the last of them tells readers to begin at `from`.
+    /// Adds records with changes. Only the last of them tells readers to begin at `from`, and that a
+    /// restore is adopted: after a crash in between, the other jobs would not be held.
     async fn append(
         &mut self,
         writer: &Writer,
@@ -344,8 +346,13 @@ impl ReactionJournal {
     ) -> Result<bool, WriteError> {
         let mut parts = changes.chunks(MAX_RECORD_CHANGES);
         while let Some(part) = parts.next() {
-            let from = if parts.len() == 0 { from } else { self.from };
-            if !self.add(writer, self.record(from, part)).await? {
+            let mut record = self.record(from, part);
+            if 0 < parts.len() {
+                record.from = self.from;
+                record.time.take_if(|_| self.restores.saved < record.restores.len());
+                record.restores.truncate(self.restores.saved);
+            }
+            if !self.add(writer, record).await? {
                 return Ok(false);
             }
         }

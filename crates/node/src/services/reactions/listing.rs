@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use everview_core::{Engine, Row, Timestamp};
 use everview_sync::definitions::reactions::{Reaction, ReactionAction};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use super::action::UNRECORDED;
 use super::columns::ReactionColumns;
@@ -24,6 +24,22 @@ use super::view_poll::locate;
 use crate::platform::clock;
 use crate::services::Services;
 use crate::writer::{ClusterJob, WriteError};
+
+/// The jobs that are listed for each reaction without `limit`.
+const DEFAULT_WORK: usize = 100;
+
+/// The query of the route that lists reactions.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ListQuery {
+    /// The maximum number of jobs to list for each reaction; 100 by default.
+    #[param(example = 10)]
+    limit: Option<usize>,
+    /// Lists only the jobs with this kind of failure.
+    #[param(inline)]
+    kind: Option<FailureKind>,
+}
 
 /// The reactions of a node.
 #[derive(Serialize, ToSchema)]
@@ -53,6 +69,9 @@ struct ListedReaction {
     rejected: u64,
     left: u64,
     discarded: u64,
+    /// The number of its `failed` and `retrying` jobs for each `kind` that they have.
+    #[schema(value_type = BTreeMap<String, u64>)]
+    kinds: BTreeMap<FailureKind, u64>,
     /// The number of rows that have got no work, since an import or other definitions brought them.
     skipped: u64,
     /// The first of these rows.
@@ -127,8 +146,12 @@ struct LedgerExcerpt {
 }
 
 impl Services {
-    /// Returns each reaction with its numbers and up to `limit` open jobs, failed ones first.
-    pub(crate) async fn reactions_report(&self, limit: usize) -> Result<ReactionList, WriteError> {
+    /// Returns each reaction with its numbers and some open jobs, failed ones first.
+    pub(crate) async fn reactions_report(
+        &self,
+        query: ListQuery,
+    ) -> Result<ReactionList, WriteError> {
+        let limit = query.limit.unwrap_or(DEFAULT_WORK);
         // A test needs the work of all events so far. An operator needs a response also from a
         // worker that lags.
         if clock::stopped().is_some() {
@@ -137,6 +160,8 @@ impl Services {
         self.node.writer.in_cluster(ClusterJob::CatchUp).await?;
         let mut journal = self.reactions.journal.lock().await;
         journal.read(self).await?;
+        // The worker may have yet to do so. The next read drops these changes.
+        journal.adopt_restores();
         let known = |name: &str| match &self.reactions.summary().reactions.get(name)?.problem {
             Some(ReactionProblem::View(problem)) => Some(problem.clone()),
             _ => None,
@@ -150,6 +175,7 @@ impl Services {
             let salt = if has_rows { journal.salt(&self.node.writer).await? } else { [0; 32] };
             let ledger = &journal.ledgers[&name];
             let mut open: Vec<_> = ledger.open.iter().collect();
+            open.retain(|(_, work)| query.kind.is_none_or(|it| work.failure_kind() == Some(it)));
             open.sort_by_key(|(_, work)| (work.state(), work.position));
             let now = clock::now().millis();
             let backoffs = reaction.iter().flat_map(|it| journal.backoffs(it));
@@ -231,6 +257,10 @@ impl ListedReaction {
             Some(ReactionAction::Command { command_type, .. }) => (None, Some(command_type)),
             None => (None, None),
         };
+        let mut kinds = BTreeMap::new();
+        for kind in journal.ledgers[&name].open.values().filter_map(ReactionJob::failure_kind) {
+            *kinds.entry(kind).or_default() += 1;
+        }
         Self {
             problem: reaction_counts.problem.as_ref().map(ReactionProblem::to_string),
             is_paused: matches!(
@@ -248,6 +278,7 @@ impl ListedReaction {
             rejected,
             left,
             discarded,
+            kinds,
             skipped: reaction_counts.skipped,
             skipped_rows: Vec::new(),
             post,
@@ -294,10 +325,8 @@ impl LedgerExcerpt {
                 entry.row = Some(json(row));
                 columns.all.write_object(row, &mut entry.row_json);
                 let is_overdue = columns.is_overdue(row, clock::now().millis());
-                if columns.has_receiver && is_overdue
-                    || reaction.webhook.idempotency_window.is_some()
-                {
-                    let progress = self.restores.progress(reaction, work, columns.due_millis(row));
+                if columns.has_receiver {
+                    let progress = self.restores.progress(work, columns.due_millis(row));
                     entry.unconfirmed_since = progress.unconfirmed_since.map(time_text);
                 }
                 if let Some(receiver) = receiver_of(reaction).filter(|_| is_overdue) {
@@ -311,6 +340,10 @@ impl LedgerExcerpt {
         }
         if 0 < self.max_skipped {
             let skipped = unknown_rows(engine, &reaction.view, &columns, &self.salt, &self.known);
+            // The name of a row's identity may be new, while its key is known.
+            let is_known = |name: HashedId| self.known.contains(&name.short());
+            let skipped =
+                skipped.filter(|(key, row)| !columns.names(&self.salt, key, row).any(is_known));
             listed.skipped_rows =
                 skipped.take(self.max_skipped).map(|(_, row)| json(&row)).collect();
         }

@@ -1,21 +1,20 @@
 //! A restored log lacks what happened between its backup and the restore.
 //!
-//! Any request that was due in that gap may have been sent. A restore writes no record of the journal,
-//! since an import may yet bring the later ones from the replaced log. It leaves a `RestoreRecord`,
-//! which the journal adopts before it starts any job.
+//! A job that was open in the backup may have been done in that gap, and a lost event may have made it
+//! moot. So it waits for an operator. If it was due in the gap, its request also counts as sent, which
+//! begins its idempotency window.
 //!
-//! An event in the gap may also have made a job due earlier. A reaction with an `idempotency_window`
-//! has asked never to act twice, so all its restored jobs count as sent, whatever their due times are.
-
-mod report;
-
-use everview_sync::definitions::reactions::Reaction;
+//! A restore writes no record of the journal, since an import may yet bring the later ones from the
+//! replaced log. It leaves a `RestoreRecord`, which the journal adopts before it starts any job.
 
 use super::journal::ReactionJournal;
-use super::ledger::{LedgerChange, ReactionJob};
+use super::ledger::{JobFailure, LedgerChange, ReactionJob, WorkState};
 use super::request::RequestProgress;
 use crate::log::metadata::RestoreRecord;
-pub use report::RestoredLog;
+
+/// The journal has this text, and such work is recognised by it.
+pub(super) const RESTORED: &str = "it was open in a restored backup, so it may be done already, or a lost event may \
+    have made it moot: retry it, or discard it";
 
 /// The restores of a log.
 #[derive(Debug, Clone, Default)]
@@ -23,6 +22,8 @@ pub(super) struct RestoreGaps {
     pub(super) records: Vec<RestoreRecord>,
     /// For each restore that the journal has adopted, the time of its last record before.
     pub(super) starts: Vec<i64>,
+    /// The number of those whose adoption the log has.
+    pub(super) saved: usize,
 }
 
 impl RestoreGaps {
@@ -30,20 +31,26 @@ impl RestoreGaps {
         self.records.len() <= self.starts.len()
     }
 
+    /// Returns the restores that are not adopted yet.
+    fn new_records(&self) -> impl Iterator<Item = &RestoreRecord> {
+        self.records.iter().skip(self.starts.len())
+    }
+
     /// Returns true if a restore that is not adopted yet pauses the reactions.
     pub(super) fn will_pause(&self) -> bool {
-        self.records.iter().skip(self.starts.len()).any(|record| record.pauses)
+        self.new_records().any(|record| record.pauses)
+    }
+
+    /// Returns the failure that holds a new job, if the last restore has brought back its event. The
+    /// journal of a backup lacks the jobs of its last events.
+    pub(super) fn hold(&self, work: &ReactionJob) -> Option<JobFailure> {
+        let record = self.records.last().filter(|record| record.holds)?;
+        (1..=record.position).contains(&work.position).then(|| held(work))
     }
 
     /// Returns what the receiver may have seen of a job that is due at a time, also within the gaps.
-    pub(super) fn progress(
-        &self,
-        reaction: &Reaction,
-        work: &ReactionJob,
-        due: i64,
-    ) -> RequestProgress {
+    pub(super) fn progress(&self, work: &ReactionJob, due: i64) -> RequestProgress {
         let mut progress = work.progress(due);
-        let due = if reaction.webhook.idempotency_window.is_some() { i64::MIN } else { due };
         for (record, &start) in self.records.iter().zip(&self.starts).skip(progress.restores) {
             let is_restored = match work.position {
                 0 => work.time <= record.time,
@@ -62,6 +69,10 @@ impl RestoreGaps {
     }
 }
 
+fn held(work: &ReactionJob) -> JobFailure {
+    JobFailure { attempts: work.attempts(), ..JobFailure::new(WorkState::Failed, RESTORED) }
+}
+
 impl ReactionJournal {
     /// Takes in the restores since its last record.
     pub(super) fn adopt_restores(&mut self) {
@@ -72,15 +83,30 @@ impl ReactionJournal {
                 self.change(&name, LedgerChange::Paused(true));
             }
         }
+        if self.restores.new_records().any(|record| record.holds) {
+            self.hold_open_jobs();
+        }
         // A compacted log has its journal as of the compaction, also if it is restored to an earlier event.
-        let new = self.restores.records.iter().skip(self.restores.starts.len());
-        if let Some(head) = new.map(|record| record.position).min() {
+        if let Some(head) = self.restores.new_records().map(|record| record.position).min() {
             let ahead = self.ledgers.iter().filter(|(_, it)| Some(head) < it.cursor);
             for name in ahead.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
                 self.change(&name, LedgerChange::Cursor(head));
             }
         }
-        let RestoreGaps { records, starts } = &mut self.restores;
+        let RestoreGaps { records, starts, .. } = &mut self.restores;
         starts.resize(records.len().max(starts.len()), self.time);
+    }
+
+    fn hold_open_jobs(&mut self) {
+        let mut changes = Vec::new();
+        for (name, ledger) in &self.ledgers {
+            // A failed job waits already, and keeps its reason.
+            for (id, work) in ledger.open.iter().filter(|(_, it)| it.state() != WorkState::Failed) {
+                changes.push((name.clone(), LedgerChange::Trouble(*id, Some(held(work)))));
+            }
+        }
+        for (name, change) in changes {
+            self.change(&name, change);
+        }
     }
 }

@@ -329,7 +329,7 @@ impl Scheduler {
         row: &Row,
     ) -> Option<i64> {
         let work = self.work(ctx, id)?;
-        let identity = self.columns.identity_id(&ctx.salt, row);
+        let identity = self.columns.identity_id(&ctx.salt, &key, row);
         if identity != work.identity {
             self.record(ctx, LedgerChange::Note(id, ReactionJob { identity, ..work.clone() }));
         }

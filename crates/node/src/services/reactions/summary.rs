@@ -49,7 +49,6 @@ pub(super) struct ReactionCounts {
     pub(super) problem: Option<ReactionProblem>,
     pub(super) pause: Option<PauseReason>,
     is_throttled: bool,
-    lacks_identity: bool,
 }
 
 impl ReactionsSummary {
@@ -78,7 +77,6 @@ impl ReactionsSummary {
                 problem,
                 pause: journal.pause(services, name, now),
                 is_throttled: declared.get(name).is_some_and(|it| journal.is_throttled(it, now)),
-                lacks_identity: declared.without_identity.contains(name),
             };
             Some((name.clone(), reaction_counts))
         };
@@ -126,11 +124,6 @@ impl ReactionsSummary {
             ];
             for (count, text) in failures.into_iter().filter(|(count, _)| 0 < *count) {
                 add(text, Some(count));
-            }
-            if reaction_counts.lacks_identity {
-                let text = "reads an outer join, so a row is work again when its joined row comes or \
-                            goes. Name the columns that tell its rows apart in `identity`";
-                add(text, None);
             }
         }
         notices

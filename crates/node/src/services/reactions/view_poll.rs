@@ -262,6 +262,9 @@ impl ViewSubscriptions {
             if *is_read.entry(event_type).or_insert_with_key(reads) {
                 if allowed.is_none() {
                     self.begin_at(past, &views, cursor - 1)?;
+                    for ViewPoll { open, poll_result, reaction, .. } in &mut *polls {
+                        open.index_rows(&poll_result.columns, past.engine().view(&reaction.view));
+                    }
                     // A long way back must not be all that a turn does.
                     allowed = Some(TIME_SLICE + 3 * start.elapsed());
                 }
@@ -392,13 +395,16 @@ impl ViewPoll {
 
     fn end_transaction(&mut self, engine: &Engine) {
         let PollResult { columns, changes, .. } = &mut self.poll_result;
-        let matters =
-            |RowChange { cause, delta, .. }: &RowChange| match (&delta.before, &delta.after) {
-                (Some(before), Some(after)) => columns.differ(before, after),
-                (None, Some(row)) => !cause.is_erased && !is_erased(engine, &delta.key, row),
-                (_, None) => true,
-            };
-        changes.extend(self.open.end(columns).into_iter().filter(matters));
+        let matters = |RowChange { cause, delta, former, .. }: &RowChange| match (
+            &delta.before,
+            &delta.after,
+        ) {
+            (Some(before), Some(after)) => former.is_some() || columns.differ(before, after),
+            (None, Some(row)) => !cause.is_erased && !is_erased(engine, &delta.key, row),
+            (_, None) => true,
+        };
+        let view = engine.view(&self.reaction.view);
+        changes.extend(self.open.end(columns, view).into_iter().filter(matters));
         self.cursor = self.open.after;
     }
 

@@ -12,7 +12,6 @@ use everview_node::log::{
     EventLog as _, ImportOutcome, LogError, MovedEvent, MovedReceipt, SalvageReport, SourceLog,
     Tombstones, epoch_of_clock,
 };
-use everview_node::services::reactions::RestoredLog;
 use everview_sync::wire::transaction::is_end;
 use serde_json::{Value, json};
 
@@ -21,6 +20,7 @@ use super::files::EventBatch;
 use super::tally::ImportTally;
 use super::target::LogTarget;
 use super::{BATCH_BYTES, EventTarget, ImportError, batches};
+use crate::cli::jobs::note_of_restore;
 use crate::cli::progress::counted;
 
 /// The new position and version of each event that has left its own position.
@@ -302,7 +302,7 @@ fn move_whole(
         target.begin_after(epoch_of_clock().max(source.history.epoch()))?;
     }
     if is_restore {
-        report_reactions(target)?.iter().for_each(|line| tally.say(line));
+        tally.say(&note_of_restore(matches!(kind, MoveKind::Restore { pauses: true })));
     }
     Ok(())
 }
@@ -313,17 +313,6 @@ fn note_restore(target: &mut LogTarget, pauses: bool) -> Result<bool, LogError> 
     let record = RestoreRecord::new(head, pauses).for_log(&mut |name| target.metadata_record(name));
     let Some((name, text)) = record? else { return Ok(false) };
     target.write_receipts(&[MovedReceipt::metadata_record(&name, text, head)]).map(|()| true)
-}
-
-fn report_reactions(target: &mut LogTarget) -> Result<Vec<String>, LogError> {
-    let mut reader = target.log().reader()?;
-    let restored = RestoredLog {
-        head: target.log().head(),
-        definitions: &target.definitions()?.unwrap_or_default(),
-        read_metadata: &mut |name| target.metadata_record(name),
-        read_events: &mut |after| reader.read(after, 1_000),
-    };
-    Ok(restored.report())
 }
 
 /// Returns the text of the definitions of a log, and true if somebody has chosen them.

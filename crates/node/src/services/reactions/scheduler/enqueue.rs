@@ -36,9 +36,16 @@ impl Scheduler {
             ..SkippedRows::default()
         };
         if ledger.wants_old {
+            let mut identities = BTreeSet::new();
             for (rank, (key, row)) in (0..).zip(rows) {
-                self.leave_key(ctx, key_id(&ctx.salt, &key), CausingEvent::default());
-                self.note(ctx, CausingEvent::unknown(rank), key, &row);
+                let name = key_id(&ctx.salt, &key);
+                self.leave_key(ctx, name, CausingEvent::default());
+                let identity = self.columns.identity_id(&ctx.salt, &key, &row);
+                if self.columns.merges_matches() && !identities.insert(identity) {
+                    self.remember(ctx, [name]);
+                } else {
+                    self.note(ctx, CausingEvent::unknown(rank), key, &row);
+                }
             }
             self.record(ctx, LedgerChange::Cursor(self.cursor));
         } else {
@@ -53,19 +60,19 @@ impl Scheduler {
     pub(super) fn follow(&mut self, ctx: &mut SchedulerContext<'_>, changes: Vec<RowChange>) {
         let salt = ctx.salt;
         let columns = Arc::clone(&self.columns);
-        let identity = |row: &Option<Row>| columns.identity_id(&salt, row.as_ref()?);
+        let identity =
+            |key: &Key, row: &Option<Row>| columns.identity_id(&salt, key, row.as_ref()?);
         let moved = changes.iter().filter(|it| it.former.is_some());
-        let moved: BTreeSet<HashedId> = moved.filter_map(|it| identity(&it.delta.after)).collect();
+        let moved: BTreeSet<HashedId> =
+            moved.filter_map(|it| identity(&it.delta.key, &it.delta.after)).collect();
         let mut more = 0;
         for change in changes {
             let key = key_id(&ctx.salt, &change.delta.key);
             let is_there = change.delta.after.is_some();
             more -= i64::from(change.delta.before.is_some() && !self.knows(ctx, key));
-            if !is_there {
-                self.forget_names(
-                    ctx,
-                    identity(&change.delta.before).filter(|it| !moved.contains(it)),
-                );
+            if !is_there && change.sibling.is_none() {
+                let identity = identity(&change.delta.key, &change.delta.before);
+                self.forget_names(ctx, identity.filter(|it| !moved.contains(it)));
             }
             self.follow_row(ctx, key, change);
             more += i64::from(is_there && !self.knows(ctx, key));
@@ -79,7 +86,7 @@ impl Scheduler {
     }
 
     fn follow_row(&mut self, ctx: &mut SchedulerContext<'_>, key: HashedId, change: RowChange) {
-        let RowChange { cause, delta, former, earlier_cause } = change;
+        let RowChange { cause, delta, former, sibling, earlier_cause } = change;
         // A copy that repeats a new row does not make it old.
         let cause =
             earlier_cause.filter(|_| self.imported_at(ctx, cause).is_some()).unwrap_or(cause);
@@ -95,6 +102,9 @@ impl Scheduler {
         if let Some(former) = &former {
             self.move_key(ctx, key_id(&ctx.salt, former), key);
         }
+        if sibling.as_ref().is_some_and(|it| self.knows(ctx, key_id(&ctx.salt, it))) {
+            self.remember(ctx, [key]);
+        }
         let imported = self.imported_at(ctx, cause);
         let is_history = imported.is_some_and(|time| self.columns.is_overdue(row, time));
         // A job that has waited for an unknown value goes on once that is known.
@@ -107,7 +117,7 @@ impl Scheduler {
             Some(id) => drop(self.plan(ctx, id, delta.key, row)),
             None if is_history || self.knows(ctx, key) => {}
             // A skipped row gets work only by a time that is ahead.
-            None if (is_change || former.is_some())
+            None if (is_change || former.is_some() || sibling.is_some())
                 && self.columns.is_overdue(row, imported.unwrap_or(ctx.now)) => {}
             None => self.note(ctx, cause, delta.key, row),
         }
@@ -133,6 +143,7 @@ impl Scheduler {
             self.remember(ctx, [key]);
         }
         if let Some(id) = self.open_work(ctx, former)
+            && self.open_work(ctx, key).is_none()
             && let Some(work) = self.work(ctx, id)
         {
             self.record(ctx, LedgerChange::Note(id, ReactionJob { key: Some(key), ..work }));
@@ -170,10 +181,10 @@ impl Scheduler {
             position if position <= skipped_count.named_by_position => position.to_string(),
             _ => cause.name(),
         };
-        let identity = self.columns.identity_id(&ctx.salt, row);
+        let identity = self.columns.identity_id(&ctx.salt, &key, row);
         // One event may bring several rows of one identity.
         let by_key = self.id_of(ctx, key_id(&salt, &key), &origin);
-        let id = self.columns.identity_id(&salt, row).map(|it| self.id_of(ctx, it, &origin));
+        let id = self.columns.identity_id(&salt, &key, row).map(|it| self.id_of(ctx, it, &origin));
         let id = id.filter(|id| self.work(ctx, *id).is_none()).unwrap_or(by_key);
         let mut work = ReactionJob { identity, ..self.new_work(ctx, id, name, cause, row) };
         let due = self.columns.due(row).ok().flatten().map(Timestamp::millis);
@@ -190,6 +201,9 @@ impl Scheduler {
                     work.trouble = Some(JobFailure::new(WorkState::Failed, &error.to_string()));
                 }
             }
+        }
+        if work.trouble.is_none() {
+            work.trouble = ctx.journal.restores.hold(&work);
         }
         self.record(ctx, LedgerChange::Note(id, work));
 
@@ -234,11 +248,9 @@ impl Scheduler {
             let is_history = self.imported_at(ctx, cause).is_some();
             if !is_history && self.open_work(ctx, key).is_none() {
                 let id = self.id_of(ctx, key_id(&ctx.salt_of_ids, &row.key), &cause.name());
-                let work = ReactionJob {
-                    position: 0,
-                    rank: Some(cause.position),
-                    ..self.new_work(ctx, id, key, cause, &[])
-                };
+                let work = self.new_work(ctx, id, key, cause, &[]);
+                let trouble = ctx.journal.restores.hold(&work);
+                let work = ReactionJob { position: 0, rank: Some(cause.position), trouble, ..work };
                 self.record(ctx, LedgerChange::Note(id, work.clone()));
                 self.remember(ctx, [key]);
                 self.hold_missing(ctx, id, &work, &row);

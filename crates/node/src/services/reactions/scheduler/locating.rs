@@ -95,7 +95,7 @@ impl Scheduler {
     ) {
         let work = self.work(ctx, id).filter(|it| it.is_stale() && it.identity.is_none());
         let row = work.and_then(|work| found.get(&work.key?));
-        let identity = row.and_then(|(_, row)| self.columns.identity_id(&ctx.salt, row));
+        let identity = row.and_then(|(key, row)| self.columns.identity_id(&ctx.salt, key, row));
         if identity.is_some_and(|identity| self.knows(ctx, identity)) {
             self.finish(ctx, id, JobOutcome::Left);
         }

@@ -47,8 +47,7 @@ impl Scheduler {
         }
         let work = self.work(ctx, id)?;
         let name = work.key?;
-        let mut progress =
-            ctx.journal.restores.progress(reaction, &work, self.columns.due_millis(&row));
+        let mut progress = ctx.journal.restores.progress(&work, self.columns.due_millis(&row));
         // A response that waits for its command needs no further request.
         if self.columns.has_receiver && !self.replies.contains_key(&id) {
             progress = self.begin_request(ctx, reaction, id, &row, progress)?;
