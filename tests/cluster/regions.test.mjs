@@ -456,6 +456,37 @@ test("a replaced event stays so after a restart, and in a backup", async (contex
   assert.deepEqual([outcome, later.id, later.stream, later.data], ["superseded", "e", "account-2", { cents: 2 }]);
 });
 
+test("a region that takes over leaves a request to an operator whose id the receiver may have forgotten", async (context) => {
+  const calls = [];
+  const [receiver, close] = await listen((asked, answer) => answer.end(void calls.push(asked.url)));
+  context.after(close);
+  const reactions = { mail: { view: "seats", post: `${receiver}/{{row.seat}}` } };
+  const app = BANK.replace("deciders:", `reactions: ${JSON.stringify(reactions)}, deciders:`);
+  const options = ["--allow-webhook", receiver.slice(7), "--reactions-in", 1];
+  const regions = await started(context, 0, { app, options });
+  const [one, two] = regions.nodes;
+  const mailOf = async (node) => (await node.ask("/reactions")).reactions[0];
+  const time = new Date(Date.now() - 25 * 3_600_000).toISOString();
+  const body = {
+    specversion: "1.0",
+    id: "1",
+    source: "/till",
+    type: "Booked",
+    subject: "b-1",
+    time,
+    data: { seat: 1 },
+  };
+  await two.ask("/events", { body, headers: { "content-type": "application/cloudevents+json" } });
+  await until("the job is done", async () => (await mailOf(one)).done === 1);
+
+  await Promise.all([one.kill(), two.kill()]);
+  two.command[two.command.length - 1] = "2";
+  await two.start();
+
+  await until("it waits", async () => (await mailOf(two)).kinds.expired === 1);
+  assert.deepEqual(calls, ["/1"]);
+});
+
 test("a region that takes over the reactions repeats each job under its first id", async (context) => {
   const calls = [];
   const [receiver, close] = await listen((asked, answer) => {

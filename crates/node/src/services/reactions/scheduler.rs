@@ -39,6 +39,8 @@ pub(super) struct SchedulerContext<'a> {
     pub(super) salt: [u8; 32],
     /// The salt of the ids of new jobs. It is the log's own, unless there are two regions.
     pub(super) salt_of_ids: [u8; 32],
+    /// The position up to which the other region may have done the jobs that are found now, or 0.
+    pub(super) taken_over_until: u64,
     /// The digest of the definitions of the views.
     pub(super) definitions: [u8; 32],
     /// The lineage of the first term, which each erasure changes.

@@ -395,6 +395,8 @@ impl ReactionWorker {
             lanes: &mut lanes,
             salt,
             salt_of_ids: services.node.region.map_or(salt, |_| SALT_OF_REGIONS),
+            // A region takes over by a restart.
+            taken_over_until: services.node.region.map_or(0, |_| services.node.head_at_start.get()),
             definitions: declared.digest,
             lineage: self.history.terms().first().map(|term| HashedId(term.lineage.get())),
             now: clock::now().millis(),

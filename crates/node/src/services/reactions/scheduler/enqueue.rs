@@ -12,6 +12,7 @@ use crate::services::reactions::ledger::{
     JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState,
 };
 use crate::services::reactions::missing::MissingRow;
+use crate::services::reactions::request::RequestProgress;
 use crate::services::reactions::skipped_rows::{OperatorDecision, SkippedRows};
 use crate::services::reactions::transaction::RowChange;
 use crate::services::reactions::view_poll::{CausingEvent, key_id};
@@ -188,6 +189,12 @@ impl Scheduler {
         let id = id.filter(|id| self.work(ctx, *id).is_none()).unwrap_or(by_key);
         let mut work = ReactionJob { identity, ..self.new_work(ctx, id, name, cause, row) };
         let due = self.columns.due(row).ok().flatten().map(Timestamp::millis);
+        if self.columns.has_receiver && (1..=ctx.taken_over_until).contains(&work.position) {
+            let sent = Some(work.time.max(due.unwrap_or_default())).filter(|it| *it <= ctx.now);
+            let progress =
+                RequestProgress { unconfirmed_since: sent, ..RequestProgress::default() };
+            work.request = sent.map(|_| progress.into());
+        }
         let timing = due.map(|due| JobTiming { due, wait: due.saturating_sub(work.time) });
         let waits = timing.is_some_and(|it| NEW_CHAIN_MILLIS <= it.wait);
         if let Some((parent, chain)) =
