@@ -1,11 +1,13 @@
-// Three questions of whoever supports an application, each answered in at most three choices.
+// The questions of whoever supports an application, each answered in at most three choices.
 
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
 
+import { everview } from "../cluster/cluster.mjs";
 import { Disk } from "../cluster/stores.mjs";
 import { Shop, token, VIEWS } from "../cluster/users.mjs";
 import { go, logIn, test } from "./dashboard.js";
@@ -95,4 +97,42 @@ test("which webhook fails", async ({ page }) => {
   await reactions.getByRole("button", { name: "Resume welcome" }).click();
   await expect(reactions).toContainText(/welcome works.*0 waiting/);
   receiver.close();
+});
+
+test("which jobs wait after a restore", async ({ page }) => {
+  const node = await open(page);
+  const views = `[views.unpaid]\nkey = "subject"\non.OrderPlaced.set.due = "'2999-01-01T00:00:00Z'"`;
+  const reaction = (name: string) =>
+    `[reactions.${name}]\nview = "unpaid"\nat = "due"\ncommand = "CancelOrder"\nold = true`;
+  await shop.define([VIEWS, views, reaction("expire"), reaction("remind")].join("\n"), "who");
+  await shop.write(["4", "OrderPlaced", "o-3", { customer: "cy", region: "coast" }]);
+  const counts = async (field: string) =>
+    (await node.ask("/reactions")).reactions.map((it: Record<string, number>) => it[field]);
+  await expect.poll(async () => Math.min(...(await counts("waiting")))).toBeGreaterThanOrEqual(3);
+  const [backup, data] = [join(shop.folder, "backup"), join(shop.folder, node.name)];
+  await node.kill("SIGTERM");
+  everview("backup", backup, "--data", data);
+  everview("restore", backup, "--data", data, "--replace");
+  await node.start();
+  const [held] = await counts("failed");
+  await logIn(page, node.url, token("otto", { role: "operator" }));
+
+  await go(page, "Application");
+
+  const reactions = page.locator("#reactions");
+  await expect(reactions).toContainText("Reaction expire needs a decision");
+  await expect(reactions).toContainText(`${held} jobs from a restored backup`);
+  await expect(reactions.getByRole("button", { name: /^Retry/ })).toHaveCount(0);
+  const press = (name: string, answer: "accept" | "dismiss") => {
+    page.once("dialog", (dialog) => dialog[answer]());
+    return reactions.getByRole("button", { name, exact: true }).first().click();
+  };
+  await press(`Discard ${held} jobs`, "dismiss");
+  await press("Discard", "accept");
+  await press(`Run ${held - 1} jobs`, "accept");
+  await expect(reactions).toContainText("Reaction expire works");
+  await expectAccessible(page);
+  await press(`Discard ${held} jobs`, "accept");
+  await expect(reactions).toContainText("Reaction remind works");
+  expect(await counts("discarded")).toEqual([1, held]);
 });

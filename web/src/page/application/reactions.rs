@@ -1,5 +1,7 @@
 //! The reactions, and for operators their receivers and their open work.
 
+use std::collections::BTreeMap;
+
 use everview_core::Timestamp;
 use everview_sync::wire::ReactionStatus;
 use js_sys::{JSON, encode_uri_component};
@@ -15,6 +17,42 @@ use crate::reactive::part;
 use crate::store::Store;
 use crate::zone::Zone;
 
+/// The most jobs that are shown for a reaction, and the most unless they wait for an operator.
+const LIST_ROUTE: &str = "/reactions?limit=50";
+const MAX_OTHER_JOBS: usize = 10;
+
+/// A kind of failure on which an operator has to decide. A retry for a failing receiver leaves it out.
+struct Decision {
+    kind: &'static str,
+    cause: &'static str,
+    /// The verb and the risk of a retry, if one can help.
+    retry: Option<(&'static str, &'static str)>,
+}
+
+const DECISIONS: [Decision; 6] = [
+    Decision {
+        kind: "restored",
+        cause: "from a restored backup, and maybe done already or moot",
+        retry: Some((
+            "Run",
+            "The work may be done already, or a lost event may have made it moot.",
+        )),
+    },
+    Decision {
+        kind: "expired",
+        cause: "with an unknown outcome, under an id that the receiver may have forgotten",
+        retry: Some(("Resend", "If the receiver has acted already, it may act twice.")),
+    },
+    Decision {
+        kind: "outdated",
+        cause: "with a row from before a release",
+        retry: Some(("Retry", "The rules have to accept the old row.")),
+    },
+    Decision { kind: "erased", cause: "whose request was erased", retry: None },
+    Decision { kind: "unrecorded", cause: "whose response the rules have rejected", retry: None },
+    Decision { kind: "unanswered", cause: "whose row left before the response", retry: None },
+];
+
 /// The parts of `GET /reactions` that the status lacks.
 #[derive(Default, Deserialize)]
 struct ReactionList {
@@ -29,6 +67,7 @@ struct ListedReaction {
     is_paused: bool,
     pause: Option<String>,
     skipped: u64,
+    kinds: BTreeMap<String, u64>,
     post: Option<String>,
     command: Option<String>,
     work: Vec<ListedWork>,
@@ -45,18 +84,34 @@ struct ListedWork {
     next_attempt: Option<String>,
     due: Option<String>,
     request_id: Option<String>,
-    #[serde(default)]
-    actions: Vec<String>,
+    kind: Option<String>,
 }
 
 impl ListedWork {
-    fn offers(&self, action: &str) -> bool {
-        self.actions.iter().any(|offered| offered == action)
+    fn decision(&self) -> Option<&'static Decision> {
+        DECISIONS.iter().find(|it| self.kind.as_deref() == Some(it.kind))
+    }
+}
+
+impl Decision {
+    /// Returns the line that decides on all jobs of a reaction that have this kind.
+    fn bar(&self, count: u64, query: &str, store: Store) -> AnyView {
+        let jobs = counted(count, "job");
+        let buttons = self.buttons(Some(&jobs), &format!("{query}&kind={}", self.kind), store);
+        view! { <div class="row"><span>{format!("{jobs} {}.", self.cause)}</span>{buttons}</div> }
+            .into_any()
     }
 
-    /// Returns true if an operator has to look at the receiver or the rules. A retry of all jobs leaves such a one out.
-    fn needs_decision(&self) -> bool {
-        self.offers("discard")
+    /// Returns the buttons for the jobs that a query selects. Without their number, that is one.
+    fn buttons(&self, jobs: Option<&str>, query: &str, store: Store) -> Vec<AnyView> {
+        let retry = self.retry.map(|(verb, risk)| (verb, risk, "retry"));
+        let discard = ("Discard", "This cannot be undone, and no outcome is recorded.", "discard");
+        let button = |(verb, risk, route): (&str, &str, &str)| {
+            let label = jobs.map_or_else(|| verb.into(), |jobs| format!("{verb} {jobs}"));
+            let question = format!("{verb} {}? {risk}", jobs.unwrap_or("this job"));
+            confirming_button(label, question, format!("{route}?{query}"), store)
+        };
+        retry.into_iter().chain([discard]).map(button).collect()
     }
 }
 
@@ -71,7 +126,7 @@ pub(super) fn Reactions() -> impl IntoView {
     let store = expect_context::<Store>();
     let statuses = Memo::new(move |_| store.with_status(|status| status.reactions.clone()));
     let is_wanted = Signal::derive(move || store.may_operate());
-    let list = store.report::<ReactionList>("/reactions?limit=10", POLL_INTERVAL_MS, is_wanted);
+    let list = store.report::<ReactionList>(LIST_ROUTE, POLL_INTERVAL_MS, is_wanted);
     let all = move || {
         let Some(mut all) = statuses.get() else { return "The node has not told them.".into_any() };
         all.sort_by_key(|it| !it.is_stopped && it.failed + it.retrying == 0);
@@ -98,14 +153,9 @@ fn button(label: String, route: String, store: Store) -> AnyView {
 }
 
 /// Returns such a button for a step that cannot be undone. It asks first.
-fn confirming_button(
-    label: &'static str,
-    question: &'static str,
-    route: String,
-    store: Store,
-) -> AnyView {
+fn confirming_button(label: String, question: String, route: String, store: Store) -> AnyView {
     let post = move |_| {
-        if window().confirm_with_message(question).unwrap_or(false) {
+        if window().confirm_with_message(&question).unwrap_or(false) {
             store.order(format!("/reactions/{route}"));
         }
     };
@@ -126,7 +176,9 @@ fn skipped_rows(count: u64, query: &str, store: Store) -> AnyView {
 
 fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> AnyView {
     let failed = status.failed + status.retrying;
-    let undecided = listed.work.iter().filter(|work| work.needs_decision()).count() as u64;
+    let decisions: Vec<_> =
+        DECISIONS.iter().filter_map(|it| Some((it, *listed.kinds.get(it.kind)?))).collect();
+    let undecided: u64 = decisions.iter().map(|(_, count)| count).sum();
     let (tone, state) = match failed {
         _ if listed.is_paused => (Tone::Warn, "is paused"),
         _ if listed.pause.is_some() && listed.problem.is_none() => (Tone::Warn, "waits"),
@@ -149,13 +201,22 @@ fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> An
     let facts: Vec<String> =
         receiver.into_iter().chain([counts]).chain(listed.problem).chain(listed.pause).collect();
     let query = format!("reaction={}", encode_uri_component(&status.name));
-    let retry = (store.may_operate() && undecided < failed)
-        .then(|| button(format!("Retry {}", status.name), format!("retry?{query}"), store));
+    let retry = (store.may_operate() && undecided < failed).then(|| {
+        button(format!("Retry {}", status.name), format!("retry?{query}&kind=other"), store)
+    });
     let verb = if listed.is_paused { "Resume" } else { "Pause" };
     let route = format!("{}?{query}", verb.to_ascii_lowercase());
     let pause =
         store.may_operate().then(|| button(format!("{verb} {}", status.name), route, store));
-    let rows: Vec<_> = listed.work.into_iter().map(|work| work_row(work, &query, store)).collect();
+    let decisions: Vec<_> =
+        decisions.into_iter().map(|(it, count)| it.bar(count, &query, store)).collect();
+    let shown = listed.work.into_iter().enumerate();
+    let shown = shown.filter(|(number, work)| *number < MAX_OTHER_JOBS || work.state == "failed");
+    let rows: Vec<_> = shown.map(|(_, work)| work_row(work, &query, store)).collect();
+    let unlisted = status.failed.saturating_sub(rows.len() as u64);
+    let more = (!rows.is_empty() && 0 < unlisted).then(|| {
+        view! { <p class="hint">{format!("And {} more. ", grouped(unlisted))}<code>"everview jobs"</code>" lists them."</p> }
+    });
     let columns = ["Row", "State", "Attempts", "Next", "Reason"];
     view! {
         <div class="row">
@@ -164,38 +225,29 @@ fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> An
             {retry}
             {pause}
         </div>
+        {decisions}
         {(0 < listed.skipped).then(|| skipped_rows(listed.skipped, &query, store))}
         {(!rows.is_empty()).then(|| table(format!("First work of {}", status.name), &columns, rows.into_any()))}
+        {more}
     }
     .into_any()
 }
 
 fn work_buttons(work: &ListedWork, query: &str, store: Store) -> Vec<AnyView> {
-    let route = |verb: &str| format!("{verb}?{query}&work={}", work.id);
-    let mut buttons = Vec::new();
-    if work.offers("retry-old-row") {
-        let question = "Repeat this request with its old row? The rules have to accept that row.";
-        buttons.push(confirming_button("Try again", question, route("retry"), store));
+    let query = format!("{query}&work={}", work.id);
+    match work.decision() {
+        Some(decision) => decision.buttons(None, &query, store),
+        None if matches!(&*work.state, "failed" | "retrying") => {
+            vec![button("Try now".into(), format!("retry?{query}"), store)]
+        }
+        None => Vec::new(),
     }
-    if work.offers("resend") {
-        let question =
-            "Send this request again? If the receiver has acted on it, it may act twice.";
-        buttons.push(confirming_button("Send again", question, route("retry"), store));
-    }
-    if work.needs_decision() {
-        let question = "Discard this job? Its outcome will not be recorded.";
-        buttons.push(confirming_button("Discard", question, route("discard"), store));
-    }
-    if work.offers("retry") {
-        buttons.push(button("Try now".into(), route("retry"), store));
-    }
-    buttons
 }
 
 fn work_row(work: ListedWork, query: &str, store: Store) -> AnyView {
     let buttons = work_buttons(&work, query, store);
     // The reason asks the operator to look for it at the receiver.
-    let request_id = work.needs_decision().then(|| work.request_id.unwrap_or(work.id));
+    let request_id = work.decision().map(|_| work.request_id.unwrap_or(work.id));
     let next = work.next_attempt.or(work.due).filter(|_| work.state != "failed");
     let next = next
         .and_then(|time| time.parse::<Timestamp>().ok())
