@@ -53,7 +53,7 @@ type Webhook<Column, Command> = {
   rate?: number | undefined;
   /** The most requests a second to each URL, where `post` has values of the row. */
   url_rate?: number | undefined;
-  /** How long the receiver recognises `{{id}}`, such as `24 hours`. A later repeat waits for an operator. */
+  /** How long the receiver recognises `{{id}}`; `24 hours` by default. A later repeat waits for an operator. */
   idempotency_window?: string | undefined;
   /** False lets requests about one stream overtake each other. */
   ordered?: boolean | undefined;
@@ -73,7 +73,7 @@ export type Reaction<View = string, Column = string, Command = string> = {
   at?: Column | undefined;
   /** True to work through the rows that are there already, too. */
   old?: boolean | undefined;
-  /** The columns by which a row of an outer join stays the same when its joined row comes or goes. */
+  /** The columns by which a row stays the same when it gets another key. By default, a `LEFT JOIN` has one job for each left row. */
   identity?: Column | readonly Column[] | undefined;
   /** The number of failures after which the work has failed; 20 by default. */
   attempts?: number | undefined;
