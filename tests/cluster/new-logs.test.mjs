@@ -39,8 +39,7 @@ const application = (post, edition) => ({
     everyone: "SELECT subject FROM listed",
   },
   deciders: [{ source: "/desk", initial() {}, evolve() {}, decide: { Open: (_, data) => [{ type: "Opened", data }] } }],
-  // After a restore, the window makes each open job count as possibly sent.
-  reactions: { remind: { view: "tickets", at: "due", post, idempotency_window: "1 hour" } },
+  reactions: { remind: { view: "tickets", at: "due", post } },
 });
 
 const ticket = (team) => ({ team, due: "2999-01-01T00:00:00Z" });
@@ -74,7 +73,7 @@ function jobsOf(node, count) {
   return until(`there are ${count} jobs`, async () => {
     const [{ work }] = (await node.ask("/reactions")).reactions;
     assert.equal(work.length, count, JSON.stringify(work));
-    return Object.fromEntries(work.map(({ row, id, unconfirmed_since }) => [row.subject, { id, unconfirmed_since }]));
+    return Object.fromEntries(work.map(({ row, id, state }) => [row.subject, { id, state }]));
   });
 }
 

@@ -30,7 +30,9 @@ const STEPS = {
   async posts() {
     await send("ann", "Hold", "a-2", { until: "2001-01-01T00:00:00Z" }, "new-6");
     await ask("admin", "/reactions/retry", { method: "POST" });
-    await until("the work is done", async () => (await read("/reactions")).reactions.every(({ work }) => !work.length));
+    await disks.untilRetried("the work is done", async () =>
+      (await read("/reactions")).reactions.every(({ work }) => !work.length),
+    );
     await until("the hold is released", async () => (await read("/views/holds")).rows.length === 0);
     const { secret } = await read("/reactions/secret");
     return network.posts.map((post) => ({
@@ -69,7 +71,8 @@ for (const disk of ["plain", "encrypted"]) {
   test(`the ${disk} backup has them after it is restored`, () => {
     everview("verify", at(`${disk}.backup`), ...keys());
     everview("restore", at(`${disk}.backup`), "--data", at("restored"));
-    return opens(`${disk} backup`, "--data", "restored", ...keys());
+    const held = disks.withHeldJobs(`${disk} backup`, "/reactions", ([, { reactions }]) => reactions);
+    return opens(held, "--data", "restored", ...keys());
   });
 }
 

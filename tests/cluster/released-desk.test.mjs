@@ -45,9 +45,12 @@ async function jobs() {
 }
 
 /** Lets an operator act on the reactions, and returns the posts that follow. */
-async function postsAfter(action, count) {
+async function postsAfter(action, count, reactions = []) {
   await ask("admin", `/reactions/${action}`, { method: "POST" });
-  await until("the posts have come", () => network.posts.length >= count);
+  // The first attempt at the charge is days old, and its definition has no window.
+  if (reactions.includes("charge")) await until("it waits", async () => (await jobs()).charge.failed === 1);
+  const queries = reactions.map((name) => `&reaction=${name}`);
+  await disks.untilRetried("the posts have come", () => network.posts.length >= count, queries);
   const { secret } = await read("/reactions/secret");
   return sortedBy(network.posts.splice(0), ({ path, body }) => path + body).map((post) => ({
     ...post,
@@ -82,7 +85,7 @@ const STEPS = {
     statusOf(send("admin", "Open", "ticket-9", { team: "red", title: "Back" }, "new-2")),
   "a new draft": () => statusOf(send("bob", "Draft", "draft-5", { text: "New" }, "new-3")),
   // The rows have changed since the first attempts. Only the stored requests have the amounts that were sent.
-  "posts after the pause": () => postsAfter("resume", 2),
+  "posts after the pause": () => postsAfter("resume", 2, ["bell", "charge"]),
   "tickets after the charge": () => rowsOf("tickets"),
   "the refund beyond its window": async () => (await jobs()).refund.work[0].state,
   "the refund, when an operator allows it": async () => postsAfter(`retry?work=${(await jobs()).refund.work[0].id}`, 1),
@@ -169,7 +172,7 @@ test("the archive has the dropped streams, until they are erased in the log", as
 
 test("the backup can be restored", () => {
   everview("restore", at("single.backup"), "--data", at("from-backup"), ...keys());
-  return opens("backup", ["--data", "from-backup", ...keys()]);
+  return opens(disks.withHeldJobs("backup", "the jobs", Object.values), ["--data", "from-backup", ...keys()]);
 });
 
 test("a log that the release has restored opens", () => opens("restored log", ["--data", "restored", ...keys()]));

@@ -104,7 +104,49 @@ export function releasedDisks(release, port, nodeOptions = []) {
     return true;
   }
 
-  return { expected, network, at, keyOf, ask, read, send, withNode, startPostgres, compare };
+  /**
+   * Returns the name of the answers of a disk after this version has restored it: the jobs of the reactions in its answer
+   * `name` then wait for an operator, and are otherwise as they were stored.
+   */
+  function withHeldJobs(disk, name, reactionsOf) {
+    const answers = structuredClone(expected[disk]);
+    for (const reaction of reactionsOf(answers[name])) {
+      for (const job of reaction.work.filter(({ state }) => state !== "failed")) {
+        reaction[job.state] -= 1;
+        reaction.failed += 1;
+        Object.assign(job, { state: "failed", kind: "restored" });
+        delete job.reason;
+      }
+    }
+    expected[`${disk}, held`] = answers;
+    return `${disk}, held`;
+  }
+
+  /** Waits for a result of jobs, and retries those that a restore holds or whose requests are older than their window. */
+  function untilRetried(what, isDone, queries = [""]) {
+    return until(what, async () => {
+      for (const query of queries) {
+        for (const kind of ["restored", "expired"])
+          await ask("admin", `/reactions/retry?kind=${kind}${query}`, { method: "POST" });
+      }
+      return isDone();
+    });
+  }
+
+  return {
+    withHeldJobs,
+    untilRetried,
+    expected,
+    network,
+    at,
+    keyOf,
+    ask,
+    read,
+    send,
+    withNode,
+    startPostgres,
+    compare,
+  };
 }
 
 /** Returns true if a post has a signature by this secret. */

@@ -63,7 +63,7 @@ async function resumeWork() {
   for (const action of actions) await ask("admin", `/reactions/${action}`, { method: "POST" });
   // The deadline of `expire` is centuries away.
   const isDone = ({ name, work }) => name === "expire" || work.length === 0;
-  await until("the posts have come", () => network.posts.length >= 9);
+  await disks.untilRetried("the posts have come", () => network.posts.length >= 9);
   await until("the work is done", async () => (await read("/reactions")).reactions.every(isDone));
   await until("the bill is settled", async () => (await rowsOf("bills")).length === 0);
 }
@@ -136,7 +136,8 @@ test("the data folder has its transfers, erasures, boards and paused work", () =
 
 test("the backup has them after it is restored", () => {
   everview("restore", at("single.backup"), "--data", at("restored"), ...keys());
-  return opens(expected.backup, "--data", "restored", ...keys());
+  const held = disks.withHeldJobs(expected.backup, "the reactions", ({ reactions }) => reactions);
+  return opens(held, "--data", "restored", ...keys());
 });
 
 test("secrets from before an erasure bring no erased data back", () => {

@@ -68,3 +68,16 @@ export async function restore({ bank, setup }, backup, ...options) {
   const secrets = setup.isEncrypted ? ["--secrets", `${old}-${nodes[0].name}/copy/subjects`] : [];
   return bank.everview("import", backup, "--log", store.url(store.ports), ...keys, ...secrets, ...options);
 }
+
+/** Lets the jobs of a restored backup run, once a new letter has overtaken them. Returns those that have waited. */
+export async function retryRestoredJobs(world) {
+  const { bank, receiver } = world;
+  // When this job is done, the worker has also found those of the backup's last events.
+  const letter = world.newName("letter");
+  await world.append(["Written", letter, { due: "2020-01-01T00:00:00Z", since: 0 }]);
+  await eventually("new jobs do not wait", () => receiver.letters.has(letter));
+  await world.append(["Shredded", letter, {}]);
+  const { reactions } = await bank.demand("/reactions?kind=restored&limit=100000");
+  await bank.post("/reactions/retry?kind=restored", {});
+  return reactions.flatMap(({ work }) => work);
+}

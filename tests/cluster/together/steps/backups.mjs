@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { check } from "../check.mjs";
 import { erase } from "../erasure.mjs";
-import { backUp, releaseNext, restore, saveBoard } from "../operator.mjs";
+import { backUp, releaseNext, restore, retryRestoredJobs, saveBoard } from "../operator.mjs";
 import { loseCharge, repeatCharges } from "../payments.mjs";
 import { EVERYBODY, NOBODY, SHARED } from "../world.mjs";
 
@@ -20,8 +20,10 @@ export const wholeRestore = {
     await world.append(["Deposited", SHARED, { cents: 1 }]);
     await first.kill("SIGTERM");
     const { stderr } = await restore(world, await backUp(world));
-    assert.match(stderr, new RegExp(`may have been sent.*${invoice}, id`, "s"));
+    assert.match(stderr, /wait for an operator/);
     await bank.startNodes();
+    const held = await retryRestoredJobs(world);
+    assert.ok(held.some(({ row }) => row?.subject === invoice));
     await repeatCharges(world);
   },
 };
@@ -50,6 +52,7 @@ export const restoreUntil = {
     await bank.startNodes();
     assert.ok((await bank.demand("/reactions")).reactions.every(({ is_paused }) => is_paused));
     await bank.post("/reactions/resume", {});
+    await retryRestoredJobs(world);
     for (const device of devices) device.send("Deposit", leaving, { cents: 1 });
   },
 };
@@ -68,5 +71,6 @@ export const restoreFromBeforeErasure = {
     forget();
     await restore(world, backup);
     await world.bank.startNodes();
+    await retryRestoredJobs(world);
   },
 };

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSyn
 import { join } from "node:path";
 
 import { check } from "../check.mjs";
-import { backUp, restore } from "../operator.mjs";
+import { backUp, restore, retryRestoredJobs } from "../operator.mjs";
 import { eventually } from "../patience.mjs";
 import { NOBODY, SHARED } from "../world.mjs";
 
@@ -81,6 +81,7 @@ export const flippedBit = {
     );
     await bank.everview("import", damaged, "--data", data, ...bank.keys);
     await bank.startNodes();
+    await retryRestoredJobs(world);
   },
 };
 
@@ -102,5 +103,6 @@ export const lostLogFile = {
     }
     await restore(world, backup);
     await bank.startNodes();
+    await retryRestoredJobs(world);
   },
 };

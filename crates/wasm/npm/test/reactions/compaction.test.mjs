@@ -66,9 +66,9 @@ test("after a restore to before the compaction, reactions are paused and repeat 
   await site.server.start();
 
   await site.server.post(opened("new", PAST));
-  await site.has("r", { done: 1, waiting: 2, left: 1 });
+  await site.has("r", { done: 1, waiting: 1, failed: 1, left: 1 });
   await site.hasNotice(/paused/);
   await site.ask("POST", "/reactions/resume");
-  await site.has("r", { done: 2, waiting: 1 });
+  await site.has("r", { done: 2, kinds: { restored: 1 } });
   assert.deepEqual(site.subjects, ["done", "new"]);
 });

@@ -140,8 +140,6 @@ test("with an identity, a joined row that comes and goes only changes the row", 
   const site = await Site.open(context);
   const sql = "SELECT t.subject, t.due, o.subject AS other FROM tasks t LEFT JOIN others o ON o.subject = t.subject";
   const views = { tasks: TASKS, others: { key: "subject", on: { Came: {}, Went: { delete: true } } }, joined: { sql } };
-  await site.define({ r: { view: "joined", at: "due" } }, views);
-  await site.hasNotice(/`r` reads an outer join.*`identity`/);
   await site.define({ r: { view: "joined", at: "due", identity: "subject" } }, views);
   await site.server.post(opened("done", PAST), opened("waiting", FUTURE));
   const { work } = await site.has("r", { done: 1, waiting: 1 });
@@ -157,12 +155,12 @@ test("with an identity, a joined row that comes and goes only changes the row", 
   );
 });
 
-test("with an identity, the repair of a joined row neither repeats work nor loses it", async (context) => {
+test("the repair of a joined row neither repeats work nor loses it", async (context) => {
   const site = await Site.open(context);
   const sql = "SELECT t.subject, t.due, o.n FROM tasks t LEFT JOIN others o ON o.subject = t.subject";
   const release = (n) =>
     site.define(
-      { r: { view: "joined", at: "due", identity: "subject" } },
+      { r: { view: "joined", at: "due" } },
       { tasks: TASKS, others: { key: "subject", on: { Came: { set: { n } } } }, joined: { sql } },
     );
   await release("data.due * 2");

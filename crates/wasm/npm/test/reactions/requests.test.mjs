@@ -190,7 +190,7 @@ for (const [move, hasKeys] of [
   ["restore", false],
   ["import", true],
 ]) {
-  test(`\`${move} --until\` ${hasKeys ? "with" : "without"} the keys pauses the reactions, once`, async (context) => {
+  test(`\`${move} --until\` ${hasKeys ? "with" : "without"} the keys pauses the reactions and holds their jobs, once`, async (context) => {
     const site = await Site.open(context, withKeys);
     await site.define({ r: { at: "due" } });
     const { positions } = await site.server.post(opened("ahead", FUTURE), opened("late", PAST), opened("later", PAST));
@@ -198,17 +198,13 @@ for (const [move, hasKeys] of [
 
     const said = await replaceLog(site, move, backUp(site), "--until", positions[1], ...(hasKeys ? site.keys : []));
 
-    assert.equal(/may have made due: 1.*\n.* ahead, due 2999/.test(said), hasKeys);
-    assert.match(said, /begin paused.*POST \/reactions\/resume/);
-    assert.match(
-      said,
-      hasKeys ? /`r` has overdue work: 1.*may have been sent.*\n.* late, due 2020/ : /--log-keys can list/,
-    );
-    const { work } = await site.has("r", { is_paused: true, waiting: 2 });
+    assert.match(said, /`everview jobs`.*begin paused.*POST \/reactions\/resume/);
+    const { work } = await site.has("r", { is_paused: true, failed: 2, kinds: { restored: 2 } });
     assert.deepEqual([work.map((it) => "unconfirmed_since" in it), site.requests.length], [[false, true], 2]);
     await site.ask("POST", "/reactions/resume");
+    await site.ask("POST", "/reactions/retry");
     await site.restart();
-    await site.has("r", { is_paused: false, done: 1 });
+    await site.has("r", { is_paused: false, done: 1, waiting: 1, failed: 0 });
   });
 }
 
@@ -222,7 +218,7 @@ for (const [idempotency_window, expected] of [
     site.respond = ({ body }) => ({ status: body === site.requests[0].body ? 200 : 400 });
     await site.ask("POST", "/reactions/pause");
     await site.server.post(opened("a", 1_000));
-    const [{ id }] = (await site.has("r", { waiting: 1 })).work;
+    await site.has("r", { waiting: 1 });
     const backup = backUp(site);
     const end = Date.now() + 1_000;
     await site.server.post(opened("a", 1_500));
@@ -230,45 +226,68 @@ for (const [idempotency_window, expected] of [
     await site.ask("POST", "/reactions/resume");
     await site.has("r", { done: 1 });
 
-    assert.match(await replaceLog(site, "restore", backup), new RegExp(`may have been sent.*\n.* a, id ${id}`));
+    await replaceLog(site, "restore", backup);
     await until(() => end < Date.now());
     await site.ask("POST", "/reactions/resume");
+    assert.deepEqual(await site.ask("POST", "/reactions/retry?kind=restored"), { work: 1 });
 
     assert.match((await site.has("r", { failed: 1 })).work[0].reason, expected);
     assert.deepEqual(await told(site), []);
   });
 }
 
-test("after a restore, the window also holds for jobs that a lost event may have made due", async (context) => {
+/** Runs `everview jobs` on the node. Returns its exit code, the fields of its lines, and what it says. */
+function jobs({ server }, ...words) {
+  const all = ["jobs", ...words, "--node", server.url];
+  const { status, stdout, stderr } = spawnSync(process.env.EVERVIEW, all, { encoding: "utf8" });
+  return { status, lines: stdout.match(/.+/g)?.map((line) => line.split("\t")) ?? [], said: stderr };
+}
+
+test("after a whole restore, only the open jobs wait, until the command retries or discards them", async (context) => {
   const site = await Site.open(context);
-  await site.define({ r: { at: "due", idempotency_window: "1 second", ordered: false }, plain: { at: "due" } });
-  await site.server.post(opened("early", FUTURE), opened("unsent", FUTURE));
-  await site.has("r", { waiting: 2 });
-  const backup = backUp(site);
-  const end = Date.now() + 1_000;
+  const command = { post: undefined, command: "Tell", at: "due" };
+  const parts = site.definitions({ mail: { at: "due" }, expire: command });
+  const decider = '{ source: "/", initial() {}, evolve() {}, decide: { Tell: (_, data) => [{ type: "Told", data }] } }';
+  await site.ask("PUT", "/app", `export default { ...${parts}, deciders: [${decider}] }`);
+  await site.server.post(opened("done", PAST), ...["paid", "moot", "unpaid"].map((it) => opened(it, FUTURE)));
+  await site.has("expire", { done: 1, waiting: 3 });
+  const { work } = await site.has("mail", { done: 1, waiting: 3 });
 
-  const said = await replaceLog(site, "restore", backup);
-  await until(() => end < Date.now());
-  await site.server.post(opened("early", new Date()), opened("new", new Date()));
+  assert.match(await replaceLog(site, "restore", backUp(site)), /wait for an operator.*`everview jobs`/);
+  await site.server.post(closed("paid"), opened("moot", PAST), opened("unpaid", new Date()), opened("new", PAST));
 
-  const { work } = await site.has("r", { failed: 1, waiting: 1, done: 1 });
-  await site.has("plain", { done: 2 });
-  assert.match(said, new RegExp(`early, due 2999\\S+ id ${work[0].id}.*reaction=r&undelivered=true`, "s"));
-  assert.match(work[0].reason, /may have forgotten/);
-  assert.ok(work[1].unconfirmed_since);
-  await site.ask("POST", "/reactions/discard");
-  assert.deepEqual(await site.ask("POST", "/reactions/retry?reaction=r&undelivered=true"), { work: 1 });
-  await site.restart();
-  await site.has("r", { waiting: 1, done: 1 });
-  await site.server.post(opened("unsent", PAST));
-  await site.has("r", { failed: 0, done: 2 });
+  for (const name of ["mail", "expire"]) await site.has(name, { done: 2, left: 1, kinds: { restored: 2 } });
+  const { lines, said } = jobs(site, "--reaction", "mail");
+  assert.deepEqual(
+    lines.map(([id, reaction, kind, , row]) => [id, reaction, kind, JSON.parse(row).subject]),
+    work.slice(1).map(({ id, row }) => [id, "mail", "restored", row.subject]),
+  );
+  assert.match(said, /`mail` has 2 jobs that wait for an operator, 2 restored/);
+  assert.deepEqual(jobs(site, "--kind", "expired").lines, []);
+  for (const [words, problem] of [
+    [["discard"], /found no ids, --reaction or --kind/],
+    [["retry", "f00"], /no job to retry under these ids: f00/],
+    [["retry", "--kind", "old"], /`restored`/],
+    [["--reaction", "post"], /no reaction `post`/],
+  ]) {
+    const { status, said } = jobs(site, ...words);
+    assert.match(`${status} ${said}`, new RegExp(`^1 .*${problem.source}`, "s"));
+  }
+
+  const moot = jobs(site).lines.filter(([, , , , row]) => row.includes("moot"));
+  assert.match(jobs(site, "discard", ...moot.map(([id]) => id)).said, /discarded 2 jobs/);
+  assert.match(jobs(site, "retry", "--kind", "restored").said, /retried 2 jobs\n.*no job waits/);
+  for (const name of ["mail", "expire"]) await site.has(name, { done: 3, discarded: 1, work: [] });
+  for (const subjects of [site.subjects, (await told(site)).map(({ subject }) => subject)])
+    assert.deepEqual(subjects, ["done", "new", "unpaid"]);
+  assert.equal(site.requests[2].headers["webhook-id"], work[2].id);
 });
 
 test("an erasure destroys a request with data of a joined stream, which only the row's key names", async (context) => {
   const site = await Site.open(context, withKeys);
   const people = { key: "subject", on: { Joined: { set: { mail: "data.mail" } } } };
   const mails = { sql: "SELECT t.subject, p.mail FROM tasks t LEFT JOIN people p ON p.subject = t.due" };
-  await site.define({ r: { view: "mails", identity: "subject", ...ONCE } }, { tasks: TASKS, people, mails });
+  await site.define({ r: { view: "mails", ...ONCE } }, { tasks: TASKS, people, mails });
   site.respond = () => LOST;
   await site.server.post(...["ann", "twin"].map((name) => event(name, "Joined", name, { mail: "same@mail" })));
   await site.server.post(opened("a", "ann"));
