@@ -40,10 +40,10 @@ pub(crate) enum ErasureError {
     )]
     Widens(GainedPermission),
     #[error(
-        "rows that are deleted or hidden would come back in {0}. To erase at once and accept these rows, {}. \
+        "rows that are deleted or hidden would come back in {0}. To erase at once and accept these rows, {remedy}. \
          To keep them away, first record their removal in a stream that stays, or let the view's condition \
          match erased data too, as with `OR data.status IS NULL`",
-        .0.remedy()
+        remedy = .0.remedy()
     )]
     Revives(ViewNames),
     #[error(
