@@ -26,7 +26,8 @@ impl NamedView {
         Ok(view)
     }
 
-    /// Returns the row with a key, if there is one. Fails with [`ReadError::Stale`] if it may be wrong or missing.
+    /// Returns the row with a key, if there is one. Fails with [`ReadError::Stale`] if it may be wrong or missing,
+    /// and with [`ReadError::KeyLength`] unless the key has all its parts.
     pub fn find(&self, key: impl IntoKey) -> Result<Option<NamedRow>> {
         let key = key.into_key();
         self.read(move |engine, name| certain_row(engine, name, &key))

@@ -183,6 +183,16 @@ pub enum ReadError {
         /// The names of all views.
         known: String,
     },
+    /// A key has more or fewer parts than the view's, so no row could have it.
+    #[error("expected a key of length {expected} for the view `{view}`, found {found}")]
+    KeyLength {
+        /// The name of the view.
+        view: String,
+        /// The number of parts of its key.
+        expected: usize,
+        /// The number of parts that were given.
+        found: usize,
+    },
     /// The rows exceed [`Selection::max_bytes`].
     #[doc(hidden)]
     #[error("the rows would take {bytes} bytes: ask for fewer")]

@@ -128,6 +128,10 @@ fn mistakes_are_named_and_leave_the_log_alone() -> Result<()> {
     for (error, expected) in [
         (library.view("laons").unwrap_err(), "loans"),
         (library.view("loans")?.get("other").unwrap_err(), "no row with the key `other`"),
+        (
+            library.view("loans")?.find(["copy".into(), "2".into()]).unwrap_err(),
+            "a key of length 1",
+        ),
         (row.get::<i64>("tiems").unwrap_err().into(), "the columns are subject, member, times"),
         (row.get::<i64>("member").unwrap_err().into(), "column `member`: invalid type"),
         (library.register(Loan::decider()).unwrap_err(), "registered already"),

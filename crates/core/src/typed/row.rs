@@ -198,9 +198,14 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// Returns an error if there is no such view, or if it has failed.
+    /// Returns an error if there is no such view, if it has failed, or if its key has another length.
     pub fn named_row(&self, view: &str, key: &[Value]) -> Result<Option<NamedRow>, ReadError> {
         let view = self.readable_view(view)?;
+        let expected = view.key_width();
+        if key.len() != expected {
+            let view = view.name().into();
+            return Err(ReadError::KeyLength { view, expected, found: key.len() });
+        }
         Ok(view.get(key).map(|cells| NamedRow { columns: view.into(), cells }))
     }
 
