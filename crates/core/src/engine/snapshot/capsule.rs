@@ -16,10 +16,10 @@ use crate::{Digest, NewEvent, Position, Timestamp};
 /// The first bytes of every capsule.
 const MAGIC: &[u8; 8] = b"evcapsul";
 
-/// The first layout that was released, and the current one. Each version in between can be read, by
-/// a reader of its own.
+/// The first layout, and the latest. That adds the attributes of edited events, and is written only if
+/// one has any, so that older releases read all other capsules.
 const FIRST_VERSION: u64 = 1;
-const VERSION: u64 = 1;
+const VERSION: u64 = 2;
 
 /// The maximum number of digests that a capsule may have: each one takes time to compare.
 const MAX_DIGESTS: u64 = 1 << 12;
@@ -186,6 +186,9 @@ impl Capsule {
 
     /// Returns the capsule as bytes: compressed, with a version and a checksum.
     pub fn to_bytes(&self) -> Vec<u8> {
+        let edits = self.forks.iter().flat_map(|(_, plan)| &plan.edits);
+        let has_attributes = edits.flat_map(|it| &it.events).any(|it| !it.attributes.is_empty());
+        let version = if has_attributes { VERSION } else { FIRST_VERSION };
         let mut out = BlobWriter::default();
         out.text(&self.name);
         out.list(self.events.iter(), |out, events| {
@@ -210,9 +213,9 @@ impl Capsule {
         });
         out.list(self.forks.iter(), |out, (number, plan)| {
             out.number(*number);
-            write_plan(out, plan);
+            write_plan(out, plan, version);
         });
-        pack(MAGIC, VERSION, &out.finish())
+        pack(MAGIC, version, &out.finish())
     }
 
     /// Reads a capsule that unpacks to at most `limit` bytes. What it says about events and views
@@ -222,14 +225,8 @@ impl Capsule {
     ///
     /// Returns an error if the bytes are no intact capsule, or if they exceed the limit.
     pub fn from_bytes(bytes: &[u8], limit: u64) -> Result<Self, CapsuleError> {
-        match unpack(bytes, MAGIC, FIRST_VERSION..=VERSION, limit)? {
-            (1, content) => Self::from_version_1(&content),
-            (found, _) => Err(CapsuleError::Version { found }),
-        }
-    }
-
-    fn from_version_1(content: &[u8]) -> Result<Self, CapsuleError> {
-        let mut blob = BlobReader::<CapsuleError>::new(content);
+        let (version, content) = unpack(bytes, MAGIC, FIRST_VERSION..=VERSION, limit)?;
+        let mut blob = BlobReader::<CapsuleError>::new(&content);
         let name = blob.text()?.to_string();
         let mut events = blob.list(|blob| Ok(blob.sized()?.to_vec()))?;
         let definitions = blob.text()?.to_string();
@@ -248,9 +245,8 @@ impl Capsule {
         let marks = [place()?, place()?];
         let bookmarks =
             blob.list(|blob| Ok((Position::new(blob.number()?), blob.text()?.to_string())))?;
-        let breakpoints =
-            blob.list(|blob| Ok((blob.text()?.to_string(), blob.text()?.to_string())))?;
-        let forks = blob.list(|blob| Ok((blob.number()?, read_plan(blob)?)))?;
+        let breakpoints = blob.list(read_pair)?;
+        let forks = blob.list(|blob| Ok((blob.number()?, read_plan(blob, version)?)))?;
         blob.end()?;
         let events = events.pop();
         Ok(Self {
@@ -267,7 +263,7 @@ impl Capsule {
     }
 }
 
-fn write_plan(out: &mut BlobWriter, plan: &ForkPlan) {
+fn write_plan(out: &mut BlobWriter, plan: &ForkPlan, version: u64) {
     out.text(&plan.name);
     out.option(plan.parent);
     out.number(plan.head.get());
@@ -279,24 +275,36 @@ fn write_plan(out: &mut BlobWriter, plan: &ForkPlan) {
                 out.text(text);
             }
             out.option(event.time.map(|time| time.micros().cast_unsigned()));
+            if FIRST_VERSION < version {
+                out.list(event.attributes.iter(), |out, (name, value)| {
+                    out.text(name);
+                    out.text(value);
+                });
+            }
         });
     });
 }
 
-fn read_plan(blob: &mut BlobReader<'_, CapsuleError>) -> Result<ForkPlan, CapsuleError> {
+fn read_plan(
+    blob: &mut BlobReader<'_, CapsuleError>,
+    version: u64,
+) -> Result<ForkPlan, CapsuleError> {
     let name = blob.text()?.to_string();
     let parent = blob.option()?;
     let head = Position::new(blob.number()?);
     let edits = blob.list(|blob| {
         let after = Position::new(blob.number()?);
         let dropped = blob.number()?;
-        let events = blob.list(read_event)?;
+        let events = blob.list(|blob| read_event(blob, version))?;
         Ok(Edit { after, dropped, events })
     })?;
     Ok(ForkPlan { name, parent, head, edits })
 }
 
-fn read_event(blob: &mut BlobReader<'_, CapsuleError>) -> Result<NewEvent, CapsuleError> {
+fn read_event(
+    blob: &mut BlobReader<'_, CapsuleError>,
+    version: u64,
+) -> Result<NewEvent, CapsuleError> {
     let mut text = || Ok::<_, CapsuleError>(blob.text()?.to_string());
     let id = text()?;
     let source = text()?;
@@ -304,7 +312,12 @@ fn read_event(blob: &mut BlobReader<'_, CapsuleError>) -> Result<NewEvent, Capsu
     let subject = text()?;
     let data = text()?;
     let time = blob.option()?.map(|micros| Timestamp::from_micros(micros.cast_signed()));
-    Ok(NewEvent { id, source, event_type, subject, time, data, attributes: Vec::new() })
+    let attributes = if FIRST_VERSION < version { blob.list(read_pair)? } else { Vec::new() };
+    Ok(NewEvent { id, source, event_type, subject, time, data, attributes })
+}
+
+fn read_pair(blob: &mut BlobReader<'_, CapsuleError>) -> Result<(String, String), CapsuleError> {
+    Ok((blob.text()?.to_string(), blob.text()?.to_string()))
 }
 
 impl Engine {
@@ -321,5 +334,26 @@ impl Engine {
             return Vec::new();
         }
         digests
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_edited_event_keeps_its_sender() {
+        let plain = NewEvent::from_json(r#"{"id":"1","source":"/shop","type":"Paid"}"#).unwrap();
+        for (event, version) in [(plain.clone(), FIRST_VERSION), (plain.by("ada"), VERSION)] {
+            let head = Position::new(1);
+            let edits = [Edit::change(head, event)].into();
+            let plan = ForkPlan { name: "edited".into(), parent: None, head, edits };
+            let capsule = Capsule { forks: [(1, plan)].into(), ..Capsule::default() };
+
+            let bytes = capsule.to_bytes();
+
+            assert!(bytes[MAGIC.len()..].starts_with(&version.to_le_bytes()));
+            assert_eq!(Capsule::from_bytes(&bytes, 1 << 20), Ok(capsule));
+        }
     }
 }
