@@ -118,7 +118,7 @@ impl MessageType<'_> {
         let aliases = aliases.map(|alias| with_version(alias, &version)).collect();
         let path = if index.is_some() { quote!(Self::#ident) } else { quote!(Self) };
         if fields.is_empty() {
-            let decode = quote!(::core::result::Result::Ok(#path {}));
+            let decode = quote!(data.check_fields("", &[]).map(|()| #path {}));
             return Ok(TypeCode {
                 name,
                 aliases,

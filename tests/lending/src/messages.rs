@@ -45,6 +45,60 @@ fn the_field_that_does_not_fit_is_named() {
     );
 }
 
+#[derive(Default)]
+struct Desk;
+
+#[derive(Serialize, Deserialize)]
+struct Line {
+    #[serde(alias = "article")]
+    sku: String,
+}
+
+#[derive(Serialize, Deserialize, Message)]
+enum Request {
+    Close,
+    Order {
+        lines: Vec<Line>,
+    },
+    Note {
+        #[serde(flatten)]
+        rest: BTreeMap<String, i64>,
+    },
+}
+
+impl Aggregate for Desk {
+    type Event = Request;
+    type Command = Request;
+
+    fn evolve(&mut self, _: Request) {}
+
+    fn decide(&self, request: Request, _: &Context<'_>) -> Decided<Request> {
+        Ok(vec![request])
+    }
+}
+
+#[test]
+fn a_command_with_a_field_that_its_type_would_drop_is_invalid() {
+    let mut db = Everview::in_memory();
+    db.register(Desk::decider()).unwrap();
+    db.on("Scan", |_, line: Line| Ok(vec![Draft::named("Scanned", &line)])).unwrap();
+    let send = |name: &str, data: &str| db.dispatch(Command::from_json("desk", name, data));
+
+    for (name, data) in [
+        ("Close", r#"{"note":1}"#),
+        ("Order", r#"{"lines":[],"note":1}"#),
+        ("Order", r#"{"lines":[{"sku":"tea","note":1}]}"#),
+        ("Scan", r#"{"sku":"tea","note":1}"#),
+    ] {
+        let error = send(name, data).unwrap_err().to_string();
+        assert!(error.contains("expected only declared fields, found `note`"), "{error}");
+    }
+    send("Order", r#"{"lines":[{"article":"tea"}]}"#).unwrap();
+    send("Note", r#"{"note":1}"#).unwrap();
+    // Events may have more fields than their readers know.
+    assert!(Request::read("Close", Json::parse(r#"{"note":1}"#).unwrap()).is_ok());
+}
+
 #[derive(Serialize, Deserialize, Message)]
 #[serde(rename_all = "snake_case")]
 enum Till {

@@ -325,6 +325,9 @@ pub(super) fn read_command<C: Message>(
     data: Json<'_>,
     context: &Context<'_>,
 ) -> Result<C, DispatchError> {
+    let invalid =
+        |error| DispatchError::InvalidCommand { command_type: command_type.into(), error };
+    // The row of a reaction may have more columns than its command needs.
     if context.metadata("reaction").is_some() {
         #[cfg(feature = "serde")]
         if let Some(index) = C::TYPES.iter().position(|known| *known == command_type)
@@ -333,9 +336,15 @@ pub(super) fn read_command<C: Message>(
         {
             return Ok(command);
         }
+        return C::read(command_type, data).map_err(invalid);
     }
-    C::read(command_type, data)
-        .map_err(|error| DispatchError::InvalidCommand { command_type: command_type.into(), error })
+    let command = C::read(command_type, data).map_err(invalid)?;
+    #[cfg(feature = "serde")]
+    derived::check_declared(data, &mut |reader| {
+        derived::try_data::<C>(command_type, reader).unwrap_or(Ok(()))
+    })
+    .map_err(invalid)?;
+    Ok(command)
 }
 
 /// Reads a typed event. The event is upcast, unless the decider has a variant of its own for the

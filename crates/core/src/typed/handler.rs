@@ -20,17 +20,26 @@ pub fn handler<T: DeserializeOwned>(
     command_type: &'static str,
     decide: impl Fn(&Context<'_>, T) -> Decision,
 ) -> impl AnyDecider {
-    let decide = move |context: &Context<'_>, data: Json<'_>| {
-        let row = context.metadata("reaction").and_then(|_| derived::read_row(data, codec::decode));
-        row.map_or_else(|| derived::read_any(data), Ok).map(|data| decide(context, data))
+    let try_data: TryData = |data| T::deserialize(data).map(drop);
+    let decide = move |context: &Context<'_>, data: Json<'_>| -> Result<_, MessageError> {
+        let is_of_reaction = context.metadata("reaction").is_some();
+        let row = is_of_reaction.then(|| derived::read_row(data, codec::decode)).flatten();
+        let command = row.map_or_else(|| derived::read_any(data), Ok)?;
+        if !is_of_reaction {
+            derived::check_declared(data, &mut |reader| try_data(reader))?;
+        }
+        Ok(decide(context, command))
     };
-    CommandHandler { command_type, decide, try_data: |data| T::deserialize(data).map(drop) }
+    CommandHandler { command_type, decide, try_data }
 }
+
+/// Reads the data of a command, and drops it.
+type TryData = fn(DatumReader<'_>) -> Result<(), SerdeError>;
 
 struct CommandHandler<F> {
     command_type: &'static str,
     decide: F,
-    try_data: fn(DatumReader<'_>) -> Result<(), SerdeError>,
+    try_data: TryData,
 }
 
 impl<F: Fn(&Context<'_>, Json<'_>) -> Result<Decision, MessageError>> AnyDecider

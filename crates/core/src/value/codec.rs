@@ -153,9 +153,10 @@ pub(crate) type DecodeAttempt<'a> = dyn FnMut(DatumReader<'_>) -> Result<(), Ser
 
 /// Reads a datum exactly, or else with the first fallback that the type accepts.
 pub(crate) fn read(datum: Datum<'_>, attempt: &mut DecodeAttempt<'_>) -> Result<(), SerdeError> {
-    let mut result = attempt(datum.into());
+    let exact = DatumReader::from(datum);
+    let mut result = attempt(exact);
     for fallback in [Fallback::TypedKeys, Fallback::JsonCells, Fallback::Floats] {
-        result = result.or_else(|_| attempt(DatumReader { datum, fallback: Some(fallback) }));
+        result = result.or_else(|_| attempt(DatumReader { fallback: Some(fallback), ..exact }));
     }
     result
 }

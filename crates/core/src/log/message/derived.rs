@@ -111,6 +111,18 @@ pub(crate) fn read_any<T: DeserializeOwned>(data: Json<'_>) -> Result<T, Message
         .map_err(|error| message_error(&error, &[], data))
 }
 
+/// Returns an error if the data of a command has a field that its type would drop. The type has read it before.
+pub(crate) fn check_declared(
+    data: Json<'_>,
+    attempt: &mut DecodeAttempt<'_>,
+) -> Result<(), MessageError> {
+    let strictly = &mut |mut reader: DatumReader<'_>| {
+        reader.is_strict = true;
+        attempt(reader)
+    };
+    codec::read(data.into(), strictly).map_err(|error| message_error(&error, &[], data))
+}
+
 /// Reads the command of a reaction, whose data is a row or has one. Returns none if it is none of this type.
 pub(crate) fn read_row<T>(
     data: Json<'_>,

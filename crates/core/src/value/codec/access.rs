@@ -8,7 +8,7 @@ use serde::de::{
 };
 
 use super::de::VisitResult;
-use super::{Datum, DatumReader, Fallback, NamedDatum, RequestedKind, SerdeError};
+use super::{Datum, DatumReader, NamedDatum, RequestedKind, SerdeError};
 use crate::encoding::json::{Elements, Json, Members};
 
 type SeededValue<'a, S> = Result<<S as DeserializeSeed<'a>>::Value, SerdeError>;
@@ -82,13 +82,13 @@ impl<'a> MapAccess<'a> for MemberAccess<'a> {
 pub(super) struct FieldAccess<'a> {
     fields: slice::Iter<'a, NamedDatum<'a>>,
     current: &'a NamedDatum<'a>,
-    fallback: Option<Fallback>,
+    object: DatumReader<'a>,
 }
 
 impl<'a> FieldAccess<'a> {
     #[inline]
     pub(super) fn new(object: DatumReader<'a>, fields: &'a [NamedDatum<'a>]) -> Self {
-        Self { fields: fields.iter(), current: &("", Datum::Null), fallback: object.fallback }
+        Self { fields: fields.iter(), current: &("", Datum::Null), object }
     }
 }
 
@@ -99,14 +99,13 @@ impl<'a> MapAccess<'a> for FieldAccess<'a> {
     fn next_key_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> MaybeSeeded<'a, S> {
         let Some(field @ (name, _)) = self.fields.next() else { return Ok(None) };
         self.current = field;
-        seed.deserialize(DatumReader { datum: Datum::Key(name), fallback: self.fallback }).map(Some)
+        seed.deserialize(self.object.of(Datum::Key(name))).map(Some)
     }
 
     #[inline]
     fn next_value_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> SeededValue<'a, S> {
         let (name, datum) = *self.current;
-        let reader = DatumReader { datum, fallback: self.fallback };
-        seed.deserialize(reader).map_err(|error| error.in_field(name))
+        seed.deserialize(self.object.of(datum)).map_err(|error| error.in_field(name))
     }
 }
 

@@ -22,12 +22,14 @@ const MAX_FLOAT_DIGITS: usize = 15;
 pub struct DatumReader<'a> {
     pub(crate) datum: Datum<'a>,
     pub(super) fallback: Option<Fallback>,
+    /// True if an object may have only the fields of its struct, as in a command.
+    pub(crate) is_strict: bool,
 }
 
 impl<'a> From<Datum<'a>> for DatumReader<'a> {
     #[inline]
     fn from(datum: Datum<'a>) -> Self {
-        Self { datum, fallback: None }
+        Self { datum, fallback: None, is_strict: false }
     }
 }
 
@@ -35,7 +37,20 @@ impl<'a> DatumReader<'a> {
     /// Returns a reader of another datum within the same attempt.
     #[inline]
     pub(crate) fn of(self, datum: Datum<'_>) -> DatumReader<'_> {
-        DatumReader { datum, fallback: self.fallback }
+        DatumReader { datum, fallback: self.fallback, is_strict: self.is_strict }
+    }
+
+    /// Returns an error if the reader is strict, and its object has a field that a struct would drop.
+    ///
+    /// # Errors
+    ///
+    /// The error names the first such field.
+    #[inline]
+    pub fn check_fields(self, struct_name: &str, fields: &[&str]) -> Result<(), SerdeError> {
+        match self.datum {
+            Datum::Json(json) if self.is_strict => check_members(json, struct_name, fields),
+            _ => Ok(()),
+        }
     }
 
     /// Returns the datum for a type that asks for something other than a text.
@@ -195,6 +210,19 @@ pub(super) type VisitResult<'a, V> = Result<<V as Visitor<'a>>::Value, SerdeErro
 
 fn parse_or_text(text: &str) -> Datum<'_> {
     Json::parse(text).map_or(Datum::Text(text), Datum::from)
+}
+
+#[inline(never)]
+fn check_members(object: Json<'_>, struct_name: &str, fields: &[&str]) -> Result<(), SerdeError> {
+    for (name, value) in object.members() {
+        // With `tag`, serde writes the name of a struct into a field that it does not declare.
+        let is_tag = || !struct_name.is_empty() && value.text().trim_matches('"') == struct_name;
+        if !fields.contains(&&*name) && !is_tag() {
+            let problem = format_args!("expected only declared fields, found `{name}`");
+            return Err(SerdeError::new(ErrorKind::UnknownField, &problem));
+        }
+    }
+    Ok(())
 }
 
 fn is_list(json: Json<'_>) -> bool {
@@ -389,10 +417,11 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
     #[inline]
     fn deserialize_struct<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        name: &'static str,
         fields: &'static [&'static str],
         visitor: V,
     ) -> VisitResult<'de, V> {
+        self.check_fields(name, fields)?;
         self.object(RequestedKind::Struct { fields }, visitor)
     }
 
