@@ -81,7 +81,7 @@ impl ViewSet {
         let source = FoldSource { log, timeline, block: &segment.block };
         let mut refused = self.upcast_failures(log);
         if !log.later_events.is_empty() {
-            self.withhold_later_events(log, (timeline.folded, last), &mut refused);
+            self.withhold_later_events(log, timeline.folded, last, &mut refused);
         }
         for index in 0..self.all.len() {
             match self.all[index].fold {

@@ -22,10 +22,17 @@ impl<'a> Amount<'a> {
         let is_digit = |it: char| it.is_ascii_digit();
         let start = text.find(is_digit)?;
         let end = text.rfind(is_digit)? + 1;
-        let (digits, before, after) = (&text[start..end], &text[..start], &text[end..]);
-        let signs = || before.chars().chain(after.chars()).filter(|it| !it.is_whitespace());
-        let currency = signs().find(|it| CURRENCIES.contains(it));
-        let minuses = signs().filter(|it| MINUS.contains(it)).count();
+        let before = &text[..start];
+        let digits = &text[start..end];
+        let after = &text[end..];
+        let mut signs = 0;
+        let mut minuses = 0;
+        let mut currency = None;
+        for sign in [before, after].into_iter().flat_map(str::chars) {
+            signs += usize::from(!sign.is_whitespace());
+            minuses += usize::from(MINUS.contains(&sign));
+            currency = currency.or(CURRENCIES.contains(&sign).then_some(sign));
+        }
         let has_brackets = before.contains('(') && after.contains(')');
         let known = usize::from(currency.is_some()) + minuses + 2 * usize::from(has_brackets);
         // `(3)` is rather a footnote, and `18-` a range.
@@ -35,6 +42,6 @@ impl<'a> Amount<'a> {
             1 => ["-", digits].concat().into(),
             _ => return None,
         };
-        (is_clear && signs().count() == known).then_some(Self { text, currency })
+        (is_clear && signs == known).then_some(Self { text, currency })
     }
 }

@@ -12,11 +12,13 @@ use crate::log::EnvelopeRole;
 /// The deepest level at which the list is looked for.
 const MAX_LIST_DEPTH: usize = 3;
 
-/// What an input has had so far.
+/// The kind of the objects before this one in an input. It decides whether an empty list is a last page.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum EarlierObjects {
     None,
+    /// Objects with a list of events.
     Pages,
+    /// Objects that are events themselves.
     Records,
 }
 
@@ -94,7 +96,7 @@ fn has_time(object: Json<'_>) -> bool {
 fn find<'a>(
     object: Json<'a>,
     deepest: usize,
-    is_wanted: &impl Fn(Json<'a>) -> bool,
+    is_wanted: &dyn Fn(Json<'a>) -> bool,
 ) -> Option<Json<'a>> {
     let lists = || object.members().map(|(_, value)| value);
     lists().find(|value| value.text().starts_with('[') && is_wanted(*value)).or_else(|| {

@@ -1,8 +1,10 @@
 //! Groups events by their type and the names of their fields, so that one of each group can stand for all.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
+
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
 
 use super::block::NO_OFFSET;
 use super::{EventBlock, EventText, FieldValue, Log, NameTable};
@@ -24,7 +26,7 @@ impl Log {
         {
             let block = &*segment.block;
             // Only the first event with a fingerprint is unpacked.
-            let mut by_fingerprint = BTreeMap::new();
+            let mut by_fingerprint = HashMap::<u64, u32, FixedState>::default();
             for index in first..segment.len() {
                 let fingerprint = fingerprint(block, index);
                 let known = fingerprint.and_then(|it| by_fingerprint.get(&it).copied());
@@ -33,11 +35,11 @@ impl Log {
                     let mut shape = String::new();
                     quote(event.event_type, &mut shape);
                     write_shape(Json::from_checked(&event.data), &mut shape);
-                    Some(shapes.add(&shape, 0) as usize)
+                    Some(shapes.add(&shape, 0))
                 });
                 if let Some(group) = group.filter(|_| position <= last) {
-                    groups.resize(groups.len().max(group + 1), Vec::new());
-                    groups[group].push(position);
+                    groups.resize_with(groups.len().max(group as usize + 1), Vec::new);
+                    groups[group as usize].push(position);
                     if let Some(fingerprint) = fingerprint.filter(|_| known.is_none()) {
                         by_fingerprint.insert(fingerprint, group);
                     }

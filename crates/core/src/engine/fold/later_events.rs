@@ -85,12 +85,13 @@ impl ViewSet {
         self.upcasters.concern(event_type) || self.all.iter().any(names)
     }
 
-    /// Hides these events of the batch from all views, and adds a refusal for each view that reads one.
+    /// Hides the later releases' events in the batch from all views, and adds a refusal for each view that reads one.
     #[inline(never)]
     pub(super) fn withhold_later_events(
         &mut self,
         log: &Log,
-        (after, last): (Position, Position),
+        after: Position,
+        last: Position,
         refused: &mut FoldRefusals,
     ) {
         let all = &log.later_events;

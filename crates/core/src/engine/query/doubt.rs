@@ -15,10 +15,12 @@ use crate::{Engine, EvaluateError, LeftOut, Selection, Stale, StaleRow, Value};
 /// The maximum number of stale rows that a read tests. Any further one is taken to match.
 const MAX_TESTED_ROWS: usize = 20_000;
 
-/// What a result lacks, whatever its conditions are.
+/// The errors that a read has found. Without any, its result has no doubt.
 #[derive(Clone, Copy)]
 pub(super) struct Shortfall<'a> {
+    /// The number of stale source rows, whether or not they match the read's conditions.
     pub(super) stale: usize,
+    /// The rows that the query itself could not compute.
     pub(super) left_out: Option<&'a LeftOut>,
 }
 

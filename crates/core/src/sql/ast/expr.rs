@@ -377,35 +377,44 @@ impl<L> Expr<L> {
 
     /// Calls `change` with each leaf, from left to right.
     pub(crate) fn for_each_leaf_mut(&mut self, change: &mut dyn FnMut(&mut L)) {
+        self.for_each_node_mut(&mut |node| {
+            if let Self::Leaf(leaf) = node {
+                change(leaf);
+            }
+        });
+    }
+
+    /// Calls `change` with each node after its operands, from left to right. It does not enter leaves.
+    pub(crate) fn for_each_node_mut(&mut self, change: &mut dyn FnMut(&mut Self)) {
         match self {
-            Self::Literal(_) => {}
-            Self::Leaf(leaf) => change(leaf),
+            Self::Literal(_) | Self::Leaf(_) => {}
             Self::Not(inner) | Self::Negate(inner) | Self::IsNull(inner) => {
-                inner.for_each_leaf_mut(change);
+                inner.for_each_node_mut(change);
             }
             Self::Binary(_, a, b) => {
-                a.for_each_leaf_mut(change);
-                b.for_each_leaf_mut(change);
+                a.for_each_node_mut(change);
+                b.for_each_node_mut(change);
             }
             Self::In(first, rest) => {
-                first.for_each_leaf_mut(change);
+                first.for_each_node_mut(change);
                 for expr in rest {
-                    expr.for_each_leaf_mut(change);
+                    expr.for_each_node_mut(change);
                 }
             }
             Self::Case(arms, otherwise) => {
                 for (when, then) in arms {
-                    when.for_each_leaf_mut(change);
-                    then.for_each_leaf_mut(change);
+                    when.for_each_node_mut(change);
+                    then.for_each_node_mut(change);
                 }
-                otherwise.for_each_leaf_mut(change);
+                otherwise.for_each_node_mut(change);
             }
             Self::Call(_, arguments) => {
                 for expr in arguments {
-                    expr.for_each_leaf_mut(change);
+                    expr.for_each_node_mut(change);
                 }
             }
         }
+        change(self);
     }
 
     /// Returns the expression with other leaves. `replace` is called for each node from the top. If

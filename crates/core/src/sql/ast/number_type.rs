@@ -106,50 +106,23 @@ impl Expr<Leaf> {
     /// if a division has an operand of an unknown type, and none that is a decimal.
     pub(crate) fn mark_integer_divisions(&mut self, of: NumberLookup<'_>) -> bool {
         let mut has_unknown = false;
-        self.for_each_division(&mut |operator, [a, b]| match a
-            .number_type(of)
-            .with(b.number_type(of))
-        {
-            NumberType::Integer => *operator = Operator::DivideIntegers,
-            NumberType::Decimal => {}
-            NumberType::Unknown => has_unknown = true,
+        self.for_each_division(&mut |operator, [a, b]| {
+            let operands = a.number_type(of).with(b.number_type(of));
+            has_unknown |= operands == NumberType::Unknown;
+            if operands == NumberType::Integer {
+                *operator = Operator::DivideIntegers;
+            }
         });
         has_unknown
     }
 
     /// Calls `change` with the operator and the operands of each `/`, inner ones first.
     pub(crate) fn for_each_division(&mut self, change: &mut dyn FnMut(&mut Operator, [&Self; 2])) {
-        match self {
-            Self::Literal(_) | Self::Leaf(_) => {}
-            Self::Not(inner) | Self::Negate(inner) | Self::IsNull(inner) => {
-                inner.for_each_division(change);
+        self.for_each_node_mut(&mut |node| {
+            if let Self::Binary(operator @ Operator::Divide, a, b) = node {
+                change(operator, [a, b]);
             }
-            Self::Binary(operator, a, b) => {
-                a.for_each_division(change);
-                b.for_each_division(change);
-                if *operator == Operator::Divide {
-                    change(operator, [a, b]);
-                }
-            }
-            Self::In(first, rest) => {
-                first.for_each_division(change);
-                for expr in rest {
-                    expr.for_each_division(change);
-                }
-            }
-            Self::Case(arms, otherwise) => {
-                for (when, then) in arms {
-                    when.for_each_division(change);
-                    then.for_each_division(change);
-                }
-                otherwise.for_each_division(change);
-            }
-            Self::Call(_, arguments) => {
-                for expr in arguments {
-                    expr.for_each_division(change);
-                }
-            }
-        }
+        });
     }
 }
 
