@@ -46,6 +46,10 @@ const ignoreCode = (code: string) => (error: { code?: string }) => {
   return undefined;
 };
 
+export async function hasFolder(parent: string, name: string): Promise<boolean> {
+  return (await files().readdir(parent)).includes(name);
+}
+
 export function deleteFolder(path: string): Promise<void> {
   return files().rm(path, { recursive: true, force: true, maxRetries: 3 });
 }

@@ -29,13 +29,17 @@ export async function forget(keep: Keep, discardsUnsent: boolean | undefined): P
     throw coded("argument-invalid", "expected { user, folder } as it was given to `open`, found no folder");
   if (!(folder || globalThis.indexedDB) || !globalThis.crypto?.subtle) return;
   await closing;
-  const unsent = discardsUnsent ? [] : await readUnsent(keep);
+  const backup = backupOf(keep);
+  const unsent = discardsUnsent ? [] : await readUnsent(backup, keep);
+  // In a full storage, only the deletion makes room, and a logout must delete in any case.
+  await writeUnsent(backup, unsent).catch(() => undefined);
   // Only the deletion of the whole store ends its key, and keeps other tabs and processes from storing events again.
   try {
     await EncryptedStore.delete(keep);
   } finally {
-    if (unsent.length > 0) await writeUnsent(keep, unsent);
+    await writeUnsent(keep, unsent);
   }
+  await EncryptedStore.delete(backup);
   await unsentCount(keep, unsent.length);
   if (unsent.length === 0) return;
   throw coded(
@@ -44,21 +48,33 @@ export async function forget(keep: Keep, discardsUnsent: boolean | undefined): P
   );
 }
 
-async function readUnsent(keep: Keep): Promise<StoredCommand[]> {
-  const store = await EncryptedStore.open(keep).catch((error) => {
-    // Nothing can be read without the key.
-    if (error?.name !== DAMAGED_KEY) throw error;
-  });
-  if (!store) return [];
-  const commands = await readCommands(store).finally(() => store.close());
-  return [...commands.values()].flatMap((sent) => (sent && !sent.failure ? [sent] : []));
+/** Returns the store that has the unsent commands while `forget` replaces the user's own. */
+export function backupOf(keep: Keep): Keep {
+  const { user, folder } = placeOf(keep);
+  return { user: `${user}\nunsent`, folder } as Keep;
 }
 
-async function writeUnsent(keep: Keep, commands: StoredCommand[]): Promise<void> {
+/** Returns the commands that wait in some stores, each once. */
+export async function readUnsent(...places: Keep[]): Promise<StoredCommand[]> {
+  const unsent = new Map<string, StoredCommand>();
+  for (const keep of places) {
+    const store = await EncryptedStore.open(keep).catch((error) => {
+      // Nothing can be read without the key.
+      if (error?.name !== DAMAGED_KEY) throw error;
+    });
+    if (!store) continue;
+    for (const [name, sent] of await readCommands(store).finally(() => store.close()))
+      if (sent && !sent.failure) unsent.set(name, sent);
+  }
+  return [...unsent.values()];
+}
+
+export async function writeUnsent(keep: Keep, commands: StoredCommand[]): Promise<void> {
+  if (commands.length === 0) return;
   const store = await EncryptedStore.open(keep);
   try {
     for (const sent of commands) await putCommand(store, sent);
-    // If the page ends before this, the next visit reports lost commands.
+    // Without it, the next visit would report the commands as lost.
     await store.put(...MARK, "");
   } finally {
     store.close();

@@ -4,7 +4,16 @@
 import { coded } from "../border.js";
 import { type EncryptedStore, nameOf } from "./encrypted-store.js";
 import type { PendingCommand, Submitted } from "./state.js";
-import { channelOf, putCommand, readCommands, serverOf, shownOf, withdrawCommand } from "./stored-commands.js";
+import {
+  channelOf,
+  isRepeat,
+  putCommand,
+  readCommands,
+  type StoredCommand,
+  serverOf,
+  shownOf,
+  withdrawCommand,
+} from "./stored-commands.js";
 
 /** A call of `send`. */
 export interface SendCall {
@@ -28,8 +37,8 @@ interface PendingWithdrawal {
   alone?: Promise<boolean>;
 }
 
-/** The codes of errors after which a command stays in the storage. */
-const STILL_STORED = ["closed", "not-loaded", "user-changed", "worker-failed"];
+/** The codes of errors after which the record with a command's key stays in the storage. */
+const STILL_STORED = ["closed", "key-reused", "not-loaded", "user-changed", "worker-failed"];
 
 export class CommandHandover {
   /** The commands that the engine lists, and then those that wait for it. */
@@ -152,9 +161,13 @@ export class CommandHandover {
         const { submitted, servers } = entry;
         if (!servers || entry.signal?.aborted) continue;
         order = Math.max(order + 1, submitted.time);
-        if (!found.has(await nameOf(submitted.command.key)))
-          await putCommand(store, { ...submitted, order, servers, login: await entry.login });
-        entry.isKept = true;
+        const name = await nameOf(submitted.command.key);
+        const first = found.get(name);
+        const sent: StoredCommand = first ?? { ...submitted, order, servers, login: await entry.login };
+        if (!first) await putCommand(store, sent);
+        found.set(name, sent);
+        // The engine refuses another command with the key, or replaces a rejected one.
+        entry.isKept = !first?.failure && isRepeat(sent, submitted);
         if (entry.isEarly) this.#notify();
       }
     });

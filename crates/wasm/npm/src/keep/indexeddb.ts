@@ -57,6 +57,10 @@ function withTimeout<Value>(wait: Promise<Value>): Promise<Value> {
   });
 }
 
+export async function hasDatabase(name: string): Promise<boolean> {
+  return (await withTimeout(indexedDB.databases())).some((database) => database.name === `everview-${name}`);
+}
+
 export async function deleteDatabase(name: string): Promise<void> {
   await withTimeout(result(indexedDB.deleteDatabase(`everview-${name}`)));
 }

@@ -10,6 +10,7 @@ import { PushLock } from "./push-lock.js";
 import type { OfflineState, PendingCommand, Submitted } from "./state.js";
 import { StorageQueue } from "./storage-queue.js";
 import { serverOf } from "./stored-commands.js";
+import { recoverUnsent } from "./unsent-backup.js";
 
 /** The connection of `live.js`. */
 export type SyncConnection = EventProvider & Pick<ConnectedServer, "send"> & { user: string | undefined };
@@ -74,6 +75,8 @@ export class OfflineSync {
   keep(keep: Keep, expected: number, isForgotten: boolean): void {
     this.#user = placeOf(keep).user;
     [this.#storage, this.#isOpen] = [new StorageQueue(keep, this.#changed, isForgotten), false];
+    // Of tabs that start together, one may delete the backup while another reads it.
+    void this.#storage.run(undefined, () => recoverUnsent(keep).catch(() => undefined));
     this.#opening = this.outbox.keep(this.#storage, this.#user, expected).then(() => {
       this.#isOpen = true;
       this.#changed();

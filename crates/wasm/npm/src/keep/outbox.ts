@@ -12,6 +12,7 @@ import {
   type CommandFailure,
   channelOf,
   isOutdated,
+  isRepeat,
   MARK,
   putCommand,
   putFailure,
@@ -45,6 +46,9 @@ const LOST = {
   code: "command-lost",
   reason: "the storage has lost a command that may not have been sent",
 };
+
+const keyReused = (key: string) =>
+  coded("key-reused", `expected a key of its own for each command, found \`${key}\`, with which another one waits`);
 
 /** A server that is followed, or is about to be. */
 export interface TargetServer {
@@ -91,6 +95,8 @@ interface QueuedCommand extends OutboxEntry {
   needsUser?: boolean;
   /** True if another tab has announced that a node has accepted it. */
   isAccepted?: boolean;
+  /** True if another tab has stored a different command with its key. */
+  isKeyTaken?: boolean;
 }
 
 /** Returns true if a command may go to a target. */
@@ -237,6 +243,11 @@ export class Outbox {
   send(submitted: Submitted, { signal, login }: SendControl): Promise<Outcome> | undefined {
     const target = this.#target;
     if (!target) return undefined;
+    const hasKey = (other: Submitted | undefined) => other?.command.key === submitted.command.key;
+    const stored = [...this.#found.values()].find((found) => hasKey(found) && !found?.failure);
+    // The storage has one record for each key, so a second command could not be kept.
+    const first = stored ?? this.#queued.find(({ sent }) => hasKey(sent))?.sent;
+    if (first && !isRepeat(first, submitted)) return Promise.reject(keyReused(submitted.command.key));
     // With a storage, the user of a connection cannot change.
     const user = this.#storage && target.user();
     const sent: StoredCommand = { ...submitted, order: 0, servers: target.servers, user };
@@ -246,10 +257,9 @@ export class Outbox {
       this.noteUser();
       return known;
     };
-    // The page has written it if it was sent before this engine had loaded.
-    const isKept = [...this.#found.values()].some((found) => found?.command.key === sent.command.key);
     const entry: QueuedCommand = {
-      shown: { ...shownOf(sent), isKept },
+      // The page has written it if it was sent before this engine had loaded.
+      shown: { ...shownOf(sent), isKept: stored !== undefined },
       sent,
       login: user === undefined ? login.then(noteLogin) : Promise.resolve(undefined),
       written: this.#flush(),
@@ -331,9 +341,19 @@ export class Outbox {
     for (const entry of entries) {
       await entry.login;
       const name = await nameOf(entry.shown.key);
-      const first = (await readCommands(store, name)).get(name);
+      let first = (await readCommands(store, name)).get(name);
       // The page writes what a closed engine leaves, since a worker is ended at once.
       if (this.#isClosed || entry.stop.signal.aborted) continue;
+      if (first?.failure && first.time !== entry.sent.time) {
+        // An earlier command that has failed may have left its key unused.
+        await removeCommands(store, [name]);
+        this.#rejected.delete(name);
+        first = undefined;
+      } else if (first && !isRepeat(first, entry.sent)) {
+        entry.isKeyTaken = true;
+        entry.stop.abort();
+        continue;
+      }
       // Only now is it certain that the earlier commands were read.
       this.#order = Math.max(this.#order + 1, entry.sent.time);
       entry.sent.order = this.#order;
@@ -422,6 +442,13 @@ export class Outbox {
       unlist();
     };
     const outcome = await this.#awaitDispatch(entry).catch(async (error) => {
+      if (entry.isKeyTaken) {
+        // The record is the other command's, which this tab may send too.
+        this.#entries.delete(entry);
+        this.#taken.delete(key);
+        this.read();
+        throw keyReused(key);
+      }
       await settle({
         code: error.code,
         reason: error.message,

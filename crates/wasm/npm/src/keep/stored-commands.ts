@@ -55,6 +55,11 @@ export function isOutdated({ version }: Submitted, code: string | undefined): bo
   return version !== undefined && (code === "command-unknown" || code === "command-invalid");
 }
 
+/** Returns true if a command may have the key of a waiting one, since it repeats that. */
+export function isRepeat({ command: one }: Submitted, { command: other }: Submitted): boolean {
+  return one.type === other.type && one.stream === other.stream && one.data === other.data;
+}
+
 /** Returns the URL of a node without its filter, so that commands outlast a change of the filter. */
 export function serverOf(url: string): string {
   return url.replace(/[?#].*/, "").replace(/(\/streams\/[^/]+)?\/events\/*$|\/+$/, "");

@@ -1,11 +1,15 @@
 // Tests `follow` with a backend that works.
 
 import assert from "node:assert/strict";
+import files from "node:fs/promises";
 import { test } from "node:test";
 
 import { until } from "../network.mjs";
 import { inThread } from "../thread.mjs";
 import { Bank, follow, inPackage, never, newKeep, open, views } from "./bank.mjs";
+
+const { Everview } = await import(inPackage("everview.js"));
+const { nameOf } = await import(inPackage("keep/encrypted-store.js"));
 
 for (const place of ["beside the page", "in a worker"]) {
   test(`events, commands and time travel work ${place}`, async (context) => {
@@ -58,6 +62,66 @@ test("the backend decides a command whose key it has used", async (context) => {
   await deposit(5, { key: "k" });
   await assert.rejects(deposit(-700, { key: "k" }), { code: "command-rejected" });
   assert.deepEqual([(await deposit(5, { key: "k" })).positions, shown], [[1], [5]]);
+});
+
+test("a command with the key of a waiting one is refused, and leaves that one stored", async (context) => {
+  const bank = new Bank();
+  const keep = newKeep();
+  const tabs = [await follow(context, bank, { keep }), await follow(context, bank, { keep })];
+  const mend = bank.fail();
+  const queue = (cents) =>
+    new Promise((onQueued, reject) => tabs[0].deposit(cents, { key: "k", onQueued }).catch(reject));
+  await queue(5);
+  await queue(5);
+  for (const { deposit } of tabs) await assert.rejects(deposit(700, { key: "k" }), { code: "key-reused" });
+  for (const { db } of tabs) db.close();
+
+  mend();
+  const { balance } = await follow(context, bank, { keep });
+  await until(() => bank.log.length === 1 && balance() === 5);
+  assert.ok(bank.pushes.every(({ data }) => data.cents === 5));
+});
+
+test("a command with the key of a rejected one is stored in its place", async (context) => {
+  const bank = new Bank();
+  const keep = newKeep();
+  const leave = async ({ db, deposit }, cents) => {
+    const mend = bank.fail();
+    await new Promise((onQueued) => deposit(cents, { key: "k", onQueued }).catch(() => undefined));
+    db.close();
+    mend();
+    return follow(context, bank, { keep });
+  };
+  const second = await leave(await follow(context, bank, { keep }), -1);
+  await until(() => second.db.rejected.length === 1);
+
+  const third = await leave(second, 5);
+  await until(() => bank.log.length === 1 && third.balance() === 5);
+});
+
+test("a program that ends in the middle of `forget` loses no unsent command", async (context) => {
+  const bank = new Bank();
+  const keep = newKeep();
+  const { db, deposit } = await follow(context, bank, { keep });
+  const mend = bank.fail();
+  await new Promise((onQueued) => deposit(5, { onQueued }).catch(() => undefined));
+  db.close();
+  const { rm } = files;
+  await new Promise((crash) => {
+    const removal = context.mock.method(files, "rm", async (path, options) => {
+      await rm(path, options);
+      if (!options.recursive) return;
+      removal.mock.restore();
+      crash();
+      await never();
+    });
+    void Everview.forget(keep);
+  });
+
+  mend();
+  await follow(context, bank, { keep });
+  await until(() => bank.log.length === 1);
+  assert.ok(!(await files.readdir(keep.folder)).includes(await nameOf(`${keep.user}\nunsent`)));
 });
 
 test("the `bigint`s of events are exact integers, and those of names are texts", async (context) => {
