@@ -180,6 +180,13 @@ test("a log that the release has restored opens", () => opens("restored log", ["
 test("a log that it has restored without keys opens", () =>
   opens(expected["log restored without keys"], ["--data", "restored-without-keys", ...keys()]));
 
+test("such a log can be restored again, which holds its jobs", () => {
+  everview("restore", at("restored-without-keys/log/log.sqlite"), "--data", at("again"));
+  return withNode(["--data", "again", ...keys()], () =>
+    until("the deadline waits", async () => (await jobs()).expire.kinds.restored === 1),
+  );
+});
+
 test("the fenced shared log is refused, and the compacted one opens", full, async (context) => {
   const fence = "the fenced log is refused, and unchanged";
   const { store, url } = await startPostgres(context, "shared.sql");

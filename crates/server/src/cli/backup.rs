@@ -5,10 +5,7 @@ use std::path::PathBuf;
 
 use everview_node::cluster::check_not_in_cluster;
 use everview_node::log::metadata::RESTORES;
-use everview_node::log::{
-    CHOSEN, LogError, LogKeys, REPLACED, RestorePoint, SourceLog, SqliteLog, StoredDefinitions,
-    restore,
-};
+use everview_node::log::{CHOSEN, LogError, LogKeys, REPLACED, RestorePoint, SqliteLog, restore};
 use everview_node::platform::logging::eprint_line;
 use everview_node::views::PointInTime;
 

@@ -201,9 +201,8 @@ fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> An
     let facts: Vec<String> =
         receiver.into_iter().chain([counts]).chain(listed.problem).chain(listed.pause).collect();
     let query = format!("reaction={}", encode_uri_component(&status.name));
-    let retry = (store.may_operate() && undecided < failed).then(|| {
-        button(format!("Retry {}", status.name), format!("retry?{query}&kind=other"), store)
-    });
+    let retry = (store.may_operate() && undecided < failed)
+        .then(|| button(format!("Retry {}", status.name), format!("retry?{query}"), store));
     let verb = if listed.is_paused { "Resume" } else { "Pause" };
     let route = format!("{}?{query}", verb.to_ascii_lowercase());
     let pause =

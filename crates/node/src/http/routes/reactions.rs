@@ -40,7 +40,7 @@ pub(super) struct ResolvedWork {
     work: u64,
 }
 
-/// Tries work again that has failed or that a restore holds, or makes work of skipped rows.
+/// Tries work that has failed again at once, or makes work of skipped rows.
 #[utoipa::path(
     post,
     path = "/reactions/retry",

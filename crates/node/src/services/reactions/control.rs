@@ -310,7 +310,10 @@ fn lasting_failure(
         return None;
     }
     let is_unusable = matches!(failure.kind(), FailureKind::Erased | FailureKind::Outdated);
-    if work.key.is_none() || is_unusable && work.progress(0).unconfirmed_since.is_some() {
+    // A retry for a failing receiver is no decision on the jobs of a restore.
+    let is_held = failure.kind() == FailureKind::Restored && selection.kind.is_none();
+    if is_held || work.key.is_none() || is_unusable && work.progress(0).unconfirmed_since.is_some()
+    {
         return Some(failure);
     }
     // The worker may still have the response to an accepted request, which then needs no repeat.

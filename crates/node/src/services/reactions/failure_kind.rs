@@ -33,7 +33,7 @@ pub(crate) enum FailureKind {
 pub(super) enum JobAction {
     /// A retry that is safe.
     Retry,
-    /// A retry of a job that may be done already, or moot.
+    /// A retry by its id or its kind, although it may be done already, or moot.
     Run,
     /// A retry by its id or its kind, after which the receiver may have acted twice.
     Resend,

@@ -202,7 +202,8 @@ for (const [move, hasKeys] of [
     const { work } = await site.has("r", { is_paused: true, failed: 2, kinds: { restored: 2 } });
     assert.deepEqual([work.map((it) => "unconfirmed_since" in it), site.requests.length], [[false, true], 2]);
     await site.ask("POST", "/reactions/resume");
-    await site.ask("POST", "/reactions/retry");
+    assert.deepEqual(await site.ask("POST", "/reactions/retry"), { work: 0 });
+    await site.ask("POST", "/reactions/retry?kind=restored");
     await site.restart();
     await site.has("r", { is_paused: false, done: 1, waiting: 1, failed: 0 });
   });
