@@ -41,6 +41,8 @@ pub(crate) struct ViewLineage {
     pub(crate) basis: BTreeSet<String>,
     /// The uses in its own definition.
     pub(crate) uses: Vec<(Origin, FieldUse)>,
+    /// The constants that its columns may have, or those of its sources.
+    pub(crate) constants: BTreeSet<Value>,
     /// True if it or a source has more rows now than the limit of an order.
     pub(crate) is_cut: bool,
 }
@@ -172,6 +174,11 @@ impl Lineage {
     /// counts, when the lineage was taken.
     pub fn is_cut(&self, view: &str) -> bool {
         self.views.get(view).is_some_and(|view| view.is_cut)
+    }
+
+    /// Returns true if a value in a view's rows may come from the definitions, and not from an event.
+    pub fn has_constant(&self, view: &str, value: &Value) -> bool {
+        self.views.get(view).is_some_and(|view| view.constants.contains(value))
     }
 
     fn origins(&self, view: &str) -> impl Iterator<Item = &Origin> + use<'_> {

@@ -35,6 +35,7 @@ impl Dataflow {
             }
             for (column, item) in walk.view.columns.iter_mut().zip(&items) {
                 column.add(item, Flow::Unchanged);
+                walk.view.constants.extend(item.constants.iter().cloned());
             }
         }
         ViewLineage { uses: walk.tracer.uses, ..walk.view }
@@ -105,6 +106,7 @@ impl QueryWalk<'_> {
             );
             self.view.rows.add(&source.rows, Flow::Decides);
             self.view.is_cut |= source.is_cut;
+            self.view.constants.extend(source.constants.iter().cloned());
             if let Some(join) = place.checked_sub(1).map(|before| &branch.joins[before]) {
                 for (left, right) in join.equalities() {
                     let sides = [self.expr(left, &row), self.expr(right, &row[start..])];

@@ -96,6 +96,7 @@ impl LineageScope<'_> {
                     tracer.note(kind, &value);
                 }
                 view.columns[step.column].add(&value, flow);
+                view.constants.extend(value.constants);
             }
         }
     }

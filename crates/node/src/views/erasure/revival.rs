@@ -7,9 +7,9 @@
 //! conditions has left no row out. In the others, a row may also just move up under a `LIMIT`, lose the
 //! optional side of its join, or be the group of the values that have become NULL.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use everview_core::{Delta, Engine, Row, SwapDiff, Value, View, ViewDefinition};
+use everview_core::{Delta, Engine, Lineage, Row, SwapDiff, Value, View, ViewDefinition};
 use everview_sync::definitions::{ParsedDefinitions, ViewRole};
 
 use super::effects::ErasedNames;
@@ -21,6 +21,7 @@ const MAX_MATCHED_ROWS: usize = 200_000;
 
 /// The views that an erasure has to leave without new rows.
 pub(in crate::views) struct RevivalGuard<'a> {
+    engine: &'a Engine,
     views: Vec<View<'a>>,
     definitions: &'a ParsedDefinitions,
     plan: &'a ErasurePlan,
@@ -59,7 +60,7 @@ impl<'a> RevivalGuard<'a> {
                 && !plan.may_change.has(view.name())
                 && (may_leave_rows_out(engine, *view) || is_public(definitions, *view))
         };
-        Self { views: engine.views().filter(is_guarded).collect(), definitions, plan }
+        Self { engine, views: engine.views().filter(is_guarded).collect(), definitions, plan }
     }
 
     pub(in crate::views) const fn is_empty(&self) -> bool {
@@ -75,10 +76,14 @@ impl<'a> RevivalGuard<'a> {
     /// Returns an objection if a row comes back. The diff has to be that of the engines' heads.
     pub(in crate::views) fn check(&self, swap_diff: &SwapDiff) -> Result<(), ErasureObjection> {
         let names = ErasedNames::of(self.plan);
+        let lineage = self.engine.lineage();
         let mut revived = Vec::new();
         let mut unknown = Vec::new();
         for view in &self.views {
-            match swap_diff.deltas(view.name()).and_then(|it| self.revives(*view, it, &names)) {
+            match swap_diff
+                .deltas(view.name())
+                .and_then(|it| self.revives(*view, it, &names, &lineage))
+            {
                 Some(true) => revived.push(view.name().into()),
                 Some(false) => {}
                 None => unknown.push(view.name().into()),
@@ -100,22 +105,22 @@ impl<'a> RevivalGuard<'a> {
         view: View<'_>,
         deltas: impl Iterator<Item = &'d Delta>,
         names: &ErasedNames,
+        lineage: &Lineage,
     ) -> Option<bool> {
         let (own_rows, others) = names.split(view, deltas);
         if 0 < own_rows {
             return Some(true);
         }
         // A public row may also be hidden in place, by NULL or a constant such as '[removed]'.
-        let constants: Option<BTreeSet<_>> =
-            is_public(self.definitions, view).then(|| self.definitions.text.split('\'').collect());
-        let is_data = |cell: &Value| match (cell, &constants) {
-            (Value::Text(text), Some(constants)) => !constants.contains(&**text),
-            _ => false,
+        let is_public = is_public(self.definitions, view);
+        let is_data = |cell: &Value| {
+            matches!(cell, Value::Text(_)) && !lineage.has_constant(view.name(), cell)
         };
         let reveals = |before: &Row, after: &Row| {
-            before.iter().zip(after.iter()).any(|(old, new)| {
-                matches!(old, Value::Null | Value::Text(_)) && !is_data(old) && is_data(new)
-            })
+            is_public
+                && before.iter().zip(after.iter()).any(|(old, new)| {
+                    matches!(old, Value::Null | Value::Text(_)) && !is_data(old) && is_data(new)
+                })
         };
         // The new keys, by the parts in which they are not NULL.
         let mut appeared = BTreeMap::<Vec<bool>, Vec<(&[Value], &Row)>>::new();

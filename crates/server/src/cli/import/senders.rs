@@ -1,21 +1,20 @@
 //! Finds the permissions that an import into a running node would take away.
 //!
-//! A node records the key of the import as the sender of all events. So if its permissions read the sender, as
-//! those of owned streams do, they are computed twice: from the events as written, and as the node would store them.
+//! A node records the key of the import as the sender of all events. Permissions may read the sender, as
+//! those of owned streams do, so they are computed twice: from the events as written, and as the node would store them.
 
 use std::collections::BTreeSet;
 
 use everview_core::{Definitions, Engine, Epoch, NewEvent, Row, USER_ATTRIBUTE, View};
 use everview_node::writer::check_unreserved;
 use everview_sync::definitions::slices::{EVERYONE, MEMBERS, OWNED, READERS, STREAMS};
-use everview_sync::definitions::to_toml;
 use serde_json::Value;
 
 use super::ImportError;
 
 const RELATIONS: [&str; 5] = [OWNED, STREAMS, MEMBERS, READERS, EVERYONE];
 
-/// The permissions of a node, which depend on the senders of events.
+/// The permissions of a node, which may depend on the senders of events.
 pub(super) struct SenderCheck {
     permissions: Definitions,
     /// The name of the import's key. A node without an access file knows none.
@@ -30,7 +29,7 @@ pub(super) struct LostPermission {
 }
 
 impl SenderCheck {
-    /// Returns none if no permission depends on a sender.
+    /// Returns none if the definitions have no permissions.
     pub(super) fn new(mut definitions: Definitions, importer: Option<String>) -> Option<Self> {
         definitions.view(STREAMS)?;
         definitions.indexes.clear();
@@ -42,9 +41,7 @@ impl SenderCheck {
         }
         let basis = engine.basis(&RELATIONS);
         definitions.views.retain(|(name, _)| basis.names().any(|it| it == name));
-        let text = to_toml(&definitions).to_ascii_lowercase();
-        let reads_sender = text.contains("caused_by") || text.contains(USER_ATTRIBUTE);
-        reads_sender.then_some(Self { permissions: definitions, importer })
+        Some(Self { permissions: definitions, importer })
     }
 
     /// Returns a permission that some events give only with their own senders. `rows_of` returns the
