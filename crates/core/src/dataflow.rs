@@ -92,6 +92,8 @@ pub(crate) struct Dataflow {
     pub(crate) divides_unknown_types: bool,
     /// See [`SourceShape::identity`].
     pub(crate) identity: u64,
+    /// True if all parts of a row's key are known to be among its columns.
+    pub(crate) shows_key: bool,
     result: ResultRows,
     errors: Rc<RowErrors>,
     /// True until it has read the rows of its sources.

@@ -40,8 +40,7 @@ use tokio::sync::Notify;
 pub(crate) use closing::{ClosingCause, name_of, values_of};
 use index::SliceIndex;
 pub(crate) use index::{
-    ClaimedEvents, ENTRY_BYTES, GainedPermission, MissingEvents, PatternError, PatternLease,
-    SliceChange,
+    ClaimedEvents, ENTRY_BYTES, GainedPermission, PatternError, PatternLease, SliceChange,
 };
 use logins::RecentLogins;
 use samples::SampledUsers;

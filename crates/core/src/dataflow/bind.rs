@@ -108,6 +108,7 @@ pub(crate) fn bind(
     let skipped = (skipped > 0).then(|| top(Some(skipped)));
     let width = bound.iter().map(|bound| bound.branch.items.exprs.len()).max().unwrap_or(0);
     let identity = if let [only] = bound.as_slice() { only.identity } else { 0 };
+    let shows_key = matches!(bound.as_slice(), [only] if only.shows_key);
     let mut branches = Vec::new();
     let mut qualify = Vec::new();
     let mut window_fns = None;
@@ -138,6 +139,7 @@ pub(crate) fn bind(
             numbers,
             divides_unknown_types,
             identity,
+            shows_key,
             result,
             errors,
             is_new: true,
@@ -237,6 +239,7 @@ struct BoundSelect {
     numbers: Vec<NumberType>,
     divides_unknown_types: bool,
     identity: u64,
+    shows_key: bool,
     qualify: Option<TopK>,
     window_fns: Option<WindowOperator>,
     terms: Vec<TopKSortKey>,
@@ -290,6 +293,8 @@ fn bind_select(
     let WideRowPlan { exprs, names } = wide;
     let divides_unknown_types = names.divides_unknown_types;
     let identity = if window_fns.is_none() { names.identity(&exprs[..columns.len()]) } else { 0 };
+    let shows_key =
+        identity != 0 || window_fns.is_none() && names.has_keys(&exprs[..columns.len()]);
     // Views joined for subqueries are last in a key, and match each row at most once. So the keys
     // of the other sources identify a row.
     let own = select.sources().zip(shapes).filter(|(source, _)| !source.is_helper);
@@ -330,6 +335,7 @@ fn bind_select(
         numbers,
         divides_unknown_types,
         identity,
+        shows_key,
         qualify,
         window_fns,
         terms,

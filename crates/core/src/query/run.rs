@@ -61,6 +61,7 @@ pub(crate) struct CompiledQuery {
     pub(super) sort_terms: Vec<TopKSortKey>,
     /// True if the query keeps the view's own order.
     is_natural: bool,
+    /// True if `sort_terms` ends with all columns, which sort the ties of `order` in place of the key.
     hides_key: bool,
     /// The indexes of the wanted rows among those that match.
     pub(super) range: Range<usize>,
@@ -124,20 +125,24 @@ impl CompiledQuery {
         }
         // The keys of computed rows begin with their columns already.
         let hides_key = selection.hides_key_of(source.query) && !selection.is_computed();
-        let mut is_natural = read.order.is_none();
-        let sort_terms = match &mut order {
-            ReadOrder::Terms(terms) => {
-                for term in terms.iter().filter(|_| !is_natural) {
-                    source.table.sorted_columns.add(term.column);
-                }
-                if hides_key {
-                    terms.extend((0..columns.len()).map(|it| TopKSortKey::new(it, false, None)));
-                    is_natural = false;
-                }
-                terms.clone()
-            }
+        let mut sort_terms = match &order {
+            ReadOrder::Terms(terms) => terms.clone(),
             ReadOrder::View => source.query.map(Dataflow::all_terms).unwrap_or_default().to_vec(),
         };
+        for term in sort_terms.iter().filter(|_| read.order.is_some()) {
+            source.table.sorted_columns.add(term.column);
+        }
+        let mut is_natural = read.order.is_none();
+        if hides_key {
+            let by = |column| TopKSortKey::new(column, false, None);
+            if sort_terms.is_empty() {
+                // Otherwise all rows would be one tie, which no index could help with.
+                sort_terms.push(by(0));
+                order = ReadOrder::Terms(sort_terms.clone());
+                is_natural = false;
+            }
+            sort_terms.extend((0..columns.len()).map(by));
+        }
         Ok(Self {
             filter,
             order,
@@ -267,6 +272,7 @@ impl CompiledQuery {
         let mut run = QueryRun {
             query: self,
             table: source.table,
+            view: source.query,
             key: &key,
             after: after.map(|cursor| CursorRow::of(cursor, dictionary)),
             end: range.end,
@@ -278,9 +284,9 @@ impl CompiledQuery {
         let mut explain = run.find(source);
         let has_all = !explain.is_sorted || after.is_none() && run.slots.len() <= range.end;
         let matching = has_all.then_some(run.slots.len());
-        if !explain.is_sorted {
+        if !explain.is_sorted || self.hides_key {
             run.sort();
-            explain.is_sorted = run.slots.len() < 2;
+            explain.is_sorted |= run.slots.len() < 2;
         }
         let mut slots = core::mem::take(&mut run.slots);
         let matching = self.is_counted.then(|| matching.unwrap_or_else(|| run.count(source)));
@@ -322,6 +328,7 @@ impl CursorRow {
 struct QueryRun<'r> {
     query: &'r CompiledQuery,
     table: &'r Table,
+    view: Option<&'r Dataflow>,
     /// The columns that show the key, or none if they show only a part of it.
     key: &'r [usize],
     after: Option<CursorRow>,
@@ -333,7 +340,7 @@ struct QueryRun<'r> {
     examined: usize,
 }
 
-impl QueryRun<'_> {
+impl<'r> QueryRun<'r> {
     /// Returns the number of rows to read before checking whether they are enough.
     fn batch(&self, is_checked: bool) -> usize {
         const SMALLEST: usize = 64;
@@ -379,8 +386,12 @@ impl QueryRun<'_> {
                     Some(slots) if is_kept && self.after.is_some() => {
                         self.after_cursor(slots.collect(), source)
                     }
-                    Some(slots) if is_kept && filter.parts.is_empty() => {
-                        slots.take(self.batch(false)).collect()
+                    Some(mut slots) if is_kept && filter.parts.is_empty() => {
+                        let mut first: Vec<Slot> = slots.by_ref().take(self.batch(false)).collect();
+                        while let Some(slot) = slots.next().filter(|it| self.is_tied(&first, *it)) {
+                            first.push(slot);
+                        }
+                        first
                     }
                     Some(slots) => slots.collect(),
                     // Sorting the keys first would be wasted.
@@ -437,7 +448,10 @@ impl QueryRun<'_> {
             });
             self.check(&slots, &served);
             match slots.last() {
-                Some(slot) if slots.len() == batch && self.slots.len() <= self.end => {
+                Some(slot)
+                    if slots.len() == batch
+                        && (self.slots.len() <= self.end || self.is_tied(&self.slots, *slot)) =>
+                {
                     last = Some(ResumePoint::row(*slot, &index.columns, self.table));
                     batch = batch.saturating_mul(4);
                 }
@@ -499,12 +513,33 @@ impl QueryRun<'_> {
         }
     }
 
+    /// Returns [`CompiledQuery::sorted_cells`] for rows that exist.
+    fn sorted_cells(&self) -> impl Fn(Slot) -> &'r [Cell] + use<'r> {
+        let table = self.table;
+        let hidden = self.view.filter(|_| self.query.has_hidden_order());
+        move |slot| {
+            hidden.map_or_else(|| table.row(slot), |it| it.sorted_cells(slot)).unwrap_or_default()
+        }
+    }
+
+    /// Returns true if the key is hidden, and only the columns tell whether a later row belongs before the
+    /// last wanted one of some rows in order.
+    fn is_tied(&self, found: &[Slot], later: Slot) -> bool {
+        let CompiledQuery { sort_terms, hides_key, .. } = self.query;
+        let Some(last) = found.get(self.end.wrapping_sub(1)).filter(|_| *hides_key) else {
+            return false;
+        };
+        let terms = &sort_terms[..sort_terms.len() - self.table.columns.len()];
+        let [one, other] = [*last, later].map(self.sorted_cells());
+        terms.iter().all(|it| it.compare(one[it.column], other[it.column], self.dictionary).is_eq())
+    }
+
     /// Sorts the rows found, without those up to the cursor and those beyond the limit.
     fn sort(&mut self) {
-        let ReadOrder::Terms(terms) = &self.query.order else { return };
+        let terms = &self.query.sort_terms;
         let table = self.table;
         let dictionary = &*self.dictionary;
-        let row = |slot: Slot| table.row(slot).unwrap_or_default();
+        let row = self.sorted_cells();
         if let Some(last) = &self.after {
             self.slots
                 .retain(|slot| last.is_before(terms, row(*slot), table.key(*slot), dictionary));

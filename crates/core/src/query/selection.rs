@@ -157,7 +157,7 @@ impl Selection {
 
     /// Returns true if its reader must not learn the keys of a view with this query.
     pub(crate) fn hides_key_of(&self, query: Option<&Dataflow>) -> bool {
-        self.hides_sources && query.is_some_and(|it| it.identity == 0 && 0 < it.key_width())
+        self.hides_sources && query.is_some_and(|it| !it.shows_key && 0 < it.key_width())
     }
 
     /// Returns itself and the selections that its subqueries may read.

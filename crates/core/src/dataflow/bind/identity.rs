@@ -24,6 +24,15 @@ impl SelectNames<'_> {
             && input.is_some_and(|input| input.identity != 0 && input.identifying().all(is_key))
     }
 
+    /// Returns true if each row is one of its joined sources, and the result has the identifying columns of all.
+    pub(super) fn has_keys(&self, items: &[Expr<Operand>]) -> bool {
+        let is_item = |column| items.contains(&Expr::Leaf(Operand::Column(column)));
+        let mut own = self.inputs.iter().filter(|input| !input.is_helper);
+        self.group.is_none()
+            && Unnest::of(items).is_none()
+            && own.all(|input| input.identity != 0 && input.identifying().all(is_item))
+    }
+
     /// Returns a bit for each of the result's columns that together identify its rows, or 0.
     pub(super) fn identity(&self, items: &[Expr<Operand>]) -> u64 {
         let bits = |columns: &mut dyn Iterator<Item = usize>| {

@@ -1,4 +1,5 @@
 mod enums;
+mod hidden_keys;
 mod laws;
 mod lists;
 mod selects;
