@@ -27,8 +27,8 @@ use super::RowsError;
 use crate::views::{MemoryBudget, NodeStopped, SteppedScan, ViewsHandle};
 use pacer::Pacer;
 pub(crate) use permissions::ReadPermissions;
+pub(crate) use polling::PolledFollower;
 use polling::PolledQueries;
-pub(crate) use polling::{PolledFollower, PolledRows};
 use search::{RowSearch, SearchOutcome, SourceVersion};
 
 /// The maximum number of rows of a result, and their maximum size.
