@@ -210,6 +210,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(feature = "postgres")]
     fn the_copy_after_a_restore_ends_a_first_copy_that_the_backup_has_in_part() {
         let mut imports = PendingImports::default();
         for (position, stage, is_restored) in [
