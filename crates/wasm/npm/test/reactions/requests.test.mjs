@@ -7,7 +7,7 @@ import { test } from "node:test";
 
 import { listen, until } from "../network.mjs";
 import { event } from "../server.mjs";
-import { FUTURE, LOST, moduleOf, opened, PAST, release, Site, TASKS, told } from "./site.mjs";
+import { closed, FUTURE, LOST, moduleOf, opened, PAST, release, Site, TASKS, told } from "./site.mjs";
 
 const ONCE = { attempts: 1, on_failure: undefined };
 
