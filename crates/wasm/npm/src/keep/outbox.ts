@@ -341,14 +341,14 @@ export class Outbox {
     for (const entry of entries) {
       await entry.login;
       const name = await nameOf(entry.shown.key);
-      let first = (await readCommands(store, name)).get(name);
+      const found = (await readCommands(store, name)).get(name);
+      // An earlier command that has failed may have left its key unused.
+      const first = found?.failure && found.time !== entry.sent.time ? undefined : found;
       // The page writes what a closed engine leaves, since a worker is ended at once.
       if (this.#isClosed || entry.stop.signal.aborted) continue;
-      if (first?.failure && first.time !== entry.sent.time) {
-        // An earlier command that has failed may have left its key unused.
+      if (first !== found) {
         await removeCommands(store, [name]);
         this.#rejected.delete(name);
-        first = undefined;
       } else if (first && !isRepeat(first, entry.sent)) {
         entry.isKeyTaken = true;
         entry.stop.abort();
