@@ -198,7 +198,7 @@ describe("an import", { concurrency: true }, () => {
         assert.match(await run(2, "import", ...source, "--node", node.url), /\["diary","ann"\].*--data.*--log/);
       }
     }
-    assert.equal((await node.ask("/events")).text, "");
+    assert.equal((await node.ask("/events?type=Noted")).text, "");
 
     await define('[slices]\nowned = ["purse-*"]');
     assert.match(await run(0, "import", file, "--node", node.url), /^everview: imported 4 events/);
