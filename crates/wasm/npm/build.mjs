@@ -22,15 +22,35 @@ const letters = Array.from({ length: 95 }, (_, at) => String.fromCharCode(32 + a
   .join("")
   .replace(/["$<\\`]/g, "");
 
-/** For each instruction, the lanes of the numbers after it: locals, labels, constants, and alignment and offset. */
+/** The lane of constants whose use says nothing about their values. `unpack.ts` has the same number. */
+const CONSTANTS = 1;
+
+/** For each instruction, the lanes of the numbers after it. An alignment stays with its instruction, in lane 0. */
 const operands = Array.from({ length: 256 }, () => []);
-for (const [first, last, lanes] of [[0x20, 0x22, [1]], [0x0c, 0x0d, [2]], [0x41, 0x41, [3]], [0x42, 0x42, [4]], [0x28, 0x3e, [0, 5]]]) {
-  operands.fill(lanes, first, last + 1);
-}
-// The numbers of called functions stay with their calls, but must not be taken for instructions.
-operands.fill([0], 0x10, 0x12);
+operands.fill([CONSTANTS], 0x41, 0x42); // i32.const
+operands.fill([2], 0x42, 0x43); // i64.const
+operands.fill([3], 0x20, 0x21); // local.get
+operands.fill([4], 0x21, 0x23); // local.set, local.tee
+operands.fill([5], 0x0c, 0x0d); // br
+operands.fill([6], 0x0d, 0x0e); // br_if
+operands.fill([7], 0x10, 0x11); // call
+operands.fill([0], 0x11, 0x12); // call_indirect
+operands.fill([0, 8], 0x28, 0x36); // loads
+operands.fill([0, 9], 0x36, 0x3f); // stores
 // Nearly all vector instructions load or store, so their number is followed by an alignment and an offset.
-operands[0xfd] = [0, 0, 5];
+operands[0xfd] = [0, 0, 8];
+
+/** The lanes of other constants, by the instruction after them. */
+const constantLanes = new Array(256).fill(CONSTANTS);
+constantLanes[0x6a] = 10; // i32.add
+constantLanes[0x6b] = 11; // i32.sub
+constantLanes[0x6c] = constantLanes[0x74] = 12; // i32.mul, i32.shl
+constantLanes[0x71] = 13; // i32.and
+constantLanes[0x46] = constantLanes[0x47] = 14; // i32.eq, i32.ne
+constantLanes[0x10] = constantLanes[0x41] = 15; // the arguments of calls
+constantLanes[0x36] = 16; // i32.store
+constantLanes[0x3a] = 17; // i32.store8
+const LANES = 18;
 
 split(readFileSync(join(folder, "everview_bg.wasm")));
 writeFileSync(join(folder, "exports.d.ts"), declared(readFileSync(join(folder, "exports.d.ts"), "utf8")));
@@ -51,7 +71,8 @@ function split(module) {
   const part = (ranges) => packed(joined(module, ranges), joined(module.subarray(0, endOfCode(module)), ranges).length);
   writeFileSync(join(folder, "module-size.js"), `export const MODULE_BYTES = ${module.length};\n`);
   writeFileSync(join(folder, "seldom.js"), part(gaps));
-  writeFileSync(join(folder, "wasm.js"), `${part(between)}export const gaps = ${JSON.stringify(gaps)};\n`);
+  const lengths = gaps.map(([start, end], at) => [start - between[at][0], end - start]);
+  writeFileSync(join(folder, "wasm.js"), `${part(between)}export const gaps = ${JSON.stringify(lengths)};\n`);
 }
 
 /** Returns the end of the section with the functions. Data follows it. */
@@ -69,31 +90,78 @@ function endOfCode(module) {
   throw new Error("expected a section of code in the module");
 }
 
-/** Returns a script with bytes as text, which `unpack.ts` reads. The first `code` bytes are dealt into lanes. */
-function packed(module, code) {
-  const lanes = [[], [], [], [], [], []];
-  for (let at = 0; at < code; ) {
-    lanes[0].push(module[at]);
-    for (const lane of operands[module[at++]]) {
-      for (let hasMore = true; hasMore && at < code; hasMore = module[at++] > 127) lanes[lane].push(module[at]);
+/** Returns a script with bytes as text, which `unpack.ts` reads. The first `size` bytes are code, and are dealt into lanes. */
+function packed(module, size) {
+  const code = module.subarray(0, size);
+  const lanes = Array.from({ length: LANES }, () => []);
+  for (let at = 0; at < size; ) {
+    lanes[0].push(code[at]);
+    for (const own of operands[code[at++]]) {
+      let end = at;
+      while (code[end++] > 127);
+      const lane = own === CONSTANTS ? constantLanes[code[end] ?? 0] : own;
+      while (at < end && at < size) lanes[lane].push(code[at++]);
     }
   }
-  const part = { letters, operands, lanes: lanes.map(written), rest: written(module.subarray(code)) };
+  // Each merge takes a pass, and nobody downloads a debug build.
+  const write = (bytes) => written(bytes, module.length < 5e6 ? 120 : 2);
+  const part = { letters, operands, constantLanes, lanes: lanes.map(write), rest: write(module.subarray(size)) };
   return `export const part = ${JSON.stringify(part)};\n`;
 }
 
-function written(module) {
-  const counts = new Array(256).fill(0);
-  for (const byte of module) counts[byte] += 1;
-  const bytes = [...counts.keys()].sort((one, other) => counts[other] - counts[one]);
-  const singles = letters.slice(0, -2);
-  const begins = ["", ...letters.slice(-2)];
+function written(bytes, maxMerges) {
+  let symbols = Uint16Array.from(bytes);
+  const merges = [];
+  while (merges.length < maxMerges) {
+    const merged = 256 + merges.length;
+    const pair = bestPair(symbols, merged);
+    if (!pair) break;
+    symbols = withMerged(symbols, pair, merged);
+    merges.push(pair);
+  }
+  const counts = countsOf(symbols, 256 + merges.length);
+  const ranked = [...counts.keys()].filter((symbol) => counts[symbol] > 0).sort((one, other) => counts[other] - counts[one]);
+  // Each letter that begins pairs gives up one code, and gains one for each letter.
+  const singles = letters.length - Math.max(0, Math.ceil((ranked.length - letters.length) / (letters.length - 1)));
+  const pairs = [...letters.slice(singles)].flatMap((first) => [...letters].map((second) => first + second));
+  const spellings = [...letters.slice(0, singles), ...pairs];
   const codes = [];
-  bytes.forEach((byte, rank) => {
-    codes[byte] = begins[Math.floor(rank / singles.length)] + singles[rank % singles.length];
-  });
-  const text = Array.from(module, (byte) => codes[byte]).join("");
-  return { size: module.length, bytes, text };
+  for (const [rank, symbol] of ranked.entries()) codes[symbol] = spellings[rank];
+  return { size: bytes.length, merges, ranked, singles, text: Array.from(symbols, (symbol) => codes[symbol]).join("") };
+}
+
+function countsOf(symbols, kinds) {
+  const counts = new Uint32Array(kinds);
+  for (let at = 0; at < symbols.length; at += 1) counts[symbols[at]] += 1;
+  return counts;
+}
+
+/** Returns the neighbours with the most mutual information: gzip's codes know only how frequent each symbol is alone. */
+function bestPair(symbols, kinds) {
+  const alone = countsOf(symbols, kinds);
+  const together = new Uint32Array(kinds * kinds);
+  for (let at = 1; at < symbols.length; at += 1) together[symbols[at - 1] * kinds + symbols[at]] += 1;
+  // A smaller gain would not pay for the entry in `merges`.
+  let best = { gain: 400 };
+  for (let index = 0; index < together.length; index += 1) {
+    const count = together[index];
+    if (count === 0) continue;
+    const pair = [Math.floor(index / kinds), index % kinds];
+    const gain = count * Math.log((count * symbols.length) / (alone[pair[0]] * alone[pair[1]]));
+    if (gain > best.gain) best = { gain, pair };
+  }
+  return best.pair;
+}
+
+/** Replaces each occurrence of a pair by one symbol, in place. */
+function withMerged(symbols, [first, second], merged) {
+  let length = 0;
+  for (let at = 0; at < symbols.length; at += 1) {
+    const isPair = symbols[at] === first && symbols[at + 1] === second;
+    symbols[length++] = isPair ? merged : symbols[at];
+    if (isPair) at += 1;
+  }
+  return symbols.subarray(0, length);
 }
 
 /** Returns declarations that every setting of TypeScript accepts. */
