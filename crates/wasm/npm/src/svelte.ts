@@ -1,6 +1,6 @@
 import { ChangingQuery } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
-import type { LiveResult } from "./query/initial-rows.js";
+import { type LiveResult, LOADING } from "./query/initial-rows.js";
 import { Listeners } from "./listeners.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
@@ -29,7 +29,7 @@ export function useLive<Row extends object = AnyRow, Name extends string = strin
   query: MaybeReadable<Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined>,
 ): Readable<readonly Found<Types, Row, Name, Dates>[]>;
 export function useLive(source: Source, query: MaybeReadable<OptionalQuery>): Readable<readonly unknown[]> {
-  return storeOf(source, query, ({ rows }) => rows);
+  return storeOf(source, query, ({ rows }) => rows, LOADING.rows);
 }
 
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
@@ -67,7 +67,7 @@ export function useTimeline(everview: Everview): Readable<Timeline> {
   };
 }
 
-function storeOf<Value>(source: Source, query: MaybeReadable<OptionalQuery>, read: (live: ChangingQuery) => Value): Readable<Value> {
+function storeOf<Value>(source: Source, query: MaybeReadable<OptionalQuery>, read: (live: ChangingQuery) => Value, failed?: Value): Readable<Value> {
   const listeners = new Listeners();
   // The subscribers share one query, so that `get` finds the rows of the others.
   let open: { live: ChangingQuery; unfollow: (() => void) | undefined; stops: Set<() => void> } | undefined;
@@ -79,7 +79,7 @@ function storeOf<Value>(source: Source, query: MaybeReadable<OptionalQuery>, rea
         open = { live, unfollow, stops: new Set() };
       }
       const { live, unfollow, stops } = open;
-      const stop = told({ subscribe: (listener) => listeners.add(listener) }, () => read(live), run);
+      const stop = told({ subscribe: (listener) => listeners.add(listener) }, () => read(live), run, failed);
       stops.add(stop);
       return () => {
         stop();
@@ -93,9 +93,17 @@ function storeOf<Value>(source: Source, query: MaybeReadable<OptionalQuery>, rea
 }
 
 /** Passes a value on now, and whenever it is another one. Returns a function that ends this. */
-function told<Value>(changing: Pick<Source, "subscribe">, read: () => Value, run: (value: Value) => void): () => void {
+function told<Value>(changing: Pick<Source, "subscribe">, read: () => Value, run: (value: Value) => void, failed?: Value): () => void {
   let value = read();
-  const stop = changing.subscribe(() => value === read() || run((value = read())));
+  const stop = changing.subscribe(() => {
+    let next = failed ?? value;
+    try {
+      next = read();
+    } finally {
+      // Svelte does not see the error, and would go on showing the last rows.
+      if (next !== value) run((value = next));
+    }
+  });
   run(value);
   return stop;
 }

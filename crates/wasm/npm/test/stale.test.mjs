@@ -5,6 +5,8 @@ import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { Component, createElement } from "react";
+import { createRoot } from "react-dom/client";
 import { createRenderer, effectScope } from "vue";
 
 import { Everview, inPackage } from "./ledger.mjs";
@@ -36,11 +38,11 @@ async function started(context) {
   return server;
 }
 
-/** Returns the hooks for Vue, from a project that has it. */
-function vueHooks(context) {
+/** Returns the hooks for Vue or React, from a project that has both. */
+function hooksOf(name, context) {
   const { folder } = new Project(context);
   symlinkSync(join(import.meta.dirname, "../node_modules/vue"), join(folder, "node_modules/vue"), "junction");
-  return import(pathToFileURL(join(folder, "node_modules/everview/vue.js")));
+  return import(pathToFileURL(join(folder, `node_modules/everview/${name}.js`)));
 }
 
 test("subscribers get each change of the number of stale rows, although no row changes", async (context) => {
@@ -50,7 +52,7 @@ test("subscribers get each change of the number of stale rows, although no row c
   const scope = effectScope();
   context.after(() => [scope.stop(), db.close(), rows.close()]);
   await db.follow(server.url);
-  const vue = await vueHooks(context);
+  const vue = await hooksOf("vue", context);
   const svelte = await inPackage("svelte.js");
   const seen = {};
   const lists = { view: db.live(TOTAL), select: db.live(sql`SELECT SUM(n) AS n FROM sums`), node: rows.live(TOTAL) };
@@ -165,7 +167,7 @@ test("`useLive` throws for the rows of a node that a stale one may match, and go
 
 test("Vue gets a doubt as an error of `useLive`, which then has no rows", async (context) => {
   const db = await withSums(context);
-  const { useLive } = await vueHooks(context);
+  const { useLive } = await hooksOf("vue", context);
   const errors = [];
   let rows;
   const setup = () => {
@@ -182,4 +184,55 @@ test("Vue gets a doubt as an error of `useLive`, which then has no rows", async 
   await db.add({ type: "Added", subject: "a", data: { n: "5 EUR" } });
   await until(() => errors.length > 0);
   assert.deepEqual([errors[0], rows.value], ["row-stale", []]);
+});
+
+test("React gets a doubt as an error of `useLive`, which its boundary catches", async (context) => {
+  const db = await withSums(context);
+  const { useLive } = await hooksOf("react", context);
+  const rendered = [];
+  const errors = [];
+  const Total = () => void rendered.push(useLive(db, TOTAL));
+  class Boundary extends Component {
+    state = { hasFailed: false };
+    static getDerivedStateFromError = () => ({ hasFailed: true });
+    render = () => (this.state.hasFailed ? null : createElement(Total));
+  }
+  // React needs no more of a document for components without elements.
+  globalThis.window = { HTMLIFrameElement: class {} };
+  const ownerDocument = { nodeType: 9, defaultView: window, addEventListener() {} };
+  const container = { nodeType: 1, tagName: "DIV", ownerDocument, addEventListener() {} };
+  const root = createRoot(container, { onCaughtError: ({ code }) => errors.push(code) });
+  context.after(async () => {
+    root.unmount();
+    await new Promise(setImmediate);
+    delete globalThis.window;
+  });
+  root.render(createElement(Boundary));
+  await until(() => rendered.at(-1)?.[0]?.n === 101);
+
+  await db.add({ type: "Added", subject: "a", data: { n: "5 EUR" } });
+  await until(() => errors.length > 0);
+  assert.deepEqual(errors, ["row-stale"]);
+});
+
+test("a doubt empties Svelte's `useLive`, and is an uncaught error", async (context) => {
+  const db = await withSums(context);
+  const { useLive } = await inPackage("svelte.js");
+  const errors = [];
+  // The test runner would take an uncaught error for a failure.
+  context.mock.method(globalThis, "queueMicrotask", (run) => {
+    Promise.resolve()
+      .then(run)
+      .catch(({ code }) => errors.push(code));
+  });
+  const seen = [];
+  const store = useLive(db, TOTAL);
+  const stop = store.subscribe((rows) => seen.push(rows));
+  await until(() => seen.at(-1)[0]?.n === 101);
+
+  await db.add({ type: "Added", subject: "a", data: { n: "5 EUR" } });
+  await until(() => errors.length > 0);
+  assert.deepEqual([errors[0], seen.at(-1)], ["row-stale", []]);
+  assert.throws(() => store.subscribe(() => {}), STALE);
+  stop();
 });
