@@ -102,7 +102,7 @@ export const importedFile = {
     }
     // The node would give this purse to the importer. The model notices if it stores the event.
     const purse = { id: "1", source: "/elsewhere", type: "Opened", subject: "purse-of-ann", everviewuser: "ann" };
-    writeFileSync(file, gzipSync(JSON.stringify(purse)));
+    writeFileSync(file, gzipSync(JSON.stringify({ specversion: "1.0", ...purse })));
     await assert.rejects(bank.everview("import", file, "--node", dice.pick(bank.nodes).url), /from their owners/);
   },
 };
