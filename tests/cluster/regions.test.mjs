@@ -7,23 +7,16 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 
 import { listen } from "../../crates/wasm/npm/test/network.mjs";
-import { Cluster, everview } from "./cluster.mjs";
+import { everview } from "./cluster.mjs";
 import { until } from "./machine.mjs";
-import { BANK, byStamp, command, eventsOf, metric, post } from "./regions/bank.mjs";
+import { BANK, byStamp, command, converged, eventsOf, metric, nameOf, post, rowsOf, started } from "./regions/bank.mjs";
 import { RegionsModel } from "./regions/model.mjs";
 import { Regions } from "./regions.mjs";
 import { Dice } from "./together/dice.mjs";
-import { token, writeAccess } from "./users.mjs";
 
 const IS_FULL = Boolean(process.env.EVERVIEW_FULL);
 const manual = readFileSync(join(import.meta.dirname, "../../docs/operate/regions.md"), "utf8");
 const SEATS = manual.match(/```js\n(.*?)```/s)[1];
-
-async function started(context, count, options) {
-  const regions = new Regions();
-  context.after(() => regions.end());
-  return regions.start(count, { app: BANK, ...options });
-}
 
 /** Follows a node with the package of the last release if there is one, which knows nothing of duplicates. */
 async function follower(context, node) {
@@ -35,9 +28,7 @@ async function follower(context, node) {
   return live;
 }
 
-const rowsOf = async (node, view) => (await node.ask(`/views/${view}?limit=1000`)).rows;
 const conflictsOf = (node, query = "") => node.ask(`/conflicts${query}`);
-const nameOf = ({ stamp }) => `${stamp.time}.${stamp.region}`;
 
 /** Waits until a node has an event, or another one in its place, for each of the other node's. */
 function fetched(node, from) {
@@ -49,20 +40,6 @@ function fetched(node, from) {
       (event) => stamps.has(nameOf(event)) || (known.has(event.id) && byStamp(known.get(event.id), event) < 0),
     );
   });
-}
-
-/** Waits until both nodes have the same events, and then the same rows. */
-async function converged(regions, followers) {
-  const stamps = async (node) =>
-    (await eventsOf(node))
-      .sort(byStamp)
-      .map((it) => `${nameOf(it)} ${it.type}`)
-      .join();
-  await until(
-    "the regions have the same events",
-    async () => new Set(await Promise.all(regions.nodes.map(stamps))).size === 1,
-  );
-  await regions.agree(followers);
 }
 
 /** Sends a generated write to a region, and tells the model if it has appended events. */
@@ -176,91 +153,6 @@ test("all deposits count with a healthy link, and the regions find that their ro
     const metrics = ["regions_differ", "region_events_to_fetch", "region_events_to_send", "region_unerased_streams"];
     assert.deepEqual(await Promise.all(metrics.map((name) => metric(node, name))), [0, 0, 0, 0]);
   }
-});
-
-test("a command is recognised in the other region, whatever was written there meanwhile", async (context) => {
-  const regions = await started(context, 0);
-  const [one, two] = regions.nodes;
-  await command(one, "Deposit", "account-1", { cents: 10 });
-  await converged(regions);
-  regions.unplug(true);
-  const withdraw = (node, key, cents) => command(node, "Withdraw", "account-1", { cents }, key);
-  // Each region gets the other's event after its own, and in the agreed order the second would be rejected.
-  await withdraw(one, "first", 7);
-  await withdraw(two, "second", 8);
-  await command(one, "Deposit", "account-1", { cents: 1 });
-  regions.unplug(false);
-  await converged(regions);
-
-  for (const node of regions.nodes) {
-    const repeated = [await withdraw(node, "first", 7), await withdraw(node, "second", 8)];
-    assert.deepEqual(
-      repeated.map(({ status }) => status),
-      [200, 200],
-      repeated.map(({ text }) => text).join(),
-    );
-    for (const key of ["first", "second"]) assert.equal((await withdraw(node, key, 2)).code, "key-reused");
-    assert.deepEqual(await rowsOf(node, "accounts"), [{ subject: "account-1", cents: -4 }]);
-  }
-});
-
-test("both regions accept each retry, and refuse a key for another stream unless its sender is limited", async (context) => {
-  const as = (claims) => ({ authorization: `Bearer ${token("ann", claims)}` });
-  const regions = await started(context, 0, {
-    options: ["--access", writeAccess(new Cluster().folder)],
-    headers: as({ role: "admin" }),
-    env: { ...process.env, EVERVIEW_KEY: token("peer", { role: "viewer" }) },
-    isApart: true,
-  });
-  const [one, two] = regions.nodes;
-  const send = async (node, [type, stream, cents, key, sender]) => {
-    const headers = { ...sender, "idempotency-key": key };
-    const { code, status } = await node.ask(`/commands/${type}?stream=${stream}`, { body: { cents }, headers });
-    return code ?? status;
-  };
-  const limited = as({ role: "writer", streams: ["own-*"] });
-  const accepted = [
-    ["Deposit", "a", 50, "alone"],
-    ["Deposit", "a", 1, "other-stream"],
-    ["Deposit", "a", 2, "other-data"],
-    ["Withdraw", "a", 3, "rejected"],
-    ["Deposit", "a", 4, "rejected-elsewhere"],
-    ["Deposit", "own-1", 5, "alone", limited],
-    ["Deposit", "own-1", 6, "limited", limited],
-  ];
-  for (const command of accepted) assert.equal(await send(one, command), 200);
-  assert.equal(await send(two, accepted[3]), "command-rejected");
-  assert.equal(await send(two, ["Withdraw", "b", 4, "rejected-elsewhere"]), "command-rejected");
-  assert.equal(await send(two, ["Deposit", "b", 1, "other-stream"]), 200);
-  assert.equal(await send(two, ["Deposit", "a", 9, "other-data"]), 200);
-  regions.unplug(false);
-  await converged(regions);
-  accepted.push(["Deposit", "own-2", 7, "alone", limited], ["Deposit", "b", 8, "limited"]);
-  for (const command of accepted.slice(-2)) assert.equal(await send(two, command), 200);
-  await converged(regions);
-  const assertKeysHold = async () => {
-    for (const node of regions.nodes) {
-      for (const [type, stream, cents, key, sender] of accepted) {
-        if (!sender) assert.equal(await send(node, ["Deposit", "c", cents, key]), "key-reused", key);
-        assert.equal(await send(node, ["Deposit", stream, cents + 100, key, sender]), "key-reused", key);
-        assert.equal(await send(node, ["Close", stream, cents, key, sender]), "key-reused", key);
-        assert.equal(await send(node, [type, stream, cents, key, sender]), 200, key);
-      }
-      const balances = Object.fromEntries((await rowsOf(node, "accounts")).map(Object.values));
-      assert.deepEqual(balances, { a: 54, b: 8, "own-1": 11, "own-2": 7 });
-    }
-  };
-  await assertKeysHold();
-
-  const body = BANK.replace("Withdraw:", "Spend:").replace(/Deposit: .*/, 'Deposit: () => ({ rejected: "closed" }),');
-  for (const node of regions.nodes) {
-    assert.ok((await node.ask("/app", { method: "PUT", body })).status < 300);
-    await until(
-      "the rules have changed",
-      async () => (await command(node, "Withdraw", "z", { cents: 1 })).status === 404,
-    );
-  }
-  await assertKeysHold();
 });
 
 test("a long list says how many conflicts there are, and a resolution reaches both regions", async (context) => {

@@ -1,5 +1,8 @@
 // An application whose events conflict in streams and in rows, and the requests for it.
 
+import { until } from "../machine.mjs";
+import { Regions } from "../regions.mjs";
+
 export const BANK = `export default {
   views: {
     accounts: {
@@ -53,4 +56,28 @@ export const byStamp = (one, other) => one.stamp.time - other.stamp.time || one.
 /** Returns the value of a metric. */
 export async function metric(node, name) {
   return Number((await node.ask("/metrics")).text.match(new RegExp(`^everview_${name} (.*)$`, "m"))[1]);
+}
+
+export const rowsOf = async (node, view) => (await node.ask(`/views/${view}?limit=1000`)).rows;
+export const nameOf = ({ stamp }) => `${stamp.time}.${stamp.region}`;
+
+/** Starts two regions with this application, which end with the test. */
+export async function started(context, count, options) {
+  const regions = new Regions();
+  context.after(() => regions.end());
+  return regions.start(count, { app: BANK, ...options });
+}
+
+/** Waits until both nodes have the same events, and then the same rows. */
+export async function converged(regions, followers) {
+  const stamps = async (node) =>
+    (await eventsOf(node))
+      .sort(byStamp)
+      .map((it) => `${nameOf(it)} ${it.type}`)
+      .join();
+  await until(
+    "the regions have the same events",
+    async () => new Set(await Promise.all(regions.nodes.map(stamps))).size === 1,
+  );
+  await regions.agree(followers);
 }

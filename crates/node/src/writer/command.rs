@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use everview_core::command::{
     Command, CommandBus, DispatchError, Draft, EventStore, FoundRow, LookupError, Outcome, Receipt,
-    RowAnswer, RowRange, StoreError, is_event_of,
+    RowAnswer, RowRange, StoreError,
 };
 use everview_core::json::Json;
 use everview_core::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, UpcastError, Value};
@@ -161,7 +161,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             is_limited: patterns.is_some(),
             permission,
             region: clock.as_ref().map(RegionClock::region),
-            module: rules.module_hash(),
+            module: rules.module_hash().unwrap_or_default(),
             streams: ReadStreams::default(),
             failure: RefCell::default(),
         };
@@ -267,8 +267,8 @@ struct DecisionLog<'a> {
     is_limited: bool,
     permission: WritePermission<'a>,
     region: Option<u8>,
-    /// The hash of the module in force.
-    module: Option<&'a str>,
+    /// The hash of the module in force, or empty.
+    module: &'a str,
     streams: ReadStreams,
     /// An error that is not passed to the bus. Nothing that was decided after it may be written.
     failure: RefCell<Option<CommandHalt>>,
@@ -316,7 +316,7 @@ impl DecisionLog<'_> {
     fn is_accepted_in_other_region(&self, key: &str) -> bool {
         self.region.is_some_and(|own| {
             self.stream(&self.command.stream).iter().any(|event| {
-                is_event_of(key, &event.id)
+                command_mark::mark_of(event, key).is_some()
                     && EventStamp::of(&event.raw).is_some_and(|stamp| stamp.region != own)
             })
         })
@@ -461,21 +461,23 @@ impl EventStore for DecisionLog<'_> {
         let mut positions = Vec::with_capacity(events.len());
         for event in events {
             let version = self.version(&event.subject) + 1;
-            let mut event = self.with_free_id(event);
-            if let Some(module) = self.module
-                && self.region.is_some()
+            let event = self.with_free_id(event);
+            let needs_mark = self.region.is_some()
                 && self.command.idempotency_key.is_some()
-                && positions.is_empty()
-            {
-                command_mark::mark(event.to_mut(), self.command, module);
-            }
+                && positions.is_empty();
             let group = &mut *self.log_and_group.get_mut().group;
             if let Err(error) = Json::parse(&event.data) {
                 group.roll_back(start);
                 return Err(AppendError::InvalidData { id: event.id.clone(), error }.into());
             }
-            match as_line(&event).and_then(|(event, json)| Ok((event, with_user(json, self.user)?)))
-            {
+            let line = as_line(&event).and_then(|(event, json)| {
+                let mut json = with_user(json, self.user)?;
+                if needs_mark {
+                    json = command_mark::with_mark(json, &event.data, self.command, self.module)?;
+                }
+                Ok((event, json))
+            });
+            match line {
                 Ok((event, json)) => positions.push(group.add(event, json, version)),
                 Err(reason) => *self.failure.get_mut() = Some(reason.into()),
             }

@@ -5,34 +5,54 @@
 //! therefore has a mark, which tells the module that has decided it, and the command as far as the
 //! event shows it. A hash of the whole command would let readers guess what the rules have left out.
 
+use std::borrow::Cow;
+
 use everview_core::command::{Command, Outcome, is_event_of};
 use everview_core::json::Json;
-use everview_core::{Event, NewEvent};
+use everview_core::{Event, RefuseReason};
 use serde_json::{Map, Value};
 
-const ATTRIBUTE: &str = "everviewcommand";
+use super::check_length;
 
-/// Marks the first event of a command. `module` is the hash of the module in force.
-pub(super) fn mark(event: &mut NewEvent, command: &Command, module: &str) {
-    let mark = format!("\"{}.{}\"", digest(module), command_digest(command, &event.data));
-    event.attributes.push((ATTRIBUTE.into(), mark));
+/// Only a node sets it, so an event with a mark is that of a command.
+pub(super) const ATTRIBUTE: &str = "everviewcommand";
+
+/// Returns the JSON of a command's first event, which has this data, with its mark. `module` is the hash
+/// of the module in force, or empty.
+pub(super) fn with_mark(
+    mut json: String,
+    data: &str,
+    command: &Command,
+    module: &str,
+) -> Result<String, RefuseReason> {
+    let mark = format!(r#""{ATTRIBUTE}":"{}.{}","#, digest(module), command_digest(command, data));
+    json.insert_str(1, &mark);
+    check_length(&json)?;
+    Ok(json)
+}
+
+/// Returns the mark of an event if it is the first one of the command with this key.
+pub(super) fn mark_of<'e>(event: &'e Event<'_>, key: &str) -> Option<Cow<'e, str>> {
+    let raw = is_event_of(key, &event.id).then_some(&event.raw)?;
+    Json::parse(raw).ok()?.get(ATTRIBUTE)?.as_str()
 }
 
 /// Returns the outcome of a command if its stream has its events, and another module has decided them.
 pub(super) fn outcome_under_other_rules(
     stream: &[Event<'_>],
     command: &Command,
-    module: Option<&str>,
+    module: &str,
 ) -> Option<Outcome> {
     let key = command.idempotency_key.as_deref()?;
-    let events: Vec<_> = stream.iter().filter(|event| is_event_of(key, &event.id)).collect();
-    let first = events.first()?;
-    let mark = Json::parse(&first.raw).ok()?.get(ATTRIBUTE)?.as_str()?;
+    let (first, mark) = stream.iter().find_map(|event| Some((event, mark_of(event, key)?)))?;
     let (decided_by, decided) = mark.split_once('.')?;
-    let has_other_rules = module.is_none_or(|module| digest(module) != decided_by);
-    let positions = events.iter().map(|event| event.position).collect();
-    let outcome = Outcome::Accepted { positions, version: events.last()?.version };
-    (has_other_rules && command_digest(command, &first.data) == decided).then_some(outcome)
+    if decided_by == digest(module) || decided != command_digest(command, &first.data) {
+        return None;
+    }
+    let events =
+        || stream.iter().filter(|it| it.source == first.source && is_event_of(key, &it.id));
+    let positions = events().map(|event| event.position).collect();
+    Some(Outcome::Accepted { positions, version: events().next_back()?.version })
 }
 
 /// Hashes the type of a command, and the names of the fields that an event has with the same value.

@@ -4,13 +4,13 @@ use everview_core::json::{Json, quote};
 use everview_core::{NewEvent, RefuseReason, USER_ATTRIBUTE};
 use everview_sync::wire::transaction;
 
-use super::{STAMP_ATTRIBUTE, as_line, check_length};
+use super::{STAMP_ATTRIBUTE, as_line, check_length, command_mark};
 
 /// The attributes that only a node sets.
-const OWN: [&str; 2] = [USER_ATTRIBUTE, transaction::ATTRIBUTE];
+const OWN: [&str; 3] = [USER_ATTRIBUTE, transaction::ATTRIBUTE, command_mark::ATTRIBUTE];
 
 /// Returns the JSON of an event with this user or with none, whichever it named before, and without the
-/// mark of another transaction.
+/// marks of another transaction or command.
 pub(crate) fn with_user(mut json: String, user: Option<&str>) -> Result<String, RefuseReason> {
     // The name of an attribute may be written with escapes.
     if OWN.iter().any(|name| json.contains(name)) || json.contains("\\u00") {
@@ -41,9 +41,8 @@ pub(crate) fn with_user(mut json: String, user: Option<&str>) -> Result<String, 
 /// noted about its place in a transaction or a region.
 pub(crate) fn program_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReason> {
     let mut event = event.clone();
-    event
-        .attributes
-        .retain(|(name, _)| ![transaction::ATTRIBUTE, STAMP_ATTRIBUTE].contains(&&**name));
+    let noted = [transaction::ATTRIBUTE, STAMP_ATTRIBUTE, command_mark::ATTRIBUTE];
+    event.attributes.retain(|(name, _)| !noted.contains(&&**name));
     let (read, json) = as_line(&event)?;
     // Unlike the sender that a node notes, one that the program names tells the event from a known one.
     let read = match event.caused_by() {
