@@ -186,17 +186,19 @@ test("Vue gets a doubt as an error of `useLive`, which then has no rows", async 
   assert.deepEqual([errors[0], rows.value], ["row-stale", []]);
 });
 
+const Hook = ({ use }) => void use();
+
+class Boundary extends Component {
+  state = { hasFailed: false };
+  static getDerivedStateFromError = () => ({ hasFailed: true });
+  render = () => (this.state.hasFailed ? null : this.props.children);
+}
+
 test("React gets a doubt as an error of `useLive`, which its boundary catches", async (context) => {
   const db = await withSums(context);
-  const { useLive } = await hooksOf("react", context);
+  const { useLive: rowsOf } = await hooksOf("react", context);
   const rendered = [];
   const errors = [];
-  const Total = () => void rendered.push(useLive(db, TOTAL));
-  class Boundary extends Component {
-    state = { hasFailed: false };
-    static getDerivedStateFromError = () => ({ hasFailed: true });
-    render = () => (this.state.hasFailed ? null : createElement(Total));
-  }
   // React needs no more of a document for components without elements.
   globalThis.window = { HTMLIFrameElement: class {} };
   const ownerDocument = { nodeType: 9, defaultView: window, addEventListener() {} };
@@ -207,7 +209,7 @@ test("React gets a doubt as an error of `useLive`, which its boundary catches", 
     await new Promise(setImmediate);
     delete globalThis.window;
   });
-  root.render(createElement(Boundary));
+  root.render(createElement(Boundary, null, createElement(Hook, { use: () => rendered.push(rowsOf(db, TOTAL)) })));
   await until(() => rendered.at(-1)?.[0]?.n === 101);
 
   await db.add({ type: "Added", subject: "a", data: { n: "5 EUR" } });
