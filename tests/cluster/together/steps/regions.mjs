@@ -12,7 +12,8 @@ import { Model, sortedBySubject } from "../model.mjs";
 import { eventually, PATIENCE } from "../patience.mjs";
 
 const moduleOf = (version) => `const { views, deciders, reactions } = (${application})({ version: ${version} });
-export default { views: { accounts: views.accounts, names: views.names }, deciders, reactions: { reward: reactions.reward } };`;
+const { group, ...accounts } = views.accounts;
+export default { views: { accounts, names: views.names }, deciders, reactions: { reward: reactions.reward } };`;
 
 class RegionalBank {
   regions = new Regions();
