@@ -68,7 +68,7 @@ pub(crate) struct ListenerSetup {
 pub(super) struct BoundSocket {
     address: SocketAddr,
     /// Takes the routes of the node.
-    ready: Box<dyn FnOnce(Router)>,
+    ready: Box<dyn FnOnce(Router) + Send>,
     stop: oneshot::Sender<()>,
     serving: tokio::task::JoinHandle<()>,
     runtime: NodeRuntime,
@@ -103,7 +103,7 @@ impl ListenerSetup {
         let routes = Arc::new(OnceLock::new());
         let site = self.site.clone();
         let with_site = move |node| site.iter().fold(node, |node, site| site(node));
-        let ready: Box<dyn FnOnce(Router)> = if let Some(copied) = copied {
+        let ready: Box<dyn FnOnce(Router) + Send> = if let Some(copied) = copied {
             runtime.spawn(print_progress(copied.clone()));
             let progress = (copied, self.access.clone());
             let routes = Arc::clone(&routes);
@@ -160,7 +160,6 @@ impl ListenerSetup {
             drop(runtime.block_on(recording));
         }
         spawn_regular_tasks(&runtime, services);
-        runtime.block_on(services.wait_for_overdue_tables());
         let guard = AccessGuard {
             access: access.clone(),
             is_encrypted: tls.is_some(),
@@ -175,7 +174,16 @@ impl ListenerSetup {
         runtime.spawn(supervisor.watch("peer probes", probing));
         let routes = http::router(Arc::clone(services), allowed.clone(), guard, forwarder);
         let mounted = ServiceOwner::new(routes.clone(), allowed, runtime.clone());
-        ready(routes);
+        if services.awaits_source() {
+            // Only requests wait. The rest of the start must not fall behind a first copy.
+            let services = Arc::clone(services);
+            runtime.spawn(async move {
+                services.wait_for_overdue_tables().await;
+                ready(routes);
+            });
+        } else {
+            ready(routes);
+        }
         // The listener is older than the node and its supervisor.
         let supervisor = supervisor.clone();
         let serving = runtime.spawn(async move {

@@ -120,6 +120,7 @@ impl NodeSettings {
         if let Some(rate) = self.example {
             running.spawn("example", example::run(Arc::clone(&node), rate, self.example_past));
         }
+        running.runtime.block_on(running.embedded.services().wait_for_overdue_tables());
         running.runtime.block_on(running.embedded.services().write_own_entry());
         Ok(running)
     }

@@ -238,12 +238,17 @@ impl Services {
             || !self.node.views.overdue_tables.borrow().is_empty()
     }
 
+    /// Returns true if a table is stale by its `max_lag`, and this node has a database that may end that.
+    pub(crate) fn awaits_source(&self) -> bool {
+        self.source.settings.is_some() && !self.node.views.overdue_tables.borrow().is_empty()
+    }
+
     /// Waits a moment until no table is stale by its `max_lag`, so that an ordinary restart denies nobody.
     pub(crate) async fn wait_for_overdue_tables(&self) {
-        let mut overdue = self.node.views.overdue_tables.clone();
-        if self.source.settings.is_none() || overdue.borrow().is_empty() {
+        if !self.awaits_source() {
             return;
         }
+        let mut overdue = self.node.views.overdue_tables.clone();
         let current = async {
             overdue.wait_for(Vec::is_empty).await.ok()?;
             // The permissions follow the marks, before the next task.

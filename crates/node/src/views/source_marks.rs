@@ -73,7 +73,7 @@ impl SourceMarks {
         };
         let is_overdue = |table: &&SourceTable| match table.max_lag {
             Some(max_lag) => max_lag < self.lag,
-            None => DEFAULT_MAX_LAG < self.lag && grants(table),
+            None => DEFAULT_MAX_LAG <= self.lag && grants(table),
         };
         let tables = self.in_use.tables.iter().filter(|_| self.has_source);
         tables.filter(is_overdue).map(SourceTable::place).collect()
