@@ -116,7 +116,10 @@ test("a view that compares `citext` or `char(n)` is refused with the expression 
   ]);
   const views = Object.fromEntries(accepted.map((sql, at) => [`q${at}`, { sql }]));
   views.old = { sql: "SELECT id FROM later WHERE v = 'a'" };
-  const slices = { members: "SELECT lower(n.v) AS name, rtrim(c.v) AS team FROM names n JOIN codes c USING (id)" };
+  const slices = {
+    members: "SELECT lower(n.v) AS name, rtrim(c.v) AS team FROM names n JOIN codes c USING (id)",
+    streams: "SELECT 'codes/' || id AS stream, rtrim(v) AS team FROM codes",
+  };
   const definitions = JSON.stringify({ tables, views, slices });
   const node = await team.serve(definitions);
   await team.synced();
@@ -135,8 +138,8 @@ test("a view that compares `citext` or `char(n)` is refused with the expression 
       { views: { q: { key: "data.v", on: { [`${table}.inserted`]: {} } } } },
       { tables: { ...tables, [table]: { ...columns, group: "v" } } },
       { tables: { ...tables, [table]: { ...columns, where: "v = 'a'" } } },
-      { slices: { members: `SELECT v, id FROM ${table}` } },
-      { slices: { streams: `SELECT id, 'team-' || v AS team FROM ${table}` } },
+      { slices: { ...slices, members: `SELECT v, id FROM ${table}` } },
+      { slices: { ...slices, streams: `SELECT id, 'team-' || v AS team FROM ${table}` } },
     ])
       assert.match(await deploy(parts), advice, JSON.stringify(parts));
   }

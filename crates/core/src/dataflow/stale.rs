@@ -113,7 +113,8 @@ impl Dataflow {
     fn leaves_partition(&self, row: &StaleRow, search: &StaleSearch<'_>) -> bool {
         use WindowFunction::{DenseRank, Rank, RowNumber};
 
-        let mut calls = self.result.window_fns().into_iter().flat_map(|it| it.functions());
+        let mut calls =
+            self.result.window_fns().into_iter().flat_map(window_fn::WindowOperator::functions);
         // A search for totals also finds the rows in which a value that is only shown changes.
         !row.is_missing
             && (row.has_leaving_part || !search.is_for_totals)

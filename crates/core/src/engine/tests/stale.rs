@@ -202,7 +202,7 @@ fn a_total_leaves_with_a_part_whose_deletion_waits() {
         ("SELECT DISTINCT g FROM t", ""),
         ("SELECT subject, (SELECT COUNT(*) FROM t b WHERE b.g = a.g) AS n FROM t a", "ab"),
         ("SELECT a.subject, COUNT(b.g) FROM t a LEFT JOIN t b ON a.g = b.g GROUP BY 1", "ab"),
-        ("SELECT subject, v, COUNT(*) OVER (PARTITION BY g) AS n FROM t", "ab"),
+        ("SELECT subject, g, v, COUNT(*) OVER (PARTITION BY g) AS n FROM t", "ab"),
         ("SELECT subject, RANK() OVER (ORDER BY g) AS n FROM t", "a"),
     ] {
         let mut engine = engine("subject", sql, false);
