@@ -122,8 +122,8 @@ test("a key that is used again shows nothing of its earlier row", async (context
   const { page, shows } = await pageOf(context, node, options);
 
   await shows("4 6 9");
-  // Her membership, and one insert for each issue.
-  assert.equal(page.head, 4);
+  // One insert for each issue.
+  assert.equal(page.head, 3);
   const read = async (path, request) => (await fetch(node.url + path, { headers, ...request })).text();
   const events = (await read("/streams/issues%2F3/events")).trim().split("\n");
   assert.deepEqual(
