@@ -48,7 +48,10 @@ fn company(unit: u64) -> Shop {
 }
 
 fn get(shop: &Shop, key: &str, path: &str) -> Value {
-    shop.json(key, &format!("GET /views/{path}"), "", "").1
+    let response = shop.ask(key, &format!("GET /views/{path}"), "", "");
+    // The rows of a paced query come as a chunk, between its length and the end.
+    let json = &response[response.find('{').unwrap()..=response.rfind('}').unwrap()];
+    serde_json::from_str(json).unwrap()
 }
 
 #[test]
