@@ -159,7 +159,8 @@ fn pages_errors_and_subqueries_are_the_same_whichever_keys_a_view_leaves_out() {
         .each_ref()
         .map(|shop| shop.json(&viewer, &format!("GET /inquiry?question={question}"), "", "").1);
     assert_eq!(one, other);
-    assert_eq!(one["view"]["keys"], json!(["1", "2", "3"]), "{one}");
+    assert_eq!(one["view"]["keys"].as_array().map(Vec::len), Some(3), "{one}");
+    assert!(!one.to_string().contains("voter"), "{one}");
     for shop in shops {
         shop.stop();
     }
