@@ -165,11 +165,11 @@ const FAULTY = VIEWS.replace("data.n", "data.n * 100");
 const moduleOf = (n) =>
   `export default { views: { counts: { key: "subject", on: { Counted: { add: { n: "${n}" } } } } } };`;
 
-for (const [option, good, bad] of [
-  ["--views", VIEWS, FAULTY],
-  ["--app", moduleOf("data.n"), moduleOf("data.n * 100")],
+for (const [option, route, good, bad] of [
+  ["--views", "/definitions", VIEWS, FAULTY],
+  ["--app", "/app", moduleOf("data.n"), moduleOf("data.n * 100")],
 ]) {
-  test(`a rollback of ${option} on empty disks takes effect once all running nodes have that file`, async (context) => {
+  test(`a rollback of ${option} on empty disks replaces another file, but no release by a request`, async (context) => {
     const cluster = await emptyCluster(context);
     const release = (name, text) => {
       writeFileSync(join(cluster.folder, name), text);
@@ -190,24 +190,15 @@ for (const [option, good, bad] of [
     await until("it has a version", async () => (await back.ask("/definitions/versions")).versions[0].by);
     const [{ version, reason }] = (await back.ask("/definitions/versions")).versions;
     assert.deepEqual([version, reason], [3, "Read from good, which all running nodes have"]);
+
+    // A release by a request stays. The notice shows that the nodes have decided so.
+    const noticeOf = async (node) => (await node.ask("/views")).notices.find((it) => it.startsWith("no running node"));
+    assert.equal((await first.ask(route, { method: "PUT", body: bad })).status, 202);
+    const notice = await until("the node that started without its file says so", () => noticeOf(back));
+    assert.deepEqual([await noticeOf(first), await isFaulty(first), await inUse(first)], [undefined, true, 4]);
+    assert.equal((await back.ask("/status")).definitions_notice, notice);
+    const [, url] = notice.match(/`curl -T good (\S+)`/);
+    assert.equal((await fetch(url, { method: "PUT", body: good })).ok, true);
+    await until("the notice ends", async () => !(await noticeOf(back)));
   });
 }
-
-test("definitions that were published by a request stay, and a node with an empty disk says so", async (context) => {
-  const cluster = await emptyCluster(context);
-  const file = join(cluster.folder, "good.toml");
-  writeFileSync(file, VIEWS);
-  const noticeOf = async (node) => (await node.ask("/views")).notices.find((it) => it.startsWith("no running node"));
-  const first = await cluster.add("--ephemeral", "--views", file);
-  await until("the file is shared", async () => (await first.ask("/definitions/versions")).in_use === 1);
-  await first.ask("/definitions", { method: "PUT", body: FAULTY });
-  const back = await cluster.add("--ephemeral", "--views", file);
-
-  const notice = await until("the new node notices it", () => noticeOf(back));
-
-  assert.deepEqual([await noticeOf(first), (await back.ask("/definitions")).text], [undefined, FAULTY]);
-  assert.equal((await back.ask("/status")).definitions_notice, notice);
-  const [, url] = notice.match(/`curl -T good.toml (\S+)`/);
-  assert.equal((await fetch(url, { method: "PUT", body: VIEWS })).ok, true);
-  await until("the notice ends", async () => !(await noticeOf(back)));
-});

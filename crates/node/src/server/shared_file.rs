@@ -92,7 +92,7 @@ async fn settle(node: &Node, own: &OwnDefinitions, version: u64, is_turn: bool) 
     let Ok(releases) = node.definitions_versions(version + 1).await else { return false };
     // A source only adds the order of enums to the version before.
     let origin = releases.versions.iter().find(|it| it.via != "source");
-    if !origin.is_some_and(|it| matches!(&*it.via, "file" | "module")) {
+    if !origin.is_some_and(views_file::is_from_file) {
         // Whoever publishes by a request expects the files of the running nodes to be outdated.
         if own.was_passed_over {
             set_notice(node, Some(unused(own, &remedy(node, own))));

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use everview_core::{Warning, WarningKind};
-use everview_protocol::release::{check_keeps_hidden, check_keeps_rules};
+use everview_protocol::release::{DefinitionsVersion, check_keeps_hidden, check_keeps_rules};
 use everview_sync::definitions::enums;
 use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
@@ -217,6 +217,13 @@ pub(super) fn publication(path: &Path, is_module: bool, node: &Node) -> Publicat
     let by = name.map_or(flag.into(), |name| format!("{flag} of {name}"));
     let file = path.file_name().unwrap_or_default().display();
     Publication::new(Some(by), via, format!("Read from {file}"))
+}
+
+/// Returns true for a version that has a [`publication`] as its origin. Its `via` cannot tell, since a module that
+/// is sent in a request has the same.
+pub(super) fn is_from_file(version: &DefinitionsVersion) -> bool {
+    let flag = version.by.as_deref().and_then(|by| by.split(' ').next());
+    matches!((flag, &*version.via), (Some("--app"), "module") | (Some("--views"), "file"))
 }
 
 /// Notes in the data folder that the node has read a file with these definitions.
