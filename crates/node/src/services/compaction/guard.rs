@@ -92,16 +92,18 @@ impl ViewGuard<'_> {
         if is_settled { Ok(earlier) } else { self.compare(old, new) }
     }
 
-    /// With groups, a view may lose the rows that the users of the remaining ones cannot read.
+    /// With groups, the rows of the remaining ones have to stay as they are. A view without groups may only lose rows.
     fn may_change(&self, old: &Engine, new: &Engine, change: &ViewChange) -> bool {
         let name = &*change.name;
-        // Permissions count only for the remaining groups.
-        let keeps_values =
-            change.added + change.changed == 0 || ViewRole::of(name) != ViewRole::Declared;
         self.rules.may_change.iter().any(|it| it == name || groups_of(it) == name)
             || self.rules.groups.as_ref().is_some_and(|groups| {
                 let digest = |engine: &Engine| digest_of_groups(engine, engine.view(name)?, groups);
-                keeps_values && digest(old) == digest(new)
+                match digest(old) {
+                    Some(before) => digest(new) == Some(before),
+                    // The parts of permissions count through the relations that they make up.
+                    None if ViewRole::of(name) != ViewRole::Declared => true,
+                    None => change.added + change.changed == 0,
+                }
             })
     }
 
