@@ -256,5 +256,5 @@ fn a_newer_version_is_refused_with_what_helps() {
     assert!(matches!(refused, RestoreError::Version { found: 9 }));
     assert_eq!(refused.to_string(), format!("the snapshot is of {hint} 3: update Everview"));
     let refused = Capsule::from_bytes(&newer(bytes("session.everview")), 64 << 20).unwrap_err();
-    assert_eq!(refused.to_string(), format!("the capsule is of {hint} 1: update Everview"));
+    assert_eq!(refused.to_string(), format!("the capsule is of {hint} 2: update Everview"));
 }

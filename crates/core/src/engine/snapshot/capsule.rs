@@ -343,8 +343,8 @@ mod tests {
 
     #[test]
     fn an_edited_event_keeps_its_sender() {
-        let plain = NewEvent::from_json(r#"{"id":"1","source":"/shop","type":"Paid"}"#).unwrap();
-        for (event, version) in [(plain.clone(), FIRST_VERSION), (plain.by("ada"), VERSION)] {
+        let paid = NewEvent::from_json(r#"{"id":"1","source":"/shop","type":"Paid"}"#).unwrap();
+        for (event, version) in [(paid.clone(), FIRST_VERSION), (paid.by("ada"), VERSION)] {
             let head = Position::new(1);
             let edits = [Edit::change(head, event)].into();
             let plan = ForkPlan { name: "edited".into(), parent: None, head, edits };
