@@ -67,7 +67,7 @@ fn domain() -> Domain {
 fn random_command(rng: &mut Rng) -> (&'static str, Command) {
     let mut pick =
         |all: &[&'static str]| all[usize::try_from(rng.below(all.len() as u64)).unwrap()];
-    let streams = ["a", "b", "c", "d", "e", "f", "diary-1", "diary-2"];
+    let streams = ["a", "b", "c", "d", "e", "red", "diary-1", "diary-2"];
     let (team, to) = (pick(&["red", "blue", "all"]).into(), pick(&streams).into());
     let change = match pick(&["move", "move", "share", "join", "link", "send", "expire", "cancel"])
     {

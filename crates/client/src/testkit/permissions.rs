@@ -26,6 +26,7 @@ const ALL_USERS: &str = "";
 type Relation = BTreeSet<(String, String)>;
 
 pub(super) struct UserPermissions {
+    user: String,
     /// The user's groups.
     groups: BTreeSet<String>,
     /// None if the definitions have no `[slices]`.
@@ -53,7 +54,8 @@ impl UserPermissions {
         groups.extend(engine.view(OWNED).map(|_| format!("{PERSONAL_GROUP_PREFIX}{user}")));
         let mut readers = relation(engine, READERS);
         readers.extend(relation(engine, EVERYONE));
-        Self { groups, streams: engine.view(STREAMS).map(|_| relation(engine, STREAMS)), readers }
+        let streams = engine.view(STREAMS).map(|_| relation(engine, STREAMS));
+        Self { user: user.clone(), groups, streams, readers }
     }
 
     /// Returns the rows that give streams their groups or readers.
@@ -78,7 +80,14 @@ impl UserPermissions {
 
     fn may_send(&self, stream: &str, is_new: bool) -> bool {
         let is_free = self.streams.is_some() && self.places().all(|(name, _)| name != stream);
-        self.is_writer(stream) || is_new && is_free
+        self.is_writer(stream) || is_new && is_free && !self.is_foreign_group(stream)
+    }
+
+    /// Returns true for a group with streams that is neither the user's nor named after them.
+    fn is_foreign_group(&self, name: &str) -> bool {
+        name != self.user
+            && !self.groups.contains(name)
+            && self.places().any(|(_, group)| group == name)
     }
 
     fn may_cross_to(&self, stream: &str) -> bool {

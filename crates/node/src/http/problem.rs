@@ -261,7 +261,7 @@ impl From<WriteError> for Problem {
             WriteError::ForeignGroup { .. } => {
                 Self::new(StatusCode::FORBIDDEN, "not-allowed", detail).for_limited(Some(
                     "the command would put a stream into a group that this user lacks, or share it beyond \
-                     their groups. To allow that, give it \"any-group\" in `writes` (in Rust: \
+                     their groups. Make them a member, or give it \"any-group\" in `writes` (in Rust: \
                      `CROSSES_GROUPS`)",
                 ))
             }

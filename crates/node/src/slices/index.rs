@@ -465,7 +465,19 @@ impl SliceIndex {
         let is_free = self.numbers.get(name).is_none_or(|number| {
             self.streams[*number].rows.is_empty() && !self.reader_rows.contains_key(number)
         });
-        self.has_groups && scope.streams.is_empty() && is_free && !self.closed.may_lack_row(name)
+        self.has_groups
+            && scope.streams.is_empty()
+            && is_free
+            && !self.closed.may_lack_row(name)
+            && !self.is_foreign_group(scope, name)
+    }
+
+    /// Returns true for a group with streams that is neither a user's nor named after them. Whoever
+    /// begins a stream of that name would seem to found the group, and become its member.
+    fn is_foreign_group(&self, scope: &AccessScope, name: &str) -> bool {
+        self.in_group.get(name).chain(self.read_by.get(name)).next().is_some()
+            && scope.user.as_deref() != Some(name)
+            && !self.groups_of(scope).contains(name)
     }
 
     pub(crate) fn notices(&self) -> Vec<(String, String)> {

@@ -88,7 +88,7 @@ pub enum WriteError {
     /// A command would put a stream into a group that its sender lacks.
     #[error(
         "the command would put the stream `{stream}` into the group `{group}`, which this user lacks. \
-         To allow that, give it \"any-group\" in `writes` (in Rust: `CROSSES_GROUPS`)"
+         Make them a member, or give it \"any-group\" in `writes` (in Rust: `CROSSES_GROUPS`)"
     )]
     #[non_exhaustive]
     ForeignGroup {

@@ -109,4 +109,9 @@ test("users put streams only into their own groups, unless the command may cross
     const found = outcome ?? `${status} ${/"any-group"/.exec(detail)}`;
     assert.equal(found, isAccepted ? "accepted" : '403 "any-group"', `${type} ${stream}: ${detail}`);
   }
+
+  // A group may have streams, but none of its own name. Nobody else can found it then.
+  for (const team of ["attic", "bob"]) await send(ANN, "Any", `in-${team}`, [of("Put", team)]);
+  const found = (team) => send(BOB, "Write", team, [of("Put", team), of("Joined", team, team)]);
+  assert.deepEqual([(await found("attic")).status, (await found("bob")).outcome], [403, "accepted"]);
 });
