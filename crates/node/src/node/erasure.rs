@@ -41,11 +41,18 @@ pub(crate) enum ErasureError {
     Widens(GainedPermission),
     #[error(
         "rows that are deleted or hidden would come back in {0}. To erase at once and accept these rows, {remedy}. \
-         To keep them away, first record their removal in a stream that stays, or let the view's condition \
-         match erased data too, as with `OR data.status IS NULL`",
+         To keep them away, first record their removal in a stream that stays, or publish views that do not \
+         need the erased data for that",
         remedy = .0.remedy()
     )]
     Revives(ViewNames),
+    #[error(
+        "deleted or hidden rows of the erased streams themselves would come back in {0}, without their data. To \
+         erase at once and accept these rows, {remedy}. To keep them away, first publish views that also leave \
+         a row out if its events' data is NULL",
+        remedy = .0.remedy()
+    )]
+    RevivesOwn(ViewNames),
     #[error(
         "it is unknown whether deleted or hidden rows would come back in {views}, since {reason}. To erase at \
          once without that check, {}",
@@ -71,7 +78,12 @@ impl Retry {
             ErasureObjection::Late => Ok(Self::Late),
             ErasureObjection::Outdated => Ok(Self::Outdated),
             ErasureObjection::Widens(permission) => Err(ErasureError::Widens(permission)),
-            ErasureObjection::Revives(views) => Err(ErasureError::Revives(views)),
+            ErasureObjection::Revives { views, are_own: false } => {
+                Err(ErasureError::Revives(views))
+            }
+            ErasureObjection::Revives { views, are_own: true } => {
+                Err(ErasureError::RevivesOwn(views))
+            }
             ErasureObjection::Uncompared { views, reason } => {
                 Err(ErasureError::Uncompared { views, reason })
             }

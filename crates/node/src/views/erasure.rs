@@ -80,7 +80,11 @@ pub(crate) enum ErasureObjection {
     Outdated,
     Widens(GainedPermission),
     /// Rows that are deleted or hidden would come back.
-    Revives(ViewNames),
+    Revives {
+        views: ViewNames,
+        /// True if all of them are rows of the erased streams.
+        are_own: bool,
+    },
     /// It is unknown whether rows would come back.
     Uncompared {
         views: ViewNames,

@@ -177,7 +177,7 @@ impl From<ErasureError> for Problem {
         match error {
             ErasureError::Widens(_) => Self::new(StatusCode::CONFLICT, "erasure-widens", detail)
                 .for_limited(Some("the erasure would bring back a right: record its removal in another stream first")),
-            ErasureError::Revives(views) => Self::new(StatusCode::CONFLICT, "erasure-widens", detail)
+            ErasureError::Revives(views) | ErasureError::RevivesOwn(views) => Self::new(StatusCode::CONFLICT, "erasure-widens", detail)
                 .with("may_change", views.0)
                 .for_limited(Some("the erasure would bring back deleted or hidden rows: an admin whose key is not limited can accept them with `everview erase --may-change`")),
             ErasureError::Uncompared { views, .. } => Self::new(StatusCode::INTERNAL_SERVER_ERROR, "erasure-unchecked", detail)

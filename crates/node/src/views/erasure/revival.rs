@@ -14,6 +14,7 @@ use everview_sync::definitions::{ParsedDefinitions, ViewRole};
 
 use super::effects::ErasedNames;
 use super::{ErasureObjection, ErasurePlan, ViewNames};
+use crate::reads::group_column;
 use crate::views::{Reliant, relied_views};
 
 /// The maximum number of other streams' rows that are matched in one view. Writes wait meanwhile.
@@ -38,6 +39,11 @@ fn is_public(definitions: &ParsedDefinitions, view: View<'_>) -> bool {
     relied_views(definitions).any(|it| it == (Reliant::Visitors, view.name()))
 }
 
+/// Returns true if users or visitors read a view on the server, without the events behind it.
+fn is_served(engine: &Engine, definitions: &ParsedDefinitions, view: View<'_>) -> bool {
+    is_public(definitions, view) || group_column(engine, view.name()).is_some()
+}
+
 fn may_leave_rows_out(engine: &Engine, view: View<'_>) -> bool {
     match engine.definitions().view(view.name()) {
         Some(ViewDefinition::Table(table)) => table.on.iter().any(|(_, clause)| clause.delete),
@@ -58,7 +64,7 @@ impl<'a> RevivalGuard<'a> {
             ViewRole::of(view.name()) == ViewRole::Declared
                 && view.failure().is_none()
                 && !plan.may_change.has(view.name())
-                && (may_leave_rows_out(engine, *view) || is_public(definitions, *view))
+                && (may_leave_rows_out(engine, *view) || is_served(engine, definitions, *view))
         };
         Self { engine, views: engine.views().filter(is_guarded).collect(), definitions, plan }
     }
@@ -79,18 +85,23 @@ impl<'a> RevivalGuard<'a> {
         let lineage = self.engine.lineage();
         let mut revived = Vec::new();
         let mut unknown = Vec::new();
+        let mut are_own = true;
         for view in &self.views {
-            match swap_diff
-                .deltas(view.name())
-                .and_then(|it| self.revives(*view, it, &names, &lineage))
-            {
-                Some(true) => revived.push(view.name().into()),
-                Some(false) => {}
-                None => unknown.push(view.name().into()),
+            let Some(deltas) = swap_diff.deltas(view.name()) else {
+                unknown.push(view.name().into());
+                continue;
+            };
+            let (own_rows, others) = names.split(*view, deltas);
+            let has_others = self.revives(*view, &others, &names, &lineage);
+            are_own &= has_others != Some(true);
+            if has_others == Some(true) || 0 < own_rows && self.refuses_new_rows(*view) {
+                revived.push(view.name().into());
+            } else if has_others.is_none() {
+                unknown.push(view.name().into());
             }
         }
         if !revived.is_empty() {
-            return Err(ErasureObjection::Revives(ViewNames(revived)));
+            return Err(ErasureObjection::Revives { views: ViewNames(revived), are_own });
         }
         if !unknown.is_empty() {
             let reason = "too many rows differ".into();
@@ -99,32 +110,33 @@ impl<'a> RevivalGuard<'a> {
         Ok(())
     }
 
-    /// Returns true if a row comes back in a view, and none if that takes too long to tell.
-    fn revives<'d>(
+    fn refuses_new_rows(&self, view: View<'_>) -> bool {
+        may_leave_rows_out(self.engine, view) || is_public(self.definitions, view)
+    }
+
+    /// Returns true if a row of another stream comes back in a view, and none if that takes too long to tell.
+    fn revives(
         &self,
         view: View<'_>,
-        deltas: impl Iterator<Item = &'d Delta>,
+        others: &[&Delta],
         names: &ErasedNames,
         lineage: &Lineage,
     ) -> Option<bool> {
-        let (own_rows, others) = names.split(view, deltas);
-        if 0 < own_rows {
-            return Some(true);
-        }
-        // A public row may also be hidden in place, by NULL or a constant such as '[removed]'.
-        let is_public = is_public(self.definitions, view);
+        let refuses_new_rows = self.refuses_new_rows(view);
+        // A row may also be hidden in place, by NULL or a constant such as '[removed]'.
+        let is_served = is_served(self.engine, self.definitions, view);
         let is_data = |cell: &Value| {
             matches!(cell, Value::Text(_)) && !lineage.has_constant(view.name(), cell)
         };
         let reveals = |before: &Row, after: &Row| {
-            is_public
+            is_served
                 && before.iter().zip(after.iter()).any(|(old, new)| {
                     matches!(old, Value::Null | Value::Text(_)) && !is_data(old) && is_data(new)
                 })
         };
         // The new keys, by the parts in which they are not NULL.
         let mut appeared = BTreeMap::<Vec<bool>, Vec<(&[Value], &Row)>>::new();
-        for Delta { key, before, after } in &others {
+        for Delta { key, before, after } in others {
             match (before, after) {
                 (Some(before), Some(after)) if reveals(before, after) => return Some(true),
                 (None, Some(_)) if MAX_MATCHED_ROWS < others.len() => return None,
@@ -141,7 +153,8 @@ impl<'a> RevivalGuard<'a> {
                 .filter_map(|it| Some((known_parts(&it.key, known, names), it.before.as_ref()?)))
                 .collect();
             rows.iter().any(|(key, after)| {
-                earlier.get(&known_parts(key, known, names)).is_none_or(|it| reveals(it, after))
+                let before = earlier.get(&known_parts(key, known, names));
+                before.map_or(refuses_new_rows, |it| reveals(it, after))
             })
         }))
     }

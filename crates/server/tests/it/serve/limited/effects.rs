@@ -107,6 +107,11 @@ fn a_moderator_is_erased_once_another_stream_hides_the_post() {
         [views.blanked]
         sql = "SELECT CASE WHEN post IS NULL THEN text ELSE '[removed]' END AS text FROM joined"
         public = true
+        [views.masked]
+        sql = "SELECT subject, CASE WHEN post IS NULL THEN text END AS text FROM joined"
+        group = "subject"
+        [slices]
+        streams = "SELECT subject, subject AS team FROM posts"
         [views.feed]
         sql = "SELECT text FROM posts WHERE subject NOT IN (SELECT post FROM hidden) ORDER BY text LIMIT 1"
         public = true
@@ -118,7 +123,13 @@ fn a_moderator_is_erased_once_another_stream_hides_the_post() {
     append(&shop, &[hidden("moderator")]);
     let erasure = json!({ "streams": ["moderator"] });
 
-    assert_eq!(refused_for(&shop, &erasure), json!(["anti", "blanked", "feed"]));
+    assert_eq!(refused_for(&shop, &erasure), json!(["anti", "blanked", "masked", "feed"]));
+    let [own, other] =
+        ["a", "moderator"].map(|it| shop.ask(&admin(), &format!("DELETE /streams/{it}"), "", ""));
+    assert!(
+        own.contains("without their data") && other.contains("a stream that stays"),
+        "{own} {other}"
+    );
 
     append(&shop, &[hidden("office")]);
     assert_eq!(refused_for(&shop, &erasure), Value::Null);
