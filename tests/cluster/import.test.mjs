@@ -192,6 +192,7 @@ describe("an import", { concurrency: true }, () => {
       '[slices]\nowned = ["diary*"]',
       `[views.authors]\nkey = "subject"\non.Noted.set.who = "caused_by"
       [slices]\nstreams = "SELECT subject, who FROM authors"`,
+      '[views.authors]\nkey = "subject"\non.Noted.set.who = "caused_by"\n[slices]\nowned = ["purse-*"]',
     ]) {
       await define(permissions);
       for (const source of [[file], [other, "--append"]]) {

@@ -117,14 +117,14 @@ pub(crate) enum ImportError {
     Certificate(#[from] CertificateError),
     #[error("the definitions of the target cannot be read: {0}")]
     Definitions(#[from] DefinitionsError),
-    #[error("the permissions of the target cannot be computed: {0}")]
+    #[error("the views of the target cannot be computed: {0}")]
     Permissions(#[from] DefineError),
     #[error(
         "nothing was imported, since a running node replaces the sender of each event, and so would take \
-         streams from their owners: `{view}` would lack the row {row}. To keep the senders, stop the node and \
-         import with --data, or import into the store of a cluster with --log"
+         streams from their owners or change rows: `{view}` would lack the row {row}. To keep the senders, stop \
+         the node and import with --data, or import into the store of a cluster with --log"
     )]
-    LosesOwners { view: &'static str, row: String },
+    LosesSenders { view: String, row: String },
     #[error("{0}")]
     Arguments(String),
     #[error("the node in {0} is running: stop it, or send events to its address with --node")]
@@ -148,7 +148,7 @@ impl ImportError {
     pub(crate) const fn exit_code(&self) -> u8 {
         match self {
             Self::Read(error) => error.exit_code(),
-            Self::Arguments(_) | Self::LosesOwners { .. } => 2,
+            Self::Arguments(_) | Self::LosesSenders { .. } => 2,
             _ => 1,
         }
     }
@@ -173,7 +173,7 @@ trait EventTarget {
         false
     }
 
-    /// Returns an error if the events would give other permissions here than where they were written.
+    /// Returns an error if the events would give other permissions or rows here than where they were written.
     fn check(&self, _events: &mut dyn Iterator<Item = NewEvent>) -> Result<(), ImportError> {
         Ok(())
     }

@@ -12,14 +12,14 @@ use everview_node::platform::logging::printable;
 use everview_node::services::reactions::{ImportReceipt, ImportStep};
 use everview_sync::definitions;
 use everview_sync::wire::USER_HEADER;
-use percent_encoding::percent_decode_str;
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use reqwest::blocking::Client;
 use reqwest::header::HeaderMap;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio_rustls::rustls::ClientConfig;
 
-use super::senders::{LostPermission, SenderCheck};
+use super::senders::{LostRow, SenderCheck};
 use super::{EventTarget, ImportError};
 
 /// How long a request may take, and for how long one that fails is repeated.
@@ -147,10 +147,15 @@ impl EventTarget for RunningNode {
 
     fn check(&self, events: &mut dyn Iterator<Item = NewEvent>) -> Result<(), ImportError> {
         let Some(senders) = &self.senders else { return Ok(()) };
-        let rows_of = |view: &str| self.get(&format!("/views/{view}?format=ndjson"));
-        match senders.lost_permission(events, rows_of)? {
-            Some(LostPermission { view, row }) => {
-                Err(ImportError::LosesOwners { view, row: printable(&row) })
+        let rows_of = |view: &str| {
+            self.get(&format!(
+                "/views/{}?format=ndjson",
+                utf8_percent_encode(view, NON_ALPHANUMERIC)
+            ))
+        };
+        match senders.lost_row(events, rows_of)? {
+            Some(LostRow { view, row }) => {
+                Err(ImportError::LosesSenders { view, row: printable(&row) })
             }
             None => Ok(()),
         }
