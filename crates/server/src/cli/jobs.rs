@@ -10,6 +10,10 @@ use serde_json::Value;
 use super::progress::counted;
 use super::running_node::{NodeError, RunningNode};
 
+/// The kinds of failures. A retry of the first three needs their kind or their ids.
+const KINDS: [&str; 7] =
+    ["restored", "expired", "outdated", "erased", "unrecorded", "unanswered", "other"];
+
 /// List the jobs of reactions that wait for an operator, or retry or discard them
 #[derive(Debug, clap::Args)]
 #[command(
@@ -28,8 +32,8 @@ pub(crate) struct JobsOptions {
     #[arg(long, value_name = "NAME")]
     reaction: Option<String>,
 
-    /// Only the jobs with this kind of failure, such as `restored` or `expired`
-    #[arg(long, value_name = "KIND")]
+    /// Only the jobs with this kind of failure
+    #[arg(long, value_name = "KIND", value_parser = KINDS)]
     kind: Option<String>,
 
     /// For `retry`: the receiver has not acted on the requests, so make them anew from the present rows
@@ -206,6 +210,13 @@ fn print_totals(reactions: &[Value]) {
             kinds.concat()
         )));
         is_idle = false;
+    }
+    for kind in &KINDS[..3] {
+        if reactions.iter().any(|it| it["kinds"].get(kind).is_some()) {
+            eprint_line(&format!(
+                "everview: `retry` takes the {kind} jobs only by their ids, or with --kind {kind}"
+            ));
+        }
     }
     if is_idle {
         eprint_line("everview: no job waits for an operator");

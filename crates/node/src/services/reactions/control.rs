@@ -7,6 +7,7 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::failure_kind::FailureKind;
+use super::id::HashedId;
 use super::imports::{ImportRecord, ImportStage, ImportStep};
 use super::journal::ReactionJournal;
 use super::ledger::{DeliveryState, JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState};
@@ -56,11 +57,17 @@ impl Services {
         selection: &WorkSelection,
         decision: OperatorDecision,
     ) -> Result<Option<u64>, WriteError> {
+        let due_times = match (decision, selection.kind) {
+            (OperatorDecision::Retry, Some(FailureKind::Restored)) => {
+                self.restored_due_times().await?
+            }
+            _ => BTreeMap::new(),
+        };
         self.change_reactions(selection.reaction.as_deref(), |journal, name| {
             if selection.skipped {
                 resolve_skipped(journal, name, decision)
             } else {
-                self.resolve_open(journal, name, selection, decision)
+                self.resolve_open(journal, name, selection, decision, &due_times)
             }
         })
         .await
@@ -72,6 +79,7 @@ impl Services {
         name: &str,
         selection: &WorkSelection,
         decision: OperatorDecision,
+        due_times: &BTreeMap<HashedId, i64>,
     ) -> u64 {
         let declared = self.reactions.declared();
         let is_removed = selection.reaction.is_some() && declared.get(name).is_none();
@@ -96,17 +104,21 @@ impl Services {
         let mut count = 0;
         let mut urls = Vec::new();
         for (id, work) in jobs {
-            // Only the worker has the due time by which a restored request counts as sent. An operator
-            // who overrules that doubt has to do so for any due time.
+            // A restored request counts as sent by its due time, which may still change. So an operator
+            // who overrules that doubt does so for any time.
             let progress = if window.is_some() && selection.overrules(&work) {
                 journal.restores.progress(&work, 0)
             } else {
                 work.progress(0)
             };
+            let due = due_times.get(&id).copied();
+            let due = due.or((work.failure_kind() == Some(FailureKind::Expired)).then_some(0));
+            let at_receiver = due.map_or(progress, |due| journal.restores.progress(&work, due));
             let change = match decision {
                 OperatorDecision::Discard => LedgerChange::Finish(id, JobOutcome::Discarded),
                 OperatorDecision::Retry => {
-                    if let Some(failure) = lasting_failure(&work, selection, has_expired(&progress))
+                    if let Some(failure) =
+                        lasting_failure(&work, selection, has_expired(&at_receiver))
                     {
                         if work.trouble.as_ref() != Some(&failure) {
                             journal.change(name, LedgerChange::Trouble(id, Some(failure)));

@@ -7,10 +7,18 @@
 //! A restore writes no record of the journal, since an import may yet bring the later ones from the
 //! replaced log. It leaves a `RestoreRecord`, which the journal adopts before it starts any job.
 
+use std::collections::BTreeMap;
+
+use super::columns::ReactionColumns;
+use super::failure_kind::FailureKind;
+use super::id::HashedId;
 use super::journal::ReactionJournal;
 use super::ledger::{JobFailure, LedgerChange, ReactionJob, WorkState};
 use super::request::RequestProgress;
+use super::view_poll::locate;
 use crate::log::metadata::RestoreRecord;
+use crate::services::Services;
+use crate::writer::{ClusterJob, WriteError};
 
 /// The journal has this text, and such work is recognised by it.
 pub(super) const RESTORED: &str = "it was open in a restored backup, so it may be done already, or a lost event may \
@@ -108,5 +116,39 @@ impl ReactionJournal {
         for (name, change) in changes {
             self.change(&name, change);
         }
+    }
+}
+
+impl Services {
+    /// Returns the due times of the requests that a restore holds, by the ids of their jobs. Only the
+    /// rows have them.
+    pub(super) async fn restored_due_times(&self) -> Result<BTreeMap<HashedId, i64>, WriteError> {
+        self.node.writer.in_cluster(ClusterJob::CatchUp).await?;
+        let declared = self.reactions.declared();
+        let mut journal = self.reactions.journal.lock().await;
+        journal.read(self).await?;
+        journal.adopt_restores();
+        let mut due_times = BTreeMap::new();
+        let requests =
+            declared.reactions.iter().filter(|it| it.webhook.idempotency_window.is_some());
+        for reaction in requests.cloned() {
+            let open = journal.ledgers.get(&reaction.name).into_iter().flat_map(|it| &it.open);
+            let held = open.filter(|(_, work)| work.failure_kind() == Some(FailureKind::Restored));
+            let ids: BTreeMap<_, _> =
+                held.filter_map(|(id, work)| Some((work.key?, *id))).collect();
+            if ids.is_empty() {
+                continue;
+            }
+            let salt = journal.salt(&self.node.writer).await?;
+            let found = self.node.views.run_on_latest(move |engine| {
+                let Ok(columns) = ReactionColumns::of(&reaction, engine) else { return Vec::new() };
+                let keys = ids.keys().copied().collect();
+                let rows = locate(engine, &reaction.view, &columns, &salt, &keys);
+                let timed = rows.iter().filter(|(_, (_, row))| columns.due(row).is_ok());
+                timed.map(|(key, (_, row))| (ids[key], columns.due_millis(row))).collect()
+            });
+            due_times.extend(found.await.map_err(|_| WriteError::Stopped)?);
+        }
+        Ok(due_times)
     }
 }

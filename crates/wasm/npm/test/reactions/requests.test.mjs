@@ -209,9 +209,9 @@ for (const [move, hasKeys] of [
   });
 }
 
-for (const [idempotency_window, expected] of [
-  ["1 second", /may have forgotten/],
-  ["1 day", /before the restore/],
+for (const [idempotency_window, expected, work] of [
+  ["1 second", /may have forgotten/, 0],
+  ["1 day", /before the restore/, 1],
 ]) {
   test(`with a window of ${idempotency_window}, an operator learns of a request that a restore has dropped`, async (context) => {
     const site = await Site.open(context);
@@ -230,7 +230,8 @@ for (const [idempotency_window, expected] of [
     await replaceLog(site, "restore", backup);
     await until(() => end < Date.now());
     await site.ask("POST", "/reactions/resume");
-    assert.deepEqual(await site.ask("POST", "/reactions/retry?kind=restored"), { work: 1 });
+    assert.deepEqual(await site.ask("POST", "/reactions/retry?kind=restored"), { work });
+    if (work === 0) assert.deepEqual(await site.ask("POST", "/reactions/retry"), { work });
 
     assert.match((await site.has("r", { failed: 1 })).work[0].reason, expected);
     assert.deepEqual(await told(site), []);
@@ -268,13 +269,14 @@ test("after a whole restore, only the open jobs wait, until the command retries 
   for (const [words, problem] of [
     [["discard"], /found no ids, --reaction or --kind/],
     [["retry", "f00"], /no job to retry under these ids: f00/],
-    [["retry", "--kind", "old"], /`restored`/],
+    [["retry", "--kind", "Restored"], /possible values: restored, expired/],
     [["--reaction", "post"], /no reaction `post`/],
   ]) {
     const { status, said } = jobs(site, ...words);
-    assert.match(`${status} ${said}`, new RegExp(`^1 .*${problem.source}`, "s"));
+    assert.match(`${status} ${said}`, new RegExp(`^[12] .*${problem.source}`, "s"));
   }
 
+  assert.match(jobs(site, "retry", "--reaction", "mail").said, /retried 0 jobs.*with --kind restored/s);
   const moot = jobs(site).lines.filter(([, , , , row]) => row.includes("moot"));
   assert.match(jobs(site, "discard", ...moot.map(([id]) => id)).said, /discarded 2 jobs/);
   assert.match(jobs(site, "retry", "--kind", "restored").said, /retried 2 jobs\n.*no job waits/);
