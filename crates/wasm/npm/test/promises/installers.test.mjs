@@ -93,7 +93,13 @@ function projectWith([program, ...first]) {
     YARN_UNSAFE_HTTP_WHITELIST: "127.0.0.1",
     YARN_ENABLE_TELEMETRY: "0",
   };
-  writeFileSync(join(home, ".yarnrc"), `registry "${registry.url}"\ndisable-self-update-check true\n`);
+  // For root, Yarn 1 has its cache outside the home, and would install an earlier tarball of the same name.
+  const settings = [
+    `registry "${registry.url}"`,
+    `cache-folder "${join(home, "cache")}"`,
+    "disable-self-update-check true",
+  ];
+  writeFileSync(join(home, ".yarnrc"), `${settings.join("\n")}\n`);
   return async (...words) => (await promisify(execFile)(program, [...first, ...words], { cwd, env })).stdout;
 }
 
