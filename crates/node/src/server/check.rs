@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use everview_core::{Engine, Timestamp};
 use everview_sync::definitions::ParsedDefinitions;
+use everview_sync::definitions::slices::is_about_rights;
 use tokio::runtime::Runtime;
 
 use super::engine::checking_reactions;
@@ -49,7 +50,12 @@ impl CheckReport {
 
     /// Names the views whose rows may change with the upgrade.
     fn note_upgrade(&mut self, engine: &Engine, has_audit: bool) {
-        for (view, causes) in engine.views_changed_by_upgrade(has_audit) {
+        let mut changed = engine.views_changed_by_upgrade(has_audit);
+        changed.retain(|(view, _)| !is_about_rights(view));
+        // The view of owners reads all types, but the audit is in no slice.
+        let without_audit = engine.views_changed_by_upgrade(false);
+        changed.extend(without_audit.into_iter().filter(|(view, _)| is_about_rights(view)));
+        for (view, causes) in changed {
             self.note(format!("rows of `{view}` may differ from those of 0.1.1, since {causes}"));
         }
     }
