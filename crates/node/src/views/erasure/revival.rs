@@ -10,11 +10,11 @@
 use std::collections::BTreeMap;
 
 use everview_core::{Delta, Engine, Lineage, Row, SwapDiff, Value, View, ViewDefinition};
+use everview_sync::definitions::slices::groups_of;
 use everview_sync::definitions::{ParsedDefinitions, ViewRole};
 
 use super::effects::ErasedNames;
 use super::{ErasureObjection, ErasurePlan, ViewNames};
-use crate::reads::group_column;
 use crate::views::{Reliant, relied_views};
 
 /// The maximum number of other streams' rows that are matched in one view. Writes wait meanwhile.
@@ -41,7 +41,7 @@ fn is_public(definitions: &ParsedDefinitions, view: View<'_>) -> bool {
 
 /// Returns true if users or visitors read a view on the server, without the events behind it.
 fn is_served(engine: &Engine, definitions: &ParsedDefinitions, view: View<'_>) -> bool {
-    is_public(definitions, view) || group_column(engine, view.name()).is_some()
+    is_public(definitions, view) || engine.view(&groups_of(view.name())).is_some()
 }
 
 fn may_leave_rows_out(engine: &Engine, view: View<'_>) -> bool {
