@@ -176,15 +176,17 @@ test("no choice of streams or data opens another's project", async ({ machine })
       Move: { to: "done" },
       Assign: { to: user },
       Remind: { seconds: 0 },
-      Ring: {},
     });
     for (const [type, data] of commands) {
       for (const stream of ["project-2", "issue-10"]) expect(await send(user, type, stream, data), type).toBe(403);
       if (!type.startsWith("Create")) expect(await send(user, type, "new", data), type).toBe(422);
     }
+    // The server refuses these by itself.
+    for (const project of ["project-2", "new"])
+      expect(await send(user, "Create", "new", { project, title: "Mine" }), project).toBe(403);
+    for (const stream of ["project-2", "issue-10", "new", ownIssue])
+      expect(await send(user, "Ring", stream, { reaction: "remind" }), stream).toBe(403);
     for (const [type, stream, data] of [
-      ["Create", "new", { project: "project-2", title: "Mine" }],
-      ["Create", "new", { project: "new", title: "Mine" }],
       ["Create", own, { project: own, title: "Mine" }],
       ["Create", ownIssue, { project: own, title: "Mine" }],
       ["CreateProject", ownIssue, { name: "Mine" }],
@@ -196,7 +198,6 @@ test("no choice of streams or data opens another's project", async ({ machine })
       ["Move", ownIssue, { to: "elsewhere" }],
       ["Assign", ownIssue, { to: "nobody@acme.example" }],
       ["Remind", ownIssue, { seconds: 1e300 }],
-      ["Ring", ownIssue, { reaction: "remind" }],
     ] as const) {
       expect(await send(user, type, stream, data), `${type} ${stream} ${JSON.stringify(data)}`).toBe(422);
     }
