@@ -200,6 +200,7 @@ pub(crate) struct ViewsHandle {
     /// The places of the tables that are stale by their `max_lag`.
     pub(crate) overdue_tables: watch::Receiver<Vec<String>>,
     /// The lineage of the views with which the node has started.
+    #[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "only that feature uses it"))]
     pub(crate) first_lineage: Arc<Lineage>,
     /// The views and upcasters in Rust. Whoever adds some updates this.
     pub(crate) rust_code: watch::Sender<CodeOutline>,
