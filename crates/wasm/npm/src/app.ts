@@ -11,10 +11,10 @@ import { coded } from "./border.js";
 import type { Upcasters, Views } from "./definitions.js";
 import type { ContextDecider, DecideContext, DecidedEvent, RowKey } from "./exports.js";
 
-export type { Condition, Sql } from "./app/condition.js";
 export { type Projection, projection } from "./app/projection.js";
 export type { AppTypes, Cells, Schema, TypesOf } from "./app/typing.js";
 export type { DecideContext, DecidedEvent } from "./exports.js";
+export type { Condition, Sql } from "./messages/condition.js";
 export { type SqlValue, sql } from "./sql.js";
 
 /** The queries that give streams and users their groups. Only a server uses them. */

@@ -1,11 +1,11 @@
 // `connect`, with the hooks that `live.js` cannot import: logins, page events and the limit on connections.
 
+import { ConnectionLimit } from "./browser/connection-limit.js";
 import { connect as follow } from "./everview_bg.js";
 import type { ConnectOptions, Live } from "./exports.js";
-import { ConnectionLimit } from "./host/connection-limit.js";
 import "./load.js";
-import { currentLogin, loginOf } from "./host/login.js";
-import { watchPage } from "./host/page.js";
+import { currentLogin, loginOf } from "./browser/login.js";
+import { watchPage } from "./browser/page.js";
 
 /**
  * Returns an engine that follows the server at a URL such as `http://localhost:4300`, once it has every event.

@@ -2,9 +2,9 @@ import { coded } from "./border.js";
 import type { Cell } from "./exports.js";
 import { type InitialRows, LOADING, type LiveResult, rowsOfResult } from "./query/initial-rows.js";
 import { Listeners } from "./listeners.js";
-import { type Change, type LeftOut, type Summary, applied, edited, diffRows, summaryOf } from "./query/change.js";
-import type { Table } from "./query/table.js";
-import type { Watch } from "./watched.js";
+import { type Change, type LeftOut, type Summary, applied, edited, diffRows, summaryOf } from "./messages/change.js";
+import type { Table } from "./messages/table.js";
+import type { Watch } from "./engine/watched.js";
 
 /** The rows of a query, which follow the events. */
 export interface LiveQuery<Row = Record<string, Cell>> extends Summary {

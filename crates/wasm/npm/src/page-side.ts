@@ -2,16 +2,16 @@
 
 export { withIssues } from "./app/command-invalid.js";
 export { withOutdated } from "./app/outdated.js";
+export { verdictsOf } from "./app/schema-check.js";
 export { requireKnownNames } from "./app/unknown-names.js";
 export { versionNotices } from "./app/version-ambiguities.js";
+export { tokenOrError } from "./browser/login.js";
 export { hasPlainTime } from "./events.js";
-export { BackendCaller } from "./host/backend-caller.js";
-export { sendChunks } from "./host/input-chunks.js";
-export { tokenOrError } from "./host/login.js";
-export { postCommand } from "./host/posted-command.js";
 export { deleteFolder, openFolder } from "./keep/folder.js";
-export { openLocalLog, streamOf } from "./keep/local-log/page.js";
+export { BackendCaller } from "./page/backend-caller.js";
+export { sendChunks } from "./page/input-chunks.js";
+export { openLocalLog, streamOf } from "./page/local-log.js";
+export { postCommand } from "./page/posted-command.js";
 export { connected, serve } from "./port.js";
 export { writeRows } from "./query/row-cache-writer.js";
-export { verdictsOf } from "./releases/schema-check.js";
 export { unpack } from "./unpack.js";

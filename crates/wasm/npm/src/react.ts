@@ -7,9 +7,9 @@ import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { type Shared, shared } from "./shared.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
-import type { UndoState } from "./keep/state.js";
+import type { UndoState } from "./messages/offline-state.js";
 import { NO_UNDO, undoStateOf } from "./query/undo-state.js";
-import type { OptionalQuery } from "./query/table.js";
+import type { OptionalQuery } from "./messages/table.js";
 import type { Timeline } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 

@@ -1,7 +1,7 @@
 import type { LiveResult } from "./query/initial-rows.js";
 import type { LiveRows } from "./live.js";
 import { type Source, liveOf } from "./query/source.js";
-import type { OptionalQuery } from "./query/table.js";
+import type { OptionalQuery } from "./messages/table.js";
 
 const all = new WeakMap<Source, Map<string, Shared<any>>>();
 

@@ -1,7 +1,7 @@
 // Puts values into conditions so that none of them can be read as SQL.
 
-import type { Sql } from "./app/condition.js";
 import { coded } from "./border.js";
+import type { Sql } from "./messages/condition.js";
 
 type Single = string | number | bigint | boolean | null | Date;
 

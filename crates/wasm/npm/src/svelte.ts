@@ -5,9 +5,9 @@ import { Listeners } from "./listeners.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { type ConnectionState, type Source, connectionOf } from "./query/source.js";
-import type { UndoState } from "./keep/state.js";
+import type { UndoState } from "./messages/offline-state.js";
 import { undoStateOf } from "./query/undo-state.js";
-import type { OptionalQuery } from "./query/table.js";
+import type { OptionalQuery } from "./messages/table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 

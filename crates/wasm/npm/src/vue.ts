@@ -7,9 +7,9 @@ import { LOADING, type LiveResult, rowsOfResult } from "./query/initial-rows.js"
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
-import type { UndoState } from "./keep/state.js";
+import type { UndoState } from "./messages/offline-state.js";
 import { NO_UNDO, undoStateOf } from "./query/undo-state.js";
-import type { OptionalQuery } from "./query/table.js";
+import type { OptionalQuery } from "./messages/table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 

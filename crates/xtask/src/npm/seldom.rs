@@ -9,7 +9,7 @@ use wasmparser::{ElementItems, ExternalKind, Operator, Parser, Payload, TypeRef}
 use crate::project;
 
 /// The file with the type through which an `Everview` uses its engine. It has the members in quotes.
-const HOSTED: &str = "crates/wasm/npm/src/host/hosted-engine.ts";
+const HOSTED: &str = "crates/wasm/npm/src/engine/hosted-engine.ts";
 
 /// The exported functions that only programs call, after `init`.
 const SELDOM_FUNCTIONS: [&str; 1] = ["guessMapping"];

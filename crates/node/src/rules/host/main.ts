@@ -6,7 +6,7 @@ import { dataJson, exactJson, parseExact } from "../../../../wasm/npm/src/app/ex
 import { describe } from "../../../../wasm/npm/src/app/json-schema.js";
 import { ambiguitiesOf } from "../../../../wasm/npm/src/app/version-ambiguities.js";
 import { type Conversions, versionedTypes, withVersions } from "../../../../wasm/npm/src/app/versions.js";
-import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/query/cell.js";
+import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/messages/cell.js";
 import { Decider } from "../../../../wasm/src/decider.js";
 import { setClock } from "./clock.js";
 import { type Natives, prepareGlobals } from "./globals.js";

@@ -1,8 +1,8 @@
 // Detects that another release has changed a view or command that this page has used.
 
+import { textOf } from "../messages/condition.js";
 import type { Connection, News } from "../messages/news.js";
-import type { Asked } from "../query/table.js";
-import { textOf } from "./condition.js";
+import type { Asked } from "../messages/table.js";
 
 /** The parts of a page's application that another release has changed. A reload should bring that. */
 export interface Outdated {

@@ -3,7 +3,7 @@
 import type { App } from "../app.js";
 import { coded } from "../border.js";
 import type { Command } from "../exports.js";
-import type { Submitted } from "../keep/state.js";
+import type { Submitted } from "../messages/offline-state.js";
 import { errorPrefix } from "./command-invalid.js";
 import { commandChecker } from "./deciders.js";
 import { parseExact } from "./exact-json.js";

@@ -1,10 +1,10 @@
 // The types that follow from definitions, and the checks of calls against them.
 
 import type { Cell } from "../exports.js";
-import type { Nested } from "../query/cell.js";
+import type { Nested } from "../messages/cell.js";
+import type { Condition } from "../messages/condition.js";
 import type { RowQuery } from "../query/query.js";
 import type { TypedRows } from "./column-types.js";
-import type { Condition } from "./condition.js";
 import type { Projection } from "./projection.js";
 import type { WithTables } from "./source-tables.js";
 import type { StrictTypes } from "./strict.js";

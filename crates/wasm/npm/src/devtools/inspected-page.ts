@@ -5,9 +5,9 @@ import type { App } from "../app.js";
 import { coded } from "../border.js";
 import type { Everview, SendOptions } from "../client.js";
 import { newId } from "../events.js";
-import type { PendingCommand } from "../keep/state.js";
+import type { PendingCommand } from "../messages/offline-state.js";
+import { withTexts } from "../messages/table.js";
 import type { LiveQueries } from "../query/live-queries.js";
-import { withTexts } from "../query/table.js";
 import type { Running } from "../start.js";
 import type { PageCommand, PageMessage } from "./messages.js";
 

@@ -7,11 +7,11 @@ import { parseExact } from "../app/exact-json.js";
 import { common, whole } from "../compile.js";
 import type { Definitions } from "../definitions.js";
 import { installExactData } from "../engine/exact-data.js";
+import { fieldsOf, ProjectionStates } from "../engine/projection.js";
+import { cellText } from "../engine/projection-batch.js";
 import type { Cell, Projector } from "../exports.js";
-import { fieldsOf, ProjectionStates } from "../host/projection.js";
-import { cellText } from "../host/projection-batch.js";
 import { Engine, init } from "../index.js";
-import { STATE_INDEX } from "../query/change.js";
+import { STATE_INDEX } from "../messages/change.js";
 import type { RecordedChange, RecordedRefusal, RecordedView } from "./messages.js";
 
 export class ViewRecorder {

@@ -1,9 +1,9 @@
 // Aggregates by their names, such as `{ cents: "SUM(cents)" }`.
 
 import { coded } from "../border.js";
-import type { Cell } from "../query/cell.js";
-import { certainRows } from "../query/change.js";
-import type { Table } from "../query/table.js";
+import type { Cell } from "../messages/cell.js";
+import { certainRows } from "../messages/change.js";
+import type { Table } from "../messages/table.js";
 
 /** Returns the values of aggregates. `find` computes a list of them in SQL. Throws `argument-invalid` and `row-stale`. */
 export function findAggregates(

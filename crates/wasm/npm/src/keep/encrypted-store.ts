@@ -1,10 +1,10 @@
 // One user's stored texts, encrypted with AES-GCM. It needs no engine, and works on a page, in a worker and in Node.js.
 
 import { coded } from "../border.js";
+import type { Keep } from "../messages/keep-option.js";
 import { mapConcurrently } from "./concurrency.js";
 import { deleteDatabase, openDatabase } from "./indexeddb.js";
 import { deleteFolder, openFolder } from "./lazy-folder.js";
-import type { Keep } from "./option.js";
 import { type Bytes, CIPHER, type RecordStore } from "./record-store.js";
 
 /** The part with the last rows of live queries. The engine empties it whenever events are removed. */

@@ -1,8 +1,8 @@
 // Deletes what is stored for a user at a logout, except for the commands of which no server has a copy.
 
 import { coded } from "../border.js";
+import type { Keep } from "../messages/keep-option.js";
 import { EncryptedStore, placeOf } from "./encrypted-store.js";
-import type { Keep } from "./option.js";
 import { DAMAGED_KEY } from "./record-store.js";
 import { MARK, putCommand, readCommands, type StoredCommand } from "./stored-commands.js";
 import { unsentCount } from "./unsent-count.js";

@@ -2,8 +2,8 @@
 // before that has loaded, and when it ends.
 
 import { coded } from "../border.js";
+import type { PendingCommand, Submitted } from "../messages/offline-state.js";
 import { type EncryptedStore, nameOf } from "./encrypted-store.js";
-import type { PendingCommand, Submitted } from "./state.js";
 import {
   channelOf,
   isRepeat,

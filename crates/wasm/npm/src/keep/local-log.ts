@@ -10,19 +10,19 @@
 // retry commands, and reload a log that differs. Here a failed write must throw, and no other copy exists.
 
 import { coded } from "../border.js";
+import type { HostedEngine } from "../engine/hosted-engine.js";
+import { bytesOf, type InputForm, type InputPart, InputReader } from "../engine/input-reader.js";
+import { IMPORTED } from "../engine/releases/authorship.js";
+import { BlockedStreams } from "../engine/releases/blocked-streams.js";
+import type { LaterEvents } from "../engine/releases/later-events.js";
 import { draftCommand, eventLines, notePosted, showPosted } from "../everview_bg.js";
 import type { Outcome } from "../exports.js";
-import type { HostedEngine } from "../host/hosted-engine.js";
-import { bytesOf, type InputForm, type InputPart, InputReader } from "../host/input-reader.js";
+import type { Keep } from "../messages/keep-option.js";
 import type { Added } from "../messages/news.js";
-import { IMPORTED } from "../releases/authorship.js";
-import { BlockedStreams } from "../releases/blocked-streams.js";
-import type { LaterEvents } from "../releases/later-events.js";
+import type { OfflineState, PendingCommand, Submitted } from "../messages/offline-state.js";
 import type { EventLines, LogRecord } from "./local-log/record.js";
 import { LogReplica } from "./local-log/replica.js";
 import { type LogStore, memoryLogStore, openLogStore } from "./local-log/store.js";
-import type { Keep } from "./option.js";
-import type { OfflineState, PendingCommand, Submitted } from "./state.js";
 import { shownOf } from "./stored-commands.js";
 
 /** The stage of `notePosted` that ends a prediction. */

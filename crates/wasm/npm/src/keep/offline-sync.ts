@@ -2,12 +2,12 @@
 
 import { coded } from "../border.js";
 import type { Outcome } from "../exports.js";
+import type { Keep } from "../messages/keep-option.js";
+import type { OfflineState, PendingCommand, Submitted } from "../messages/offline-state.js";
 import { placeOf } from "./encrypted-store.js";
 import { EventCache, type EventProvider } from "./event-cache.js";
-import type { Keep } from "./option.js";
 import { type ConnectedServer, Outbox, type SendControl, type TargetServer } from "./outbox.js";
 import { PushLock } from "./push-lock.js";
-import type { OfflineState, PendingCommand, Submitted } from "./state.js";
 import { StorageQueue } from "./storage-queue.js";
 import { serverOf } from "./stored-commands.js";
 import { recoverUnsent } from "./unsent-backup.js";

@@ -3,9 +3,9 @@
 
 import { coded } from "../border.js";
 import type { Command, Outcome } from "../exports.js";
+import type { PendingCommand, RejectedCommand, Submitted } from "../messages/offline-state.js";
 import { type DecryptionCache, type EncryptedStore, nameOf } from "./encrypted-store.js";
 import { isFull } from "./record-store.js";
-import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
 import { EVENTS, type StorageQueue } from "./storage-queue.js";
 import {
   COMMANDS,

@@ -1,6 +1,6 @@
 // Calls the option `onQueued` of `send`.
 
-import type { OfflineState } from "./state.js";
+import type { OfflineState } from "../messages/offline-state.js";
 
 interface WaitingCallback {
   key: string;

@@ -1,7 +1,7 @@
 // Serialises an engine's access to its store, and turns failures into a status.
 
+import type { Keep } from "../messages/keep-option.js";
 import { EncryptedStore, ROWS } from "./encrypted-store.js";
-import type { Keep } from "./option.js";
 import { isFull } from "./record-store.js";
 
 /** The prefix of the records that hold events. */

@@ -2,8 +2,8 @@
 
 import { parseExact } from "../app/exact-json.js";
 import { plainType } from "../app/versions.js";
+import type { PendingCommand, RejectedCommand, Submitted } from "../messages/offline-state.js";
 import { type DecryptionCache, type EncryptedStore, nameOf } from "./encrypted-store.js";
-import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
 
 export const COMMANDS = "commands";
 const WITHDRAWN = "withdrawn";

@@ -1,10 +1,10 @@
 // Recovers the unsent commands of a `forget` that ended before it had written them back.
 
+import type { Keep } from "../messages/keep-option.js";
 import { EncryptedStore, nameOf, placeOf } from "./encrypted-store.js";
 import { hasFolder } from "./folder.js";
 import { backupOf, readUnsent, writeUnsent } from "./forget.js";
 import { hasDatabase } from "./indexeddb.js";
-import type { Keep } from "./option.js";
 
 /** Moves the commands of a user's backup into their store. If that fails, the backup stays for the next visit. */
 export async function recoverUnsent(keep: Keep): Promise<void> {

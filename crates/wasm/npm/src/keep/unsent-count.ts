@@ -1,7 +1,7 @@
 // The number of stored commands, in `localStorage`. A browser that evicts IndexedDB leaves no other trace of them.
 
+import type { Keep } from "../messages/keep-option.js";
 import { nameOf, placeOf } from "./encrypted-store.js";
-import type { Keep } from "./option.js";
 
 /** The latest call. Digests finish in any order, so without this queue an older number could replace a newer one. */
 let latest = Promise.resolve(0);

@@ -1,11 +1,11 @@
 // The news that the engine of an `Everview` sends to its page.
 
 import type { Outdated } from "../app/outdated.js";
+import type { EventCheck } from "../app/schema-check.js";
+import type { Watch } from "../engine/watched.js";
 import type { Intake, LoadProgress, Refusal } from "../exports.js";
-import type { BackendRequest } from "../host/backend-messages.js";
-import type { OfflineState } from "../keep/state.js";
-import type { EventCheck } from "../releases/schema-check.js";
-import type { Watch } from "../watched.js";
+import type { BackendRequest } from "./backend.js";
+import type { OfflineState } from "./offline-state.js";
 
 /** An event that a command is expected to cause. */
 export interface Expected<EventType extends string = string> {

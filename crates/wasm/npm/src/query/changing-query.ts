@@ -1,11 +1,11 @@
 // The query of a component, which may change. The last query stays open until the next has its rows, so a list neither
 // empties nor shows rows that have gone meanwhile.
 
-import { textOf } from "../app/condition.js";
 import type { LiveRows } from "../live.js";
+import { textOf } from "../messages/condition.js";
+import type { Asked, OptionalQuery } from "../messages/table.js";
 import { type LiveResult, LOADING, rowsOfResult } from "./initial-rows.js";
 import { liveOf, type Source } from "./source.js";
-import type { Asked, OptionalQuery } from "./table.js";
 
 /** The values that `sql` puts into a text, and lists of them. */
 const VALUES = /(?:(?:'[^']*'|\(-[\d.e+-]+\)|\b\d[\d.e+-]*|\b(?:TRUE|FALSE|NULL)\b)[\s,]*)+/g;

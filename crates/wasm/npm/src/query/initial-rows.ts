@@ -1,8 +1,8 @@
 // The rows that a query shows before its first result: cached at the last visit, or rendered by a server.
 
 import { coded } from "../border.js";
-import { applied, certainRows, type Summary, summaryOf } from "./change.js";
-import { fromJson, type JsonCell, type Table } from "./table.js";
+import { applied, certainRows, type Summary, summaryOf } from "../messages/change.js";
+import { fromJson, type JsonCell, type Table } from "../messages/table.js";
 
 /** The rows of a live query, with what is known about them. */
 export interface LiveResult<Row> extends Summary {

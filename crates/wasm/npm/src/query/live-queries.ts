@@ -1,12 +1,12 @@
 // The live queries of an `Everview`. It decides when the engine's results replace their initial rows.
 
 import { mayReadView } from "../app/outdated.js";
+import type { Watch } from "../engine/watched.js";
 import { LiveRows, type Standing } from "../live.js";
 import type { News } from "../messages/news.js";
-import type { Watch } from "../watched.js";
+import { type Asked, keyOf, type Table } from "../messages/table.js";
 import type { InitialRows } from "./initial-rows.js";
 import type { RowCache } from "./row-cache.js";
-import { type Asked, keyOf, type Table } from "./table.js";
 
 type EngineState = Pick<
   News,

@@ -1,9 +1,9 @@
 // The queries of a page.
 
-import type { Condition } from "../app/condition.js";
 import { coded } from "../border.js";
 import type { Cell } from "../exports.js";
-import type { Summary } from "./change.js";
+import type { Summary } from "../messages/change.js";
+import type { Condition } from "../messages/condition.js";
 
 /** Which rows of a view are wanted. */
 export interface RowQuery<Row = Record<string, Cell>, Where = string> {

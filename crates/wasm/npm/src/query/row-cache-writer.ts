@@ -1,7 +1,7 @@
 // Writes the rows of live queries for the next visit. They come from the engine, so this loads with it.
 
 import { type EncryptedStore, nameOf, ROWS } from "../keep/encrypted-store.js";
-import { type Table, toJson } from "./table.js";
+import { type Table, toJson } from "../messages/table.js";
 
 /** The bounds, in queries and characters of JSON. All is read before the first rows show, so it must be little. */
 const [MAX_QUERIES, MAX_ENTRY_CHARS, MAX_TOTAL_CHARS] = [64, 500_000, 2_000_000];

@@ -1,11 +1,11 @@
 // Caches the last rows of live queries for the next visit.
 
 import { type EncryptedStore, nameOf, ROWS } from "../keep/encrypted-store.js";
+import { hasStates } from "../messages/change.js";
+import type { Table } from "../messages/table.js";
 import type { PageSide } from "../start.js";
-import { hasStates } from "./change.js";
 import { InitialRows, type SavedRows } from "./initial-rows.js";
 import type { DueRows } from "./row-cache-writer.js";
-import type { Table } from "./table.js";
 
 /** The time for which changes are collected, and that for which a page waits for its storage, in milliseconds. */
 const [WRITE_DELAY_MS, READ_TIMEOUT_MS] = [250, 1_000];

@@ -2,7 +2,7 @@
 
 import type { LiveQuery, LiveRows } from "../live.js";
 import type { Connection } from "../messages/news.js";
-import type { OptionalQuery } from "./table.js";
+import type { OptionalQuery } from "../messages/table.js";
 
 export interface Source {
   readonly connection: Connection | undefined;

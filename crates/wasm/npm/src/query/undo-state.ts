@@ -1,4 +1,4 @@
-import type { UndoState } from "../keep/state.js";
+import type { UndoState } from "../messages/offline-state.js";
 
 /** The state that a server renders. */
 export const NO_UNDO: UndoState = { canUndo: false, canRedo: false };

@@ -1,19 +1,19 @@
 // `everview/rows`: the live rows of a node, without an engine.
 
-import type { Condition } from "../app/condition.js";
 import type { AnyRow, AppTypes, Checked, Found } from "../app/typing.js";
 import { coded } from "../border.js";
+import type { Watch } from "../engine/watched.js";
 import { Listeners } from "../listeners.js";
 import { type LiveQuery, LiveRows, waitingQuery } from "../live.js";
+import type { Condition } from "../messages/condition.js";
 import type { Connection } from "../messages/news.js";
+import { keyOf } from "../messages/table.js";
 import { type InitialRows, initialRowsOf, type SavedRows } from "../query/initial-rows.js";
 import type { RowQuery } from "../query/query.js";
-import { keyOf } from "../query/table.js";
-import type { Watch } from "../watched.js";
 import { checkView, type Nodes, nodeUrls, type Token } from "./request.js";
 import { RowSubscription } from "./subscription.js";
 
-export type { LeftOut } from "../query/change.js";
+export type { LeftOut } from "../messages/change.js";
 export type { LiveResult, SavedRows } from "../query/initial-rows.js";
 export { sql } from "../sql.js";
 export { fetchRows, serializeRows } from "./render.js";

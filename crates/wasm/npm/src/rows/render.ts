@@ -2,10 +2,10 @@
 
 import { coded } from "../border.js";
 import type { Signal } from "../exports.js";
-import { summaryOf } from "../query/change.js";
+import { summaryOf } from "../messages/change.js";
+import { type Asked, type JsonCell, keyOf } from "../messages/table.js";
 import type { SavedRows } from "../query/initial-rows.js";
 import { requireQuery } from "../query/query.js";
-import { type Asked, type JsonCell, keyOf } from "../query/table.js";
 import { checkView, currentToken, type Nodes, nodeUrls, streamRows, type Token } from "./request.js";
 
 /** The time for which a silent node is waited for, in milliseconds. */

@@ -1,9 +1,9 @@
 // One request for the rows of a query and their changes.
 
-import { textOf } from "../app/condition.js";
 import { coded } from "../border.js";
-import { type Summary, summaryOf } from "../query/change.js";
-import type { Asked, JsonCell } from "../query/table.js";
+import { type Summary, summaryOf } from "../messages/change.js";
+import { textOf } from "../messages/condition.js";
+import type { Asked, JsonCell } from "../messages/table.js";
 
 /** An API key or a signed token, or a function that returns the current one. */
 export type Token = string | (() => string | null | undefined | Promise<string | null | undefined>);

@@ -1,12 +1,12 @@
 // Streams the rows of one query, with failover between nodes and exponential backoff with jitter.
 
 import { coded } from "../border.js";
-import { ConnectionLimit } from "../host/connection-limit.js";
-import { type PageChange, watchPage } from "../host/page.js";
+import { ConnectionLimit } from "../browser/connection-limit.js";
+import { type PageChange, watchPage } from "../browser/page.js";
+import type { Watch } from "../engine/watched.js";
+import { type Change, summaryOf } from "../messages/change.js";
 import type { Connection } from "../messages/news.js";
-import { type Change, summaryOf } from "../query/change.js";
-import { type Asked, fromJson } from "../query/table.js";
-import type { Watch } from "../watched.js";
+import { type Asked, fromJson } from "../messages/table.js";
 import { currentToken, HEARTBEAT_MS, type RequestFailure, type RowsEvent, streamRows, type Token } from "./request.js";
 
 /** The silence after which rows are not current. */

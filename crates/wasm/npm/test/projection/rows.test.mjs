@@ -44,7 +44,7 @@ test("SQL sees only the id and the columns", async (context) => {
 
 test("natural joins and digests leave out the indexes of states", async () => {
   await init();
-  const states = new (await inPackage("host/projection.js")).ProjectionStates();
+  const states = new (await inPackage("engine/projection.js")).ProjectionStates();
   const engine = new Engine();
   assert.throws(() => engine.register("carts", app.views.carts), { code: "argument-invalid", message: /Everview/ });
   for (const name of ["one", "other"]) engine.register(name, states.projectorOf(app.views.carts));

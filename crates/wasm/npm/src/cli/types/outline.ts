@@ -1,7 +1,7 @@
 // The bound form of views, as `Engine::outline` of core writes it. Names are resolved, and subqueries are joins.
 
 import type { Definitions } from "../../definitions.js";
-import { ProjectionStates } from "../../host/projection.js";
+import { ProjectionStates } from "../../engine/projection.js";
 import { Engine, init } from "../../index.js";
 
 /** A step of a path into JSON. */

@@ -1,11 +1,11 @@
 // One tab's copy of a local log: the events in its engine, and the steps that can be undone and redone.
 
+import type { HostedEngine } from "../../engine/hosted-engine.js";
+import { type InputPart, InputReader } from "../../engine/input-reader.js";
+import { type LogStep, StepAuthorship } from "../../engine/releases/authorship.js";
 import { eventLines } from "../../everview_bg.js";
-import type { HostedEngine } from "../../host/hosted-engine.js";
-import { type InputPart, InputReader } from "../../host/input-reader.js";
-import { type LogStep, StepAuthorship } from "../../releases/authorship.js";
+import type { Keep } from "../../messages/keep-option.js";
 import { EventCache } from "../event-cache.js";
-import type { Keep } from "../option.js";
 import { StorageQueue } from "../storage-queue.js";
 import { type FoundRecord, LOG_FORMAT, type LogRecord } from "./record.js";
 import type { LogStore } from "./store.js";

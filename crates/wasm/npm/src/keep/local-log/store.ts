@@ -2,8 +2,8 @@
 
 import { coded } from "../../border.js";
 import { newId } from "../../events.js";
+import type { Keep } from "../../messages/keep-option.js";
 import { EncryptedStore, nameOf, placeOf, ROWS } from "../encrypted-store.js";
-import type { Keep } from "../option.js";
 import { isFull, LOG } from "../record-store.js";
 import { EVENTS } from "../storage-queue.js";
 import { decodeRecord, encodeRecord, type FoundRecord, type LogRecord } from "./record.js";

@@ -1,8 +1,8 @@
 // The streams on which a local tab decides nothing, since a later release has written something that it does not know.
 
-import { coded } from "../border.js";
-import { namesType, streamAt } from "../everview_bg.js";
-import type { HostedEngine } from "../host/hosted-engine.js";
+import { coded } from "../../border.js";
+import { namesType, streamAt } from "../../everview_bg.js";
+import type { HostedEngine } from "../hosted-engine.js";
 import type { Authorship } from "./authorship.js";
 import { type LaterEvents, samplesOf } from "./later-events.js";
 

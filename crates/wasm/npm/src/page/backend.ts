@@ -3,8 +3,8 @@
 import { coded } from "../border.js";
 import type { EventInput } from "../events.js";
 import type { Signal } from "../exports.js";
+import type { BackendRequest, BackendResponse, BackendSettings } from "../messages/backend.js";
 import type { BackendCaller } from "./backend-caller.js";
-import type { BackendRequest, BackendResponse, BackendSettings } from "./backend-messages.js";
 import type { FollowOptions, SentCommand } from "./options.js";
 
 /** A place in the backend's order of events. Everview only stores it and passes it back. */

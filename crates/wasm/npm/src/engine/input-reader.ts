@@ -6,8 +6,8 @@ import { newId } from "../events.js";
 import { draftInput, endInput, plainReader, readPart, setIdPrefix } from "../everview_bg.js";
 import { Reader } from "../exports.js";
 import type { Added } from "../messages/news.js";
+import type { AddOptions } from "../page/options.js";
 import type { HostedEngine } from "./hosted-engine.js";
-import type { AddOptions } from "./options.js";
 
 /** How an input is read. `plain` means lines that the package has written, whose times are RFC 3339. */
 export type InputForm = AddOptions | "plain" | undefined;

@@ -4,7 +4,7 @@
 import { parseExact } from "../app/exact-json.js";
 import type { Command, Outcome } from "../exports.js";
 import type { PushLock } from "../keep/push-lock.js";
-import type { BackendCall, BackendRequest, BackendResponse, BackendSettings } from "./backend-messages.js";
+import type { BackendCall, BackendRequest, BackendResponse, BackendSettings } from "../messages/backend.js";
 
 /** A request of the follower, as `live.js` passes it on. */
 interface FollowerRequest {

@@ -1,7 +1,7 @@
-import type { Change } from "./query/change.js";
-import { closeList, pollList } from "./everview_bg.js";
-import type { HostedEngine } from "./host/hosted-engine.js";
-import { type Asked, withTexts } from "./query/table.js";
+import { closeList, pollList } from "../everview_bg.js";
+import type { Change } from "../messages/change.js";
+import { type Asked, withTexts } from "../messages/table.js";
+import type { HostedEngine } from "./hosted-engine.js";
 
 /** The error of a query. */
 export type Failure = { code: string | undefined; message: string };

@@ -1,9 +1,9 @@
 // Finds the events of later releases in an engine's log, and has them quarantined. README.md describes it.
 
-import { eventSamples, laterVersions, setLaterEvents } from "../everview_bg.js";
-import type { HostedEngine } from "../host/hosted-engine.js";
+import type { EventCheck } from "../../app/schema-check.js";
+import { eventSamples, laterVersions, setLaterEvents } from "../../everview_bg.js";
+import type { HostedEngine } from "../hosted-engine.js";
 import type { Authorship } from "./authorship.js";
-import type { EventCheck } from "./schema-check.js";
 
 /** An upcast event with its data as JSON, and the positions of the events that it stands for. */
 export interface EventSample {

@@ -8,7 +8,7 @@
 import { isProjection, type Projection } from "../app/projection.js";
 import type { AnyRow } from "../app/typing.js";
 import type { ContextDecider, DecideContext, Projector } from "../exports.js";
-import { type Change, hasStates, STATE_INDEX } from "../query/change.js";
+import { type Change, hasStates, STATE_INDEX } from "../messages/change.js";
 import { evolveFrozen, freezeState, hasFields } from "./frozen-state.js";
 import { cellText, type EventBatch, eventsOf, type PlainEvent } from "./projection-batch.js";
 

@@ -1,7 +1,7 @@
 // Remembers the latest queries, so that `ignored` can report their probable mistakes.
 
 import { spellingAdvice } from "../everview_bg.js";
-import { type Asked, keyOf } from "../query/table.js";
+import { type Asked, keyOf } from "../messages/table.js";
 import type { HostedEngine } from "./hosted-engine.js";
 
 /** The most queries that are remembered. */

@@ -1,6 +1,6 @@
 // The messages between a `BackendProxy` in the host and a `BackendCaller` on the page.
 
-import type { SentCommand } from "./options.js";
+import type { SentCommand } from "../page/options.js";
 
 export interface BackendSettings {
   id: number;

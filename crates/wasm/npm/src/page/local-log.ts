@@ -1,11 +1,11 @@
 // The page's side of a local log.
 
-import { coded } from "../../border.js";
-import type { OpenOptions } from "../../host/options.js";
-import { releaseDigest } from "../../releases/release-digest.js";
-import type { Running } from "../../start.js";
-import { placeOf } from "../encrypted-store.js";
-import type { Keep } from "../option.js";
+import { coded } from "../border.js";
+import { placeOf } from "../keep/encrypted-store.js";
+import type { Keep } from "../messages/keep-option.js";
+import type { Running } from "../start.js";
+import type { OpenOptions } from "./options.js";
+import { releaseDigest } from "./release-digest.js";
 
 /** Lets an engine read its local log. */
 export async function openLocalLog({ call }: Running, options: OpenOptions): Promise<void> {

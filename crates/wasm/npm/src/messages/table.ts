@@ -1,8 +1,8 @@
 // The result of a query as lists of cells, and as JSON.
 
-import { type Condition, textOf } from "../app/condition.js";
 import { type Cell, cellFromJson, cellToJson, type JsonCell } from "./cell.js";
 import type { Summary } from "./change.js";
+import { type Condition, textOf } from "./condition.js";
 
 export interface Table extends Summary {
   readonly columns: readonly string[];

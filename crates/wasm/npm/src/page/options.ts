@@ -1,13 +1,13 @@
 // The options of the calls of an `Everview`.
 
 import type { App } from "../app.js";
+import type { Token } from "../browser/login.js";
 import type { Upcasters, Views } from "../definitions.js";
 import type { Decider, ReadOptions, Signal } from "../exports.js";
-import type { Keep } from "../keep/option.js";
+import type { Keep } from "../messages/keep-option.js";
 import type { Expected } from "../messages/news.js";
 import type { PageWorker } from "../platform.js";
 import type { SavedRows } from "../query/initial-rows.js";
-import type { Token } from "./login.js";
 
 export interface OpenOptions {
   /**

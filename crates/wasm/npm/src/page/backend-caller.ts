@@ -2,8 +2,8 @@
 // The engine decides when each is called and for how long, and checks the pages of events.
 
 import { exactJson } from "../app/exact-json.js";
+import type { BackendRequest, BackendResponse } from "../messages/backend.js";
 import type { FollowedBackend } from "./backend.js";
-import type { BackendRequest, BackendResponse } from "./backend-messages.js";
 
 const NAMES = ["id", "cursor", "source", "subject", "commandKey"];
 

@@ -1,7 +1,7 @@
 // Judges by an application's `events` whether a later release has written an event.
 
-import { parseExact } from "../app/exact-json.js";
-import { checker, type FieldIssue } from "../app/schema.js";
+import { parseExact } from "./exact-json.js";
+import { checker, type FieldIssue } from "./schema.js";
 
 /** Upcast events in the order of the log, each with its data as JSON. */
 export interface EventCheck {

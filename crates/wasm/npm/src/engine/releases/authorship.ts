@@ -1,6 +1,6 @@
 // Says which events of a log a later release may have written.
 
-import type { FollowingEngine } from "../host/following-engine.js";
+import type { FollowingEngine } from "../../follow/following-engine.js";
 
 /** The release that has written an event: this one or an earlier one, a later one, or any of these. */
 export type Author = "known" | "later" | "uncertain";
