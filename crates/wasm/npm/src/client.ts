@@ -8,7 +8,7 @@ import { initialRowsOf } from "./query/initial-rows.js";
 import type { Added, Connection, News } from "./messages/news.js";
 import { abortable } from "./page/abortable.js";
 import { InputSender } from "./page/input-sender.js";
-import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./engine/inquiries.js";
+import type { History, Inquiries, Key, RowChange, StreamEvent } from "./messages/inquiries.js";
 import { isOutdated } from "./keep/stored-commands.js";
 import { forget, noteClosing, noteOpening } from "./keep/forget.js";
 import { CommandHandover } from "./keep/handover.js";
@@ -23,9 +23,12 @@ import { lazyEngine } from "./page/lazy-engine.js";
 import { Listeners } from "./listeners.js";
 import { type LiveQuery, waitingQuery } from "./live.js";
 import { type Token, currentLogin } from "./browser/login.js";
-import type { AddOptions, FollowOptions, ForgetOptions, OpenOptions, SendOptions, SentCommand } from "./page/options.js";
+import type { FollowOptions, ForgetOptions, OpenOptions, SendOptions } from "./page/options.js";
+import type { AddOptions } from "./messages/input.js";
+import type { SentCommand } from "./messages/backend.js";
 import { AppUsage } from "./app/outdated.js";
-import { type PageChange, watchPage } from "./browser/page.js";
+import { watchPage } from "./browser/page.js";
+import type { PageChange } from "./messages/calls.js";
 import { planOf, upcastersOf } from "./page/engine-plan.js";
 import { Seeker } from "./page/seeker.js";
 import { LiveQueries } from "./query/live-queries.js";
@@ -540,7 +543,7 @@ export class Everview<Types extends AppTypes = any> {
     return { rows: applied<unknown>([], table, new Set(dates)), ...summaryOf(table) } as RowPage<unknown>;
   }
 
-  async #inquire<Name extends keyof Inquiries>(name: Name, ...values: Values<Name>): Promise<ReturnType<Inquiries[Name]>> {
+  async #inquire<Name extends keyof Inquiries>(name: Name, ...values: Parameters<Inquiries[Name]>): Promise<ReturnType<Inquiries[Name]>> {
     return this.#engine.call("inquire", name, values) as never;
   }
 

@@ -1,6 +1,6 @@
 import { type EventInput, type hasPlainTime, linesOf, requireType } from "./events.js";
-import type { InputForm } from "./engine/input-reader.js";
-import type { AddOptions } from "./page/options.js";
+import type { InputForm } from "./messages/input.js";
+import type { AddOptions } from "./messages/input.js";
 
 /** The bytes of a file, whole or as they come. */
 export type Bytes = Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>;

@@ -4,7 +4,7 @@ import { type InitialRows, LOADING, type LiveResult, rowsOfResult } from "./quer
 import { Listeners } from "./listeners.js";
 import { type Change, type LeftOut, type Summary, applied, edited, diffRows, summaryOf } from "./messages/change.js";
 import type { Table } from "./messages/table.js";
-import type { Watch } from "./engine/watched.js";
+import type { Watch } from "./messages/change.js";
 
 /** The rows of a query, which follow the events. */
 export interface LiveQuery<Row = Record<string, Cell>> extends Summary {

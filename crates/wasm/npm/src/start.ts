@@ -2,7 +2,7 @@
 
 import { coded } from "./border.js";
 import { common, notLoaded, whole } from "./compile.js";
-import type { Host } from "./host.js";
+import type { HostCalls } from "./messages/calls.js";
 import type { News } from "./messages/news.js";
 import { parts } from "./parts.js";
 import type { PageWorker } from "./platform.js";
@@ -15,7 +15,7 @@ const ownModule = () => Promise.all([parts.pageSide(), parts.wasm()]).then(([{ u
 
 /** A running engine. */
 export interface Running {
-  call: Remote<Host>;
+  call: Remote<HostCalls>;
   /** Ends it. Calls that are not answered throw the error. */
   end(error: Error): void;
 }
@@ -42,7 +42,7 @@ export async function start(inWorker: boolean | PageWorker, take: (news: News) =
 }
 
 function running(port: Port, take: (news: News) => void, close: () => void): Running {
-  const [call, stop] = remote<Host, News>(port, take);
+  const [call, stop] = remote<HostCalls, News>(port, take);
   const end = (error: Error) => {
     stop(error);
     close();

@@ -1,16 +1,8 @@
 // Detects that another release has changed a view or command that this page has used.
 
 import { textOf } from "../messages/condition.js";
-import type { Connection, News } from "../messages/news.js";
+import type { Connection, News, Outdated } from "../messages/news.js";
 import type { Asked } from "../messages/table.js";
-
-/** The parts of a page's application that another release has changed. A reload should bring that. */
-export interface Outdated {
-  /** The views that the page has read, and whose rows would differ in that release. */
-  readonly views: readonly string[];
-  /** The commands that the page has sent, and that the node does not take in this form, or that a local log has refused. */
-  readonly commands: readonly string[];
-}
 
 type OutdatedNews = Pick<News, "connection" | "outdatedViews" | "laterViews">;
 

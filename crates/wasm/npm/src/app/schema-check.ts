@@ -1,14 +1,9 @@
 // Judges by an application's `events` whether a later release has written an event.
 
+import type { EventCheck } from "../messages/news.js";
+import type { FieldIssue } from "../messages/offline-state.js";
 import { parseExact } from "./exact-json.js";
-import { checker, type FieldIssue } from "./schema.js";
-
-/** Upcast events in the order of the log, each with its data as JSON. */
-export interface EventCheck {
-  events: { type: string; data: string }[];
-  /** True if any release may have written them, also one whose schemas were looser. */
-  isHistory: boolean;
-}
+import { checker } from "./schema.js";
 
 /** An object within the data of an event, with the fields that a schema has asked it for. */
 interface AskedObject {

@@ -1,14 +1,7 @@
 // Checks the data of commands and events by their Standard Schemas. The server runs this file too.
 
+import type { FieldIssue } from "../messages/offline-state.js";
 import { exactJson, parseExact } from "./exact-json.js";
-
-/** A problem that a schema has found. */
-export interface FieldIssue {
-  /** A path such as `lines.0.sku`; empty for the data as a whole. */
-  readonly field: string;
-  /** The message of the schema. */
-  readonly reason: string;
-}
 
 /** The output of a schema, or its issues. `field` and `problem` are the first, which the error's message names. */
 export type ValidationResult =

@@ -1,10 +1,6 @@
 // The events of a page that matter to its connections. A worker does not get them.
 
-/**
- * `wake`: the network may be back. `leave`: the browser keeps the page for its back button, or freezes it, and would
- * keep its connections too. `return`: it runs again.
- */
-export type PageChange = "wake" | "leave" | "return";
+import type { PageChange } from "../messages/calls.js";
 
 const CHANGES: Record<string, PageChange> = {
   online: "wake",

@@ -2,9 +2,10 @@
 //
 // The rows show while a long input is read. If it fails, the log is rewound to where the input began.
 
+import type { InputForm, InputPart } from "../messages/input.js";
 import type { Added } from "../messages/news.js";
 import type { HostedEngine } from "./hosted-engine.js";
-import { type InputForm, type InputPart, InputReader } from "./input-reader.js";
+import { InputReader } from "./input-reader.js";
 
 /** The maximum number of refused messages that are remembered. */
 const MAX_REFUSALS = 1_000;

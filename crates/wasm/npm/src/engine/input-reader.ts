@@ -5,14 +5,9 @@ import { coded, takeBytes } from "../border.js";
 import { newId } from "../events.js";
 import { draftInput, endInput, plainReader, readPart, setIdPrefix } from "../everview_bg.js";
 import { Reader } from "../exports.js";
+import type { AddOptions, InputForm, InputPart } from "../messages/input.js";
 import type { Added } from "../messages/news.js";
-import type { AddOptions } from "../page/options.js";
 import type { HostedEngine } from "./hosted-engine.js";
-
-/** How an input is read. `plain` means lines that the package has written, whose times are RFC 3339. */
-export type InputForm = AddOptions | "plain" | undefined;
-
-export type InputPart = Uint8Array | string;
 
 let encoder: TextEncoder | undefined;
 

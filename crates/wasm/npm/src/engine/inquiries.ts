@@ -1,38 +1,15 @@
-// The reads of an `Everview` other than queries: a row's history, Why, Diff, and the events of a stream.
+// Answers the `Inquiries` of a page.
 
 import { parseExact } from "../app/exact-json.js";
-import type { AnyRow, Unknown } from "../app/typing.js";
 import { counted } from "../border.js";
-import type { Cell, Delta, RecordedEvent } from "../exports.js";
+import type { Cell, Delta } from "../exports.js";
+import type { History, Inquiries, Key, RowChange, StreamEvent } from "../messages/inquiries.js";
 import type { HostedEngine } from "./hosted-engine.js";
 import type { ProjectionStates } from "./projection.js";
 
 export interface InquirySource {
   engine: HostedEngine;
   states: ProjectionStates;
-}
-
-/** The key of a row: its value, or a list of its parts. */
-export type Key = Cell | readonly Cell[];
-
-/** A row before and after. One of them is undefined if it came or went. */
-export interface RowChange<Row = AnyRow> {
-  key: Cell[];
-  before: Row | undefined;
-  after: Row | undefined;
-}
-
-/** The latest changes to a row, each with the position of its event. */
-export interface History<Row = AnyRow> {
-  changes: (RowChange<Row> & { position: number })[];
-  hasEarlier: boolean;
-}
-
-/** An event of a stream, as it came. */
-export interface StreamEvent extends Omit<RecordedEvent, "data"> {
-  data: Unknown;
-  /** True for the predicted event of a command that the server has not confirmed. */
-  isPending: boolean;
 }
 
 const partsOf = (key: Key) => [key].flat() as Cell[];
@@ -72,10 +49,9 @@ export const inquiries = {
       isPending: event.position > engine.confirmed,
     }));
   },
+} satisfies {
+  [Name in keyof Inquiries]: (
+    source: InquirySource,
+    ...values: Parameters<Inquiries[Name]>
+  ) => ReturnType<Inquiries[Name]>;
 };
-
-export type Inquiries = typeof inquiries;
-
-/** The arguments of an inquiry after its source. */
-export type Values<Name extends keyof Inquiries> =
-  Parameters<Inquiries[Name]> extends [InquirySource, ...infer Rest] ? Rest : never;

@@ -3,7 +3,7 @@
 import { createParser, type EventSourceMessage } from "eventsource-parser";
 
 import { hasPlainTime, newId } from "../events.js";
-import type { InputForm } from "./input-reader.js";
+import type { InputForm } from "../messages/input.js";
 
 /** A record of a log has at most 16 MiB. */
 const MAX_MESSAGE_CHARS = 17 << 20;

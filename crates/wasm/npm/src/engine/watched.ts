@@ -1,13 +1,7 @@
 import { closeList, pollList } from "../everview_bg.js";
-import type { Change } from "../messages/change.js";
+import type { Change, Watch } from "../messages/change.js";
 import { type Asked, withTexts } from "../messages/table.js";
 import type { HostedEngine } from "./hosted-engine.js";
-
-/** The error of a query. */
-export type Failure = { code: string | undefined; message: string };
-
-/** A change of the answer to a query, or its error. */
-export type Watch = Change | Failure;
 
 /** A query whose answer is followed. */
 export class Watched {

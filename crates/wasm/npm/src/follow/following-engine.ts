@@ -1,7 +1,7 @@
-import type { PageChange } from "../browser/page.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";
 import type { Live } from "../exports.js";
 import type { SyncConnection } from "../keep/offline-sync.js";
+import type { PageChange } from "../messages/calls.js";
 
 /** An engine with the connection of `live.js`. */
 export interface FollowingEngine extends HostedEngine, Pick<Live, "close" | "serverPosition" | "state"> {

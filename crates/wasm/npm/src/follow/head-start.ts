@@ -1,7 +1,7 @@
 // A second engine that follows from a snapshot. Queries read it while the page's own engine loads all events.
 
 import { ConnectionLimit } from "../browser/connection-limit.js";
-import { followWith } from "../everview_bg.js";
+import { followWith } from "../engine/bindings.js";
 import type { FollowingEngine } from "./following-engine.js";
 
 /** The calls of a host that need all events. */

@@ -2,9 +2,7 @@
 // worker. So each request goes out with the news as a number, and its answer comes back as a call.
 
 import { coded } from "../border.js";
-
-/** A token, or the reason why there is none. */
-export type TokenAnswer = string | { code: string; message: string };
+import type { TokenAnswer } from "../messages/news.js";
 
 export class TokenRequests {
   #tell: () => void;

@@ -10,13 +10,14 @@
 // retry commands, and reload a log that differs. Here a failed write must throw, and no other copy exists.
 
 import { coded } from "../border.js";
+import { draftCommand, eventLines, notePosted, showPosted } from "../engine/bindings.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";
-import { bytesOf, type InputForm, type InputPart, InputReader } from "../engine/input-reader.js";
+import { bytesOf, InputReader } from "../engine/input-reader.js";
 import { IMPORTED } from "../engine/releases/authorship.js";
 import { BlockedStreams } from "../engine/releases/blocked-streams.js";
 import type { LaterEvents } from "../engine/releases/later-events.js";
-import { draftCommand, eventLines, notePosted, showPosted } from "../everview_bg.js";
 import type { Outcome } from "../exports.js";
+import type { InputForm, InputPart } from "../messages/input.js";
 import type { Keep } from "../messages/keep-option.js";
 import type { Added } from "../messages/news.js";
 import type { OfflineState, PendingCommand, Submitted } from "../messages/offline-state.js";

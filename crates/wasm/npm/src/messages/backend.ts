@@ -1,7 +1,5 @@
 // The messages between a `BackendProxy` in the host and a `BackendCaller` on the page.
 
-import type { SentCommand } from "../page/options.js";
-
 export interface BackendSettings {
   id: number;
   name: string;
@@ -25,4 +23,13 @@ export interface BackendResponse extends CallId {
   kind: "returned" | "threw" | "changed";
   /** The JSON of a page, the reason for a rejection, or the message of an exception. */
   text: string | undefined;
+}
+
+/** A command, as `post` gets it. */
+export interface SentCommand {
+  type: string;
+  stream: string;
+  data: unknown;
+  /** The idempotency key: the same for each attempt. */
+  key: string;
 }

@@ -109,3 +109,9 @@ export function diffRows(known: readonly Cell[][], rows: readonly Cell[][]): rea
     return from === undefined ? row : { from, to: from + 1 };
   });
 }
+
+/** The error of a query. */
+export type Failure = { code: string | undefined; message: string };
+
+/** A change of the answer to a query, or its error. */
+export type Watch = Change | Failure;

@@ -1,10 +1,8 @@
 // The news that the engine of an `Everview` sends to its page.
 
-import type { Outdated } from "../app/outdated.js";
-import type { EventCheck } from "../app/schema-check.js";
-import type { Watch } from "../engine/watched.js";
 import type { Intake, LoadProgress, Refusal } from "../exports.js";
 import type { BackendRequest } from "./backend.js";
+import type { Watch } from "./change.js";
 import type { OfflineState } from "./offline-state.js";
 
 /** An event that a command is expected to cause. */
@@ -66,3 +64,21 @@ export interface Added extends Pick<Intake, "accepted" | "duplicates" | "refused
   /** With `skipRefused`, what was guessed in place of throwing `input-ambiguous`. */
   guess?: string;
 }
+
+/** The parts of a page's application that another release has changed. A reload should bring that. */
+export interface Outdated {
+  /** The views that the page has read, and whose rows would differ in that release. */
+  readonly views: readonly string[];
+  /** The commands that the page has sent, and that the node does not take in this form, or that a local log has refused. */
+  readonly commands: readonly string[];
+}
+
+/** Upcast events in the order of the log, each with its data as JSON. */
+export interface EventCheck {
+  events: { type: string; data: string }[];
+  /** True if any release may have written them, also one whose schemas were looser. */
+  isHistory: boolean;
+}
+
+/** A token, or the reason why there is none. */
+export type TokenAnswer = string | { code: string; message: string };

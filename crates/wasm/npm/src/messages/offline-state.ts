@@ -1,4 +1,3 @@
-import type { FieldIssue } from "../app/schema.js";
 import type { Command } from "../exports.js";
 
 /** A command as the application has sent it. */
@@ -69,4 +68,12 @@ export interface OfflineState extends Partial<UndoState> {
   unsent: number;
   /** The number of times that the cached rows were deleted. Those of live queries have to be written again then. */
   removals: number;
+}
+
+/** A problem that a schema has found. */
+export interface FieldIssue {
+  /** A path such as `lines.0.sku`; empty for the data as a whole. */
+  readonly field: string;
+  /** The message of the schema. */
+  readonly reason: string;
 }

@@ -3,9 +3,9 @@
 import { coded } from "../border.js";
 import type { EventInput } from "../events.js";
 import type { Signal } from "../exports.js";
-import type { BackendRequest, BackendResponse, BackendSettings } from "../messages/backend.js";
+import type { BackendRequest, BackendResponse, BackendSettings, SentCommand } from "../messages/backend.js";
 import type { BackendCaller } from "./backend-caller.js";
-import type { FollowOptions, SentCommand } from "./options.js";
+import type { FollowOptions } from "./options.js";
 
 /** A place in the backend's order of events. Everview only stores it and passes it back. */
 export type BackendCursor = string | number;

@@ -1,8 +1,8 @@
 // Passes a stream or a long array to an engine in chunks. A page needs this only once its engine runs.
 
-import type { InputForm } from "../engine/input-reader.js";
 import { type EventInput, linesOf } from "../events.js";
 import { AT_ONCE } from "../input.js";
+import type { InputForm } from "../messages/input.js";
 import type { Added } from "../messages/news.js";
 import type { Running } from "../start.js";
 

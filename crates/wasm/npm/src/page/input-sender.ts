@@ -1,9 +1,9 @@
 // Passes the inputs of `add` to an engine one after the other.
 
 import { partsOf } from "../input.js";
+import type { AddOptions } from "../messages/input.js";
 import type { Added } from "../messages/news.js";
 import type { PageSide, Running } from "../start.js";
-import type { AddOptions } from "./options.js";
 
 export class InputSender {
   /** Settles when an input that is read in chunks is complete. */

@@ -3,7 +3,7 @@
 import type { App } from "../app.js";
 import type { Token } from "../browser/login.js";
 import type { Upcasters, Views } from "../definitions.js";
-import type { Decider, ReadOptions, Signal } from "../exports.js";
+import type { Decider, Signal } from "../exports.js";
 import type { Keep } from "../messages/keep-option.js";
 import type { Expected } from "../messages/news.js";
 import type { PageWorker } from "../platform.js";
@@ -46,15 +46,6 @@ export interface FollowOptions {
   start?: "first" | "snapshot" | undefined;
 }
 
-/** A command, as `post` gets it. */
-export interface SentCommand {
-  type: string;
-  stream: string;
-  data: unknown;
-  /** The idempotency key: the same for each attempt. */
-  key: string;
-}
-
 export interface SendOptions<EventType extends string = string> {
   /** The events that the command will presumably cause. They show until those of the server arrive. */
   expect?: Expected<EventType> | readonly Expected<EventType>[] | undefined;
@@ -67,11 +58,6 @@ export interface SendOptions<EventType extends string = string> {
   onQueued?: (() => void) | undefined;
   /** Ends the wait and takes back what is shown. A command that was sent may still be done. */
   signal?: Signal | undefined;
-}
-
-export interface AddOptions extends ReadOptions {
-  /** True to store the readable records of an input, and to report the others in the result instead of throwing. */
-  skipRefused?: boolean | undefined;
 }
 
 export interface ForgetOptions {

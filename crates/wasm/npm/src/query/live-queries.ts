@@ -1,8 +1,8 @@
 // The live queries of an `Everview`. It decides when the engine's results replace their initial rows.
 
 import { mayReadView } from "../app/outdated.js";
-import type { Watch } from "../engine/watched.js";
 import { LiveRows, type Standing } from "../live.js";
+import type { Watch } from "../messages/change.js";
 import type { News } from "../messages/news.js";
 import { type Asked, keyOf, type Table } from "../messages/table.js";
 import type { InitialRows } from "./initial-rows.js";

@@ -2,9 +2,9 @@
 
 import type { AnyRow, AppTypes, Checked, Found } from "../app/typing.js";
 import { coded } from "../border.js";
-import type { Watch } from "../engine/watched.js";
 import { Listeners } from "../listeners.js";
 import { type LiveQuery, LiveRows, waitingQuery } from "../live.js";
+import type { Watch } from "../messages/change.js";
 import type { Condition } from "../messages/condition.js";
 import type { Connection } from "../messages/news.js";
 import { keyOf } from "../messages/table.js";

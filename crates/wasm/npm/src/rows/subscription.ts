@@ -2,8 +2,9 @@
 
 import { coded } from "../border.js";
 import { ConnectionLimit } from "../browser/connection-limit.js";
-import { type PageChange, watchPage } from "../browser/page.js";
-import type { Watch } from "../engine/watched.js";
+import { watchPage } from "../browser/page.js";
+import type { PageChange } from "../messages/calls.js";
+import type { Watch } from "../messages/change.js";
 import { type Change, summaryOf } from "../messages/change.js";
 import type { Connection } from "../messages/news.js";
 import { type Asked, fromJson } from "../messages/table.js";

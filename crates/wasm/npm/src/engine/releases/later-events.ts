@@ -1,7 +1,7 @@
 // Finds the events of later releases in an engine's log, and has them quarantined. README.md describes it.
 
-import type { EventCheck } from "../../app/schema-check.js";
 import { eventSamples, laterVersions, setLaterEvents } from "../../everview_bg.js";
+import type { EventCheck } from "../../messages/news.js";
 import type { HostedEngine } from "../hosted-engine.js";
 import type { Authorship } from "./authorship.js";
 

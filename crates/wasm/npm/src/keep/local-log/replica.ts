@@ -1,9 +1,10 @@
 // One tab's copy of a local log: the events in its engine, and the steps that can be undone and redone.
 
+import { eventLines } from "../../engine/bindings.js";
 import type { HostedEngine } from "../../engine/hosted-engine.js";
-import { type InputPart, InputReader } from "../../engine/input-reader.js";
+import { InputReader } from "../../engine/input-reader.js";
 import { type LogStep, StepAuthorship } from "../../engine/releases/authorship.js";
-import { eventLines } from "../../everview_bg.js";
+import type { InputPart } from "../../messages/input.js";
 import type { Keep } from "../../messages/keep-option.js";
 import { EventCache } from "../event-cache.js";
 import { StorageQueue } from "../storage-queue.js";
