@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use super::message::Message;
-use crate::encoding::json::{Json, quote};
+use crate::encoding::json::{Json, may_hold_json, quote};
 use crate::{ColumnType, Epoch, Position, Timestamp};
 
 /// The `CloudEvents` attribute with the name of the key or token whose request caused an event.
@@ -92,6 +92,9 @@ impl NewEvent {
     }
 
     /// Returns the event as CloudEvents 1.0 JSON, in one line if its data and attributes are.
+    ///
+    /// A text as data that a [`Reader`](crate::Reader) might decode as JSON gets the `datacontenttype`
+    /// `text/plain`, unless the event has one.
     pub fn to_json(&self) -> String {
         self.to_json_by(None).0
     }
@@ -116,6 +119,9 @@ impl NewEvent {
         }
         out.extend([",\"data\":", self.data.trim_ascii()]);
         let data_end = out.len();
+        if self.needs_text_type() {
+            out.push_str(",\"datacontenttype\":\"text/plain\"");
+        }
         for (name, value) in self.attributes.iter().filter(|(name, _)| !ENVELOPE.contains(&&**name))
         {
             out.push(',');
@@ -128,6 +134,11 @@ impl NewEvent {
         }
         out.push('}');
         (out, data_end)
+    }
+
+    fn needs_text_type(&self) -> bool {
+        matches!(self.data.trim_ascii().as_bytes(), [b'"', text @ ..] if may_hold_json(text))
+            && self.attributes.iter().all(|(name, _)| name != "datacontenttype")
     }
 }
 

@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::super::{Format, Mapping, Reader};
-use crate::{Engine, Limits, Notice, NoticeKind, Position};
+use crate::{Engine, Limits, NewEvent, Notice, NoticeKind, Position};
 
 fn read_all(mapping: &Mapping, inputs: &[(&str, &str)]) -> Engine {
     let mut engine = Engine::default();
@@ -135,6 +135,18 @@ fn a_cloudevent_is_written_as_it_was_read() {
     let engine = read_all(&Mapping::cloud_events(), &[("in", line)]);
     let event = engine.log().get(Position::new(1)).unwrap();
     assert_eq!(event.to_json(), line);
+}
+
+#[test]
+fn a_text_that_looks_like_json_is_read_back_as_that_text() {
+    for data in [r#""[1]""#, r#"" {}""#, r#""\n[1]""#, r#""e30=""#, r#""hello""#] {
+        let line =
+            format!(r#"{{"specversion":"1.0","id":"1","source":"/s","type":"T","data":{data}}}"#);
+        let event = NewEvent::from_json(&line).unwrap();
+        let engine = read_all(&Mapping::cloud_events(), &[("in", &event.to_json())]);
+        let read = engine.log().get(Position::new(1)).unwrap();
+        assert_eq!((&*read.data, read.to_new().to_json()), (data, event.to_json()));
+    }
 }
 
 #[test]
