@@ -14,6 +14,8 @@
 //! - **Events arrive only through `pull`.** `listen` merely requests a catch-up.
 //! - **A catch-up applies in one step**, in which it also confirms commands. So no reader sees a
 //!   prediction beside its events, or neither. Only a load from the start shows page by page.
+//! - **Rows do not wait for a catch-up that may never end**, since a backend can grow as fast as it is
+//!   pulled. An overdue one applies in parts that end between two commands, and the client is stale.
 //! - **A command is confirmed by a catch-up that began after its push was accepted**, or by an event
 //!   with its key if a live client had none at the push. No cursors are compared, and no timer decides.
 //! - **Pushes and catch-ups take turns**, for backends whose events have no keys.
@@ -142,6 +144,8 @@ pub(super) struct BackendState {
     pub(super) is_requested: bool,
     /// True if the last catch-up has succeeded.
     pub(super) is_live: bool,
+    /// True while pulls succeed, but their catch-up is overdue. The client is not live then.
+    is_lagging: bool,
     poll_ms: i64,
     poll_at: i64,
     pulls: RetryState,
@@ -259,10 +263,10 @@ impl Client {
     }
 
     pub(super) fn backend_status(&self) -> Status {
-        let BackendState { is_live, empty_since, .. } = self.backend;
+        let BackendState { is_live, is_lagging, empty_since, .. } = self.backend;
         if is_live && self.silence().is_none() {
             Status::Live
-        } else if is_live || empty_since.is_some() {
+        } else if is_live || is_lagging || empty_since.is_some() {
             Status::Stale
         } else {
             Status::Reconnecting
@@ -388,5 +392,6 @@ impl Client {
         self.abort(&|purpose| !is_command(purpose));
         self.backend.is_requested = true;
         self.backend.is_live &= self.resubscription.pace != FeedPace::Away;
+        self.backend.is_lagging = false;
     }
 }

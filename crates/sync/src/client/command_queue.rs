@@ -34,6 +34,9 @@ const QUICK_ROUNDS: usize = 16;
 /// The maximum backoff before a command is sent again that was too large for a proxy, in milliseconds.
 const MAX_TOO_LARGE_BACKOFF_MS: i64 = 30_000;
 
+/// The maximum backoff after a failed push. It ends early when the backend's pulls work again.
+const MAX_PUSH_BACKOFF_MS: i64 = 10_000;
+
 /// The commands that are not decided, or whose events have not arrived.
 #[derive(Debug, Default)]
 pub(super) struct CommandQueue {
@@ -340,6 +343,7 @@ impl Client {
     }
 
     pub(super) fn try_again(&mut self, node: usize, failure: RequestFailure) {
+        let has_backend = self.has_backend();
         let queue = &mut self.queue;
         if let Some(backoff) = failure.retry_ms {
             queue.retry_after[node] = self.now + backoff + self.timeouts.jitter_ms(backoff / 4);
@@ -350,6 +354,8 @@ impl Client {
         let rest = queue.failures % self.nodes.len();
         let backoff = if rest > 0 {
             0
+        } else if has_backend {
+            self.timeouts.backoff_ms(rounds - 1, MAX_PUSH_BACKOFF_MS)
         } else if failure.status == Some(413) {
             // Each attempt uploads the body again.
             self.timeouts.backoff_ms(

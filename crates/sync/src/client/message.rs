@@ -235,7 +235,7 @@ pub struct Progress {
 pub enum Status {
     /// The server sends.
     Live,
-    /// There is a connection, but the node has been silent for two seconds.
+    /// There is a connection, but the node has been silent for two seconds, or a backend stays ahead.
     Stale,
     /// There is no connection, or the log is still being loaded.
     Reconnecting,

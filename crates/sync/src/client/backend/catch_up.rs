@@ -9,7 +9,7 @@ use super::page::PageProblem;
 use super::tail::PageFit;
 use super::{BackendCall, EventPage, LogTail, PageError, is_listen};
 use crate::client::pending_request::{RequestFailure, RequestPurpose};
-use crate::client::{Client, ClientError, ClientOutput, Phase, Signal};
+use crate::client::{Client, ClientError, ClientOutput, Phase, STALE_MS, Signal};
 use crate::wire::MirrorError;
 
 /// The maximum backoff after a failed pull, in milliseconds.
@@ -17,6 +17,9 @@ const MAX_BACKOFF_MS: i64 = 2_000;
 
 /// The time for which a backend may lack the last event before that counts as lost. A replica may lag.
 const MAX_LAG_MS: i64 = 5_000;
+
+/// The time between two parts of an overdue catch-up. Each part predicts all queued commands again.
+const PART_MS: i64 = 500;
 
 /// The maximum size of the events that wait for the end of their catch-up. A load needs no such buffer.
 const MAX_WAITING_BYTES: usize = 128 << 20;
@@ -31,6 +34,8 @@ pub(super) struct CatchUp {
     is_poll: bool,
     /// True if it begins with the first event, and replaces all that the engine has once it is complete.
     is_replacement: bool,
+    /// The time from which it is overdue, once it has a page and awaits more.
+    deadline: Option<i64>,
     stage: CatchUpStage,
 }
 
@@ -40,6 +45,8 @@ enum CatchUpStage {
     Pulling,
     /// A page of a load waits for the engine, and more follow.
     HasPage,
+    /// A part of an overdue catch-up waits for the engine, and more follow.
+    HasPart,
     /// All events wait for the engine.
     Complete,
 }
@@ -63,15 +70,21 @@ impl Client {
         self.backend.catch_up = Some(catch_up);
     }
 
-    pub(super) fn receive_page(&mut self, page: Result<EventPage, PageError>) {
+    pub(super) fn receive_page(&mut self, mut page: Result<EventPage, PageError>) {
         let Some(mut catch_up) = self.backend.catch_up.take() else { return };
         let empty_since = self.backend.empty_since.take().unwrap_or(self.now);
         if page.as_ref().is_ok_and(|page| catch_up.tail.lacks_exact_integers(page)) {
             self.keeping.is_behind = true;
             return self.pull(CatchUp { is_replacement: true, ..CatchUp::default() });
         }
+        let ends_part = self.is_overdue(&catch_up)
+            && page.as_mut().is_ok_and(|page| page.end_between_commands(catch_up.lines.is_empty()));
         match page.and_then(|page| catch_up.tail.advance(page, &mut catch_up.lines)) {
             Err(error) => self.refuse_page(&error),
+            Ok(PageFit::Continues { .. }) if ends_part => {
+                self.note_lag();
+                self.backend.catch_up = Some(CatchUp { stage: CatchUpStage::HasPart, ..catch_up });
+            }
             Ok(PageFit::Continues { has_more }) => self.continue_catch_up(catch_up, has_more),
             Ok(PageFit::Empty) if self.now - empty_since < MAX_LAG_MS => {
                 let name = self.name_of(0);
@@ -109,10 +122,35 @@ impl Client {
             catch_up.stage = if has_more { CatchUpStage::HasPage } else { CatchUpStage::Complete };
             self.backend.catch_up = Some(catch_up);
         } else if catch_up.lines.len() <= MAX_WAITING_BYTES {
+            if self.is_overdue(&catch_up) {
+                self.note_lag();
+            }
+            catch_up.deadline.get_or_insert(self.now + STALE_MS);
             self.pull(catch_up);
         } else {
             self.reload();
         }
+    }
+
+    fn is_overdue(&self, catch_up: &CatchUp) -> bool {
+        !catch_up.is_replacement && catch_up.deadline.is_some_and(|deadline| deadline <= self.now)
+    }
+
+    /// Notes that a pull has succeeded, and that the backend is still ahead.
+    fn note_lag(&mut self) {
+        self.received_at = self.now;
+        self.backend.is_live = false;
+        self.backend.is_lagging = true;
+        self.problem = Some(["`pull` of `", self.name_of(0), "` still has more events"].concat());
+        self.note_pulls_work();
+    }
+
+    fn note_pulls_work(&mut self) {
+        // One failure is no outage. If it were, a backend that fails often would get no backoff.
+        if core::mem::take(&mut self.backend.pulls.failures) > 1 {
+            self.queue.end_backoff(self.now);
+        }
+        self.timeouts.forget_misses();
     }
 
     pub(in crate::client) fn has_pulled_events(&self) -> bool {
@@ -154,6 +192,8 @@ impl Client {
                 self.backend.tail = tail.clone();
                 if stage == CatchUpStage::HasPage {
                     self.pull(CatchUp { tail, ..CatchUp::default() });
+                } else if stage == CatchUpStage::HasPart {
+                    self.end_part(engine.log(), tail);
                 } else {
                     let is_unannounced = is_poll && !lines.is_empty() && !self.backend.is_requested;
                     self.end_catch_up(engine.log(), is_unannounced);
@@ -164,7 +204,17 @@ impl Client {
         Ok(before < engine.head())
     }
 
+    /// The rest is a catch-up of its own, so it confirms the commands that were accepted meanwhile.
+    fn end_part(&mut self, log: &Log, tail: LogTail) {
+        self.backend.refusal = None;
+        self.confirm_pushed(log);
+        let deadline = Some(self.now + PART_MS);
+        self.backend.catch_up = Some(CatchUp { tail, deadline, ..CatchUp::default() });
+        self.begin_catch_up();
+    }
+
     fn end_catch_up(&mut self, log: &Log, is_unannounced: bool) {
+        self.backend.is_lagging = false;
         let was_live = core::mem::replace(&mut self.backend.is_live, true);
         if is_unannounced || !was_live {
             // Its connection may have ended without a sign.
@@ -172,8 +222,7 @@ impl Client {
         }
         // Only a pull with an overlap shows that the next one will not cause another reload.
         if self.phase == Phase::Following {
-            self.backend.pulls.failures = 0;
-            self.timeouts.forget_misses();
+            self.note_pulls_work();
         }
         if self.phase == Phase::Loading {
             self.outputs.push_back(ClientOutput::Ready { is_node: true });
@@ -209,6 +258,7 @@ impl Client {
         backend.pulls.failures += 1;
         backend.is_requested = true;
         backend.is_live = false;
+        backend.is_lagging = false;
         self.note_failure(RequestFailure::lost(message));
     }
 

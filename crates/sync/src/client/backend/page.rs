@@ -7,6 +7,7 @@ use everview_core::json::{Json, JsonError, quote};
 use everview_core::{NewEvent, RefuseReason};
 
 use crate::client::command_keys::KEY_ATTRIBUTE;
+use crate::client::pending_request::text_at;
 
 /// The number of characters that an error quotes of what it has found.
 const EXCERPT_CHARS: usize = 120;
@@ -138,6 +139,21 @@ impl EventPage {
         let generation = generation.map(|it| it.as_str().unwrap_or(it.text().into()).into());
         Ok(Self { events, has_more, generation, has_bigints: bigints.is_some() })
     }
+
+    /// Makes a page with more to come the last of a part. The events of its last command may go on in the next
+    /// page, so they are left to that. Returns false if nothing would remain, or only the overlap of a first page.
+    pub(super) fn end_between_commands(&mut self, is_first: bool) -> bool {
+        let [_, .., last] = &self.events[..] else { return false };
+        let key = last.key();
+        let is_other = |event: &PulledEvent| key.is_none() || event.key() != key;
+        let end = self.events.iter().rposition(is_other);
+        let Some(end) = end.filter(|end| self.has_more && (*end > 0 || !is_first)) else {
+            return false;
+        };
+        self.events.truncate(end + 1);
+        self.has_more = false;
+        true
+    }
 }
 
 impl PulledEvent {
@@ -151,6 +167,10 @@ impl PulledEvent {
     /// Sets the idempotency key of the command that has caused the event.
     pub fn command_key(self, key: &str) -> Self {
         self.with_attribute(KEY_ATTRIBUTE, key)
+    }
+
+    fn key(&self) -> Option<String> {
+        text_at(Json::parse(&self.json).ok()?, KEY_ATTRIBUTE).filter(|key| !key.is_empty())
     }
 
     /// Appends an attribute. Of two with the same name, the last one counts.

@@ -15,15 +15,22 @@ impl CommandQueue {
             queued.precedes_catch_up = queued.accepted.is_some();
         }
     }
+
+    /// Lets the next attempt leave at once.
+    pub(in crate::client) fn end_backoff(&mut self, now: i64) {
+        self.due = self.due.min(now);
+    }
 }
 
 impl QueuedCommand {
-    /// Returns its outcome, if the log is known to have its events.
-    fn confirmation(&self, log: &Log, keys: &KeyIndex) -> Option<Outcome> {
+    /// Returns its outcome, if the log is known to have its events. Before the end of a catch-up, only its key
+    /// shows that.
+    fn confirmation(&self, log: &Log, keys: &KeyIndex, has_caught_up: bool) -> Option<Outcome> {
         let by_key = || keys.outcome(log, self.command.as_ref()?);
         if self.precedes_catch_up {
             let version = self.command.as_ref().map_or(0, |it| log.version(&it.stream));
-            return by_key().or(Some(Outcome::Accepted { positions: Vec::new(), version }));
+            let accepted = Outcome::Accepted { positions: Vec::new(), version };
+            return by_key().or(has_caught_up.then_some(accepted));
         }
         let after = self.pushed_after?;
         by_key().filter(|outcome| {
@@ -65,8 +72,8 @@ impl Client {
         }
     }
 
-    /// Confirms commands at the end of a catch-up: those that were accepted before it began, and
-    /// those whose keys have come since their push.
+    /// Confirms commands after a catch-up or a part of one: those that were accepted before it began,
+    /// and those whose keys have come since their push.
     pub(in crate::client) fn confirm_pushed(&mut self, log: &Log) {
         if !self.queue.all.is_empty() {
             self.backend.keys.extend(log, log.head(), usize::MAX);
@@ -74,7 +81,7 @@ impl Client {
         let current = self.queue.current().map(|it| it.ticket);
         let mut at = 0;
         while let Some(queued) = self.queue.all.get(at) {
-            match queued.confirmation(log, &self.backend.keys) {
+            match queued.confirmation(log, &self.backend.keys, self.backend.is_live) {
                 Some(outcome) => self.decide_at(at, outcome),
                 None => at += 1,
             }

@@ -309,6 +309,85 @@ fn a_long_queue_is_pushed_in_runs_with_one_catch_up_after_each() {
 }
 
 #[test]
+fn a_push_to_a_dead_backend_is_repeated_with_backoff_and_at_once_when_it_is_back() {
+    let mut tab = Tab::live();
+    tab.send(1);
+    let mut pushes = 0;
+    // The last failure leaves a long backoff.
+    while pushes < 9 {
+        let call = tab.next(|call| !is_listen(call));
+        pushes += usize::from(is_push(&call));
+        tab.step(ClientInput::End { request: call.request(), error: Some("down") });
+    }
+    assert!(tab.now > 20_000, "{}", tab.now);
+
+    tab.pull(&page(&[event(2)], false));
+    assert!(tab.calls.iter().any(is_push));
+}
+
+/// Gives the next pull a full page after 100 ms, from a backend that has always more.
+fn pull_endless(tab: &mut Tab, size: u64, event: impl Fn(u64) -> String) {
+    let BackendCall::Pull { request, after } = tab.next(is_pull) else { unreachable!() };
+    let after: u64 = after.unwrap().parse().unwrap();
+    let events: Vec<_> = (after + 1..=after + size).map(event).collect();
+    tab.now += 100;
+    tab.receive(BackendInput::Pulled { request, page: EventPage::from_json(&page(&events, true)) });
+}
+
+#[test]
+fn a_backend_that_grows_as_fast_as_it_is_pulled_shows_whole_commands_and_is_stale() {
+    // From event 3 on, each command has three events.
+    let keyed = |number| with(&event(number), &format!(r#""commandKey":"c{}""#, number / 3));
+    for size in [2, 3, 4, 10] {
+        let mut tab = Tab::live();
+        for _ in 0..25 {
+            pull_endless(&mut tab, size, keyed);
+        }
+        for _ in 0..5 {
+            let before = tab.ids().len();
+            for _ in 0..10 {
+                pull_endless(&mut tab, size, keyed);
+                assert_eq!((tab.ids().len() % 3, tab.client.status()), (2, Status::Stale));
+            }
+            assert!(before < tab.ids().len(), "pages of {size}");
+        }
+        tab.assert_problem("still has more events");
+
+        let BackendCall::Pull { request, after } = tab.next(is_pull) else { unreachable!() };
+        let last = keyed(after.unwrap().parse::<u64>().unwrap() + 1);
+        let page = EventPage::from_json(&page(&[last], false));
+        tab.receive(BackendInput::Pulled { request, page });
+        let client = &tab.client;
+        assert_eq!((client.status(), client.problem(), client.reloads()), (Status::Live, None, 0));
+    }
+}
+
+#[test]
+fn while_a_backend_stays_ahead_only_its_key_confirms_a_command() {
+    let keyed = |number| match number {
+        400 | 401 => with(&event(number), r#""commandKey":"k1""#),
+        _ => event(number),
+    };
+    let mut tab = Tab::live();
+    for _ in 0..25 {
+        pull_endless(&mut tab, 10, keyed);
+    }
+    for ticket in [1, 2] {
+        tab.send(ticket);
+        let request = tab.next(is_push).request();
+        tab.receive(BackendInput::Pushed { request, outcome: PushOutcome::Accepted });
+    }
+
+    for _ in 0..40 {
+        pull_endless(&mut tab, 10, keyed);
+        let has = |id: &str| tab.ids().iter().any(|it| it == id);
+        assert!(has("e401") != has("command/k1/2") && has("command/k2/2"));
+    }
+    let positions = vec![Position::new(400), Position::new(401)];
+    assert_eq!(tab.decided, [(1, Outcome::Accepted { positions, version: 0 })]);
+}
+
+#[test]
 fn a_pull_that_never_returns_is_repeated_with_more_time() {
     let mut tab = Tab::live();
     tab.next(is_pull);
