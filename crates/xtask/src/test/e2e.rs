@@ -67,7 +67,8 @@ pub(super) fn orders(gate: &mut Gate) -> Result<()> {
     folder::mirror(&gate.package()?, &project::path(ORDERS).join("node_modules/everview"))?;
     shell::run(types.arg("node_modules/typescript/bin/tsc"))?;
     let mut test = of_example(gate, "orders.spec.ts")?;
-    gate.run(Runner::Playwright, test.env("POSTGRES", programs::postgres()?))
+    test.env("POSTGRES", programs::postgres()?).env("PGBOUNCER", programs::pgbouncer()?);
+    gate.run(Runner::Playwright, &mut test)
 }
 
 pub(super) fn seats(gate: &mut Gate) -> Result<()> {

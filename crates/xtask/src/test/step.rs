@@ -122,7 +122,7 @@ pub(super) const SLOW: &[Step] = &[
     step("tracker", "the example application: its types, and in Chromium", e2e::tracker)
         .needs(&[CHROMIUM]),
     step("orders", "the example with its own backend: its types, and in Chromium", e2e::orders)
-        .needs(&[CHROMIUM, POSTGRES]),
+        .needs(&[CHROMIUM, POSTGRES, PGBOUNCER]),
 ];
 
 /// The steps that only `cargo xtask test --full` runs.
