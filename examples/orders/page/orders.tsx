@@ -11,7 +11,8 @@ export function Orders() {
   const [failure, setFailure] = useState("");
   const send: Send = (type, stream, data) => {
     setFailure("");
-    db.send(type, stream, data).catch((error) => setFailure(error.message));
+    // A command that the user has withdrawn is no failure.
+    db.send(type, stream, data).catch((error) => error.code !== "aborted" && setFailure(error.message));
   };
   const open = (form: FormData) =>
     send("OpenOrder", `order-${crypto.randomUUID()}`, { customer: form.get("customer") });
@@ -59,15 +60,21 @@ function OrderCard({ order, send }: { order: Order & { id: string }; send: Send 
   );
 }
 
-/** Shows the connection, and the commands of earlier visits that the backend has rejected. */
+/** Shows the connection, the command that waits for it, and those of earlier visits that the backend has rejected. */
 function SyncStatus() {
   const { status, problem, pending } = useConnection(db);
   const rejected = useSyncExternalStore(db.subscribe, () => db.rejected);
+  const waiting = useSyncExternalStore(db.subscribe, () => db.pending.at(0)?.key);
   return (
     <>
       <p role="status">
         {status}, {pending} pending{problem && `: ${problem}`}
       </p>
+      {problem && waiting && (
+        <button type="button" onClick={() => db.withdraw(waiting)}>
+          Withdraw the oldest change
+        </button>
+      )}
       {rejected.map(({ key, reason }) => (
         <p key={key} role="alert">
           {reason}{" "}

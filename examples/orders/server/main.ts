@@ -3,11 +3,14 @@
 import { join } from "node:path";
 import express from "express";
 import { decide } from "../order.ts";
-import { eventsAfter, handle } from "./store.ts";
+import { eventsAfter, handle, isStorable } from "./store.ts";
 
 const port = Number(process.env.PORT ?? 4320);
 const feeds = new Set<express.Response>();
 const app = express();
+
+/** PostgreSQL cannot index long texts. */
+const isName = (text: unknown) => typeof text === "string" && text.length <= 200 && isStorable(text);
 
 app.get("/api/events", async (request, response) => {
   const after = String(request.query.after ?? 0);
@@ -17,7 +20,7 @@ app.get("/api/events", async (request, response) => {
 
 app.post("/api/commands", express.json(), async (request, response) => {
   const { type, stream, data, key } = request.body ?? {};
-  if (!Object.hasOwn(decide, type) || typeof stream !== "string" || typeof key !== "string" || !data)
+  if (![type, stream, key].every(isName) || !Object.hasOwn(decide, type) || !data)
     return response.status(422).type("text").send("Expected a known type, a stream, data and a key.");
   const reason = await handle({ type, stream, data, key });
   if (reason !== undefined) return response.status(422).type("text").send(reason);

@@ -22,6 +22,8 @@ const pool = new pg.Pool({ connectionString: url });
 // Without these listeners, a restart of the database would end the process.
 const report = (error: Error) => console.error(error.message);
 pool.on("error", report).on("connect", (client) => client.on("error", report));
+// Emmett's own parser would turn a long text of digits into a BigInt.
+pool.on("connect", (client) => client.setTypeParser(pg.types.builtins.JSONB, JSON.parse));
 
 await getPostgreSQLEventStore(url, { connectionOptions: { pool } }).schema.migrate();
 await pool.query("CREATE INDEX IF NOT EXISTS messages_in_order ON emt_messages (global_position)");
@@ -37,18 +39,27 @@ export async function eventsAfter(position: string) {
   return { events: rows, hasMore: rows.length === PAGE_EVENTS };
 }
 
+/** Returns false if a value has NUL or half a surrogate pair, which PostgreSQL refuses. */
+export function isStorable(value: unknown): boolean {
+  if (typeof value === "string") return value.isWellFormed() && !value.includes("\0");
+  return Object.entries(value ?? {}).every((entry) => entry.every(isStorable));
+}
+
 /** Carries out a command. Returns the reason if it is rejected. */
 export async function handle(command: OrderCommand): Promise<string | undefined> {
   const client = await pool.connect();
   try {
+    // At a stricter level, the transaction would not see what is committed while it waits for the lock.
+    await client.query("BEGIN ISOLATION LEVEL READ COMMITTED");
     // Without this lock, position 8 could commit before 7, and a page that has read 8 would never get 7.
-    await client.query("SELECT pg_advisory_lock($1)", [WRITE_LOCK]);
+    // It belongs to the transaction, since behind a pooler such as PgBouncer the session changes.
+    await client.query("SELECT pg_advisory_xact_lock($1)", [WRITE_LOCK]);
     const reason = await decideOnce(client, command);
-    await client.query("SELECT pg_advisory_unlock($1)", [WRITE_LOCK]);
+    await client.query("COMMIT");
     client.release();
     return reason;
   } catch (error) {
-    // Closing the connection releases its lock.
+    // Closing the connection ends its transaction.
     client.release(true);
     throw error;
   }
@@ -64,12 +75,14 @@ async function decideOnce(client: pg.PoolClient, { type, stream, data, key }: Or
 
   const store = getPostgreSQLEventStore(url, { connectionOptions: { client }, schema: { autoMigration: "None" } });
   const { state } = await store.aggregateStream(stream, { evolve, initialState });
-  const decision = decide[type](state, data);
+  const decided = decide[type](state, data);
+  const decision = isStorable(decided) ? decided : { rejected: "The data has a character that cannot be stored." };
   if ("rejected" in decision) {
     await client.query("INSERT INTO rejections VALUES ($1, $2)", [key, decision.rejected]);
     return decision.rejected;
   }
   const events = decision.map((event) => ({ ...event, metadata: { commandKey: key } }));
+  // This has to be the last write: Emmett commits the transaction, which releases the lock.
   await store.appendToStream<OrderEvent>(stream, events);
   return undefined;
 }

@@ -24,7 +24,7 @@ impl Backend for Api {
         let response = request.body(&command.data)?.send().await?;
         match response.status() {
             204 => Ok(PushOutcome::Accepted),
-            409 => Ok(PushOutcome::Rejected(response.text().await?)),
+            400 | 409 | 413 | 422 => Ok(PushOutcome::Rejected(response.text().await?)),
             status => Err(format!("status {status}").into()),
         }
     }
